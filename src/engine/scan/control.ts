@@ -22,14 +22,14 @@ const RECORDS_BETWEEN_CHECKS = 32;
 const BYTES_BETWEEN_CHECKS = 256 * 1024;
 
 /**
- * How many times its time bound a slice may last while nobody waits. Going back to the main thread costs up to a
- * millisecond, and a task that arrives still gets the worker at the next check.
+ * While no other task waits for the worker, a slice may last this many times its time bound. Returning to the main
+ * thread costs up to a millisecond, and a task that arrives still gets the worker at the next check.
  */
 const SLICES_IN_A_ROW = 4;
 
-/** Go on. */
+/** The pass may continue. */
 export const CHECK_GO_ON = 0;
-/** The slice has used up its bounds: hand the turn back. */
+/** The slice has used up its bounds, and must give the worker back. */
 export const CHECK_SLICE_OVER = 1;
 /** The caller disconnected, or the service is shutting down. */
 export const CHECK_CANCELLED = 2;
@@ -56,7 +56,10 @@ export interface ControlOptions {
    * than at the next multiple of those bounds. Defaults to never.
    */
   readonly isCutShort?: (() => boolean) | undefined;
-  /** Returns true to finish the current batch, which the next slice would read and unpack again. Defaults to never. */
+  /**
+   * Returns true while the cursor is inside a batch. The slice may then exceed its time bound to finish the batch,
+   * which the next slice would have to read and decompress again. Defaults to never.
+   */
   readonly isInBatch?: (() => boolean) | undefined;
   /** The slice ends once its `work` has reached this. */
   readonly workMax?: number | undefined;
@@ -66,7 +69,7 @@ export class SliceControl {
   /** The number of frames read in this slice, including skipped ones, and their bytes. */
   records = 0;
   bytes = 0;
-  /** That of expressions and of unpacking, in the units of `EXPRESSION_WORK_MAX`. */
+  /** The work spent on expressions and on decompression, in the units of `EXPRESSION_WORK_MAX`. */
   work = 0;
   /** True once the slice must end at the current record. */
   isEnded = false;
@@ -109,11 +112,11 @@ export class SliceControl {
   }
 
   /** Counts frames that the pass stepped over or examined. */
-  passed(frameBytes: number, frames = 1): void {
+  countFrames(frameBytes: number, frames = 1): void {
     this.hasMoved = true;
     this.records += frames;
     this.bytes += frameBytes;
-    if (frameBytes > PAYLOAD_BYTES_MAX) this.announce(frameBytes);
+    if (frameBytes > PAYLOAD_BYTES_MAX) this.reportLargeRecord(frameBytes);
   }
 
   /** The size of the slice's largest record, or 0 if none is over PAYLOAD_BYTES_MAX. */
@@ -121,16 +124,16 @@ export class SliceControl {
     return Atomics.load(this.cells, CONTROL_LARGE_RECORD);
   }
 
-  /** Tells the pool of a large record, so that it allows more time (`pool/kill-timer.ts`). */
-  private announce(frameBytes: number): void {
+  /** Reports a large record to the pool, which then allows the slice more time (`pool/kill-timer.ts`). */
+  private reportLargeRecord(frameBytes: number): void {
     Atomics.store(this.cells, CONTROL_LARGE_RECORD, Math.max(frameBytes, this.largeRecordBytes));
   }
 
   /**
-   * Returns a row in `from`…`end` that can be reached without a check being due. The kernel is done with the rows that
-   * it has ruled out, so a check can wait until the end of a run of them.
+   * Returns the row, between `from` and `end`, up to which the pass may skip before the next check. Rows that the
+   * prefilter has ruled out cost no more work, so a run of them may exceed the usual number of records between checks.
    */
-  rowsUntilCheck(frames: FrameTable, from: number, end: number): number {
+  findNextCheckRow(frames: FrameTable, from: number, end: number): number {
     const { marks } = frames;
     let ruledOut = 0;
     while (from + ruledOut < end && (marks[from + ruledOut]! & MARK_RULED_OUT) !== 0) ruledOut += 1;
@@ -143,22 +146,25 @@ export class SliceControl {
   }
 
   /** Counts filter evaluations, and ends the slice (`isEnded`) if its time is used up. */
-  evaluated(evaluations = 1): void {
+  countEvaluations(evaluations = 1): void {
     this.evaluationsLeft -= evaluations;
     if (this.evaluationsLeft > 0) return;
     this.evaluationsLeft = EVALUATIONS_BETWEEN_CHECKS;
     if (this.clock.nowMs() - this.startedAtMs >= this.timeMaxMs) this.endSlice();
   }
 
-  /** Counts one evaluation. The time is checked at once after a large record, much `work` in expressions, or unpacking. */
-  evaluatedOn(frameBytes: number, work = 0): void {
+  /**
+   * Counts one evaluation. Checks the time at once if the evaluation may have been slow: the record was large,
+   * expressions did much `work`, or something was decompressed.
+   */
+  countEvaluationOn(frameBytes: number, work = 0): void {
     const isSlow =
       frameBytes > REGEX_SUBJECT_BYTES_FLOOR || work > QUICK_WORK_MAX || unpackedSoFar() > this.unpackedBefore;
     this.addWork(work);
-    this.evaluated(isSlow ? EVALUATIONS_BETWEEN_CHECKS : 1);
+    this.countEvaluations(isSlow ? EVALUATIONS_BETWEEN_CHECKS : 1);
   }
 
-  /** Also adds what was unpacked since the last call. */
+  /** Adds `work`, plus the work for the bytes decompressed since the last call. Ends the slice at `workMax`. */
   private addWork(work: number): void {
     this.work += work + (unpackedSoFar() - this.unpackedBefore) * UNPACKED_BYTE_WORK;
     this.unpackedBefore = unpackedSoFar();
@@ -170,12 +176,12 @@ export class SliceControl {
   }
 
   /** Notes that the pass advanced without reading a record. The cost is unknown, so a full check follows. */
-  skipped(): void {
+  noteSkip(): void {
     this.hasMoved = true;
     this.checkSoon();
   }
 
-  /** Makes the next check a full one. */
+  /** Makes the next `check` read the clock and the cancel flag. */
   checkSoon(): void {
     this.checkAtRecords = 0;
   }
@@ -210,7 +216,7 @@ export class SliceControl {
     if (Atomics.load(this.cells, CONTROL_CANCEL) !== 0) return CHECK_CANCELLED;
     const nowMs = this.clock.nowMs();
     if (nowMs >= this.deadlineAtMs) return CHECK_DEADLINE;
-    // The index unpacks keys too, without an evaluation.
+    // The equality index decompresses keys outside any evaluation, so count that work here.
     if (this.hasMoved) this.addWork(0);
     const elapsedMs = nowMs - this.startedAtMs;
     const isInTime = elapsedMs < this.timeMaxMs;
@@ -218,17 +224,17 @@ export class SliceControl {
     const hasTime = isUsedUp && !this.isEnded && elapsedMs < SLICES_IN_A_ROW * this.timeMaxMs;
     const mayGoOn = hasTime && ((!this.isFull && this.isInBatch()) || this.mayGoOn(isInTime));
     if (isUsedUp && !mayGoOn && this.hasMoved) return CHECK_SLICE_OVER;
-    const goesOn = mayGoOn && this.isFull;
-    if (goesOn) this.goOn();
+    const shouldExtend = mayGoOn && this.isFull;
+    if (shouldExtend) this.extendBounds();
     // If the bounds were extended, check again after one record so that the read-ahead size is updated.
-    this.checkAtRecords = this.records + (goesOn ? 1 : this.recordsBetweenChecks);
+    this.checkAtRecords = this.records + (shouldExtend ? 1 : this.recordsBetweenChecks);
     this.checkAtBytes = this.bytes + BYTES_BETWEEN_CHECKS;
     this.evaluationsLeft = EVALUATIONS_BETWEEN_CHECKS;
     return CHECK_GO_ON;
   }
 
   /** Extends the record and byte bounds by another slice. The time bound stays. */
-  private goOn(): void {
+  private extendBounds(): void {
     this.isExtended = true;
     this.recordsMax = this.records + this.bounds.recordsMax;
     this.bytesMax = this.bytes + this.bounds.bytesMax;

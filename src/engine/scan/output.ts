@@ -5,16 +5,16 @@
  *                    ├► counts (`count/counter.ts`)
  *                    └► Kafka batches (`fetch/filter-batcher.ts`)
  *
- * It takes a filter's matches and faults, and decides whether a record leaves and as which bytes. So whatever is to
- * rewrite records, or to hold one back after its verdict, belongs in `take` and nowhere else.
+ * `Output` gets a filter's matches and faults, and decides whether a record is delivered and with which bytes. So code
+ * that rewrites records, or holds one back after its verdict, belongs in `take` and nowhere else.
  *
  * Invariants:
  * - Pages and batches get a record's bytes and size only from here. They use the stored frame to count what was read.
- * - Counts are made of the bytes that would leave, so they show no hidden field.
- * - Pages and batches copy bytes that aren't the stored ones at once, so one buffer can serve every record.
- * - Nothing is allocated or copied for a record that leaves as it is stored.
- * - A filter that hides fields lets no stored byte of a fault out, whatever its policies are. Only its view of
- *   faults does.
+ * - Counts are made of the bytes that would be delivered, so they show no hidden field.
+ * - Pages and batches copy rewritten bytes immediately, so one buffer can serve every record.
+ * - Nothing is allocated or copied for a record that is delivered unchanged.
+ * - A filter that hides fields never delivers the stored bytes of a faulty record, whatever its policies are. Only its
+ *   view of faults does.
  */
 import {
   FAULT_HEADER,
@@ -45,28 +45,34 @@ import { policyFor } from './fault-policy.js';
  */
 export type Fate = FaultPolicy | 'reject';
 
-/** What decides about the records of one filter. */
+/** The settings of one filter that decide whether and how its records are delivered. */
 export interface OutputRules {
   readonly lowered: LoweredFilter;
-  /** Set if it has `as_table`. */
+  /** Set if the filter has `as_table`. */
   readonly table?: TableRewriter | undefined;
-  /** Set if it hides fields. */
+  /** Set if the filter hides fields. */
   readonly rewriter?: RecordRewriter | undefined;
-  /** True if its faults leave in place of its matches. */
+  /** True for a view of faults, which delivers the filter's faulty records instead of its matches. */
   readonly deliversFaults?: boolean | undefined;
-  /** True if a `pass` policy only brings faults to a search, which reports them. */
+  /** True in a search, where the `pass` policy serves to report faults and not to deliver them. */
   readonly passesToReport?: boolean | undefined;
 }
 
-/** A match is counted, or has to leave as a record, or waits for its schema to be fetched. */
+/**
+ * What the counter did with a match. `declined`: the match must be delivered as a record instead. `pending`: its schema
+ * must be fetched first.
+ */
 export type Counted = 'counted' | 'declined' | 'pending';
 
 export interface MatchCounter {
-  /** `isAsStored` says that the bytes are those of the program's current record. */
+  /** `isAsStored` is true if the record wasn't rewritten, so that the bytes are the program's current record. */
   take(bytes: Uint8Array, frame: Frame, isAsStored: boolean): Counted;
 }
 
-/** The stand-ins of a slice that get a detail from the plain decoder. That is slow, and reports show only the first. */
+/**
+ * How many stand-ins (see `deliverStandIn`) in a slice get an error detail. Finding the detail means decoding the
+ * record again, which is slow, and reports show only the first few.
+ */
 const EXPLAINED_STAND_INS_MAX = 20;
 
 const NO_BYTES = new Uint8Array(0);
@@ -74,20 +80,23 @@ const NO_FRAME = new Frame();
 
 const faultWriter = new FrameWriter();
 
-/** Each filter of a pass has its own. Its members describe the last record taken, until the pass moves on. */
+/**
+ * Each filter of a pass has its own `Output`. The fields describe the record last given to `take`, and are valid until
+ * the pass moves to another record.
+ */
 export class Output {
-  /** The record that leaves is `frame` in `bytes`. It has the layout of the stored one. */
+  /** The record to deliver is `frame` in `bytes`. It has the same format as the stored record. */
   bytes: Uint8Array = NO_BYTES;
   frame: Frame = NO_FRAME;
   /** Why the record is a fault. NO_REASON for a match. With SCHEMA_PENDING, it must be judged again. */
   reason: Reason = NO_REASON;
-  /** True if the record has passed into the counter, so that its bytes don't leave. */
+  /** True if the counter has counted the record, which is then not delivered. */
   isCounted = false;
   private readonly counter: MatchCounter | undefined;
   private readonly rules: OutputRules;
   private readonly factsOf: FactsOfFault;
   private stored: Frame = NO_FRAME;
-  /** Set if the filter selected the record, and the fault is this rewriter's. */
+  /** The rewriter that failed, if the filter selected the record but the record couldn't be rewritten. */
   private failed: TableRewriter | RecordRewriter | undefined;
   private standIns = 0;
 
@@ -97,17 +106,19 @@ export class Output {
     this.factsOf = factsOf;
   }
 
-  /** True if the record leaves as it is stored. Only then may its bytes be copied late, or be sent still compressed. */
+  /**
+   * True if the record is delivered unchanged. Only then may its bytes be copied later, or be sent still compressed.
+   */
   get isAsStored(): boolean {
     return this.frame === this.stored;
   }
 
-  /** True if its policy leaves faults out. */
+  /** True if the filter drops faulty records. */
   get dropsFaults(): boolean {
     return this.rules.lowered.faultPolicy === 'drop' && this.rules.deliversFaults !== true;
   }
 
-  /** Takes a match or a fault for the stored record `frame`. Rejections never get here. */
+  /** Decides the fate of the stored record `frame`, which is a match or a fault. Rejected records never get here. */
   take(outcome: Outcome, bytes: Uint8Array, frame: Frame): Fate {
     const fate = this.decide(outcome, bytes, frame);
     this.isCounted = false;
@@ -120,7 +131,7 @@ export class Output {
   }
 
   /** Says what is wrong with a record whose fate was `stop`. */
-  facts(): FaultFacts {
+  describeFault(): FaultFacts {
     const { lowered } = this.rules;
     if (this.failed === undefined) return this.factsOf(lowered, this.bytes, this.stored);
     const { part, detail } = this.failed;
@@ -133,11 +144,11 @@ export class Output {
   private decide(outcome: Outcome, bytes: Uint8Array, frame: Frame): Fate {
     this.stored = frame;
     this.failed = undefined;
-    this.leaveAs(bytes, frame);
+    this.deliverAs(bytes, frame);
     this.reason = verdictOf(outcome) === SELECTED ? this.rewrite(outcome) : reasonOf(outcome);
-    if (this.reason !== NO_REASON) this.leaveAs(bytes, frame);
-    if (this.rules.deliversFaults === true) return this.takeIfFault();
-    return this.reason === NO_REASON ? 'pass' : this.takeFault();
+    if (this.reason !== NO_REASON) this.deliverAs(bytes, frame);
+    if (this.rules.deliversFaults === true) return this.decideForFaultView();
+    return this.reason === NO_REASON ? 'pass' : this.applyFaultPolicy();
   }
 
   /** Fields are hidden last, so that a tombstone gets the hashed key of its row. */
@@ -149,43 +160,50 @@ export class Output {
 
   private rewriteWith(rewriter: TableRewriter | RecordRewriter, outcome: Outcome): Reason {
     const reason = rewriter.rewrite(this.bytes, this.frame, outcome);
-    if (reason === NO_REASON) this.leaveAs(rewriter.bytes, rewriter.frame);
+    if (reason === NO_REASON) this.deliverAs(rewriter.bytes, rewriter.frame);
     else this.failed = rewriter;
     return reason;
   }
 
-  private takeFault(): Fate {
+  private applyFaultPolicy(): Fate {
     const { lowered, table, rewriter } = this.rules;
-    // A filter that reads no payload doesn't notice that it is foreign.
+    // A filter that reads no payload can select a foreign record, which only the rewriter then notices. Drop it, unless
+    // `foreign_policy` is `pass`.
     if (this.failed !== undefined && !isDataFault(this.reason) && lowered.foreignPolicy !== 'pass') return 'drop';
     const fate = policyFor(lowered, this.reason);
-    if (fate === 'pass' && (table ?? rewriter) !== undefined) this.leaveAsStandIn();
+    if (fate === 'pass' && (table ?? rewriter) !== undefined) this.deliverStandIn();
     return fate;
   }
 
-  /** A search passes its faults in order to report them. It gets their place, and their `Diagnosis` as a JSON payload. */
-  private leaveAsStandIn(): void {
+  /**
+   * Replaces a faulty record with a *stand-in*, so that a search can report the fault without showing the stored bytes.
+   * The stand-in has the record's offset, and its payload is the `Diagnosis` as JSON, if there is one.
+   */
+  private deliverStandIn(): void {
     this.standIns += 1;
     const isExplained = this.reason === NOT_REWRITABLE || this.standIns <= EXPLAINED_STAND_INS_MAX;
-    const { detail, cause } = isExplained ? this.facts() : {};
+    const { detail, cause } = isExplained ? this.describeFault() : {};
     faultWriter.writeStandIn(this.bytes, this.stored, detail === undefined ? '' : JSON.stringify({ detail, cause }));
-    this.leaveAs(faultWriter.out.bytes, faultWriter.frame);
+    this.deliverAs(faultWriter.out.bytes, faultWriter.frame);
   }
 
-  /** For a view of faults (docs/contract/hidden-fields.md "A view of faults"). */
-  private takeIfFault(): Fate {
+  /**
+   * Decides for a view of faults: a faulty record is delivered with a header that names the reason, and a match is
+   * rejected (docs/contract/hidden-fields.md "A view of faults").
+   */
+  private decideForFaultView(): Fate {
     const { reason } = this;
-    // Nobody knows yet whether these are faults.
+    // Until the record's schema is found, it is unknown whether the record is faulty.
     if (reason === SCHEMA_PENDING) return 'stop';
-    if (reason === UNKNOWN_SCHEMA) return this.rules.passesToReport === true ? this.takeFault() : 'stop';
+    if (reason === UNKNOWN_SCHEMA) return this.rules.passesToReport === true ? this.applyFaultPolicy() : 'stop';
     if (!isDataFault(reason) && reason !== MISSING_SCHEMA) return 'reject';
     faultWriter.writeWithHeader(this.bytes, this.stored, FAULT_HEADER, REASON_NAMES[reason]);
-    this.leaveAs(faultWriter.out.bytes, faultWriter.frame);
+    this.deliverAs(faultWriter.out.bytes, faultWriter.frame);
     this.reason = NO_REASON;
     return 'pass';
   }
 
-  private leaveAs(bytes: Uint8Array, frame: Frame): void {
+  private deliverAs(bytes: Uint8Array, frame: Frame): void {
     this.bytes = bytes;
     this.frame = frame;
   }

@@ -106,7 +106,7 @@ export class RecordLoop {
       }
       this.cursorStatus = cursor.next();
       if (this.cursorStatus !== CURSOR_FRAME) return CHECK_GO_ON;
-      control.passed(frame.frameEnd - frame.frameStart);
+      control.countFrames(frame.frameEnd - frame.frameStart);
       if (isLocating) {
         this.noteLast();
         if (this.isFile && control.isCheckDue) this.setReadAhead();
@@ -161,7 +161,7 @@ export class RecordLoop {
         } else if (activeFilters.take(filter, outcome, bytes, frame, this.place) === 'pending') {
           this.awaitSchema(filter);
         }
-        control.evaluatedOn(frame.frameEnd - frame.frameStart, program.work);
+        control.countEvaluationOn(frame.frameEnd - frame.frameStart, program.work);
       }
       const unvalidated = only === ANY_FILTER ? program.unvalidated : 0;
       activeFilters.passed(frame, this.place, 1, frame.frameEnd - frame.frameStart, unvalidated);
@@ -204,7 +204,7 @@ export class RecordLoop {
       return true;
     }
     // The bounds of a slice count what was read, which is only one row.
-    control.passed(rows.frameEnds[read]! - rows.frameStarts[read]!);
+    control.countFrames(rows.frameEnds[read]! - rows.frameStarts[read]!);
     if (!isExamined) return true;
     const bytes = rows.frameEnds[end - 1]! - rows.frameStarts[row]!;
     this.noteFrame();
@@ -236,7 +236,7 @@ export class RecordLoop {
     const { table, next: from } = cursor.rows;
     const ahead = cursor.rowsAhead;
     if (table === null || ahead === 0) return false;
-    const most = activeFilters.rowsUntilChange(table, from, control.rowsUntilCheck(table, from, from + ahead));
+    const most = activeFilters.rowsUntilChange(table, from, control.findNextCheckRow(table, from, from + ahead));
     const end = this.until === null ? most : this.until.firstRow(table, from, most);
     const count = end > from ? program.skipRejected(table, cursor.bytes, from, end) : 0;
     // If skipping stopped early, the next record needs a full evaluation. So do most that the prefilter lets through.
@@ -244,14 +244,14 @@ export class RecordLoop {
     if (count === 0) return false;
     const bytes = cursor.rows.bytesOf(from, from + count);
     cursor.takeRows(count);
-    control.passed(bytes, count);
+    control.countFrames(bytes, count);
     const evaluated = program.evaluatedInSkipping;
     const skipped = activeFilters.activeCount * count - evaluated;
     if (program.ruledOut > 0) context.counters.skippedByPrefilter += skipped;
     else context.counters.skippedByIndex += skipped;
     this.noteFrame();
     activeFilters.passed(cursor.frame, this.place, count, bytes, program.unvalidated);
-    if (evaluated > 0) control.evaluated(evaluated);
+    if (evaluated > 0) control.countEvaluations(evaluated);
     if ((this.isFile || program.ruledOut > 0) && control.isCheckDue) this.setReadAhead();
     return true;
   }

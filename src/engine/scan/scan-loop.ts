@@ -31,7 +31,7 @@ export interface PassDeps extends RecordLoopDeps {
   openSegment(index: number): SegmentSource;
   /** The current chunk of the log, if the scan reads from a broker. */
   readonly chunk: LogChunk | undefined;
-  /** The filters were moved past the offsets below this one before the slice began. */
+  /** The log's first offset. Before the slice began, filters that were behind it were moved up to it. */
   readonly logStart: number;
   readonly columns: SliceColumns | undefined;
 }
@@ -50,7 +50,7 @@ export class ScanPass {
   private readonly opened: ScanCursorState['opened'];
   /** The index of the current segment. */
   private segment: number;
-  /** Its bytes, while it is open. */
+  /** The bytes of the current segment, or null while no segment is open. */
   private source: SegmentSource | null = null;
   /** Where the next record is read. While a segment is open, the cursor is ahead of this. */
   private mark: CursorMark;
@@ -59,7 +59,7 @@ export class ScanPass {
   private readonly isInChunks: boolean;
   /** The chunk being read. Undefined once it is used up and the next one must be fetched. */
   private chunk: LogChunk | undefined;
-  /** The stored bytes that the filters' budgets still allow, as far as that is known. */
+  /** How many stored bytes the filters' budgets still allow. Infinity until a chunk has been read. */
   private nextChunkBytesMax = Infinity;
 
   constructor(deps: PassDeps, state: ScanCursorState) {
@@ -106,7 +106,7 @@ export class ScanPass {
     };
   }
 
-  /** The chunk to fetch for the next slice, if this one used up its chunk of a broker's log. Read it after `run`. */
+  /** The chunk to fetch for the next slice, if this slice has used up its chunk. Valid only after `run`. */
   get wanted(): ChunkWanted | undefined {
     if (!this.needsChunk || !this.isRunning) return undefined;
     const from = this.mark.previousOffset + 1;
@@ -172,7 +172,7 @@ export class ScanPass {
     return true;
   }
 
-  /** Stops all filters if the scan was cancelled or is past its deadline. If only the slice is over, they go on. */
+  /** Stops all filters if the scan was cancelled or is past its deadline. The end of a slice stops no filter. */
   private stopFiltersOn(check: CheckResult): void {
     if (check === CHECK_CANCELLED) this.deps.activeFilters.stopAll({ stop: 'cancelled' });
     else if (check === CHECK_DEADLINE) this.deps.activeFilters.stopAll({ stop: 'deadline' });
@@ -185,14 +185,17 @@ export class ScanPass {
   }
 
   /**
-   * True while the cursor is among deleted records. A filter that starts at `first` must not follow it there, or the
-   * next slice would report the remaining deleted offsets as missed.
+   * True while the cursor is below the log's start, among deleted records. Filters must not advance to such an offset.
+   * Otherwise the next slice would tell a filter that starts at `first` that it missed the remaining deleted offsets.
    */
   private get isBeforeLogStart(): boolean {
     return this.deps.cursor.reachedOffset + 1 < this.deps.logStart;
   }
 
-  /** True if retention went on between two of a caller's segments. The next slice then counts what the filters miss. */
+  /**
+   * True if the current segment reports a later log start than this slice began with, because retention deleted records
+   * while the caller read its segments. The slice then ends, and the next slice counts the missed offsets.
+   */
   private get hasLogStartMoved(): boolean {
     const { context, logStart } = this.deps;
     return this.phase === 'scan' && (context.spec.segments[this.segment]?.logStart ?? 0) > logStart;
@@ -202,7 +205,7 @@ export class ScanPass {
   private openNextSegment(): boolean {
     if (this.needsChunk) return false;
     const { cursor, context, program } = this.deps;
-    const lowestWanted = this.lowestWantedOffset();
+    const lowestWanted = this.findLowestWantedOffset();
     this.skipUnwantedSegments(lowestWanted);
     const opened = this.opened[this.segment] ?? null;
     if (opened === null || this.hasLogStartMoved) return false;
@@ -212,7 +215,7 @@ export class ScanPass {
     this.records.begin(this.segment, source, this.isInChunks);
     openCursor(cursor, context.spec, this.segment, source, opened, this.mark, lowestWanted);
     cursor.prefilter = program.prefilterFor();
-    this.records.blocks = this.columnBlocksOf(source, opened);
+    this.records.blocks = this.createColumnBlocks(source, opened);
     context.frontier = Math.max(context.frontier, cursor.announcedOffset);
     return true;
   }
@@ -220,15 +223,15 @@ export class ScanPass {
   private skipUnwantedSegments(lowestWanted: number): void {
     const { segments } = this.deps.context.spec;
     while (this.segment < segments.length && this.maySkipSegment(lowestWanted)) {
-      // Move the offset past a skipped segment of a listing, so that skipping it isn't mistaken for a gap.
+      // If the skipped segment's end is known, advance the offset to it, so that the skip isn't mistaken for a gap.
       const lastOffset = (segments[this.segment]!.endsBefore ?? 0) - 1;
       this.moveToNextSegment(Math.max(this.mark.previousOffset, lastOffset));
     }
   }
 
   /**
-   * True if no filter wants a record of the current segment. But if the slice before ended right after its last record,
-   * the rest is still read, because damage or the remains of a crash may follow.
+   * True if no filter wants a record of the current segment. Exception: if the previous slice ended right after the
+   * segment's last record, the remaining bytes are still read, because they may be damaged or torn by a crash.
    */
   private maySkipSegment(lowestWanted: number): boolean {
     if (!this.opened[this.segment]) return true;
@@ -238,8 +241,8 @@ export class ScanPass {
     return !isAfterLastRecord && isBelow(segment, lowestWanted);
   }
 
-  /** Returns null if the segment that was just opened can't have columns, or if nothing is judged yet. */
-  private columnBlocksOf(source: SegmentSource, opened: OpenedSegment): SegmentBlocks | null {
+  /** Returns the column blocks of the segment just opened. Null if it can't have columns, and in the `locate` phase. */
+  private createColumnBlocks(source: SegmentSource, opened: OpenedSegment): SegmentBlocks | null {
     const { columns, context, cursor } = this.deps;
     if (columns === undefined || this.phase === 'locate') return null;
     const keyed = columns.keyed(context.spec, this.segment, source, opened);
@@ -277,8 +280,8 @@ export class ScanPass {
     this.mark = { position: 0, ordinal: INSIDE_A_BATCH, previousOffset };
   }
 
-  /** Returns the segment with this index if the pass has it open. Opening a file again takes a dozen system calls. */
-  openSourceOf(segment: number): SegmentSource | null {
+  /** Returns this segment's source if it is the open one. Opening the file again would take a dozen system calls. */
+  findOpenSource(segment: number): SegmentSource | null {
     return segment === this.segment ? this.source : null;
   }
 
@@ -291,7 +294,7 @@ export class ScanPass {
   /** The cursor stepped over bytes without records. `tornBytes` of them were left by a crash, and pages report those. */
   private handleGap(tornBytes: number): void {
     const { control, cursor, activeFilters } = this.deps;
-    control.skipped();
+    control.noteSkip();
     if (this.phase === 'locate' || tornBytes <= 0) return;
     const nextOffset = Math.max(cursor.reachedOffset + 1, cursor.options.firstOffset ?? 0);
     activeFilters.passTorn(tornBytes, nextOffset);
@@ -305,7 +308,7 @@ export class ScanPass {
     else activeFilters.stopAll({ stop: 'end_of_visible', torn_bytes: tornBytes });
   }
 
-  /** The last record is known now. Goes back to it, or further if another filter starts earlier. */
+  /** Ends the `locate` phase. Moves back to the last record, or further back if another filter starts earlier. */
   private beginScanPhase(): void {
     const { activeFilters, context } = this.deps;
     const { last } = this.records;
@@ -313,12 +316,12 @@ export class ScanPass {
     this.phase = 'scan';
     if (this.chunk === undefined) {
       activeFilters.startAtLast(hasFoundLast ? last.offset : 0);
-      const allStartAtLast = hasFoundLast && this.lowestWantedOffset() >= last.offset;
+      const allStartAtLast = hasFoundLast && this.findLowestWantedOffset() >= last.offset;
       this.segment = allStartAtLast ? last.segment : 0;
       this.mark = allStartAtLast ? { ...last.mark } : firstMark(context.spec);
     } else {
       activeFilters.startAtLast(hasFoundLast ? last.offset : Math.max(this.chunk.end - 1, 0));
-      this.askForChunkAfter(this.lowestWantedOffset() - 1);
+      this.askForChunkAfter(this.findLowestWantedOffset() - 1);
     }
     activeFilters.gather(this.mark.previousOffset);
   }
@@ -326,8 +329,9 @@ export class ScanPass {
   private handleDamage(): void {
     const { cursor, activeFilters, context } = this.deps;
     cursor.saveNext(this.mark);
-    // The filters that wanted this segment have stopped. A new slice would skip it, and the reply must be the same.
-    if (this.maySkipSegment(this.lowestWantedOffset())) {
+    // Ignore the damage if all filters that wanted this segment have stopped. A new slice would skip the segment, and
+    // the reply must not depend on where slices end.
+    if (this.maySkipSegment(this.findLowestWantedOffset())) {
       this.closeSegment();
       return;
     }
@@ -342,7 +346,7 @@ export class ScanPass {
     this.damage = problem;
   }
 
-  private lowestWantedOffset(): number {
+  private findLowestWantedOffset(): number {
     return this.deps.activeFilters.lowestWanted(OFFSET_MAX);
   }
 }

@@ -81,7 +81,7 @@ export interface SliceDeps {
   readonly pageMemory?: PageMemory | undefined;
   /** The writer schemas of the folder; default none. */
   readonly schemas?: readonly IdentifiedSchema[];
-  /** Those of the registry, until a task names another. */
+  /** The options of the schema registry. They apply until a task names another registry. */
   readonly schemaOptions?: SchemaOptions | undefined;
   /** As `WorkerSetup.batchBytesMax`. */
   readonly batchBytesMax?: number;
@@ -100,7 +100,7 @@ export interface SliceDeps {
     task: Pick<SliceTask, 'inline' | 'chunk'>,
     before: OpenedBefore | null,
   ): SegmentSource;
-  /** Called with any exception other than a `Refusal`. That is a bug of ours, and is answered as `backend`. */
+  /** Called with any exception other than a `Refusal`. Such an exception is a bug, and the client gets `backend`. */
   onFault(fault: unknown): void;
   /**
    * Returns true while another task waits for a worker. If none does, slices with nothing to send are merged, up to four
@@ -152,9 +152,9 @@ export class SliceRunner {
   private readonly columns: WorkerColumns | undefined;
   private readonly buffers: PageBuffers;
   private readonly warnings: ScanWarnings;
-  /** That of the current slice. */
+  /** Counts the matches of the current slice, if the scan has `countBy`. */
   private counter: Counter | undefined;
-  /** The memory of a progress table that has stayed in this worker. */
+  /** The buffer of a finished scan's progress table, kept so that the next sparse scan can reuse it. */
   private spareTable: ArrayBuffer | undefined;
 
   constructor(deps: SliceDeps) {
@@ -177,7 +177,7 @@ export class SliceRunner {
     this.warnings = new ScanWarnings(this.compiler);
   }
 
-  /** Runs one slice, with `explainer` if given. `adapt` may point the scan elsewhere. Throws only if memory runs out. */
+  /** Runs one slice. `adapt` may change the compiled scan before it runs. Throws only if memory runs out. */
   run(
     task: SliceTask,
     explainer?: SliceExplainer,
@@ -222,18 +222,18 @@ export class SliceRunner {
     const { clock, continuationKeys } = this.deps;
     const { scan, sources, counters, startedAtMs } = begun;
     scan.stages.reset();
-    const { state, refused } = task.state === null ? this.firstState(sources, scan) : { state: task.state };
+    const { state, refused } = task.state === null ? this.createFirstState(sources, scan) : { state: task.state };
     const sparse = scan.spec.isSparse && new SparseReply(scan.spec);
-    // An error frame of a sparse reply has no continuation for a filter without a page.
+    // Error frames need a continuation for filters that have no page yet, except in a sparse reply.
     const atStart = task.state === null && sparse === undefined ? new ProgressTable(state.table.slice()) : null;
     const table = new ProgressTable(state.table);
     if (sparse !== undefined && task.state !== null) checkStillCompiles(scan, table);
-    const spec = specOfChunk(scan.spec, task);
+    const spec = applyChunkToSpec(scan.spec, task);
     const logStart = task.chunk?.logStart ?? logStartAt(spec, state.cursor.phase === 'scan' ? state.cursor.segment : 0);
     table.skipDeleted(logStart);
     const { search } = scan.spec;
-    const sampled = this.sampleOnce(task, begun, spec, state, table);
-    // A search tells its hints at its end, and a stream in its first frame if it can. The others wait for a page.
+    const sampled = this.sampleHintsOnce(task, begun, spec, state, table);
+    // A search reports hints at its end. A stream's first slice puts them in the first frame. Others go in a page.
     const beginHints = task.state === null && spec.framed && !search ? sampled : undefined;
     const pageHints: FilterHints | undefined = sampled && (search || beginHints) ? new Map() : (sampled ?? state.hints);
     const sampledForHints = new Map<number, number>();
@@ -247,15 +247,15 @@ export class SliceRunner {
       isInBatch: () => this.cursor.isInBatch && (search !== undefined || this.cursor.readsFile),
       ...(explainer === undefined
         ? {
-            ...checkInterval(this.deps),
-            mayGoOn: (isInTime) => this.mayGoOn(context, activeFilters, task.bounds, isInTime),
+            ...pickCheckInterval(this.deps),
+            mayGoOn: (isInTime) => this.mayExtendSlice(context, activeFilters, task.bounds, isInTime),
             isCutShort: hasLongSlices(spec) ? this.deps.isUrgentlyAwaited : undefined,
           }
         : EVERY_RECORD),
     });
     let bufferedBytes = 0;
     const frameFormat = frameFormatOf(state.cursor.opened, scan.spec.segments);
-    this.counter = this.counterOf(scan, frameFormat, control);
+    this.counter = this.createCounter(scan, frameFormat, control);
     const context: SliceContext = {
       spec,
       limits: this.compiler.limits,
@@ -281,7 +281,7 @@ export class SliceRunner {
         return this.warnings.ofPage(scan, filter, state.cursor.opened, pageHints);
       },
       hasPageWarnings: (filter) => pageHints?.has(filter) === true || hasWrongChecksum(),
-      proofOf: this.prover(sources, scan, state.cursor.opened, (segment) => pass.openSourceOf(segment)),
+      proofOf: this.createProver(sources, scan, state.cursor.opened, (segment) => pass.findOpenSource(segment)),
       nowMs: () => clock.nowMs(),
     };
     const inner = explainer?.program(scan, this.cursor) ?? scan.program;
@@ -294,7 +294,7 @@ export class SliceRunner {
     const activeFilters = new ActiveFilters(entries, context, program, table, state.pages);
     // Pages left open by earlier slices count toward the memory limit too. Matches that are counted take none.
     if (this.counter === undefined) bufferedBytes = activeFilters.bufferedBytes;
-    // An explainer has to see the rejected records too, and a search and `until` their times, which columns don't have.
+    // Columns skip rejected records. An explainer must see those records, and a search or `until` needs their times.
     const mayJump = treatment === undefined && spec.until === undefined;
     const columns = mayJump && this.columns !== undefined ? new SliceColumns(this.columns, scan.columns) : undefined;
     const pass: ScanPass = new ScanPass(
@@ -314,8 +314,9 @@ export class SliceRunner {
     const examinedBefore = entries.map((_, filter) => table.examined(filter));
     if (task.isBrokenOff === true) activeFilters.breakOff({ stop: 'flushed' });
     pass.run();
-    if (control.isOverworked && activeFilters.someHasExamined) activeFilters.stopAll(OVERWORKED);
-    // Columns and explanations read more than verdicts need. A scan must not depend on the registry for that.
+    if (control.isOverworked && activeFilters.someHasExamined) activeFilters.stopAll(WORK_LIMIT_STOP);
+    // Columns and explanations may ask for schemas that no verdict needs. Forget those requests, so that the scan
+    // doesn't depend on the registry for them.
     if (!pass.awaitsSchema) this.compiler.schemaCache.takeWanted();
     if (scan.spec.flushes && pass.isRunning) activeFilters.flush(OPEN_PAGES_BYTES_MAX);
     if (this.counter !== undefined && pass.isRunning) activeFilters.flushRuns(OPEN_RUNS_MAX);
@@ -331,7 +332,7 @@ export class SliceRunner {
     return {
       pages: context.pages,
       ...(sampledForHints.size > 0 && { sampledForHints }),
-      ...(task.state === null && { begin: this.beginOf(scan, beginHints) }),
+      ...(task.state === null && { begin: this.buildBeginEntries(scan, beginHints) }),
       ...(sparse && { sparse: sparse.result(refused) }),
       ...(searching && {
         times: {
@@ -341,8 +342,11 @@ export class SliceRunner {
       }),
       state: {
         ...(sparse !== undefined && task.state === null && !pass.isRunning
-          ? this.withoutTable(changes, table)
-          : { changes: atStart === null ? changes : this.withStartTokens(changes, scan, atStart), table: table.cells }),
+          ? this.finishAndKeepTable(changes, table)
+          : {
+              changes: atStart === null ? changes : this.addStartContinuations(changes, scan, atStart),
+              table: table.cells,
+            }),
         cursor: pass.save(),
         pages: activeFilters.savePages(),
         ...(pageHints && pass.isRunning && { hints: pageHints }),
@@ -356,8 +360,8 @@ export class SliceRunner {
     };
   }
 
-  /** Returns undefined unless this is the scan's first slice with records. A broker's records come with a chunk. */
-  private sampleOnce(
+  /** Samples records for hints, but only in the scan's first slice that has records (from a broker: a chunk). */
+  private sampleHintsOnce(
     { chunk, deadlineAtMs }: SliceTask,
     { scan, sources }: BegunSlice,
     spec: ScanSpec,
@@ -369,7 +373,7 @@ export class SliceRunner {
     return this.sampler.hintsFor({ scan, spec, table, cursor, deadlineAtMs, look });
   }
 
-  private beginOf(scan: CompiledScan, hints: FilterHints | undefined): NonNullable<SliceReply['begin']> {
+  private buildBeginEntries(scan: CompiledScan, hints: FilterHints | undefined): NonNullable<SliceReply['begin']> {
     const { boundsOf: verdict } = scan.spec;
     const policies = this.warnings.policiesAtStart(scan, hints);
     if (verdict === undefined) return policies;
@@ -378,7 +382,7 @@ export class SliceRunner {
     );
   }
 
-  private counterOf(scan: CompiledScan, format: FrameFormat, control: SliceControl): Counter | undefined {
+  private createCounter(scan: CompiledScan, format: FrameFormat, control: SliceControl): Counter | undefined {
     const { spec, slotRows } = scan;
     if (spec.countBy === undefined) return undefined;
     const { compiler } = this;
@@ -398,14 +402,14 @@ export class SliceRunner {
    * Returns the state after the only slice of a sparse scan, and keeps the table for the next scan. PERF: the table of
    * 1,000 filters has 400 kB. A new one for each request makes both threads spend half their time collecting garbage.
    */
-  private withoutTable(changes: FilterChange[], table: ProgressTable): Pick<ScanState, 'changes' | 'table'> {
+  private finishAndKeepTable(changes: FilterChange[], table: ProgressTable): Pick<ScanState, 'changes' | 'table'> {
     this.spareTable = table.cells.buffer;
     const withTotals = changes.map((change) => ({ ...change, totals: table.totals(change.filter) }));
     return { changes: withTotals, table: new Float64Array(0) };
   }
 
-  /** Adds a continuation at its start for each filter that closed no page in the first slice. */
-  private withStartTokens(
+  /** For each filter that closed no page in the first slice, adds a continuation that points at the filter's start. */
+  private addStartContinuations(
     changes: FilterChange[],
     { spec, entries }: CompiledScan,
     table: ProgressTable,
@@ -420,8 +424,8 @@ export class SliceRunner {
     return [...starts, ...changes];
   }
 
-  /** True if returning to the main thread would be pointless: no task needs the worker yet, and no page has to leave yet. */
-  private mayGoOn(
+  /** True if the slice may run past its bounds, because no other task needs the worker and no page must be sent yet. */
+  private mayExtendSlice(
     { spec, pages }: SliceContext,
     activeFilters: ActiveFilters,
     bounds: SliceBounds,
@@ -433,13 +437,13 @@ export class SliceRunner {
     if (!mayKeepWorker) return false;
     if (pages.length > 0 && !(isInTime && isAlone && mayHoldPages(spec, pages, bounds))) return false;
     if (spec.flushes && activeFilters.holdsFirstMatch) return false;
-    // All workers are busy. Without this, the main thread may wait for a core before it even sees a quiet shard's request.
+    // All workers are busy, so yield the core. Otherwise the main thread may get no core to read new requests.
     if (!isAlone) yieldCore?.();
     return true;
   }
 
   /** Checks the continuations, opens every segment that may be read, and finds where to start. */
-  private firstState(sources: SliceSources, scan: CompiledScan): { state: ScanState; refused?: RefusedFilter[] } {
+  private createFirstState(sources: SliceSources, scan: CompiledScan): { state: ScanState; refused?: RefusedFilter[] } {
     const { starts, refused } = findStarts(scan, this.deps.continuationKeys);
     const table = ProgressTable.startingAt(starts, scan.spec.isSparse && this.spareTable);
     if (table.cells.buffer === this.spareTable) this.spareTable = undefined;
@@ -454,7 +458,7 @@ export class SliceRunner {
     checkStartTimes(scan.spec, starts, opened, refused);
     for (const { filter } of refused) table.stop(filter);
     const placed =
-      seeksLast || isInChunks(scan.spec) ? undefined : this.placeByHint(sources, scan, starts, lowest, opened);
+      seeksLast || isInChunks(scan.spec) ? undefined : this.findHintedPosition(sources, scan, starts, lowest, opened);
     const state: ScanState = {
       changes: [],
       cursor: {
@@ -471,10 +475,10 @@ export class SliceRunner {
   }
 
   /**
-   * Returns the position hinted at by the continuation with the lowest start, if the frame there is the last classified
-   * one or the next to read.
+   * Returns where to resume, from the position hint in the continuation with the lowest start. Returns undefined unless
+   * the record at that position is the last one that was classified, or the next one to read.
    */
-  private placeByHint(
+  private findHintedPosition(
     sources: SliceSources,
     scan: CompiledScan,
     starts: readonly RowStart[],
@@ -497,12 +501,12 @@ export class SliceRunner {
     });
   }
 
-  /** Makes the proofs of a slice. Each is made once, because many filters may stop at the same record. */
-  private prover(
+  /** Returns a function that makes proofs (`hint-proof.ts`). It caches them, as many filters may stop at one record. */
+  private createProver(
     sources: SliceSources,
     scan: CompiledScan,
     opened: ScanCursorState['opened'],
-    openSourceOf: (segment: number) => SegmentSource | null,
+    findOpenSource: (segment: number) => SegmentSource | null,
   ): SliceContext['proofOf'] {
     const proofs = new Map<number, number>();
     return ({ segment, position }, offset) => {
@@ -510,7 +514,7 @@ export class SliceRunner {
       if (before === null || !needsProof(before, position)) return undefined;
       if (proofs.has(offset)) return proofs.get(offset);
       const prove = (source: SegmentSource): number => proofOf(source, scan.spec.segments[segment]!, position, offset);
-      const open = openSourceOf(segment);
+      const open = findOpenSource(segment);
       const proof = open === null ? sources.look(segment, before, prove) : prove(open);
       proofs.set(offset, proof);
       return proof;
@@ -530,7 +534,10 @@ function mayHoldPages(spec: ScanSpec, pages: readonly PageOut[], { recordsMax, b
   return heldBytes < HELD_PAGES_BYTES_MAX && pages.every(({ stop }) => stop === 'filled');
 }
 
-/** If this worker refuses a filter that the worker of the first slice has started, the filter must not just match nothing. */
+/**
+ * Throws if a running filter doesn't compile here, although it did in the first slice's worker. Otherwise that filter
+ * would silently match nothing.
+ */
 function checkStillCompiles({ entries }: CompiledScan, table: ProgressTable): void {
   entries.forEach(({ refusal }, filter) => {
     if (refusal !== undefined && table.isRunning(filter)) throw new Refusal(refusal);
@@ -538,7 +545,7 @@ function checkStillCompiles({ entries }: CompiledScan, table: ProgressTable): vo
 }
 
 /** Copies the log's start, end and aborted transactions from a broker's chunk into the spec's segment. */
-function specOfChunk(planned: ScanSpec, { chunk, epochs }: Pick<SliceTask, 'chunk' | 'epochs'>): ScanSpec {
+function applyChunkToSpec(planned: ScanSpec, { chunk, epochs }: Pick<SliceTask, 'chunk' | 'epochs'>): ScanSpec {
   const spec = epochs === undefined ? planned : { ...planned, log: { ...planned.log, epochs } };
   if (chunk === undefined) return spec;
   const { logStart, end, aborted } = chunk;
@@ -546,12 +553,12 @@ function specOfChunk(planned: ScanSpec, { chunk, epochs }: Pick<SliceTask, 'chun
   return { ...spec, segments: spec.segments.map((log) => Object.assign({}, log, ofChunk)) };
 }
 
-/** Only a search has a bound on work. It goes on from there as from any other budget of a window. */
-const OVERWORKED = { stop: 'budget', budget: 'examined_bytes' } as const;
+/** The stop when a search reaches `workMax`. The search then continues as it does after any exhausted budget. */
+const WORK_LIMIT_STOP = { stop: 'budget', budget: 'examined_bytes' } as const;
 
 const EVERY_RECORD = { recordsBetweenChecks: 1 };
 
-function checkInterval({ recordsBetweenChecks }: SliceDeps): { recordsBetweenChecks?: number } {
+function pickCheckInterval({ recordsBetweenChecks }: SliceDeps): { recordsBetweenChecks?: number } {
   return recordsBetweenChecks === undefined ? {} : { recordsBetweenChecks };
 }
 
@@ -562,7 +569,7 @@ function countSlice(counters: SliceCounters, control: SliceControl, { stages }: 
   const { stagesMs } = counters;
   stagesMs.read = stages.readMs;
   stagesMs.decode = stages.decodeMs;
-  // The rest went to frames, header blocks and programs. On tiny slices the sampled decode time may overshoot.
+  // All remaining time counts as evaluation. The decode time is sampled, so on tiny slices it may exceed the total.
   stagesMs.evaluate = Math.max(0, sliceMs - counters.compileMs - stagesMs.read - stagesMs.decode - stagesMs.encode);
 }
 

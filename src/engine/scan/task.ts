@@ -358,8 +358,8 @@ export interface TestTask {
 }
 
 /**
- * A slice of a `preview` or `diff` (docs/contract/scan-protocol.md §2): a one-filter scan in which the oracle evaluates
- * the records. The filter is in the slice's spec; for a diff that is entry `a`.
+ * A slice of a `preview` or `diff` (docs/contract/scan-protocol.md §2): a one-filter scan in which the reference
+ * evaluator evaluates the records. The filter is in the slice's spec; for a diff that is entry `a`.
  */
 export type ExplainTask = ExplainTasks[keyof ExplainTasks];
 

@@ -3,8 +3,8 @@
  * the filters of all its subscribers with every few records, and they rarely change.
  *
  * Invariants:
- * - A remembered list is always the same frozen array, and no other `filters` is frozen. So whatever follows from the
- *   list alone, such as its check against the schema, can be cached in a `WeakMap`.
+ * - A remembered list is always the same frozen array, and no other `filters` is frozen. So any result that depends on
+ *   the list alone, such as its check against the schema, can be cached in a `WeakMap`.
  * - A list is found only for the caller that sent it, and only in the same encoding.
  */
 import { copyBytes } from '../../core/copy-bytes.js';
@@ -17,14 +17,17 @@ import {
 } from '../../core/limits/service-limits.js';
 import { type FilterListRange, isLocated, type LocatedFilters } from '../../api/filter-list-range.js';
 
-/** A list is found if at most this many bytes of the body come before it, or at most this many after it. */
+/**
+ * A body is only searched near its ends. A list is found if at most this many bytes come before it, or at most this
+ * many after it.
+ */
 const MARGIN_BYTES = 16 * 1024;
 
 const NAME = Buffer.from('filters');
-/** What lies between the name and its list in JSON. In MessagePack the list follows at once. */
+/** The JSON text between the key `filters` and its array. In MessagePack, the array directly follows the key. */
 const JSON_GAP = /^"\s*:\s*(?=\[)/;
 const JSON_GAP_BYTES_MAX = 32;
-/** Bounds each search, because payloads may have the name too. */
+/** How many occurrences of "filters" one search tries. Payloads in the body may contain that word too. */
 const NAMES_TRIED_MAX = 16;
 
 /** A list's text is in memory as bytes, as strings of up to two bytes a character, and twice more in its plan. */
@@ -32,10 +35,13 @@ const MEMORY_PER_BYTE = 5;
 /** The header of an object or a string, and the pointer to it. */
 const MEMORY_PER_VALUE = 80;
 
-/** A list that has come again counts as stable until this many new lists have come without it. */
+/**
+ * A list that was sent again is *stable*, and evicted last, until this many new lists have been cached since its last
+ * use.
+ */
 const STABLE_FOR_NEW_LISTS = 256;
 
-/** Who sent a body, and how. */
+/** Who sent a request body, and in which encoding. */
 export interface Sender {
   /** Undefined if authentication is off. */
   readonly identity: string | undefined;
@@ -47,11 +53,14 @@ interface KnownList extends Sender {
   readonly values: number;
   readonly entries: readonly unknown[];
   readonly memoryBytes: number;
-  /** The list is stable while the count of new lists is below this. */
+  /** The list is stable while `#newLists` is below this number. */
   stableUntil: number;
 }
 
-/** A known list whose bytes are in a body. Only the body's reader can tell whether they are its `filters`. */
+/**
+ * A known list whose bytes occur in a body. Only the body's parser can tell whether they are the `filters` member, or
+ * just part of a payload.
+ */
 export interface FoundList {
   readonly list: KnownList;
   readonly range: FilterListRange;
@@ -64,7 +73,7 @@ export class KnownFilters {
   #newLists = 0;
 
   find(body: Buffer, sender: Sender): FoundList | undefined {
-    const lists = this.#listsOf(sender).filter(({ bytes }) => bytes.length < body.length);
+    const lists = this.#findListsOf(sender).filter(({ bytes }) => bytes.length < body.length);
     if (lists.length === 0) return undefined;
     const lengths = lists.map(({ bytes }) => bytes.length).toSorted((one, other) => one - other);
     const lateFrom = Math.max(MARGIN_BYTES - NAME.length, body.length - lengths.at(-1)! - MARGIN_BYTES);
@@ -75,8 +84,9 @@ export class KnownFilters {
   }
 
   /**
-   * Gives a body that was read with a `FilterListHint` its final `filters`: the known list if the reader has skipped
-   * that, and otherwise the entries that were read, which are remembered if that is worthwhile.
+   * Sets the final `filters` of a body that was parsed with a `FilterListHint`. If the parser skipped a known list,
+   * `filters` becomes that list. Otherwise it becomes the parsed entries, which are cached if their number and size are
+   * within the limits.
    */
   resolve(decoded: unknown, body: Buffer, sender: Sender, found: FoundList | undefined): void {
     const request = decoded as { filters?: unknown } | null;
@@ -85,12 +95,12 @@ export class KnownFilters {
     request.filters = filters.isSkipped ? this.#reuse(found!.list) : this.#remember(filters, body, sender);
   }
 
-  /** The most recently used list comes first. */
-  #listsOf({ identity, isMsgpack }: Sender): KnownList[] {
+  /** Returns the sender's lists, the most recently used one first. */
+  #findListsOf({ identity, isMsgpack }: Sender): KnownList[] {
     return [...this.#lists].filter((list) => list.identity === identity && list.isMsgpack === isMsgpack).toReversed();
   }
 
-  /** The list may have been evicted while a worker read the body. */
+  /** Marks a list as used and returns its entries. The list may have been evicted while a worker parsed the body. */
   #reuse(list: KnownList): readonly unknown[] {
     list.stableUntil = this.#newLists + STABLE_FOR_NEW_LISTS;
     if (this.#lists.delete(list)) this.#lists.add(list);
@@ -105,8 +115,8 @@ export class KnownFilters {
     // A body that was transferred to a worker is empty here.
     if (memoryBytes > KNOWN_LIST_MEMORY_BYTES_MAX || body.length === 0) return entries;
     const given = body.subarray(position, position + length);
-    // The search may have missed the list, or a concurrent request may have brought it.
-    const same = this.#listsOf(sender).find(({ bytes }) => bytes.length === length && bytes.equals(given));
+    // The list may be cached already: `find` may have missed it, or a concurrent request may have added it.
+    const same = this.#findListsOf(sender).find(({ bytes }) => bytes.length === length && bytes.equals(given));
     if (same !== undefined) return this.#reuse(same);
     const bytes = Buffer.allocUnsafeSlow(length);
     copyBytes(given, bytes, 0);
@@ -151,14 +161,14 @@ function findBetween(
     const gap = isMsgpack ? '' : JSON_GAP.exec(body.toString('latin1', at, at + JSON_GAP_BYTES_MAX))?.[0];
     if (gap === undefined) continue;
     const position = at + gap.length;
-    const list = lists.find(({ bytes }) => isAt(body, position, bytes));
+    const list = lists.find(({ bytes }) => hasBytesAt(body, position, bytes));
     if (list !== undefined) return { list, range: { position, length: list.bytes.length, values: list.values } };
   }
   return undefined;
 }
 
 /** PERF: versions of one list often have a long start in common, so the ends are compared first. */
-function isAt(body: Buffer, position: number, bytes: Buffer): boolean {
+function hasBytesAt(body: Buffer, position: number, bytes: Buffer): boolean {
   const end = position + bytes.length;
   if (end > body.length) return false;
   for (let back = Math.min(64, bytes.length); back > 0; back -= 1)

@@ -3,7 +3,7 @@
  * the declaration. The routes themselves are in `routes/`, one file for each resource.
  *
  * A request passes these steps. The first three need only its headers, so a refused request is never uploaded.
- * 1. The caller has the route's `access` somewhere (`auth/access.ts`), and `Winnow-Shard` and `Accept` are usable.
+ * 1. The caller has the route's `access` on some resource (`auth/access.ts`). `Winnow-Shard` and `Accept` are valid.
  * 2. If the path names a group, the caller has that access on this group.
  * 3. The service has a catalog, if the resource needs one, and the caller is within its limit. Then `before` runs.
  * 4. The body fits its schema, and the query has only declared parameters.
@@ -31,7 +31,7 @@ export interface RouteDeps extends Omit<AppOptions, 'catalog'> {
   readonly groupGauges: GaugeRounds;
 }
 
-/** One request, with the service that answers it. */
+/** What a handler is called with: one request, and the parts of the service. */
 export interface RouteCall extends RouteDeps {
   readonly request: FastifyRequest;
   readonly reply: FastifyReply;
@@ -56,7 +56,10 @@ interface ObjectReply {
   readonly isConstant?: true;
 }
 
-/** A reply that the handler sends itself, by media type. With `isStream`, `schema` is that of each frame. */
+/**
+ * A reply that the handler sends itself. `content` has an entry for each media type. With `isStream`, `schema`
+ * describes one frame of the stream.
+ */
 interface OwnReply {
   readonly description: string;
   readonly content: Readonly<
@@ -80,14 +83,14 @@ interface Declaration<Url extends string, Body extends Schema, Name extends stri
   readonly query?: Readonly<Record<Name, Schema>> | 'ignored';
   /** The schemas of the headers that the handler reads. */
   readonly headers?: Readonly<Record<string, Schema>>;
-  /** It needs an `$id`. Routes with the same body also share its examples. */
+  /** The schema of the request body. It needs an `$id`. Routes with the same schema also share their examples. */
   readonly body?: Body;
-  /** Bodies that run as they stand. The reply's example answers the first. */
+  /** Example request bodies, which must work unchanged. `reply.example` is the reply to the first one. */
   readonly examples?: readonly object[];
   readonly reply: ObjectReply | OwnReply;
   /** Runs before the body is read. */
   before?(call: RouteCall): void | Promise<void>;
-  /** Returns the object to send, or nothing if it has answered itself. */
+  /** Returns the object to send, or nothing if the handler has sent the reply itself. */
   handle(
     call: (Url extends `${string}/:group${string}` ? GroupCall : RouteCall) & {
       body: Checked<Body>;
@@ -118,17 +121,17 @@ export function route<const Url extends string, Body extends Schema, Name extend
 export function routeOptions(declared: Route, { needsCatalog }: RouteGroup, deps: RouteDeps): RouteOptions {
   const { method, url, access, body: schema, query = {}, reply: form } = declared;
   const isOfGroup = url.includes('/:group');
-  // Other reads are answered from memory, so they belong to no shard.
+  // A GET that doesn't need the catalog is answered from memory, so it belongs to no shard.
   const hasShard = method !== 'GET' || needsCatalog === true;
   const isLenient = 'isLenient' in form;
   const constants = new Map<ObjectType, string | Uint8Array>();
-  const inputOf = (request: FastifyRequest) => {
+  const takeInput = (request: FastifyRequest) => {
     // Detach the body, so that its segments (up to 64 MiB) can be freed while the work runs.
     const body = declared.mayLackBody ? (request.body ?? {}) : request.body;
     request.body = undefined;
     return {
       body: schema && checked(schema, body),
-      query: query === 'ignored' ? {} : queryOf(request, Object.keys(query)),
+      query: query === 'ignored' ? {} : parseQuery(request, Object.keys(query)),
       ...(isOfGroup && { group: groupOf(request) }),
     };
   };
@@ -139,37 +142,37 @@ export function routeOptions(declared: Route, { needsCatalog }: RouteGroup, deps
     onRequest: async (request, reply) => {
       const { trace } = request;
       if (hasShard) trace.shard = shardOf(request.headers['winnow-shard']);
-      if ('schema' in form && !isLenient) replyTypeOf(request);
+      if ('schema' in form && !isLenient) negotiateReplyType(request);
       if (isOfGroup) trace.permit(askedBy(access) as readonly Action[], groupOf(request));
       if (needsCatalog) deps.catalog();
       await enterCaller(declared, request, deps.runner().callers);
       await declared.before?.({ ...deps, request, reply, trace });
     },
     handler: async (request, reply) => {
-      const value = await declared.handle({ ...deps, request, reply, trace: request.trace, ...inputOf(request) });
+      const value = await declared.handle({ ...deps, request, reply, trace: request.trace, ...takeInput(request) });
       if (value === undefined) return reply;
-      const type = isLenient ? lenientReplyType(new Accept(request.headers.accept)) : replyTypeOf(request);
-      const payload = constants.get(type) ?? encoded(value, type);
+      const type = isLenient ? lenientReplyType(new Accept(request.headers.accept)) : negotiateReplyType(request);
+      const payload = constants.get(type) ?? encodeReply(value, type);
       if ('isConstant' in form) constants.set(type, payload);
       return reply.header('vary', 'Accept').type(type).send(payload);
     },
   };
 }
 
-/** Returns the media type in which a request gets an object. Refuses (406) if it accepts none. */
-export function replyTypeOf({ headers }: FastifyRequest): ObjectType {
+/** Picks the media type of an object reply from the `Accept` header. Refuses with 406 if none is acceptable. */
+export function negotiateReplyType({ headers }: FastifyRequest): ObjectType {
   const detail = 'The Accept header must allow application/json, application/msgpack or application/cbor.';
   return objectReplyType(new Accept(headers.accept)) ?? refuse('invalid_request', detail, { status: 406 });
 }
 
 /** Integers above 2^53−1 are bigints. They stay integers in the binary types, and become decimal strings in JSON. */
-function encoded(value: object, type: ObjectType): string | Uint8Array {
+function encodeReply(value: object, type: ObjectType): string | Uint8Array {
   if (type !== JSON_TYPE) return type === CBOR_TYPE ? encodeCbor(value) : encodeMsgpack(value);
   return JSON.stringify(value, (_key, member: unknown) => (typeof member === 'bigint' ? String(member) : member));
 }
 
 /** Returns the query parameters. Throws `invalid_request` for an unknown or repeated one. */
-function queryOf(request: FastifyRequest, names: readonly string[]): Query<string> {
+function parseQuery(request: FastifyRequest, names: readonly string[]): Query<string> {
   const query = request.query as Readonly<Record<string, string | readonly string[]>>;
   for (const [name, value] of Object.entries(query)) {
     if (!names.includes(name)) {

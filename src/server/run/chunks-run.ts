@@ -7,7 +7,7 @@
 import { Refusal } from '../../core/error-codes.js';
 import { WINDOW_WORK_MAX } from '../../core/limits/expression-limits.js';
 import type { PlainPage } from '../../engine/scan/pages/plain-page.js';
-import { effectiveBudgets } from '../../engine/scan/plan/plan.js';
+import { capBudgets } from '../../engine/scan/plan/plan.js';
 import type { ScanQuery } from '../../engine/scan/plan/query.js';
 import type { Budgets } from '../../engine/scan/plan/spec.js';
 import { ScanProgress } from '../../engine/scan/progress.js';
@@ -37,7 +37,7 @@ export function runChunks(
   signals: ScanSignals,
 ): Promise<(ScannedChunk | undefined)[]> {
   return driveSlices(scan, deps, signals, async (driver) => {
-    const jobs = wanted.map((one): ChunkJob => ({ state: null, ...one, budgets: effectiveBudgets(one.budgets, caps) }));
+    const jobs = wanted.map((one): ChunkJob => ({ state: null, ...one, budgets: capBudgets(one.budgets, caps) }));
     const results: (ScannedChunk | undefined)[] = [];
     /** Those of the chunk that is being read. */
     let slices: SliceReply[] = [];

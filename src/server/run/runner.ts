@@ -58,7 +58,7 @@ import {
   type ReadRequest,
   type UnadmittedRequest,
 } from './run-request.js';
-import { resolveWithoutCatalog, storedOffsets } from './groups/policies.js';
+import { resolveWithoutCatalog, listStoredOffsets } from './groups/policies.js';
 import { type RecordForm, RecordDescriber } from './record-describer.js';
 import type { Registries, Registry, RegistryChoice } from './registries.js';
 import type { RunnerOptions } from './runner-options.js';
@@ -265,7 +265,7 @@ export class Runner {
     const resolved =
       policies === undefined ? resolveWithoutCatalog(query) : await policies.resolve(query, run.checkOwner, refusals);
     const log = this.logs.of(place);
-    const stored = storedOffsets(resolved).concat(run.known ?? []);
+    const stored = listStoredOffsets(resolved).concat(run.known ?? []);
     const call = {
       shard: slot.shard,
       arrivedAtMs: slot.arrivedAtMs,

@@ -3,8 +3,8 @@
  * worker (docs/contract/scan-protocol.md §1, §4).
  *
  * Invariants:
- * - Nothing is sent before the first slice has answered, so its refusals can be HTTP statuses. A single page is sent
- *   whole.
+ * - Nothing is sent before the first slice has answered, so its refusals can be HTTP statuses. A reply that isn't
+ *   streamed is sent whole.
  * - Between slices the scan waits for its receiver and for its turn. Shards take turns in rotation.
  * - After the first frame a timer sends progress frames, so waits and long slices don't silence the stream. A receiver
  *   that isn't reading gets none.
@@ -46,14 +46,15 @@ import {
 export type ScanOutcome = 'ok' | ErrorCode | 'client_gone';
 
 /**
- * A broker's chunk is in memory and takes a worker a few ms, while each slice costs the main thread two messages. With
- * this many times the records and bytes, one slice usually reads a whole chunk. The time bound keeps it fair.
+ * Multiplies a slice's record and byte bounds when it reads a chunk fetched from a broker, so that one slice usually
+ * reads the whole chunk. A chunk is in memory and takes a worker only a few ms, while each slice costs the main thread
+ * two messages. The time bound still keeps scheduling fair.
  */
 const CHUNK_SLICE_FACTOR = 4;
 
 /** Runs a scan. Throws a `Refusal` only if nothing has been sent yet. */
 export function runScan(scan: PlannedScan, deps: ScanDeps, sink: ScanSink, signals: ScanSignals): Promise<ScanOutcome> {
-  return driveSlices(scan, deps, signals, (driver) => new ScanRun(scan, deps, sink, signals, driver).toTheEnd());
+  return driveSlices(scan, deps, signals, (driver) => new ScanRun(scan, deps, sink, signals, driver).runToEnd());
 }
 
 class ScanRun {
@@ -73,7 +74,7 @@ class ScanRun {
   /** Why the scan can't go on. The next slice is its last. */
   private brokenOffBy: Problem | undefined;
   private epochs: SliceTask['epochs'];
-  /** When the stream began or was last sent a progress frame. */
+  /** When the stream began, or when its last progress frame was sent. */
   private progressAtMs = 0;
   /** Set from the first frame of a stream to its last. */
   private progressTimer: NodeJS.Timeout | undefined;
@@ -86,16 +87,16 @@ class ScanRun {
     this.driver = driver;
     this.pageHolder = 'borrowPage' in sink ? deps.pageMemory?.newHolder() : undefined;
     this.sparse = scan.spec.isSparse && new SparseFrames(scan.spec.filters);
-    this.dialects = dialectsOf(scan.spec.filters);
+    this.dialects = listDialects(scan.spec.filters);
     this.filters = new ScanProgress(
       scan.spec.filters.map(({ id }) => id),
       scan.spec.isSparse,
     );
   }
 
-  async toTheEnd(): Promise<ScanOutcome> {
+  async runToEnd(): Promise<ScanOutcome> {
     try {
-      return await this.slices();
+      return await this.runSlices();
     } finally {
       clearTimeout(this.progressTimer);
       const { lostWorker } = this.driver;
@@ -108,7 +109,7 @@ class ScanRun {
     if (this.pageHolder !== undefined) this.deps.pageMemory!.freeAll(this.pageHolder);
   }
 
-  /** Pages hold copies of their records, so nothing points into a chunk that is used up. */
+  /** Frees a fully read chunk. That is safe, because pages hold copies of their records. */
   private freeChunk(): void {
     const { chunk } = this.driver;
     if (chunk?.isExclusive !== true) return;
@@ -116,41 +117,42 @@ class ScanRun {
     reuseReplyMemory(chunk.bytes);
   }
 
-  private async slices(): Promise<ScanOutcome> {
+  private async runSlices(): Promise<ScanOutcome> {
     let state: ScanState | null = null;
     for (;;) {
-      const answer = await this.slice(state);
+      const answer = await this.runSlice(state);
       if (this.signals.disconnected.aborted || answer === null) return 'client_gone';
       if ('problem' in answer) return this.fail(answer.problem, state);
       const reply: SliceReply = answer.ok;
       if (reply.done || reply.wanted !== undefined) this.freeChunk();
       const isFirst = state === null;
       this.hasExamined ||= Object.keys(reply.counters.examined).length > 0;
-      // While there is nothing to deliver, a failed fetch can still be an HTTP status.
+      // If the first slice examined nothing, fetch before sending anything, so that a failed fetch can still be
+      // reported as an HTTP status.
       const fetchesEarly = isFirst && !this.hasExamined;
-      const early = fetchesEarly ? await this.fetch(reply, answer.wanted) : undefined;
+      const early = fetchesEarly ? await this.fetchNextInput(reply, answer.wanted) : undefined;
       if (early !== undefined) return this.fail(early, state);
       this.filters.apply(reply.state, reply.done);
-      this.count(reply);
+      this.recordMetrics(reply);
       if (reply.times !== undefined) this.scan.onTimes?.(reply.times);
-      this.send(reply, isFirst);
+      this.sendFrames(reply, isFirst);
       state = reply.state;
       this.driver.hasSentPages = reply.pages.length > 0;
       if (reply.done) return this.finish(reply);
-      await this.receiver();
+      await this.waitForReceiver();
       this.sendProgress();
-      const problem = fetchesEarly ? undefined : await this.fetch(reply, answer.wanted);
+      const problem = fetchesEarly ? undefined : await this.fetchNextInput(reply, answer.wanted);
       if (problem !== undefined) return this.fail(problem, state);
     }
   }
 
-  /** Runs one slice. Returns `null` if the receiver disconnected while it waited for its turn. */
-  private async slice(state: ScanState | null): Promise<WorkerReply<SliceReply> | null> {
+  /** Runs one slice. Returns `null` if the receiver disconnected while the slice waited for a worker. */
+  private async runSlice(state: ScanState | null): Promise<WorkerReply<SliceReply> | null> {
     const { driver, pageHolder } = this;
     const { chunk } = driver;
     const epochs = (this.epochs = chunk?.epochs ?? this.epochs);
     const isBrokenOff = this.brokenOffBy !== undefined;
-    // A search has set its own bounds.
+    // A chunk that isn't exclusive may be a search's, and a search sets its own bounds.
     const bounds = chunk?.isExclusive ? widened(this.scan.bounds, CHUNK_SLICE_FACTOR) : this.scan.bounds;
     const task = { ...driver.first, state, chunk, bounds, epochs, pageHolder, isBrokenOff };
     const reply = await driver.run<SliceReply>(task);
@@ -160,8 +162,11 @@ class ScanRun {
     return { problem: { code: 'capacity_exhausted', detail, retry_after_s: reply.refusal.retryAfterS } };
   }
 
-  /** Fetches what the next slice needs. Returns a problem if the scan ends here. */
-  private async fetch(reply: SliceReply, names: readonly SchemaName[] | undefined): Promise<Problem | undefined> {
+  /** Fetches the schemas and the chunk that the next slice needs. Returns a problem if the scan must end now. */
+  private async fetchNextInput(
+    reply: SliceReply,
+    names: readonly SchemaName[] | undefined,
+  ): Promise<Problem | undefined> {
     const problem = await this.driver.fetchSchemas(names);
     if (problem === undefined) return this.driver.fetchChunk(reply.wanted);
     if (!this.hasExamined) return problem;
@@ -170,7 +175,7 @@ class ScanRun {
     return undefined;
   }
 
-  private count({ counters, pages }: SliceReply): void {
+  private recordMetrics({ counters, pages }: SliceReply): void {
     const { metrics } = this.deps;
     if (this.scan.isCounted !== false) {
       metrics.recordSlice(counters, this.dialects);
@@ -180,7 +185,7 @@ class ScanRun {
     this.scanned.bytesScanned += counters.bytesScanned;
   }
 
-  private send(reply: SliceReply, isFirst: boolean): void {
+  private sendFrames(reply: SliceReply, isFirst: boolean): void {
     const { framed, requestId, budgets, isSparse } = this.scan.spec;
     const { begin = [], sparse } = reply;
     this.scan.onSend?.(reply);
@@ -193,7 +198,7 @@ class ScanRun {
     }
     if (!framed || reply.done || !isFirst) return;
     this.progressAtMs = this.deps.clock.nowMs();
-    this.awaitProgress();
+    this.scheduleProgress();
   }
 
   private sendLeftOut(records: LeftOutFrame['records']): void {
@@ -218,44 +223,54 @@ class ScanRun {
   }
 
   /** Keeps a timer running for the next progress frame, even during a slice or a wait. */
-  private awaitProgress(): void {
+  private scheduleProgress(): void {
     const dueInMs = this.progressAtMs + this.scan.spec.budgets.progress_ms - this.deps.clock.nowMs();
     // If a frame is overdue, the receiver isn't reading. Try again after a full period.
     const pauseMs = dueInMs > 0 ? dueInMs : this.scan.spec.budgets.progress_ms;
     this.progressTimer = setTimeout(() => {
       this.sendProgress();
-      this.awaitProgress();
+      this.scheduleProgress();
     }, pauseMs);
   }
 
   private finish({ damage: problem = this.brokenOffBy }: SliceReply): ScanOutcome {
-    // A single page says `corrupt` or `flushed`, and the next request gets the problem.
+    // A reply that isn't streamed has no error frame. Its page stops with `corrupt` or `flushed`, and the client gets
+    // the problem when it continues.
     if (!this.scan.spec.framed) return 'ok';
     if (problem === undefined) {
-      this.sink.end?.({ filters: this.filters.all().map(endOf), ...this.sparse?.endMembers() });
+      this.sink.end?.({ filters: this.filters.all().map(toFilterEnd), ...this.sparse?.endMembers() });
       return 'ok';
     }
-    this.sink.error?.({ problem, filters: this.resumableFilters() });
+    this.sink.error?.({ problem, filters: this.listResumableFilters() });
     return problem.code;
   }
 
   /** Ends a failed scan. Throws if nothing has been sent yet, and otherwise sends the error frame. */
   private fail(problem: Problem, state: ScanState | null): ScanOutcome {
-    const named = problem.code === 'backend' ? { ...problem, detail: `${problem.detail} ${this.where()}` } : problem;
+    const named =
+      problem.code === 'backend'
+        ? { ...problem, detail: `${problem.detail} ${this.describeRunningFilters()}` }
+        : problem;
     if (state === null || !this.scan.spec.framed) throw new Refusal(named);
     this.sendLeftOut(this.sparse?.takeHeldBack() ?? []);
-    this.sink.error?.({ problem: named, filters: this.resumableFilters() });
+    this.sink.error?.({ problem: named, filters: this.listResumableFilters() });
     return named.code;
   }
 
-  /** Returns the filters for an `error` frame. In a sparse scan, only those that have had a page have a continuation. */
-  private resumableFilters(): readonly FilterProgress[] {
+  /**
+   * Returns the filters to list in an `error` frame. A sparse scan lists only filters that have sent a page, because
+   * the others have no continuation.
+   */
+  private listResumableFilters(): readonly FilterProgress[] {
     const filters = this.filters.all();
     return this.scan.spec.isSparse ? filters.filter(({ totals }) => totals.pages > 0) : filters;
   }
 
-  /** Says for an error message what was running. Nobody knows which of several filters was at fault, so none is named. */
-  private where(): string {
+  /**
+   * Describes the running filters for an error message. If there are several, none is named, because the one that
+   * caused the error is unknown.
+   */
+  private describeRunningFilters(): string {
     const [first, ...others] = this.filters.running();
     if (first === undefined) return '';
     if (others.length > 0)
@@ -264,8 +279,11 @@ class ScanRun {
     return `Filter ${JSON.stringify(first.id)} ${next === undefined ? 'at its start' : `at offset ${next}`}.`;
   }
 
-  /** Waits for the receiver, but not past the deadline or a stop: then a last slice closes the pages. */
-  private async receiver(): Promise<void> {
+  /**
+   * Waits until the receiver has drained its buffer (backpressure). The deadline or the stop signal ends the wait
+   * early, and the next slice then closes the pages.
+   */
+  private async waitForReceiver(): Promise<void> {
     if (this.sink.isDrained !== false) return;
     const leftMs = this.scan.deadlineAtMs - this.deps.clock.nowMs();
     if (leftMs <= 0 || this.signals.stop.aborted) return;
@@ -283,13 +301,13 @@ class ScanRun {
 }
 
 /** A group without a filter has no dialect, and neither has a refused entry. */
-function dialectsOf(filters: PlannedScan['spec']['filters']): string[] {
+function listDialects(filters: PlannedScan['spec']['filters']): string[] {
   const dialects: string[] = [];
   for (const { dialect } of filters) if (dialect !== '' && !dialects.includes(dialect)) dialects.push(dialect);
   return dialects;
 }
 
-function endOf({ stop, ...filter }: FilterProgress): FilterEnd {
+function toFilterEnd({ stop, ...filter }: FilterProgress): FilterEnd {
   if (stop === undefined) throw new Error(`filter ${filter.id} has not stopped`);
   return { ...filter, stop };
 }

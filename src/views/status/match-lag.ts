@@ -32,7 +32,7 @@ import type { LagProblem, ViewReader } from '../../api/group-status.js';
 import { abortedBy } from '../../server/run/abort.js';
 import { MatchCursor, type MatchFinder } from './match-cursor.js';
 import { MatchWalk, type WalkDeps } from './match-walk.js';
-import { entryOfPolicy, ofPrivate } from '../../server/run/groups/policies.js';
+import { toResolvedEntry, markAsPrivate } from '../../server/run/groups/policies.js';
 import { versionOf } from './gaps.js';
 
 const TOO_MANY: LagProblem = {
@@ -189,9 +189,9 @@ export class MatchLag {
   async #readersOf({ key, view, generation, topic, hasFaults, unread }: FilteredTopic): Promise<Reader[]> {
     if (unread.size === 0) return [];
     const { catalog, clock } = this.#options;
-    const saved = (view && this.#entries.get(view)) ?? entryOfPolicy(key, await catalog.policy(key, generation), '');
+    const saved = (view && this.#entries.get(view)) ?? toResolvedEntry(key, await catalog.policy(key, generation), '');
     if (view !== undefined) this.#entries.set(view, saved);
-    const entry = view?.private ? ofPrivate(saved) : saved;
+    const entry = view?.private ? markAsPrivate(saved) : saved;
     const skips = hasFaults ? (await catalog.progress.listenerStops(key)).skips : undefined;
     const version = JSON.stringify([key, topic, versionOf(entry)]);
     const finder = this.#finders.get(version) ?? (await this.#options.finderOf(entry, topic));

@@ -28,7 +28,7 @@ describe.each(testDatabases())('on %s', (_, { create, open }) => {
     const place = create();
     const [here, there] = [await replicaOn(open(place)), await replicaOn(open(place))];
     const filters = async (): Promise<unknown[]> =>
-      (await Promise.all([here, there].map(({ policies }) => policies.ofKafkaGroup(GROUP)))).map(
+      (await Promise.all([here, there].map(({ policies }) => policies.resolveKafkaGroup(GROUP)))).map(
         (found) => found && (found.entry.definition?.digest ?? 'none'),
       );
     expect(await filters()).toEqual([undefined, undefined]);
@@ -45,7 +45,7 @@ describe.each(testDatabases())('on %s', (_, { create, open }) => {
     const { scene, policies, database } = await replicaOn(open(create()));
     await scene.createGroup(GROUP, 'g1');
     const both = (): Promise<unknown[]> =>
-      Promise.all([GROUP, { ...GROUP, group: 'unknown' }].map((key) => policies.ofKafkaGroup(key)));
+      Promise.all([GROUP, { ...GROUP, group: 'unknown' }].map((key) => policies.resolveKafkaGroup(key)));
     const first = await both();
     expect(first).toMatchObject([{ reader: { generation: 'g1' } }, undefined]);
     const read = vi.spyOn(database, 'read');
@@ -78,7 +78,10 @@ describe('a confirmation', () => {
   it("doesn't fill the cache with names that no group can have", async () => {
     const { policies, catalog } = new GroupReads();
     const key = { ...GROUP, group: 'x'.repeat(256) };
-    expect([await policies.ofKafkaGroup(key), await policies.ofKafkaGroup(key)]).toEqual([undefined, undefined]);
+    expect([await policies.resolveKafkaGroup(key), await policies.resolveKafkaGroup(key)]).toEqual([
+      undefined,
+      undefined,
+    ]);
     expect(catalog.asked).toEqual({ policy: 2 });
   });
 });

@@ -63,7 +63,7 @@ describe.each(testDatabases())('views in %s', (_name, { createPlace }) => {
       onFault,
     });
     const views = async () => (await policies.kafkaTopics(stream)).views;
-    const readAll = async () => Promise.all((await views()).map((view) => policies.ofView(view)));
+    const readAll = async () => Promise.all((await views()).map((view) => policies.resolveView(view)));
     return { other, database, catalog, policies, views, readAll };
   }
 
@@ -110,11 +110,11 @@ describe.each(testDatabases())('views in %s', (_name, { createPlace }) => {
     const [view] = await views();
     await readAll();
     await other.done(change('a'));
-    expect((await policies.ofView(view!)).entry.definition).toMatchObject(OPEN);
+    expect((await policies.resolveView(view!)).entry.definition).toMatchObject(OPEN);
     await other.done({ kind: 'set_revision_enabled', filter_id: 1, revision: 2, enabled: false });
-    expect(await refusalOf(policies.ofView(view!))).toMatchObject({ code: 'revision_disabled' });
+    expect(await refusalOf(policies.resolveView(view!))).toMatchObject({ code: 'revision_disabled' });
     await other.done({ kind: 'delete_view', stream, name: 'a', forget: true });
-    expect(await refusalOf(policies.ofView(view!))).toMatchObject({ code: 'not_found' });
+    expect(await refusalOf(policies.resolveView(view!))).toMatchObject({ code: 'not_found' });
   });
 
   it('a view that was lost before a new epoch is gone, although no row says so', async () => {

@@ -194,7 +194,7 @@ describe.each(testDatabases())('views in %s', (_, { createPlace }) => {
     onTestFinished(() => restored.close());
     expect(await restored.policy(viewKey('shop', 'broken'), '')).toMatchObject({ followed: HIDING.use.definition });
     const policies = policiesOf(scene.catalog);
-    const entryOf = async (name: string) => (await policies.ofView(await scene.catalog.view('shop', name))).entry;
+    const entryOf = async (name: string) => (await policies.resolveView(await scene.catalog.view('shop', name))).entry;
 
     expect(await scene.rejected(CHANGE)).toMatchObject({ code: 'conflict' });
     expect(await scene.rejected({ ...FAULTS, name: 'b', private: true })).toMatchObject({ code: 'invalid_request' });
@@ -309,10 +309,10 @@ describe('what the listener knows', () => {
     const scene = await openScene();
     const policies = policiesOf(scene.catalog);
     const missing = { code: 'not_found', detail: expect.stringContaining('no view "paid"') };
-    expect(await refusalOf(policies.ofKafkaGroup(KEY))).toMatchObject(missing);
+    expect(await refusalOf(policies.resolveKafkaGroup(KEY))).toMatchObject(missing);
     await scene.done(PUT);
-    expect((await policies.ofKafkaGroup(KEY))!.entry.definition).toMatchObject(PAID);
+    expect((await policies.resolveKafkaGroup(KEY))!.entry.definition).toMatchObject(PAID);
     await scene.done(DELETE);
-    expect(await refusalOf(policies.ofKafkaGroup(KEY))).toMatchObject(missing);
+    expect(await refusalOf(policies.resolveKafkaGroup(KEY))).toMatchObject(missing);
   });
 });

@@ -26,7 +26,7 @@ it.each([
   );
   for (const records of slices) {
     const control = new SliceControl({ ...task, clock: PROCESS_CLOCK });
-    for (const size of records) control.passed(size * MIB);
+    for (const size of records) control.countFrames(size * MIB);
   }
   vi.advanceTimersByTime(ms - 1);
   expect(kill).not.toHaveBeenCalled();

@@ -1,6 +1,7 @@
 /**
  * Says why an expression doesn't select what its author meant, for `winnow grep` and previews
- * (docs/guides/search-a-topic.md "Hints"). The language names the suspects and offers fixes, and the oracle tries them.
+ * (docs/guides/search-a-topic.md "Hints"). The language names the suspects and offers fixes, and the reference
+ * evaluator tries them.
  *
  * Invariants:
  * - A suspect is cleared by the first record in which it works, or that leaves doubt. It then costs nothing.

@@ -1,8 +1,9 @@
 /**
  * Decides whether the truth of one leaf settles that of another, as `total > 100` settles `total >= 50`.
  *
- * Two comparisons of one value cut all values into a few classes, such as null, each literal, and the numbers between two
- * literals. The oracle judges one *witness* of each class, so no language's rules are written a second time here.
+ * Two comparisons of one value cut all values into a few classes, such as null, each literal, and the numbers between
+ * two literals. The reference evaluator judges one *witness* of each class, so no language's rules are written a second
+ * time here.
  */
 import { Typed, UNSET } from '../../codec/value.js';
 import { FLOAT_MEANING, Meaning } from '../../../core/record/meaning.js';

@@ -8,8 +8,8 @@
  * decides, it never notices a broken payload.
  *
  * No code is generated from text, a record that doesn't match allocates nothing, and nothing throws after
- * `compileProgram`. Tests check the program against the oracle, so the two share only the comparison, coercion and
- * text code.
+ * `compileProgram`. Tests check the program against the reference evaluator, so the two share only the comparison,
+ * coercion and text code.
  */
 import type { SchemaFinder } from '../../codec/schema-source.js';
 import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../../core/record/header-value.js';
@@ -83,7 +83,7 @@ export interface Program {
   readonly count: number;
   /** The partition of the records that follow, or −1 for none. Partitions share programs, so set it for each task. */
   partition?: number;
-  /** Their topic, or '' for none. Topics share programs too. */
+  /** The topic of the records that follow, or '' for none. Topics share programs too, so set it for each task. */
   topic?: string;
   /**
    * Moves to a record. Its payload and its header block (empty if it has none) are half-open ranges of `bytes`. `marks`
@@ -111,8 +111,8 @@ export interface Program {
   setActive(i: number, isActive: boolean): void;
   /**
    * Finds the active filters that have to be evaluated on the current record, writes them into `candidates` in no
-   * particular order and returns their number. All other active filters say no: none leaves the record out for a
-   * reason that is counted.
+   * particular order and returns their number. All other active filters reject the record, and have no reason that
+   * `left_out` counts.
    */
   select(): number;
   readonly candidates: Int32Array;
@@ -126,16 +126,16 @@ export interface Program {
   readonly evaluatedInSkipping: number;
   /**
    * Returns the prefilter for a pass in which only these filters are ever active (by default all), or null if they have
-   * none. `select` gives no candidates for a record that it ruled out. Call it for each task.
+   * none. `select` finds no candidates for a record that the prefilter ruled out. Call it for each task.
    */
   prefilterFor(filters?: readonly number[]): Prefilter | null;
   /** How many records of the last `select` (0 or 1) or `skipRejected` the prefilter ruled out. */
   readonly ruledOut: number;
-  /** How many of those were not validated. */
+  /** How many of the `ruledOut` records were not validated. */
   readonly unvalidated: number;
 }
 
-/** A program that also shows its values and truths, for columns. */
+/** A program that also exposes its extracted values and the truth of each filter. Columns need both. */
 export interface InspectableProgram extends Program {
   readonly places: ProgramPlaces;
   /**
@@ -152,18 +152,21 @@ export interface ProgramOptions<Schema extends FamilySchema = FamilySchema> {
   readonly finder?: SchemaFinder<Schema>;
   /** If false, `select` returns every active filter. Defaults to true; tests compare both settings. */
   readonly isIndexed?: boolean;
-  /** The kernel that its prefilters run in. Without one it has none. */
+  /** The kernel that runs the prefilters. Without a kernel, the program has no prefilters. */
   readonly kernel?: Kernel | undefined;
   /**
    * If true, a rejection has a reason only if `left_out` counts it (see `../requirement.ts`). Scans need that. By
    * default the reason is the one that explanations show.
    */
   readonly isCounting?: boolean;
-  /** If given, the program judges what this record's compressed payload holds. It unpacks no further. */
+  /**
+   * Set for the inner program that evaluates the decompressed payload of this record. An inner program doesn't
+   * decompress again.
+   */
   readonly stored?: ProgramRecord;
-  /** These are never evaluated. The payload paths that they read get slots, for a `ValueReader`. */
+  /** Filters that are never evaluated. They only give their payload paths a slot, for a `ValueReader` to read. */
   readonly readers?: readonly LoweredFilter[];
-  /** Only so many filters, the first ones, are ever active. The others can still be evaluated. */
+  /** Only the first `selectable` filters can be active. The others can still be passed to `evaluate`. */
   readonly selectable?: number;
 }
 
@@ -242,7 +245,7 @@ export function compileProgram<Schema extends FamilySchema>(
   };
   const rejectsByHeaders = (filter: number, bytes: Uint8Array) => filterAt(filter).rejectsByHeaders(record, bytes);
   const indexed = filters.slice(0, selectable);
-  const indexOf = (members: Iterable<number>) =>
+  const createIndex = (members: Iterable<number>) =>
     new EqualityIndex(parts, headers, indexed, rejectsByHeaders, isIndexed, members);
   const image = isIndexed ? rowImage(indexed, payloadOf, deps.limits) : null;
   return new FilterProgram(
@@ -250,8 +253,8 @@ export function compileProgram<Schema extends FamilySchema>(
     [...payloads.values()].map(({ source }) => source),
     filters.length,
     filterAt,
-    indexOf(indexed.keys()),
-    image === null ? null : new RowSelector(record, image, indexed.length, indexOf),
+    createIndex(indexed.keys()),
+    image === null ? null : new RowSelector(record, image, indexed.length, createIndex),
     new ProgramPrefilters(filters, parts, record, deps, kernel),
     isUnpacked ? null : new UnpackedRecords(record, deps, compileUnpacked),
     { tape: deps.tape, headers: headerSource, keySlots, payloadOf },
@@ -298,7 +301,7 @@ function compileLeaf(filter: LoweredFilter, node: Leaf, parts: ProgramParts): Te
 
 class RunnableFilter {
   readonly test: Test;
-  /** The same test for a record with ciphertext or a packed value. */
+  /** Replaces `test` for a record that contains ciphertext or a packed value (see `leaf-guards.ts`). */
   readonly guarded: Test;
   /** Null unless the filter reads the payload, and unpacks one that is compressed. */
   readonly payload: Payload | null;
@@ -309,7 +312,7 @@ class RunnableFilter {
   private readonly foreignPolicy: RecordPolicy;
   private readonly mismatchOutcome: Outcome;
   private readonly isQuickOnHeaders: boolean;
-  /** What a record has to meet for its mismatch to be reported, or null if it always is. */
+  /** A type mismatch is reported only if the record passes this test. Null if every mismatch is reported. */
   private readonly requirement: Test | null;
 
   constructor(
@@ -332,19 +335,19 @@ class RunnableFilter {
     this.mismatchOutcome = outcome(filter.mismatchPolicy === 'pass' ? FAULT : REJECTED, TYPE_MISMATCH);
   }
 
-  /** Returns true if the current header slots give no match. Always false for a filter that reads more. */
+  /** True if the current header slots alone reject the record. Always false unless `isQuickOnHeaders` is true. */
   rejectsByHeaders(record: ProgramRecord, bytes: Uint8Array): boolean {
     if (!this.isQuickOnHeaders) return false;
     record.bytes = bytes;
     return this.test() === NO_MATCH;
   }
 
-  outcomeOf(truth: TestResult, record: ProgramRecord): Outcome {
+  toOutcome(truth: TestResult, record: ProgramRecord): Outcome {
     switch (truth) {
       case MATCH:
         return outcome(SELECTED, NO_REASON);
       case FAULTED:
-        return this.faultOutcome(record.fault);
+        return this.toFaultOutcome(record.fault);
       default:
         if (truth !== UNKNOWN || !record.mismatch) return outcome(REJECTED, NO_REASON);
         return this.requirement === null || this.requirement() === MATCH
@@ -353,15 +356,15 @@ class RunnableFilter {
     }
   }
 
-  /** Like `outcomeOf`, for the result of `guarded`. */
-  guardedOutcomeOf(truth: TestResult, record: ProgramRecord): Outcome {
+  /** Like `toOutcome`, for the result of `guarded`. */
+  toGuardedOutcome(truth: TestResult, record: ProgramRecord): Outcome {
     const passesMismatch = record.mismatch && verdictOf(this.mismatchOutcome) === FAULT;
     const isOpen = truth === UNKNOWN ? !passesMismatch : truth === FAULTED && record.fault === MALFORMED;
-    return isOpen && record.restsOnPacked ? this.faultOutcome(PACKED) : this.outcomeOf(truth, record);
+    return isOpen && record.restsOnPacked ? this.toFaultOutcome(PACKED) : this.toOutcome(truth, record);
   }
 
   /** Bad data is always a fault; the caller applies `fault_policy`. A foreign record follows `foreign_policy`. */
-  faultOutcome(reason: Reason): Outcome {
+  toFaultOutcome(reason: Reason): Outcome {
     if (reason === MISSING_SCHEMA_FAULT && this.foreignPolicy === 'pass') return outcome(FAULT, MISSING_SCHEMA);
     return outcome(isDataFault(reason) || this.foreignPolicy === 'pass' ? FAULT : REJECTED, reason);
   }
@@ -379,7 +382,7 @@ class FilterProgram implements InspectableProgram {
   private readonly rows: RowSelector | null;
   private readonly prefilters: ProgramPrefilters;
   private readonly unpacked: UnpackedRecords | null;
-  /** That of the current pass. */
+  /** The prefilter of the current pass. */
   private prefilter: PassPrefilter | null = null;
   ruledOut = 0;
   unvalidated = 0;
@@ -436,13 +439,14 @@ class FilterProgram implements InspectableProgram {
   select(): number {
     const { index, prefilter } = this;
     if (prefilter !== null) {
-      if (this.ruleOut(prefilter, this.record.marks & MARK_RULED_OUT ? 1 : 0) > 0) return 0;
+      if (this.countRuledOut(prefilter, this.record.marks & MARK_RULED_OUT ? 1 : 0) > 0) return 0;
       prefilter.letThrough();
     }
-    const rows = this.usableRows();
+    const rows = this.chooseRowSelector();
     const judged = rows === null ? NOT_JUDGED : rows.select(index.candidates);
     const count = judged === NOT_JUDGED ? index.select() : judged;
-    // Both may have compared ciphertext, or missed a value that is packed.
+    // The index and the row selector may have compared ciphertext or missed a packed value. If the record has either,
+    // all active filters are candidates.
     return this.record.needsGuards ? index.selectAll() : count;
   }
 
@@ -463,16 +467,16 @@ class FilterProgram implements InspectableProgram {
   skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
     const { index, prefilter } = this;
     if (prefilter !== null) {
-      // Take a run of rows that are ruled out, or a run of others.
+      // Handle only the leading rows that have the same mark: either all are ruled out, or none is.
       const { marks } = frames;
       const mark = marks[from]! & MARK_RULED_OUT;
       let past = from + 1;
       while (past < end && (marks[past]! & MARK_RULED_OUT) === mark) past += 1;
       index.evaluations = 0;
-      if (this.ruleOut(prefilter, mark === 0 ? 0 : past - from) > 0) return past - from;
+      if (this.countRuledOut(prefilter, mark === 0 ? 0 : past - from) > 0) return past - from;
       end = past;
     }
-    const rows = this.usableRows();
+    const rows = this.chooseRowSelector();
     if (!(rows ?? index).maySkipRejected) return 0;
     if (rows === null && index.asksHeadersOnly) {
       const count = index.skipRejected(frames, bytes, from, end) - from;
@@ -493,13 +497,16 @@ class FilterProgram implements InspectableProgram {
     return row - from;
   }
 
-  /** A prefilter lets single rows through, and for those one filter's closures are faster than a call of the kernel. */
-  private usableRows(): RowSelector | null {
+  /**
+   * Returns the row selector, or null if it isn't worth using. A working prefilter lets only isolated rows through, and
+   * for one row and one filter, closures are faster than a call into the kernel.
+   */
+  private chooseRowSelector(): RowSelector | null {
     const { rows } = this;
     return rows?.isSingle === true && this.prefilter?.isIdle === false ? null : rows;
   }
 
-  private ruleOut(prefilter: PassPrefilter, count: number): number {
+  private countRuledOut(prefilter: PassPrefilter, count: number): number {
     this.ruledOut = count;
     this.unvalidated = prefilter.validates ? 0 : count;
     prefilter.passed(count, count);
@@ -538,10 +545,10 @@ class FilterProgram implements InspectableProgram {
       if (!record.isContentTypeJudged()) return MALFORMED_BLOCK;
     }
     record.mismatch = false;
-    // Whether the record needs guards may only show while the first test reads it.
+    // `test` itself may set `needsGuards` while it reads the record, so the flag is checked again afterwards.
     const truth: TestResult = record.needsGuards ? FAULTED : filter.test();
     if (record.needsGuards) return this.evaluateGuarded(i);
-    const result = filter.outcomeOf(truth, record);
+    const result = filter.toOutcome(truth, record);
     return this.isExcused(i, result) ? outcome(REJECTED, reasonOf(result)) : result;
   }
 
@@ -549,12 +556,13 @@ class FilterProgram implements InspectableProgram {
     const filter = this.filterAt(i);
     const { record } = this;
     record.mismatch = record.restsOnPacked = false;
-    const stored = filter.guardedOutcomeOf(filter.guarded(), record);
+    const stored = filter.toGuardedOutcome(filter.guarded(), record);
     const isCompressed = filter.payload?.isCompressed() === true;
     const unpacked = isCompressed ? this.unpacked?.evaluate(i) : undefined;
     if (unpacked !== undefined) return unpacked;
     if (!this.isExcused(i, stored)) return stored;
-    // That compressed bytes lack a text says nothing, so the record isn't taken for a broken one that can't match.
+    // A text that is missing from compressed bytes may still be in the payload. So report the record as packed, and not
+    // as a malformed record that can't match.
     return outcome(REJECTED, isCompressed ? PACKED : reasonOf(stored));
   }
 

@@ -1,6 +1,6 @@
 /**
- * The reference evaluator: slow, but easy to check against docs/contract/laser-filter.md §3 and
- * docs/contract/codecs.md §1. Explanations use it, and tests use it as the oracle for the fast program.
+ * The reference evaluator: slow, but easy to check against docs/contract/laser-filter.md §3 and docs/contract/codecs.md
+ * §1. Explanations use it, and tests check the fast program against it.
  *
  * It follows the contract step by step:
  *

@@ -141,7 +141,11 @@ export class FilterPager {
     if (fate === 'reject') return 'rejected';
     if (fate === 'stop') {
       this.countFault(REASON_NAMES[reason]);
-      const fault = { offset: frame.offset, reason: REASON_NAMES[reason], ...faultMembers(this.output.facts()) };
+      const fault = {
+        offset: frame.offset,
+        reason: REASON_NAMES[reason],
+        ...faultMembers(this.output.describeFault()),
+      };
       this.stopAt(frame, place, { stop: 'fault', fault });
     } else if (fate === 'drop') {
       this.countFault(REASON_NAMES[reason]);

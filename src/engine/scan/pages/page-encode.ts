@@ -35,7 +35,7 @@ export interface PageEnding {
 }
 
 /** Returns the evaluation limits, which a page reports if it has unevaluated records. */
-function evaluationLimits(
+function buildEvaluationLimits(
   { payloadBytesMax, depthMax, root }: LoweredFilter,
   limits: EvaluationLimits,
   page: OpenPage,
@@ -48,8 +48,9 @@ function evaluationLimits(
 }
 
 /**
- * True if the page's records are too short to reach any regex bound. Such a page reports the floor, which gives the
- * same verdicts and is the only value that the guard of 0.1.0 accepts.
+ * True if the page's records are too short to reach any limit on a regex's input. Such a page reports
+ * REGEX_SUBJECT_BYTES_FLOOR, which gives the same verdicts and is the only value that the client's guard in release
+ * 0.1.0 accepts.
  */
 function hasOnlyShortRecords(page: OpenPage): boolean {
   if (page.form !== 'records') return false;
@@ -59,7 +60,10 @@ function hasOnlyShortRecords(page: OpenPage): boolean {
   return true;
 }
 
-/** Writes a page of a filter, with the page's own counts, and closes it. Its bytes are shared or may be transferred. */
+/**
+ * Encodes a filter's page and closes it. `counts` covers this page only. The returned bytes are either in shared memory
+ * or safe to transfer to the main thread.
+ */
 export function writePage(
   {
     spec,
@@ -83,21 +87,25 @@ export function writePage(
     ...end,
     ...(page.tooLargeOffsets && { too_large_offsets: page.tooLargeOffsets }),
     unevaluated,
-    ...(unevaluated.length > 0 ? { evaluation_limits: evaluationLimits(lowered, limits, page) } : {}),
+    ...(unevaluated.length > 0 ? { evaluation_limits: buildEvaluationLimits(lowered, limits, page) } : {}),
   };
-  if (spec.encoding === 'plain') return plainPage({ continuation, ...facts }, frameFormat, page);
+  if (spec.encoding === 'plain') return buildPlainPage({ continuation, ...facts }, frameFormat, page);
   const head = spec.framed ? { frame: 'page' } : { request_id: spec.requestId, budgets: spec.budgets };
-  return { bytes: encodedPage(spec, buffers, { ...head, v: 1, ...facts }, continuation, frameFormat, page) };
+  return { bytes: encodePage(spec, buffers, { ...head, v: 1, ...facts }, continuation, frameFormat, page) };
 }
 
-function plainPage(facts: PageFacts, format: FrameFormat, page: OpenPage): { bytes: Uint8Array; plain: PlainPage } {
+function buildPlainPage(
+  facts: PageFacts,
+  format: FrameFormat,
+  page: OpenPage,
+): { bytes: Uint8Array; plain: PlainPage } {
   const offsets: number[] = [];
   const ends = new Float64Array(page.recordCount);
   for (let at = 0; at < page.recordCount; at += 1) {
     offsets.push(page.offset(at));
     ends[at] = page.position(at + 1);
   }
-  // The open page's buffer may be much larger than its records, and the next page can use it again.
+  // Copy the records: the page's buffer may be much larger than they are, and the next page can reuse it.
   const bytes = new Uint8Array(page.bytes.subarray(0, page.bytesUsed));
   page.close();
   const plain = { offsets, ...facts, ...(page.runs.length > 0 && { runs: page.runs }) };
@@ -106,7 +114,7 @@ function plainPage(facts: PageFacts, format: FrameFormat, page: OpenPage): { byt
   return { bytes, plain: { frames, ...plain } };
 }
 
-function encodedPage(
+function encodePage(
   spec: ScanSpec,
   buffers: PageBuffers,
   members: Record<string, unknown>,
@@ -118,7 +126,7 @@ function encodedPage(
     const tail = pageTail(sealRecords(frameFormat, page), continuation);
     return buffers.join(pageHead(members, frameFormat, page.bytesUsed), page.bytes, page.bytesUsed, tail);
   }
-  const object = Object.assign(members, deliveredOf(spec, frameFormat, page), { continuation });
+  const object = Object.assign(members, buildRecordMembers(spec, frameFormat, page), { continuation });
   const encoded = spec.encoding === 'msgpack' ? packed(object) : JSON.stringify(object) + (spec.framed ? '\n' : '');
   page.close();
   const bytes = buffers.forEncoded(Buffer.byteLength(encoded));
@@ -127,7 +135,7 @@ function encodedPage(
   return bytes;
 }
 
-function deliveredOf(spec: ScanSpec, format: FrameFormat, page: OpenPage): Record<string, unknown> {
+function buildRecordMembers(spec: ScanSpec, format: FrameFormat, page: OpenPage): Record<string, unknown> {
   if (page.form === 'count') return {};
   const offsets = page.offsets();
   if (page.form === 'offsets') return { offsets };

@@ -31,7 +31,7 @@ const GENERATION_BYTES_MAX = 128;
 
 export interface PlanInput {
   readonly query: ScanQuery;
-  /** What the query's log has to read. */
+  /** The segments to read, as the query's log has listed them. */
   readonly partition: PlannedPartition;
   readonly requestId: string;
   /** Instant of arrival on the process clock, in milliseconds. */
@@ -53,7 +53,7 @@ export interface PlanInput {
 
 export interface ScanPlan {
   readonly spec: ScanSpec;
-  /** Inline segments in the order of `SegmentSpec.place.inline`: views of the body. */
+  /** The segments sent in the request, indexed by `SegmentSpec.place.inline`. They share the body's memory. */
   readonly inline: readonly Uint8Array[];
   /** Instant on the process clock, in milliseconds. */
   readonly deadlineAtMs: number;
@@ -71,7 +71,7 @@ export function planScan(input: PlanInput): ScanPlan {
   frameFormatOf([], segments);
   const entries = planEntries(query, segments, { resolved, refusals });
   const schemas = planSchemas(query.schemas);
-  const budgets = effectiveBudgets(query.budgets ?? {}, input.caps);
+  const budgets = capBudgets(query.budgets ?? {}, input.caps);
   return {
     spec: {
       requestId: input.requestId,
@@ -111,18 +111,18 @@ export function planSource(source: TopicPlace['source']): Pick<ScanSpec, 'stream
  * Returns the budgets that apply: the requested or default values, lowered to the caps. `pages: 0` (no limit) stays 0,
  * because the other budgets and the deadline bound such a response.
  */
-export function effectiveBudgets(wanted: NonNullable<ScanQuery['budgets']>, caps: Budgets): Budgets {
+export function capBudgets(wanted: NonNullable<ScanQuery['budgets']>, caps: Budgets): Budgets {
   return {
-    count: lowered(wanted.count, COUNT_DEFAULT, caps.count),
-    max_reply_bytes: lowered(wanted.max_reply_bytes, MAX_REPLY_BYTES_DEFAULT, caps.max_reply_bytes),
-    max_examined: lowered(wanted.max_examined, MAX_EXAMINED_DEFAULT, caps.max_examined),
-    max_examined_bytes: lowered(wanted.max_examined_bytes, MAX_EXAMINED_BYTES_DEFAULT, caps.max_examined_bytes),
-    deadline_ms: lowered(wanted.deadline_ms, DEADLINE_MS_DEFAULT, caps.deadline_ms),
-    pages: lowered(wanted.pages, PAGES_DEFAULT, caps.pages),
-    progress_ms: lowered(wanted.progress_ms, PROGRESS_MS_DEFAULT, caps.progress_ms),
+    count: capBudget(wanted.count, COUNT_DEFAULT, caps.count),
+    max_reply_bytes: capBudget(wanted.max_reply_bytes, MAX_REPLY_BYTES_DEFAULT, caps.max_reply_bytes),
+    max_examined: capBudget(wanted.max_examined, MAX_EXAMINED_DEFAULT, caps.max_examined),
+    max_examined_bytes: capBudget(wanted.max_examined_bytes, MAX_EXAMINED_BYTES_DEFAULT, caps.max_examined_bytes),
+    deadline_ms: capBudget(wanted.deadline_ms, DEADLINE_MS_DEFAULT, caps.deadline_ms),
+    pages: capBudget(wanted.pages, PAGES_DEFAULT, caps.pages),
+    progress_ms: capBudget(wanted.progress_ms, PROGRESS_MS_DEFAULT, caps.progress_ms),
   };
 }
 
-function lowered(given: number | undefined, byDefault: number, cap: number): number {
+function capBudget(given: number | undefined, byDefault: number, cap: number): number {
   return Math.min(given ?? byDefault, cap);
 }

@@ -1,6 +1,6 @@
 /**
- * Runs one slice of a diff (docs/contract/scan-protocol.md §2): a pass in which the oracle evaluates two filters on
- * every record.
+ * Runs one slice of a diff (docs/contract/scan-protocol.md §2): a pass in which the reference evaluator evaluates two
+ * filters on every record.
  *
  * Both filters see the same range. If the fault policy of either one stops at a record, the comparison ends there, so
  * no record is counted for only one of them. The pass itself runs as entry `a` with `fault_policy: stop` and sees only

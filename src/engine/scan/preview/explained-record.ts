@@ -1,5 +1,5 @@
 /**
- * Presents the current record of a pass to the oracle. Headers are decoded on demand.
+ * Presents the current record of a pass to the reference evaluator. Headers are decoded on demand.
  *
  * The payload is copied, because stored bytes are in a read buffer that gets overwritten, and inline bytes are in
  * shared memory, which text decoders don't accept.

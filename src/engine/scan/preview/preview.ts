@@ -1,6 +1,6 @@
 /**
- * Runs one slice of a preview (docs/contract/scan-protocol.md §2). It is a normal pass with one filter, but the oracle
- * evaluates the records, so that it can fill the funnel and keep sample records for the reply.
+ * Runs one slice of a preview (docs/contract/scan-protocol.md §2). It is a normal pass with one filter, but the
+ * reference evaluator evaluates the records, so that it can fill the funnel and keep sample records for the reply.
  *
  * Invariants:
  * - The examined count, the stop and the next offset come from the pass itself.

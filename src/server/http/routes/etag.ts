@@ -9,7 +9,7 @@
 import type { FastifyRequest } from 'fastify';
 import { refuse } from '../../../core/error-codes.js';
 import { CBOR_TYPE, JSON_TYPE, MSGPACK_TYPE } from '../accept.js';
-import { replyTypeOf, type RouteCall } from '../route.js';
+import { negotiateReplyType, type RouteCall } from '../route.js';
 
 const TAG_ENDINGS = { [JSON_TYPE]: '', [MSGPACK_TYPE]: '-msgpack', [CBOR_TYPE]: '-cbor' };
 
@@ -26,7 +26,7 @@ export const READ_HEADERS = {
 
 /** Sets the `ETag` header for the media type that the request accepts, and returns its value. */
 export function tagReply({ request, reply }: RouteCall, parts: readonly number[]): string {
-  const etag = `"${parts.join('.')}${TAG_ENDINGS[replyTypeOf(request)]}"`;
+  const etag = `"${parts.join('.')}${TAG_ENDINGS[negotiateReplyType(request)]}"`;
   reply.header('etag', etag);
   return etag;
 }

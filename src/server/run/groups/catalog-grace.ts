@@ -204,7 +204,8 @@ export class CatalogGrace {
     const topics = await policies.kafkaTopics(stream, confirmed);
     const filters = new Map<string, KafkaGroup>();
     const load = async (view: StoredView): Promise<void> => {
-      const found = policies.lastOfView(view) ?? (await policies.ofView(view, confirmed).catch(unlessUnavailable));
+      const found =
+        policies.getCachedView(view) ?? (await policies.resolveView(view, confirmed).catch(unlessUnavailable));
       if (found !== undefined && !hidesFields(found.entry.definition!.beside)) filters.set(view.name, found);
     };
     const views = topics.views.filter((view) => view.state === 'active' && !view.private);

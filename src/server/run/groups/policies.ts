@@ -3,8 +3,9 @@
  * when the request starts; the filters are then planned as if they had been sent.
  *
  * Answers are cached, because groups are read far more often than they change. A cached answer is used only after
- * confirming that the catalog's position hasn't moved. One confirmation serves a whole request, and all
- * others that ask before it begins. A view's answer outlasts changes that don't concern that view.
+ * confirming that the catalog's position, which every change advances, hasn't moved. One confirmation serves a whole
+ * request, and all other requests that ask before its query starts. A view's answer stays cached until that view
+ * changes.
  *
  * Invariants:
  * - A group runs unfiltered only if the catalog said so at its current position.
@@ -55,7 +56,7 @@ export type ResolvedEntries = ReadonlyMap<number, ResolvedEntry>;
 /** Throws if the caller may not run a saved filter with this owner. The owner is a group, or undefined. */
 export type CheckOwner = (owner: ResolvedEntry['owner']) => void;
 
-/** Returns the catalog's position as of its first call, or null if the catalog didn't answer. */
+/** Returns the catalog's position, or null if the catalog didn't answer. Only the first call asks the catalog. */
 export type Confirmation = () => Promise<number | null>;
 
 export interface KafkaGroup {
@@ -63,17 +64,20 @@ export interface KafkaGroup {
   readonly reader: NotedReader;
 }
 
-/** Stands for a group that the catalog doesn't have. It is cached as long as one without a filter, and never handed out. */
+/**
+ * The cache entry for a group that the catalog doesn't have. It expires like an unfiltered group's entry, and callers
+ * never get it.
+ */
 const NO_GROUP: ResolvedEntry = { policy: { group: { group_id: 0, policy_generation: 0 } }, definition: null };
 
 /** Stands in for `Policies.resolve` in a service without a catalog. Throws `unsupported` if the request needs one. */
 export function resolveWithoutCatalog(query: ScanQuery): ResolvedEntries {
   if (query.catalogPositionMin !== undefined) refuseWithoutCatalog('/min_catalog_position');
   // Entries that name a group or a revision are refused by the planner, which finds no answer for them.
-  return alreadyResolved(query);
+  return collectResolvedEntries(query);
 }
 
-function alreadyResolved({ filters }: ScanQuery): Map<number, ResolvedEntry> {
+function collectResolvedEntries({ filters }: ScanQuery): Map<number, ResolvedEntry> {
   const entries = new Map<number, ResolvedEntry>();
   for (let index = 0; index < filters.length; index += 1) {
     const { resolved } = filters[index]!;
@@ -87,14 +91,14 @@ export class Policies {
   private readonly metrics: PoliciesOptions['metrics'];
   private readonly reads: CatalogReads;
   private readonly cache: PolicyCache;
-  /** By stream: the running lookup of its topics with the position that it was begun at, and the latest answer. */
+  /** By stream: the running lookup of its topics, and the catalog's position when that lookup began. */
   private readonly topicLookups = new Map<string, { position: number; topics: Promise<KafkaTopics> }>();
   private readonly lastTopics = new Map<string, { snapshot: StreamTopics; topics: KafkaTopics }>();
-  /** Each lives as long as its view's object, so the catalog's limits bound them. */
+  /** An entry lives as long as its `StoredView` object, so the catalog's limit on views bounds this cache. */
   private readonly viewAnswers = new WeakMap<StoredView, KafkaGroup>();
   private readonly stopLookups = new JointRequests<string, ListenerStops>((names) => names.length < LIST_PAGE_MAX);
-  /** All who shared a confirmation that failed also share the second try. */
-  private readonly positionAfter = onceForEach((_failed: ReturnType<Confirmation>) =>
+  /** Reads the position again after a confirmation failed. Callers that shared the confirmation share the retry. */
+  private readonly retryPosition = onceForEach((_failed: ReturnType<Confirmation>) =>
     this.reads.lookUp('', (catalog) => catalog.position()),
   );
 
@@ -105,7 +109,7 @@ export class Policies {
     this.cache = new PolicyCache(options.cache, options.clock);
   }
 
-  /** For the lookups of one request to share. */
+  /** Creates a `Confirmation` that all lookups of one request share. */
   confirmation(): Confirmation {
     let position: ReturnType<Confirmation> | undefined;
     return () => (position ??= this.reads.confirm());
@@ -114,14 +118,15 @@ export class Policies {
   /**
    * Resolves the groups and revisions of a request. A refusal points at the member that caused it: `not_found`,
    * `source_changed`, `revision_disabled`, `conflict` for an archived filter, or `catalog_unavailable` if the catalog
-   * times out or is behind `min_catalog_position`. With `refusals`, the refusal of one entry is put there and not thrown.
+   * times out or is behind `min_catalog_position`. If `refusals` is given, a refusal that concerns only one entry is
+   * added to that map instead of being thrown.
    */
   async resolve(
     query: ScanQuery,
     checkOwner: CheckOwner = () => undefined,
     refusals?: Map<number, Problem>,
   ): Promise<ResolvedEntries> {
-    const resolved = alreadyResolved(query);
+    const resolved = collectResolvedEntries(query);
     const confirmed = this.confirmation();
     const { catalogPositionMin: least } = query;
     if (least !== undefined) checkPosition(await confirmed(), least);
@@ -138,8 +143,8 @@ export class Policies {
       await share.yieldIfDue();
       answer =
         'revision' in name
-          ? await this.ofRevision(name.revision, `${field}/revision`, confirmed, checkOwner)
-          : await this.ofGroup(name.group, needsOffset, query, `${field}/group`, confirmed);
+          ? await this.resolveRevision(name.revision, `${field}/revision`, confirmed, checkOwner)
+          : await this.resolveGroup(name.group, needsOffset, query, `${field}/group`, confirmed);
       if ('revision' in name) checkOwner(answer.owner);
       known.set(asked, answer);
       return answer;
@@ -156,7 +161,8 @@ export class Policies {
         continue;
       }
       resolved.set(index, answer);
-      // A continuation is valid only under the policy that it was issued for, so it can't widen.
+      // A continued read needs no check for a lost catalog change: its token is valid only under the policy that it was
+      // issued for, so its filter can't widen.
       if (answer.definition === null && !isContinued(query, entry)) unfiltered ??= entry.group;
     }
     if (unfiltered !== undefined) await this.reads.checkKept(least ?? 0, unfiltered);
@@ -164,8 +170,9 @@ export class Policies {
   }
 
   /**
-   * Refuses `source_changed` if the stored offset of a group doesn't fit the log. An offset that fits takes on the
-   * log's identity, for example one that an older release stored, unless the caller may only read.
+   * Refuses with `source_changed` if a group's stored offset doesn't fit the log. If the offset fits but lacks the
+   * log's current identity (for example, an older release stored it), the identity is saved with the offset. Nothing is
+   * saved for a group that the caller may only read (`consumes` returns false).
    */
   async checkLog(
     { place: { source, partition_id }, filters }: ScanQuery,
@@ -182,7 +189,7 @@ export class Policies {
       checkStoredOffset(log, stored, group, field);
       const log_identity = identityAt(log, stored.offset);
       if (log_identity === undefined || log_identity === stored.log_identity) continue;
-      // The stored one already has a leader epoch. It only lacks something if the topic has been given an id since.
+      // The stored identity already has a leader epoch. It needs an update only if the topic has got an id since.
       if (stored.log_identity?.startsWith(`${identityOfTopic(log.topicId ?? '')}/`)) continue;
       const finding = {
         group: { stream: source.stream, topic: source.topic, group },
@@ -197,23 +204,25 @@ export class Policies {
 
   /**
    * Resolves a group that reads through the Kafka listener, or returns undefined if the catalog has no such group. A
-   * Kafka client names no source generation, so the group's own counts. `reader` stays the same object while it is
-   * cached.
+   * Kafka client names no source generation, so the group's stored generation is used. `reader` stays the same object
+   * while it is cached.
    *
    * The key of a view always resolves to a filter. A missing or deleted view is `not_found`.
    */
-  async ofKafkaGroup(key: GroupKey, confirmed = this.confirmation()): Promise<KafkaGroup | undefined> {
-    const { entry, reader } = await this.answer(JSON.stringify([key.stream, key.topic, key.group]), confirmed, () =>
-      this.kafkaGroup(key, confirmed),
+  async resolveKafkaGroup(key: GroupKey, confirmed = this.confirmation()): Promise<KafkaGroup | undefined> {
+    const { entry, reader } = await this.getOrLookUp(
+      JSON.stringify([key.stream, key.topic, key.group]),
+      confirmed,
+      () => this.lookUpKafkaGroup(key, confirmed),
     );
     return reader && { entry, reader };
   }
 
   /**
-   * Resolves what a view of {@link kafkaTopics} delivers. The entry must run only on that view's base. Throws `conflict`
-   * if the view is paused or deleted, or is a view of faults with nothing to follow.
+   * Resolves the filter of a view from {@link kafkaTopics}. The result must run only on that view's source topic.
+   * Throws `conflict` if the view is paused or deleted, or is a view of faults with no view to follow.
    */
-  async ofView(view: StoredView, confirmed = this.confirmation()): Promise<KafkaGroup> {
+  async resolveView(view: StoredView, confirmed = this.confirmation()): Promise<KafkaGroup> {
     const { name, state, binding } = view;
     if (state === 'deleted') refuse('conflict', `The view ${name} is deleted.`);
     if (state === 'paused') {
@@ -221,19 +230,22 @@ export class Policies {
       refuse('conflict', `The view ${name} is paused. To resume it: ${remedy.cli}`, { remedy });
     }
     const current = (await this.kafkaTopics(view.stream, confirmed)).viewNamed(name) ?? refuseMissingView(name);
-    const kept = this.lastOfView(current);
+    const kept = this.getCachedView(current);
     const found = kept ?? (await this.lookUpView(current));
     this.metrics.recordPolicy('filtered', kept === undefined ? 'catalog' : 'cache');
     const { policy, definition } = found.entry;
     const isNewer = policy.revision!.filter_id !== binding?.filter_id || policy.revision!.revision !== binding.revision;
-    // A filter is looked up after its view. A newer one may be that of a view that isn't private, or has another base.
+    // The filter was looked up later than `view`, so it may belong to a newer version of the view. That version may no
+    // longer be private, or may have another source topic.
     if (isNewer && (view.private || rewritesRecords(definition!.beside)))
       refuse('conflict', 'The view has just changed. The next read has its new filter.');
     return found;
   }
 
-  /** Returns what {@link ofView} has found for this object, without asking the catalog whether the view has changed. */
-  lastOfView(view: StoredView): KafkaGroup | undefined {
+  /**
+   * Returns the cached result of {@link resolveView} for this object, without checking whether the view has changed.
+   */
+  getCachedView(view: StoredView): KafkaGroup | undefined {
     return this.viewAnswers.get(view);
   }
 
@@ -256,10 +268,13 @@ export class Policies {
     }
   }
 
-  /** Gives a catalog that hasn't confirmed its position the longer time of a lookup. Throws `catalog_unavailable`. */
+  /**
+   * Returns the catalog's position. If the confirmation fails, retries with the longer timeout of a lookup. Throws
+   * `catalog_unavailable` if the retry fails too.
+   */
   async position(confirmed: Confirmation): Promise<number> {
     const confirmation = confirmed();
-    return (await confirmation) ?? this.positionAfter(confirmation);
+    return (await confirmation) ?? this.retryPosition(confirmation);
   }
 
   /** Returns the latest answer of {@link kafkaTopics} without asking the catalog. It may be out of date. */
@@ -268,17 +283,20 @@ export class Policies {
   }
 
   /** Resolves the latest revision of a saved filter. */
-  async ofFilterNamed(name: string, confirmed: Confirmation): Promise<ResolvedEntry> {
-    const { entry } = await this.answer(JSON.stringify(name), confirmed, async () => {
-      // Take the position first, as `revision` does.
+  async resolveFilterByName(name: string, confirmed: Confirmation): Promise<ResolvedEntry> {
+    const { entry } = await this.getOrLookUp(JSON.stringify(name), confirmed, async () => {
+      // Read the position before the lookup, for the reason given in `lookUpRevision`.
       await confirmed();
-      const latest = await this.reads.lookUp('', (catalog) => latestRevision(catalog, name));
-      return this.revision(latest, '', confirmed, () => undefined);
+      const latest = await this.reads.lookUp('', (catalog) => findLatestRevision(catalog, name));
+      return this.lookUpRevision(latest, '', confirmed, () => undefined);
     });
     return entry;
   }
 
-  /** Views share a lookup, because thousands of readers that have started together ask together. */
+  /**
+   * Looks up where the listener has stopped a group or a view. Lookups for views are batched, because thousands of
+   * readers that started together also ask at the same time.
+   */
   listenerStops(key: GroupKey): Promise<ListenerStops> {
     if (!isViewKey(key)) return this.reads.lookUp('', ({ progress }) => progress.listenerStops(key));
     return this.stopLookups.ask(key.stream, key.topic, (names) =>
@@ -286,12 +304,15 @@ export class Policies {
     );
   }
 
-  /** Gives work on the notes of groups' starts the timeout of a lookup. Throws nothing but refusals. */
+  /**
+   * Runs `work` on the catalog's records of where groups started, with the timeout of a lookup. Throws only a
+   * `Refusal`.
+   */
   withStarts<Result>(work: (starts: Catalog['starts']) => Promise<Result>): Promise<Result> {
     return this.reads.lookUp('', ({ starts }) => work(starts));
   }
 
-  /** Lookups can overtake each other, so the higher position wins. */
+  /** Lookups can finish out of order, so the snapshot with the higher position is kept. */
   private async lookUpTopics(stream: string, known: StreamTopics | undefined): Promise<KafkaTopics> {
     const snapshot = await this.reads.lookUp('', (catalog) => catalog.kafkaTopics(stream, known));
     if (snapshot.position > (this.lastTopics.get(stream)?.snapshot.position ?? -1))
@@ -299,29 +320,29 @@ export class Policies {
     return this.lastKafkaTopics(stream)!;
   }
 
-  /** The answer must be at least as new as the view's object, so it never comes from the cache of groups. */
+  /** Bypasses the cache of groups, because the answer must be at least as new as the `view` object. */
   private async lookUpView(view: StoredView): Promise<KafkaGroup> {
-    const group = await this.groupWithReader(viewKey(view.stream, view.name), '');
-    const entry = view.private ? ofPrivate(group.entry) : group.entry;
-    const found = { ...group, entry: view.tenant === undefined ? entry : ofTenant(entry) };
+    const group = await this.lookUpGroupWithReader(viewKey(view.stream, view.name), '');
+    const entry = view.private ? markAsPrivate(group.entry) : group.entry;
+    const found = { ...group, entry: view.tenant === undefined ? entry : markAsTenant(entry) };
     if (this.cache.isOn && !this.viewAnswers.has(view)) this.viewAnswers.set(view, found);
-    return this.lastOfView(view) ?? found;
+    return this.getCachedView(view) ?? found;
   }
 
-  private async ofRevision(
+  private async resolveRevision(
     revision: ResolvedRevision,
     field: string,
     confirmed: Confirmation,
     checkOwner: CheckOwner,
   ): Promise<ResolvedEntry> {
-    const { entry } = await this.answer(JSON.stringify(revision), confirmed, () =>
-      this.revision(revision, field, confirmed, checkOwner),
+    const { entry } = await this.getOrLookUp(JSON.stringify(revision), confirmed, () =>
+      this.lookUpRevision(revision, field, confirmed, checkOwner),
     );
     return entry;
   }
 
-  /** The policy of a group, with its stored offset if that is needed. */
-  private async ofGroup(
+  /** Resolves the policy of a group, and also its stored offset if `needsOffset` is true. */
+  private async resolveGroup(
     group: string,
     needsOffset: boolean,
     query: ScanQuery,
@@ -331,8 +352,8 @@ export class Policies {
     const { stream, topic, generation = '' } = query.place.source;
     const key = { stream, topic, group };
     const least = query.catalogPositionMin ?? 0;
-    const { entry } = await this.answer(JSON.stringify([key, generation]), confirmed, () =>
-      this.group(key, generation, field, least),
+    const { entry } = await this.getOrLookUp(JSON.stringify([key, generation]), confirmed, () =>
+      this.lookUpGroup(key, generation, field, least),
     );
     if (!needsOffset) return entry;
     // The offset is never cached, because every acknowledgment moves it.
@@ -341,7 +362,7 @@ export class Policies {
   }
 
   /** Returns the cached answer if it is still valid, and otherwise looks it up. */
-  private async answer(name: string, confirmed: Confirmation, lookUp: () => Promise<Answer>): Promise<Answer> {
+  private async getOrLookUp(name: string, confirmed: Confirmation, lookUp: () => Promise<Answer>): Promise<Answer> {
     const at = this.cache.has(name) ? await confirmed() : null;
     const kept = at === null ? undefined : this.cache.take(name, at);
     const askedAtMs = this.clock.nowMs();
@@ -355,33 +376,34 @@ export class Policies {
     return answer;
   }
 
-  private async kafkaGroup(key: GroupKey, confirmed: Confirmation): Promise<Answer> {
-    // A refusal has no position, so take it first. A client's name of 32 KiB, which no group can have, isn't cached.
+  private async lookUpKafkaGroup(key: GroupKey, confirmed: Confirmation): Promise<Answer> {
+    // "Not found" is cached too, but a refusal carries no position, so read the position first. A name that is too long
+    // for any group (a client can send 32 KiB) gets no position, and so isn't cached.
     const position = this.cache.isOn && key.group.length <= SOURCE_NAME_BYTES_MAX ? await confirmed() : null;
     try {
-      return await this.groupWithReader(key, '');
+      return await this.lookUpGroupWithReader(key, '');
     } catch (thrown) {
       const code = thrown instanceof Refusal ? thrown.code : undefined;
       if (code === 'not_found' && !isViewKey(key)) return { entry: NO_GROUP, position };
       if (code !== 'source_changed') throw thrown;
       const { identity } = await this.reads.lookUp('', (catalog) => catalog.group(key));
-      return this.groupWithReader(key, identity.source_generation);
+      return this.lookUpGroupWithReader(key, identity.source_generation);
     }
   }
 
-  private async groupWithReader(key: GroupKey, generation: string): Promise<Answer & KafkaGroup> {
-    const answer = await this.group(key, generation, '', 0);
+  private async lookUpGroupWithReader(key: GroupKey, generation: string): Promise<Answer & KafkaGroup> {
+    const answer = await this.lookUpGroup(key, generation, '', 0);
     const { group: policy, revision } = answer.entry.policy;
     return { ...answer, reader: { group: key, generation, policy, revision } };
   }
 
-  private async group(key: GroupKey, generation: string, field: string, least: number): Promise<Answer> {
+  private async lookUpGroup(key: GroupKey, generation: string, field: string, least: number): Promise<Answer> {
     const policy = await this.reads.lookUp(field, (catalog) => catalog.policy(key, generation));
     checkPosition(policy.catalog_position, least);
-    return { entry: entryOfPolicy(key, policy, field), position: policy.catalog_position };
+    return { entry: toResolvedEntry(key, policy, field), position: policy.catalog_position };
   }
 
-  private async revision(
+  private async lookUpRevision(
     { filter_id: id, revision: number }: ResolvedRevision,
     field: string,
     confirmed: Confirmation,
@@ -391,7 +413,7 @@ export class Policies {
     const position = this.cache.isOn ? await confirmed() : null;
     const filter = await this.reads.lookUp(field, (catalog) => catalog.filter(id));
     const [state, owner] = [filter.state, ownerKey(filter)];
-    // The refusals below tell the filter's state, which only its owner's readers may know.
+    // Check access first: the refusals below reveal the filter's state, which only its owner's readers may know.
     checkOwner(owner);
     if (state === 'dropped') refuse('not_found', `Filter ${id} was dropped. Use another filter.`, { field });
     if (state === 'archived') {
@@ -402,13 +424,14 @@ export class Policies {
       );
     }
     const revision = await this.reads.lookUp(field, (catalog) => catalog.revision(id, number));
-    const policy = { revision: resolvedRevision(revision, field) };
+    const policy = { revision: toResolvedRevision(revision, field) };
     return { entry: { policy, definition: revision, ...(owner === undefined ? {} : { owner }) }, position };
   }
 }
 
 /**
- * A read needs its group's offset to start after it, or to check it against the log. A continuation has its own check.
+ * True if the entry starts after its group's stored offset, or if that offset must be checked against the log. A
+ * continued read needs no such check, because its token is checked instead.
  */
 function needsStoredOffset(query: ScanQuery, entry: QueryFilter): boolean {
   return startInputOf(query, entry) === 'next' || (query.place.segments === undefined && !isContinued(query, entry));
@@ -419,12 +442,12 @@ function isContinued(query: ScanQuery, entry: QueryFilter): boolean {
   return typeof start === 'object' && 'continue' in start;
 }
 
-/** The offsets that the groups of a request have stored. */
-export function storedOffsets(resolved: ResolvedEntries): StoredOffset[] {
+/** Returns the stored offsets of the groups in a request. */
+export function listStoredOffsets(resolved: ResolvedEntries): StoredOffset[] {
   return [...resolved.values()].flatMap(({ stored }) => stored ?? []);
 }
 
-async function latestRevision(catalog: Catalog, name: string): Promise<ResolvedRevision> {
+async function findLatestRevision(catalog: Catalog, name: string): Promise<ResolvedRevision> {
   for (let before_id = Number.MAX_SAFE_INTEGER; ;) {
     const page = await catalog.listFilters({ page_size: LIST_PAGE_MAX, name_contains: name, before_id });
     const filter = page.find((one) => one.name === name);
@@ -434,20 +457,20 @@ async function latestRevision(catalog: Catalog, name: string): Promise<ResolvedR
   }
 }
 
-/** Refuses a paused revision. */
-export function entryOfPolicy(key: GroupKey, policy: GroupPolicy, field: string): ResolvedEntry {
+/** Converts a group's policy into a resolved entry. Refuses if the group's revision is paused. */
+export function toResolvedEntry(key: GroupKey, policy: GroupPolicy, field: string): ResolvedEntry {
   const group = { group_id: policy.identity.group_id, policy_generation: policy.policy_generation };
   if (policy.mode === 'unfiltered') return { policy: { group }, definition: null };
   const { revision, followed } = policy;
   return {
-    policy: { revision: resolvedRevision(revision, field), group },
+    policy: { revision: toResolvedRevision(revision, field), group },
     definition: followed ?? revision,
     ...(isViewKey(key) && { view: followed === undefined ? 'matches' : 'faults' }),
   };
 }
 
 /** Returns the id and number of a revision. Refuses a paused one. */
-function resolvedRevision({ filter_id, revision, enabled }: Revision, field: string): ResolvedRevision {
+function toResolvedRevision({ filter_id, revision, enabled }: Revision, field: string): ResolvedRevision {
   if (!enabled)
     refuse('revision_disabled', 'This revision of the filter is paused. Try again once it has been enabled.', {
       field,
@@ -455,6 +478,6 @@ function resolvedRevision({ filter_id, revision, enabled }: Revision, field: str
   return { filter_id, revision };
 }
 
-/** The listener knows a filter again by its entry, so each has one copy. */
-const ofTenant = onceForEach((entry: ResolvedEntry): ResolvedEntry => ({ ...entry, isOfTenant: true }));
-export const ofPrivate = onceForEach((entry: ResolvedEntry): ResolvedEntry => ({ ...entry, isPrivate: true }));
+/** The listener recognises a filter by the identity of its entry object, so each entry is copied only once. */
+const markAsTenant = onceForEach((entry: ResolvedEntry): ResolvedEntry => ({ ...entry, isOfTenant: true }));
+export const markAsPrivate = onceForEach((entry: ResolvedEntry): ResolvedEntry => ({ ...entry, isPrivate: true }));

@@ -14,7 +14,7 @@ export interface ViewDefinition {
 
 /** Throws `conflict` if the view's consumers have to wait. */
 export async function definitionOfView(policies: Policies, view: StoredView): Promise<ViewDefinition> {
-  const { entry } = await policies.ofView(view).catch((thrown: unknown) => {
+  const { entry } = await policies.resolveView(view).catch((thrown: unknown) => {
     const isWithoutFilter = ['revision_disabled', 'not_found'].includes(asRefusal(thrown).code);
     if (isWithoutFilter) refuseView(view.name, 'has a filter that is paused or gone.');
     throw thrown;

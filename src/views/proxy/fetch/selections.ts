@@ -103,9 +103,10 @@ export class Selections {
     const { stream } = settings;
     if (reader.is === 'named') return this.#ofNamed(reader.filter, topic, isFetched, confirmed);
     let found: KafkaGroup | undefined;
-    if (reader.is === 'view') found = await policies.ofView(reader.view, confirmed);
+    if (reader.is === 'view') found = await policies.resolveView(reader.view, confirmed);
     // A client can name the group '', which must not reach the filter of a view.
-    else if (!isViewKey(reader)) found = await policies.ofKafkaGroup({ stream, topic, group: reader.group }, confirmed);
+    else if (!isViewKey(reader))
+      found = await policies.resolveKafkaGroup({ stream, topic, group: reader.group }, confirmed);
     if (found !== undefined && isFetched) groupMonitor.takeListenerRead(found.reader);
     if (found !== undefined && found.entry.definition !== null) {
       const stops = this.#stopsOf(found.reader);
@@ -128,7 +129,7 @@ export class Selections {
     if (filter === null) return { is: 'everything' };
     const { settings, policies, proxyState } = this.#options;
     if (isFetched) proxyState.namedReads.note(filter, topic);
-    const entry = await policies.ofFilterNamed(filter, confirmed);
+    const entry = await policies.resolveFilterByName(filter, confirmed);
     return { is: 'filtered', common: { stream: settings.stream, topic, entry } };
   }
 

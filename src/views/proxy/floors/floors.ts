@@ -17,7 +17,7 @@ import { StartNotes, type StartNotesOptions } from './start-notes.js';
 
 export interface FloorsOptions extends StartNotesOptions, Pick<FilteringOptions, 'rangesOf'> {
   readonly settings: Pick<ListenerSettings, 'stream' | 'clients'>;
-  readonly policies: Pick<Policies, 'withStarts' | 'lastKafkaTopics' | 'ofKafkaGroup'>;
+  readonly policies: Pick<Policies, 'withStarts' | 'lastKafkaTopics' | 'resolveKafkaGroup'>;
   /** Asks with the principal in `kafka.broker`. */
   placesOf(group: string, topic: string): Promise<StoredGroupOffsets>;
   /** True if it is known that nothing in the range was for this reader. */
@@ -112,7 +112,7 @@ export class Floors {
     if (hasNamedFilter || this.viewNamed(topic) !== undefined) return true;
     if (!group) return false;
     if (grace?.isServing === true) return true;
-    const found = await policies.ofKafkaGroup({ stream, topic, group }).catch(asRefusal);
+    const found = await policies.resolveKafkaGroup({ stream, topic, group }).catch(asRefusal);
     return found instanceof Refusal || (found !== undefined && found.entry.definition !== null);
   }
 

@@ -164,7 +164,7 @@ export class FetchPass {
         else if (this.running === 0) end = {};
       } else if (status === CURSOR_SKIPPED) {
         place.mark();
-        control.skipped();
+        control.noteSkip();
       } else if (status === CURSOR_DAMAGED && cursor.fault === 'unpacked_size' && owner && !this.job.acquired) {
         place.mark();
         return owner.takeOversized();
@@ -192,7 +192,7 @@ export class FetchPass {
   private explained(end: FetchPassEnd): FetchPassEnd {
     if (end.wanted !== undefined) return { wanted: this.wantedByOwner() };
     if (end.fault === undefined || end.fault.detail !== undefined) return end;
-    return { fault: { ...end.fault, ...faultMembers(this.owner!.output.facts()) } };
+    return { fault: { ...end.fault, ...faultMembers(this.owner!.output.describeFault()) } };
   }
 
   /** Judges the record again, because sharers and shortcuts note names too, and the owner must not wait for those. */
@@ -229,7 +229,7 @@ export class FetchPass {
     const { program, control } = this;
     const { frame } = this.cursor;
     const frameBytes = frame.frameEnd - frame.frameStart;
-    control.passed(frameBytes);
+    control.countFrames(frameBytes);
     if (!this.isWanted(frame.offset)) return;
     this.place.markCuts(frame.offset);
     this.begin();
@@ -243,7 +243,7 @@ export class FetchPass {
   /** The time is checked after each record, so a worker that is killed has spent it on one. */
   private examineWith({ judging, givenUp }: Caution): void {
     const { offset } = this.cursor.frame;
-    this.control.skipped();
+    this.control.noteSkip();
     if (givenUp.includes(offset) && this.isWanted(offset)) {
       this.owner!.giveUp();
       this.place.examined += 1;
@@ -270,7 +270,7 @@ export class FetchPass {
         program.setActive(filter, false);
         this.running -= 1;
       }
-      control.evaluatedOn(frameBytes, program.work);
+      control.countEvaluationOn(frameBytes, program.work);
       if (!isShared) continue;
       const nowMs = clock.nowMs();
       batcher.tookMs += nowMs - beforeMs;
@@ -306,12 +306,12 @@ export class FetchPass {
     const { table, next: from } = cursor.rows;
     const ahead = Math.min(cursor.rowsAhead, cursor.leftInBatch, this.lastOffset - cursor.reachedOffset);
     if (table === null || ahead === 0) return false;
-    const end = control.rowsUntilCheck(table, from, from + ahead);
+    const end = control.findNextCheckRow(table, from, from + ahead);
     const count = end > from ? program.skipRejected(table, cursor.bytes, from, end) : 0;
     this.isQuiet = count > 0 && from + count === end && program.ruledOut === 0;
     if (count === 0) return false;
-    control.passed(cursor.rows.bytesOf(from, from + count), count);
-    control.evaluated(program.evaluatedInSkipping);
+    control.countFrames(cursor.rows.bytesOf(from, from + count), count);
+    control.countEvaluations(program.evaluatedInSkipping);
     cursor.takeRows(count);
     this.place.examined += count;
     this.place.unvalidated += program.unvalidated;

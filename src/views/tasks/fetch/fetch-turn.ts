@@ -116,7 +116,7 @@ class Turn implements PassTurn {
 
   /** Call it after each pass. */
   isOver(): boolean {
-    this.control.skipped();
+    this.control.noteSkip();
     return this.control.check() !== CHECK_GO_ON;
   }
 

@@ -299,7 +299,7 @@ class TrialProgram extends ExplainingProgram {
   private noteFault({ faults }: Effects, fate: Fate): void {
     const reason = REASON_NAMES[this.output.reason];
     if (!faults.has(reason)) {
-      const first = { reason, ...faultMembers(this.output.facts()) };
+      const first = { reason, ...faultMembers(this.output.describeFault()) };
       faults.set(reason, { first, stops: fate === 'stop', records: 0 });
     }
     faults.get(reason)!.records += 1;

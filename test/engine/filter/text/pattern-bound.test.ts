@@ -33,8 +33,8 @@ test('a slice that is out of time ends after one evaluation of a large record', 
     bounds: { recordsMax: 100, bytesMax: 2 ** 30, timeMaxMs: 10 },
   });
   nowMs = 11;
-  control.evaluatedOn(600);
+  control.countEvaluationOn(600);
   expect(control.isEnded).toBe(false);
-  control.evaluatedOn(PAYLOAD_BYTES_MAX);
+  control.countEvaluationOn(PAYLOAD_BYTES_MAX);
   expect(control.isEnded).toBe(true);
 });

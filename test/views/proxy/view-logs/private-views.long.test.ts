@@ -236,10 +236,13 @@ describe.each(['true', 'false'])('a private view, with kafka.fetch_once = %s', (
 
     it('gives nothing to a Fetch that is about to look its filter up', async () => {
       const { base, view, ann } = await published();
-      const spy = vi.spyOn(Policies.prototype, 'ofView').mockImplementation(async function (this: Policies, ...asked) {
+      const spy = vi.spyOn(Policies.prototype, 'resolveView').mockImplementation(async function (
+        this: Policies,
+        ...asked
+      ) {
         spy.mockRestore();
         await widen(base, view);
-        return this.ofView(...asked);
+        return this.resolveView(...asked);
       });
       expect(await ann.poll(SLEEPING)).toMatchObject([{ bytes: 0 }]);
     });

@@ -1,6 +1,6 @@
 /**
- * Lets the engine run a function that has no fast body. It copies the operands to the oracle's kind of values, calls
- * the body in the function's declaration, and makes an operand of the result. All of that allocates.
+ * Lets the engine run a function that has no fast body. It copies the operands to the reference evaluator's kind of
+ * values, calls the body in the function's declaration, and makes an operand of the result. All of that allocates.
  */
 import { type PlainValue, Typed, type Value } from '../../../codec/value.js';
 import { COPY_WORK_FACTOR } from '../../../../core/limits/expression-limits.js';

@@ -2,7 +2,7 @@
  * Looks for a text anywhere in the current record, for `search("…")` (docs/contract/expressions.md).
  *
  * JSON is searched where it lies, so a number counts as it is written. Other codecs are searched on the tape. The order
- * of the parts decides which fault shows, so it is that of the oracle: headers, payload, key.
+ * of the parts decides which fault shows, so it is the same as in the reference evaluator: headers, payload, key.
  */
 import { FILTER_WORK_MAX, PRINT_WORK, TERM_WORK } from '../../../../core/limits/expression-limits.js';
 import { isCompressedField } from '../../../../core/record/compression.js';

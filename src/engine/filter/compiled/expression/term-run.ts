@@ -105,7 +105,7 @@ export class TermRun {
     return (this.workLeft -= work) >= 0;
   }
 
-  /** Like `spend`, for code that the oracle shares. It throws a `Fault`. */
+  /** Like `spend`, for code that is shared with the reference evaluator. It throws a `Fault`. */
   readonly spendOrThrow = (work: number): void => {
     if (!this.spend(work)) throw new Fault(TOO_LARGE);
   };

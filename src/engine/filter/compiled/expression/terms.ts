@@ -1,7 +1,8 @@
 /**
  * Compiles the terms of an expression into closures over operands. `term.ts` says what each term means.
  *
- * Invariant: whoever calls a term passes the result through `run.counted` or its like, so work is counted as in the oracle.
+ * Invariant: whoever calls a term passes the result through `run.counted` or its like, so work is counted as in the
+ * reference evaluator.
  *
  * Rejecting a record allocates only for the rare values in `term-operations.ts` and `term-conversions.ts`, and for:
  * - `string()` of an integer beyond 2^53 or of a Protobuf message
