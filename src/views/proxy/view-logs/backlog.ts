@@ -24,7 +24,7 @@ import {
   EMPTY_PAUSE_MS,
   FIRST_PLACE_SHARE,
   LEAD_FETCHES_MAX,
-  PIECES_AHEAD,
+  FETCHED_RANGES_AHEAD,
 } from './limits.js';
 import type { Landed, LogFetcher, WantedLog } from './log-fetch.js';
 
@@ -90,7 +90,7 @@ export class Backlog {
       this.#memory.unreserve(bytesMax);
       if (landed === undefined) continue;
       this.#charge(wanted, landed, bytesMax);
-      if (landed.pieces.size === 0) await pause(EMPTY_PAUSE_MS);
+      if (landed.fetchedRanges.size === 0) await pause(EMPTY_PAUSE_MS);
       const before = filtered;
       filtered = this.#filter(wanted, landed, before);
       await before;
@@ -98,9 +98,9 @@ export class Backlog {
     this.#isRunning = false;
   }
 
-  async #filter(wanted: readonly WantedLog[], { block, pieces }: Landed, before?: Promise<void>): Promise<void> {
+  async #filter(wanted: readonly WantedLog[], { block, fetchedRanges }: Landed, before?: Promise<void>): Promise<void> {
     const logs = wanted.map(({ log }) => log);
-    const filled = this.#filling.fillBacklog(pieces, before);
+    const filled = this.#filling.fillBacklog(fetchedRanges, before);
     wake(logs);
     await filled;
     const nowMs = this.#clock.nowMs();
@@ -115,7 +115,7 @@ export class Backlog {
     const bytesAhead = new Map<LogReader['owner'], number>();
     const hasEnough = ({ owner }: LogReader): boolean => {
       if (!bytesAhead.has(owner)) bytesAhead.set(owner, owner.bytesAhead(nowMs));
-      return bytesAhead.get(owner)! >= PIECES_AHEAD * this.#fetcher.bytesMax;
+      return bytesAhead.get(owner)! >= FETCHED_RANGES_AHEAD * this.#fetcher.bytesMax;
     };
     const turns: Turn[] = [];
     const logsByView = new Map<string, number>();
@@ -153,11 +153,11 @@ export class Backlog {
   }
 
   /** Counts what each view has got of a fetch for `bytesMax`. */
-  #charge(turns: readonly Turn[], { pieces }: Landed, bytesMax: number): void {
+  #charge(turns: readonly Turn[], { fetchedRanges }: Landed, bytesMax: number): void {
     const bytesByView = new Map<string, number>();
     this.#fetches += 1;
     for (const [place, { log, readers }] of turns.entries()) {
-      const bytes = pieces.get(log)?.records.length ?? 0;
+      const bytes = fetchedRanges.get(log)?.records.length ?? 0;
       if (bytes === 0 && place > 0) continue;
       for (const reader of readers) this.#lastTurns.set(reader, this.#fetches);
       for (const view of new Set(readers.map(({ owner }) => owner.viewName))) addTo(bytesByView, view, bytes);
@@ -182,7 +182,7 @@ function addTo(sums: Map<string, number>, key: string, amount: number): void {
 
 /** A broker answers only one entry for a partition, so its gaps take turns. The first of `gaps` has the best claim. */
 function takeTurn(log: FetchCache, gaps: readonly Gap[], behind: Behind, nowMs: number): Gap | undefined {
-  const fetched = log.pieceAt(behind.from);
+  const fetched = log.fetchedRangeAt(behind.from);
   if (fetched !== undefined) behind.offsetsPerFetch = fetched.next - fetched.from;
   // The gap that has the turn has moved on to here.
   const reached = log.firstMissing(behind.from, Infinity)!;
@@ -202,7 +202,7 @@ function gapsOf(log: FetchCache, nowMs: number, hasEnough: (reader: LogReader) =
     const { ownPassAt, unjudged, windowBytes } = reader;
     if (windowBytes === 0) continue;
     let from: number | undefined;
-    if (ownPassAt !== undefined && log.pieceAt(ownPassAt) === undefined) from = ownPassAt;
+    if (ownPassAt !== undefined && log.fetchedRangeAt(ownPassAt) === undefined) from = ownPassAt;
     else if (unjudged !== undefined && reader.isActive(nowMs) && !hasEnough(reader)) from = log.firstMissing(unjudged);
     if (from !== undefined && from < log.backlogEnd) gaps.push({ reader, from });
   }

@@ -6,12 +6,12 @@
  *
  * | A block is held by                                    | until                                 |
  * |-------------------------------------------------------|---------------------------------------|
- * | the round or backlog that fetched it                  | its pieces have been filtered         |
- * | each pass over one of its pieces (filling.ts)         | the pass is settled                   |
+ * | the round or backlog that fetched it                  | its fetched ranges have been filtered         |
+ * | each pass over one of its fetched ranges (filling.ts)         | the pass is settled                   |
  * | a filter that waits to run alone (filling.ts)         | it has had its turn                   |
  * | a Fetch that needs a pass of its own (view-read.ts)   | its reply is made, or never will be   |
  *
- * A kept log doesn't hold its pieces. It loses them when their place is needed, or after `BATCHES_KEPT_MS`.
+ * A kept log doesn't hold its fetched ranges. It loses them when their place is needed, or after `BATCHES_KEPT_MS`.
  *
  * Invariants:
  * - A block that is held keeps its place.

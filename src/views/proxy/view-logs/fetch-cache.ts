@@ -2,11 +2,11 @@
  * One partition of a base, as one broker gave it under one leader epoch: its offsets, the batches that were fetched
  * lately, and the view logs that are made of them.
  *
- * For example, its pieces may cover 0 to 40 and 80 to 120, and its tail may be at 120. Rounds then fetch from 120 on,
+ * For example, its fetched ranges may cover 0 to 40 and 80 to 120, and its tail may be at 120. Rounds then fetch from 120 on,
  * and the backlog fetches from 40 for a reader that has come that far.
  *
  * Invariants:
- * - Its pieces ascend, and don't overlap.
+ * - Its fetched ranges ascend, and don't overlap.
  * - A log that serves both isolation levels has shown no transaction.
  * - A log that has ended gets no further batches. So no reader ever takes results from two histories of a partition.
  */
@@ -19,14 +19,14 @@ import type { FetchedPartition } from '../fetch-messages.js';
 import type { PlannedFilter } from '../passes/planned-filters.js';
 import type { ResultMemory } from '../passes/result-memory.js';
 import type { Block } from './batch-memory.js';
-import { PIECES_AHEAD } from './limits.js';
+import { FETCHED_RANGES_AHEAD } from './limits.js';
 import { ViewLog } from './view-log.js';
 
 /** The readers that a log serves. */
 export type Isolation = 'both' | 'committed' | 'uncommitted';
 
 /** The batches of one answer, for the offsets from `from` up to `next`. */
-export interface Piece {
+export interface FetchedRange {
   readonly from: number;
   readonly next: number;
   readonly batches: FetchedBatches;
@@ -84,7 +84,7 @@ export class FetchCache {
   readonly turnsAtMs = { round: -Infinity, backlog: -Infinity };
   readonly #readers = new Set<LogReader>();
   #views: ViewLog[] = [];
-  readonly #pieces: Piece[] = [];
+  readonly #fetchedRanges: FetchedRange[] = [];
   #offsets!: FetchedPartition;
   #start = -1;
   #end = 0;
@@ -124,7 +124,7 @@ export class FetchCache {
     return this.#end;
   }
 
-  /** No piece has had an aborted transaction from this offset on. */
+  /** No fetched range has had an aborted transaction from this offset on. */
   get abortedEnd(): number {
     return this.#abortedEnd;
   }
@@ -205,49 +205,49 @@ export class FetchCache {
     return view;
   }
 
-  pieceAt(offset: number): Piece | undefined {
+  fetchedRangeAt(offset: number): FetchedRange | undefined {
     const index = this.#indexAfter(offset);
-    const piece = index === 0 ? undefined : this.#pieces[index - 1]!;
-    return piece !== undefined && offset < piece.next ? piece : undefined;
+    const fetchedRange = index === 0 ? undefined : this.#fetchedRanges[index - 1]!;
+    return fetchedRange !== undefined && offset < fetchedRange.next ? fetchedRange : undefined;
   }
 
-  /** Where the next piece behind this offset begins. */
+  /** Where the next fetched range behind this offset begins. */
   nextFrom(offset: number): number {
-    return this.#pieces[this.#indexAfter(offset)]?.from ?? Infinity;
+    return this.#fetchedRanges[this.#indexAfter(offset)]?.from ?? Infinity;
   }
 
-  /** Returns the first offset from `offset` on that has no piece, or undefined if that is more than `piecesMax` away. */
-  firstMissing(offset: number, piecesMax: number = PIECES_AHEAD): number | undefined {
+  /** Returns the first offset from `offset` on that has no fetched range, or undefined if that is more than `rangesMax` away. */
+  firstMissing(offset: number, rangesMax: number = FETCHED_RANGES_AHEAD): number | undefined {
     let next = offset;
-    for (let count = 0; count < piecesMax; count++) {
-      const piece = this.pieceAt(next);
-      if (piece === undefined) return next;
-      next = piece.next;
+    for (let count = 0; count < rangesMax; count++) {
+      const fetchedRange = this.fetchedRangeAt(next);
+      if (fetchedRange === undefined) return next;
+      next = fetchedRange.next;
     }
     return next >= this.backlogEnd ? next : undefined;
   }
 
-  /** Guesses the bytes from this offset to the next piece, by the size of that piece's records. A batch can span both. */
+  /** Guesses the bytes from this offset to the next fetched range, by the size of that fetched range's records. A batch can span both. */
   gapBytes(offset: number): number {
-    const piece = this.#pieces[this.#indexAfter(offset)];
-    if (piece === undefined || piece.batches.isBroken) return Infinity;
-    const { from, next, batches } = piece;
+    const fetchedRange = this.#fetchedRanges[this.#indexAfter(offset)];
+    if (fetchedRange === undefined || fetchedRange.batches.isBroken) return Infinity;
+    const { from, next, batches } = fetchedRange;
     return Math.ceil(((from - offset) * batches.bytes.length) / (next - from)) + batches.endOf(0);
   }
 
-  add(piece: Piece): void {
-    if (piece.aborted.length > 0)
-      this.#abortedEnd = Math.max(this.#abortedEnd, piece.batches.lastOffset + 1, piece.next);
-    const index = this.#indexAfter(piece.from);
-    if (index === this.#pieces.length) this.#pieces.push(piece);
-    else this.#pieces.splice(index, 0, piece);
+  add(fetchedRange: FetchedRange): void {
+    if (fetchedRange.aborted.length > 0)
+      this.#abortedEnd = Math.max(this.#abortedEnd, fetchedRange.batches.lastOffset + 1, fetchedRange.next);
+    const index = this.#indexAfter(fetchedRange.from);
+    if (index === this.#fetchedRanges.length) this.#fetchedRanges.push(fetchedRange);
+    else this.#fetchedRanges.splice(index, 0, fetchedRange);
   }
 
-  remove(piece: Piece): void {
-    const index = this.#indexAfter(piece.from) - 1;
-    if (this.#pieces[index] !== piece) return;
-    if (index === 0) this.#pieces.shift();
-    else this.#pieces.splice(index, 1);
+  remove(fetchedRange: FetchedRange): void {
+    const index = this.#indexAfter(fetchedRange.from) - 1;
+    if (this.#fetchedRanges[index] !== fetchedRange) return;
+    if (index === 0) this.#fetchedRanges.shift();
+    else this.#fetchedRanges.splice(index, 1);
   }
 
   /** Lets go of the readers that have been away since `readersThanMs`, and of the results that nobody has come to. */
@@ -267,13 +267,14 @@ export class FetchCache {
   }
 
   #indexAfter(offset: number): number {
-    const pieces = this.#pieces;
+    const fetchedRanges = this.#fetchedRanges;
     // PERF: most questions are about the end.
-    if (pieces.length === 0 || pieces[pieces.length - 1]!.from <= offset) return pieces.length;
+    if (fetchedRanges.length === 0 || fetchedRanges[fetchedRanges.length - 1]!.from <= offset)
+      return fetchedRanges.length;
     let low = 0;
-    for (let high = pieces.length; low < high;) {
+    for (let high = fetchedRanges.length; low < high;) {
       const middle = (low + high) >>> 1;
-      if (pieces[middle]!.from <= offset) low = middle + 1;
+      if (fetchedRanges[middle]!.from <= offset) low = middle + 1;
       else high = middle;
     }
     return low;

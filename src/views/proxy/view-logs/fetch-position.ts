@@ -134,10 +134,10 @@ export class FetchPosition implements LogReader, ViewLogReader {
     return tail !== undefined && this.#offset >= tail.from;
   }
 
-  /** True while a worker has yet to finish the piece in which its reply begins. */
-  get isInFirstPiece(): boolean {
+  /** True while a worker has yet to finish the fetched range in which its reply begins. */
+  get isInFirstFetchedRange(): boolean {
     if (this.#state.is !== 'reading' || this.#view === undefined || this.#isStopped || this.isHeldBack) return false;
-    return this.#reach < (this.#state.log.pieceAt(this.#offset)?.next ?? 0);
+    return this.#reach < (this.#state.log.fetchedRangeAt(this.#offset)?.next ?? 0);
   }
 
   get windowBytes(): number {
@@ -290,10 +290,10 @@ export class FetchPosition implements LogReader, ViewLogReader {
     return taken;
   }
 
-  /** No reply can have taken it beyond what was ready, or beyond the piece of a pass of its own. */
+  /** No reply can have taken it beyond what was ready, or beyond the fetched range of a pass of its own. */
   #isSeekTo(offset: number): boolean {
     if (offset <= this.#reach || offset <= this.#takenNext) return false;
-    return this.#state.is !== 'reading' || offset > (this.#state.log.pieceAt(this.#offset)?.next ?? 0);
+    return this.#state.is !== 'reading' || offset > (this.#state.log.fetchedRangeAt(this.#offset)?.next ?? 0);
   }
 
   #noteMove(isSeek: boolean, nowMs: number): void {

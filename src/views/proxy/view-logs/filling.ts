@@ -1,12 +1,12 @@
 /**
- * Fills view logs: it decides which passes run over the pieces of kept logs, and gives their results to the view logs.
+ * Fills view logs: it decides which passes run over the fetched ranges of kept logs, and gives their results to the view logs.
  *
- * A pass runs the filters of all readers whose next offset is in its piece. The slowest go first, so that they meet.
- * For example, A is at 40, B at 90, and pieces cover 40 to 120. A's filter runs up to B's piece, and then both run.
+ * A pass runs the filters of all readers whose next offset is in its fetched range. The slowest go first, so that they meet.
+ * For example, A is at 40, B at 90, and fetched ranges cover 40 to 120. A's filter runs up to B's fetched range, and then both run.
  *
  * Invariants:
  * - A trial (../passes/topic-programs.ts) runs in tasks of its own, so it holds up no other filter.
- * - A piece is held while a worker reads it.
+ * - A fetched range is held while a worker reads it.
  */
 import type { FilteringOptions } from '../fetch-options.js';
 import type { SharedProgram } from '../passes/shared-program.js';
@@ -14,13 +14,13 @@ import type { TopicPrograms } from '../passes/topic-programs.js';
 import { Unjudged } from '../passes/unjudged.js';
 import type { PassOutcome, ViewPass } from '../passes/view-passes.js';
 import type { BatchMemory } from './batch-memory.js';
-import { type FetchCache, type Piece, wake } from './fetch-cache.js';
+import { type FetchCache, type FetchedRange, wake } from './fetch-cache.js';
 import { OWN_FETCH_BYTES, PART_BYTES, TASK_BYTES_MIN, TASK_PASSES_MAX } from './limits.js';
 import { Stretch, type ViewLog } from './view-log.js';
 
 /** Which passes one loop of tasks is for. */
 interface Lane {
-  /** True for the pieces that a round has just brought. */
+  /** True for the fetched ranges that a round has just brought. */
   readonly isLive: boolean;
   /** Without it, the lane is for all programs that are no trials. */
   readonly trial?: SharedProgram;
@@ -33,7 +33,7 @@ type Work = Map<FetchCache, number>;
 
 interface PlannedPass extends ViewPass {
   readonly log: FetchCache;
-  readonly piece: Piece;
+  readonly fetchedRange: FetchedRange;
   /** In the order of the filters. */
   readonly members: readonly { readonly view: ViewLog; readonly reserved: Stretch }[];
 }
@@ -43,16 +43,16 @@ export class Filling {
   readonly #options: FilteringOptions;
   readonly #live: Lane = { isLive: true, taskBytes: PART_BYTES };
   readonly #behind: Lane = { isLive: false, taskBytes: PART_BYTES };
-  /** The logs whose readers have found pieces that nobody filters. */
+  /** The logs whose readers have found fetched ranges that nobody filters. */
   #noted: Work = new Map();
   /** The logs whose readers haven't heard of their last round yet. */
   readonly #unwoken = new Set<FetchCache>();
   #isPumping = false;
-  /** By log: the latest piece of its backlog, until that is filtered. Its readers ask again then. */
-  readonly #filling = new Map<FetchCache, Piece>();
-  /** What waits for each trial. The piece is held, because one that is too large to be kept would go. */
-  readonly #apart = new Map<SharedProgram, Map<FetchCache, Piece>>();
-  /** By log: the offset of the pass that last filled a task. Readers beyond the next gap in its pieces come next. */
+  /** By log: the latest fetched range of its backlog, until that is filtered. Its readers ask again then. */
+  readonly #filling = new Map<FetchCache, FetchedRange>();
+  /** What waits for each trial. The fetched range is held, because one that is too large to be kept would go. */
+  readonly #apart = new Map<SharedProgram, Map<FetchCache, FetchedRange>>();
+  /** By log: the offset of the pass that last filled a task. Readers beyond the next gap in its fetched ranges come next. */
   readonly #turns = new WeakMap<FetchCache, number>();
 
   constructor(memory: BatchMemory, options: FilteringOptions) {
@@ -60,38 +60,42 @@ export class Filling {
     this.#options = options;
   }
 
-  /** Filters the pieces of a round, and wakes their readers. It never rejects. */
-  async fillRound(pieces: ReadonlyMap<FetchCache, Piece>): Promise<void> {
-    for (const log of pieces.keys()) this.#unwoken.add(log);
-    await this.#fill(pieces, this.#live);
+  /** Filters the fetched ranges of a round, and wakes their readers. It never rejects. */
+  async fillRound(fetchedRanges: ReadonlyMap<FetchCache, FetchedRange>): Promise<void> {
+    for (const log of fetchedRanges.keys()) this.#unwoken.add(log);
+    await this.#fill(fetchedRanges, this.#live);
     // A log has no pass if its readers have no filter yet, or run passes of their own.
-    wake([...pieces.keys()].filter((log) => this.#unwoken.delete(log)));
+    wake([...fetchedRanges.keys()].filter((log) => this.#unwoken.delete(log)));
   }
 
-  /** The same for a backlog. It begins once the pieces `before` these are done. */
-  async fillBacklog(pieces: ReadonlyMap<FetchCache, Piece>, before: Promise<void> | undefined): Promise<void> {
-    for (const [log, piece] of pieces) this.#filling.set(log, piece);
+  /** The same for a backlog. It begins once the fetched ranges `before` these are done. */
+  async fillBacklog(
+    fetchedRanges: ReadonlyMap<FetchCache, FetchedRange>,
+    before: Promise<void> | undefined,
+  ): Promise<void> {
+    for (const [log, fetchedRange] of fetchedRanges) this.#filling.set(log, fetchedRange);
     await before;
-    await this.#fill(pieces, this.#behind);
-    for (const [log, piece] of pieces) if (this.#filling.get(log) === piece) this.#filling.delete(log);
+    await this.#fill(fetchedRanges, this.#behind);
+    for (const [log, fetchedRange] of fetchedRanges)
+      if (this.#filling.get(log) === fetchedRange) this.#filling.delete(log);
   }
 
-  async #fill(pieces: ReadonlyMap<FetchCache, Piece>, lane: Lane): Promise<void> {
+  async #fill(fetchedRanges: ReadonlyMap<FetchCache, FetchedRange>, lane: Lane): Promise<void> {
     const parts: Work[] = [];
     let bytes = Infinity;
-    const partBytes = partBytesOf(pieces, this.#options.fetchFilter.viewPasses.workers);
-    for (const [log, piece] of pieces) {
+    const partBytes = partBytesOf(fetchedRanges, this.#options.fetchFilter.viewPasses.workers);
+    for (const [log, fetchedRange] of fetchedRanges) {
       if (bytes >= partBytes) {
         parts.push(new Map());
         bytes = 0;
       }
-      parts.at(-1)!.set(log, lane.isLive ? piece.from : 0);
-      bytes += piece.batches.bytes.length;
+      parts.at(-1)!.set(log, lane.isLive ? fetchedRange.from : 0);
+      bytes += fetchedRange.batches.bytes.length;
     }
     await Promise.all(parts.map((part) => this.#run(part, lane)));
   }
 
-  /** A reader of this log needs a pass over a piece that is there. */
+  /** A reader of this log needs a pass over a fetched range that is there. */
   note(log: FetchCache, isLive: boolean): void {
     // A reader at the end may have missed a round, and must not wait for the backlog.
     if (this.#filling.has(log) && !isLive) return;
@@ -170,7 +174,7 @@ export class Filling {
     return passes;
   }
 
-  /** Plans the pass for the slowest reader from `fromMin` on that has a piece to go on with. */
+  /** Plans the pass for the slowest reader from `fromMin` on that has a fetched range to go on with. */
   #planPass(
     log: FetchCache,
     fromMin: number,
@@ -178,34 +182,35 @@ export class Filling {
     programs: TopicPrograms,
     nowMs: number,
   ): PlannedPass | 'unusual' | undefined {
-    let slowest: Pick<PlannedPass, 'from' | 'piece' | 'program' | 'compression'> | undefined;
+    let slowest: Pick<PlannedPass, 'from' | 'fetchedRange' | 'program' | 'compression'> | undefined;
     for (const reader of log.readers) {
       const { unjudged: from, view } = reader;
       if (from === undefined) continue;
       // It has missed a round or lost its results. If it sleeps, all further rounds would pass it by.
       if (from < fromMin && lane.isLive && reader.isLive) reader.askForMore(nowMs);
       if (from < fromMin || from >= (slowest?.from ?? Infinity)) continue;
-      const piece = reader.isActive(nowMs) ? log.pieceAt(from) : undefined;
-      if (piece === undefined) continue;
+      const fetchedRange = reader.isActive(nowMs) ? log.fetchedRangeAt(from) : undefined;
+      if (fetchedRange === undefined) continue;
       const program = programs.programOf(view!.filter, nowMs);
-      if (this.#isInLane(program, log, piece, lane)) slowest = { from, piece, program, compression: view!.compression };
+      if (this.#isInLane(program, log, fetchedRange, lane))
+        slowest = { from, fetchedRange, program, compression: view!.compression };
     }
     if (slowest === undefined) return undefined;
-    const { from, piece, program, compression } = slowest;
+    const { from, fetchedRange, program, compression } = slowest;
     const members: PlannedPass['members'][number][] = [];
-    const whole = new Stretch([], from, piece.next, 'filtering', 0);
+    const whole = new Stretch([], from, fetchedRange.next, 'filtering', 0);
     const edges = new Set<number>();
     for (const view of log.views) {
-      const start = view.compression === compression ? view.firstWanted(from, piece.next) : undefined;
+      const start = view.compression === compression ? view.firstWanted(from, fetchedRange.next) : undefined;
       if (start === undefined) continue;
       const own = programs.programOf(view.filter, nowMs);
-      if (!this.#isInLane(own, log, piece, lane) || own !== program) continue;
+      if (!this.#isInLane(own, log, fetchedRange, lane) || own !== program) continue;
       const reserved = view.reserve(start, whole);
       members.push({ view, reserved });
       if (start > from) edges.add(start);
-      if (reserved.next < piece.next) edges.add(reserved.next);
+      if (reserved.next < fetchedRange.next) edges.add(reserved.next);
     }
-    const { batches } = piece;
+    const { batches } = fetchedRange;
     const { topic, index: partition } = log;
     const where = { topic, partition, unjudged: new Unjudged(batches, from) };
     const { at, bytesLeft } = where.unjudged;
@@ -217,21 +222,35 @@ export class Filling {
       wake([log]);
       return 'unusual';
     }
-    this.#memory.hold(piece.block);
+    this.#memory.hold(fetchedRange.block);
     const filters = members.map(({ view }) => view.filter);
     const cuts = [...edges].sort((one, other) => one - other);
-    return { log, piece, members, programs, program, topic, partition, compression, filters, batches, from, at, cuts };
+    return {
+      log,
+      fetchedRange,
+      members,
+      programs,
+      program,
+      topic,
+      partition,
+      compression,
+      filters,
+      batches,
+      from,
+      at,
+      cuts,
+    };
   }
 
   /** A trial is handed to its own lane. */
-  #isInLane(program: SharedProgram, log: FetchCache, piece: Piece, lane: Lane): boolean {
+  #isInLane(program: SharedProgram, log: FetchCache, fetchedRange: FetchedRange, lane: Lane): boolean {
     if (lane.trial !== undefined) return program === lane.trial;
     if (!program.isTrial) return true;
     const isRunning = this.#apart.has(program);
-    const held = this.#apart.get(program) ?? new Map<FetchCache, Piece>();
+    const held = this.#apart.get(program) ?? new Map<FetchCache, FetchedRange>();
     if (!held.has(log)) {
-      this.#memory.hold(piece.block);
-      this.#apart.set(program, held.set(log, piece));
+      this.#memory.hold(fetchedRange.block);
+      this.#apart.set(program, held.set(log, fetchedRange));
     }
     if (!isRunning) queueMicrotask(() => void this.#runTrial(program));
     return false;
@@ -242,27 +261,27 @@ export class Filling {
     const nowMs = clock.nowMs();
     const logs = new Set<FetchCache>();
     for (const [index, pass] of passes.entries()) {
-      const { log, piece, members } = pass;
+      const { log, fetchedRange, members } = pass;
       const outcome = outcomes[index] ?? { is: 'failed' };
       if (outcome.is === 'judged') giveResults(pass, outcome, nowMs);
       else for (const { view, reserved } of members) view.settle(reserved, undefined, outcome.is === 'failed', nowMs);
-      const isCut = outcome.is === 'undone' || (outcome.is === 'judged' && outcome.lastOffset + 1 < piece.next);
-      if (isCut && !work.has(log)) work.set(log, lane.isLive ? piece.from : 0);
+      const isCut = outcome.is === 'undone' || (outcome.is === 'judged' && outcome.lastOffset + 1 < fetchedRange.next);
+      if (isCut && !work.has(log)) work.set(log, lane.isLive ? fetchedRange.from : 0);
       logs.add(log);
       this.#unwoken.delete(log);
     }
     fetchFilter.memory.shrink();
     if (!lane.isLive) for (const log of logs) for (const reader of log.readers) reader.askForMore(nowMs);
-    // A reader that needs a pass of its own holds the piece from here on.
+    // A reader that needs a pass of its own holds the fetched range from here on.
     wake(logs);
-    for (const { piece } of passes) this.#memory.release(piece.block);
+    for (const { fetchedRange } of passes) this.#memory.release(fetchedRange.block);
   }
 }
 
 /** True if the pass takes each reader of its log to the end. PERF: that spares a round another walk over them all. */
-function servesAll({ log, piece, members }: PlannedPass): boolean {
-  const isEachMember = members.length === log.readers.size && piece.next >= log.end;
-  return isEachMember && members.every(({ reserved }) => reserved.next === piece.next);
+function servesAll({ log, fetchedRange, members }: PlannedPass): boolean {
+  const isEachMember = members.length === log.readers.size && fetchedRange.next >= log.end;
+  return isEachMember && members.every(({ reserved }) => reserved.next === fetchedRange.next);
 }
 
 function nextTaskBytes(before: number, passes: readonly PlannedPass[], outcomes: readonly PassOutcome[]): number {
@@ -305,11 +324,11 @@ function giveResults(pass: PlannedPass, outcome: Extract<PassOutcome, { is: 'jud
 }
 
 /** PERF: with more parts than workers, a task would always wait, and so cut every turn down to one slice. */
-function partBytesOf(pieces: ReadonlyMap<FetchCache, Piece>, workers: number): number {
+function partBytesOf(fetchedRanges: ReadonlyMap<FetchCache, FetchedRange>, workers: number): number {
   // One worker keeps up with a reader that is alone, and a second one would only add CPU time.
-  if (hasOneReader(pieces.keys())) return Infinity;
+  if (hasOneReader(fetchedRanges.keys())) return Infinity;
   let bytes = 0;
-  for (const { batches } of pieces.values()) bytes += batches.bytes.length;
+  for (const { batches } of fetchedRanges.values()) bytes += batches.bytes.length;
   return Math.max(PART_BYTES, bytes / workers);
 }
 

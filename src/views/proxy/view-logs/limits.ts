@@ -95,8 +95,8 @@ export const WINDOW_GROWTH = 4;
 /** A gap before batches in memory is asked for with this many times its guessed size, so that one fetch mostly fills it. */
 export const GAP_MARGIN = 2;
 
-/** A reader that is behind has this many pieces fetched beyond its results: one to filter, and one on its way. */
-export const PIECES_AHEAD = 2;
+/** A reader that is behind has this many fetched ranges fetched beyond its results: one to filter, and one on its way. */
+export const FETCHED_RANGES_AHEAD = 2;
 
 /**
  * Readers of a backlog wait for a reader that is at most this many fetches behind them. Once they meet, they share each

@@ -1,4 +1,4 @@
-/** Sends one Fetch for kept logs of any bases of one broker, and turns its batches into pieces of those logs. */
+/** Sends one Fetch for kept logs of any bases of one broker, and turns its batches into fetched ranges of those logs. */
 import type { Clock } from '../../../core/clock.js';
 import { isBlank, readableEnd } from '../../../connectors/kafka/client/fetch-ends.js';
 import { REMOTE_WAIT, STORAGE_WAIT } from '../../../connectors/kafka/client/fetch-pace.js';
@@ -10,7 +10,7 @@ import { type FetchedPartition, inOrderOf } from '../fetch-messages.js';
 import { firstMissed } from '../missed.js';
 import type { Base } from './base.js';
 import type { BatchMemory, Block } from './batch-memory.js';
-import { type FetchCache, NONE_ABORTED, type Piece } from './fetch-cache.js';
+import { type FetchCache, NONE_ABORTED, type FetchedRange } from './fetch-cache.js';
 import { GAP_MARGIN, OWN_FETCH_BYTES, OWN_FETCH_SHARE, OWN_PARTITION_BYTES, ROUND_WAIT } from './limits.js';
 import type { BrokerClient } from './broker-client.js';
 
@@ -24,10 +24,10 @@ export interface WantedLog {
   readonly share?: number;
 }
 
-/** An answer whose pieces are in their logs. Release its block when they are filtered. */
+/** An answer whose fetched ranges are in their logs. Release its block when they are filtered. */
 export interface Landed {
   readonly block: Block | undefined;
-  readonly pieces: ReadonlyMap<FetchCache, Piece>;
+  readonly fetchedRanges: ReadonlyMap<FetchCache, FetchedRange>;
 }
 
 /** Any reader would get these errors too, and gets them by asking again. */
@@ -77,11 +77,11 @@ export class LogFetcher {
     const partitions = wanted.map(({ base, log, from, windowBytes = Infinity, share = 1 / wanted.length }) => {
       const { index, leaderEpoch } = log;
       const shareBytes = Math.min(Math.max(Math.floor(bytesMax * share), OWN_PARTITION_BYTES), bytesMax);
-      // What reaches into the next piece is thrown away.
+      // What reaches into the next fetched range is thrown away.
       const bytes = Math.min(shareBytes, windowBytes, GAP_MARGIN * log.gapBytes(from), log.pace.bytesMax);
       return { topic: isByName ? base.topic : base.id, index, leaderEpoch, offset: BigInt(from), bytesMax: bytes };
     });
-    const pieces = new Map<FetchCache, Piece>();
+    const fetchedRanges = new Map<FetchCache, FetchedRange>();
     let block: Block | undefined;
     try {
       const isSlowed = wanted.some(({ log, from }) => log.pace.isSlowed && from < log.end);
@@ -100,14 +100,15 @@ export class LogFetcher {
       wanted[missed]?.log.noteTurn(isRound, nowMs);
       for (const [at, one] of wanted.entries()) {
         const answer = answers[at];
-        const piece = answer && !one.log.hasEnded ? this.#take(one, answer, block!, isRound, nowMs) : undefined;
-        if (piece !== undefined) pieces.set(one.log, piece);
+        const fetchedRange = answer && !one.log.hasEnded ? this.#take(one, answer, block!, isRound, nowMs) : undefined;
+        if (fetchedRange !== undefined) fetchedRanges.set(one.log, fetchedRange);
       }
     } catch (thrown) {
       for (const base of basesOf(wanted)) base.fail(thrown);
     }
-    if (pieces.size > 0) block!.onDrop = () => pieces.forEach((piece, log) => log.remove(piece));
-    return { block, pieces };
+    if (fetchedRanges.size > 0)
+      block!.onDrop = () => fetchedRanges.forEach((fetchedRange, log) => log.remove(fetchedRange));
+    return { block, fetchedRanges };
   }
 
   #take(
@@ -116,7 +117,7 @@ export class LogFetcher {
     block: Block,
     isRound: boolean,
     nowMs: number,
-  ): Piece | undefined {
+  ): FetchedRange | undefined {
     if (answer.error !== KAFKA_ERRORS.none) {
       if (READERS_ERRORS.includes(answer.error)) base.end(log);
       else base.failWith(answer.error);
@@ -131,7 +132,7 @@ export class LogFetcher {
     if (log.hasEnded) return undefined;
     const reached = (batches?.lastOffset ?? -1) + 1;
     log.noteAnswer(answer, reached, nowMs);
-    const known = log.pieceAt(from);
+    const known = log.fetchedRangeAt(from);
     // A reader meets a batch with a wrong length in its own pass, and reports it. No round can get past it.
     const next = known?.next ?? Math.min(Math.max(reached, batches?.isBroken ? from + 1 : from), limit);
     if (isRound && log.tail !== undefined) {
@@ -142,12 +143,19 @@ export class LogFetcher {
       else log.setTail(next);
     }
     if (batches === undefined || known !== undefined || next <= from) return undefined;
-    const piece = { from, next, batches, records: batches.isBroken ? answer.records : batches.bytes, aborted, block };
-    log.add(piece);
+    const fetchedRange = {
+      from,
+      next,
+      batches,
+      records: batches.isBroken ? answer.records : batches.bytes,
+      aborted,
+      block,
+    };
+    log.add(fetchedRange);
     if (isRound) this.brokerClient.budget.noteLive();
     log.noteTurn(isRound, nowMs);
     log.pace.noteRecords();
-    return piece;
+    return fetchedRange;
   }
 }
 

@@ -13,7 +13,7 @@ import type { FilteringOptions } from '../fetch-options.js';
 import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
-import { type FetchCache, type Piece, wake } from './fetch-cache.js';
+import { type FetchCache, type FetchedRange, wake } from './fetch-cache.js';
 import { CROWD_READERS_MIN, ROUND_CONNECTIONS, TAIL_IDLE_MS } from './limits.js';
 import type { LogFetcher, WantedLog } from './log-fetch.js';
 import { RoundRest, type RoundSize } from './round-rest.js';
@@ -88,13 +88,13 @@ export class Rounds {
     const { clock } = this.#options;
     const size = this.#takeSize(wanted.length);
     this.#beginRest(size);
-    const { block, pieces } = await this.#fetcher.fetch(wanted, `end ${connection}`, true);
+    const { block, fetchedRanges } = await this.#fetcher.fetch(wanted, `end ${connection}`, true);
     // An empty answer has had its rest at the broker.
-    if (pieces.size > 0) {
-      this.#rest.noteTraffic(offsetsIn(pieces.values()), size.replies);
-      this.#beginRest({ ...size, crowdReaders: crowdReadersOf(pieces.keys()) });
+    if (fetchedRanges.size > 0) {
+      this.#rest.noteTraffic(offsetsIn(fetchedRanges.values()), size.replies);
+      this.#beginRest({ ...size, crowdReaders: crowdReadersOf(fetchedRanges.keys()) });
       this.#filtering += 1;
-      await this.#filling.fillRound(pieces);
+      await this.#filling.fillRound(fetchedRanges);
       this.#filtering -= 1;
       void this.#watchCatalog();
     }
@@ -155,9 +155,9 @@ export class Rounds {
   }
 }
 
-function offsetsIn(pieces: Iterable<Piece>): number {
+function offsetsIn(fetchedRanges: Iterable<FetchedRange>): number {
   let offsets = 0;
-  for (const { from, next } of pieces) offsets += next - from;
+  for (const { from, next } of fetchedRanges) offsets += next - from;
   return offsets;
 }
 

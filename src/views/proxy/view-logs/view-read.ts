@@ -10,7 +10,7 @@
  * | a backlog has moved on, and the client takes any amount                      | its progress should show             |
  * | so many results wait for it that no more are made                            | it would wait in vain                |
  *
- * For its first 2 s, it also waits for a worker to finish the first fetched piece of each partition, unless results have to
+ * For its first 2 s, it also waits for a worker to finish the first fetched range of each partition, unless results have to
  * be taken first. So a busy worker's short turns don't cut a small log into many replies. In a backlog that hundreds
  * share, it gathers matches for up to 500 ms, for the same reason.
  *
@@ -41,7 +41,7 @@ import type { PlannedFilter } from '../passes/planned-filters.js';
 import type { StallCause } from '../stall-causes.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { FetchPosition, PositionFetch } from './fetch-position.js';
-import type { FetchCache, Piece } from './fetch-cache.js';
+import type { FetchCache, FetchedRange } from './fetch-cache.js';
 import {
   CROWD_MARKER_MS,
   CROWD_READERS_MIN,
@@ -146,7 +146,7 @@ export class ViewRead implements PositionFetch {
   #resume: (() => void) | undefined;
   #gatherTimer: NodeJS.Timeout | undefined;
   #hasGathered = false;
-  #held: Set<Piece> | undefined;
+  #held: Set<FetchedRange> | undefined;
 
   constructor(
     call: FetchCall,
@@ -224,7 +224,7 @@ export class ViewRead implements PositionFetch {
         const { log } = state;
         bytes += position.matchBytes;
         hasMoved ||= reach > offset;
-        isFiltering ||= reach < log.end && position.isInFirstPiece;
+        isFiltering ||= reach < log.end && position.isInFirstFetchedRange;
         isBehind ||= reach < log.end && !position.base.brokerClient.isThrottled;
         if (!position.isLive) {
           hasProgress ||= reach > offset && this.#bytesMin <= 1;
@@ -250,7 +250,7 @@ export class ViewRead implements PositionFetch {
     if (position === undefined) return undefined;
     const { state, reach, base } = position;
     const log = state.is === 'reading' ? state.log : undefined;
-    if (log?.pieceAt(reach) !== undefined)
+    if (log?.fetchedRangeAt(reach) !== undefined)
       return this.#options.fetchFilter.memory.needsRest ? 'result memory' : 'filtering';
     if (base.brokerClient.isThrottled || base.brokerClient.holdsBacklogs) return 'login throttled';
     if (log === undefined) return state.is === 'checking' ? 'checking offset' : 'login failed';
@@ -275,7 +275,7 @@ export class ViewRead implements PositionFetch {
       };
       const onLate = (): void => {
         isLate = true;
-        // A piece may have come that isn't filtered yet.
+        // A fetched range may have come that isn't filtered yet.
         this.look();
         if (this.#resume !== undefined && this.#isOwed)
           timer = setTimeout(() => this.#queue.add(end, false), owedMsMax);
@@ -328,7 +328,7 @@ export class ViewRead implements PositionFetch {
         continue;
       }
       const hasOwnPass = ownPassAt !== undefined && this.#hold(log, offset);
-      const own = hasOwnPass ? log.pieceAt(offset) : undefined;
+      const own = hasOwnPass ? log.fetchedRangeAt(offset) : undefined;
       const fetched = own === undefined ? offsets : { ...offsets, records: own.records, aborted: own.aborted };
       const mayMove =
         ownPassAt === undefined && (reach > offset || (member.position.view === undefined && offset < log.end));
@@ -368,10 +368,10 @@ export class ViewRead implements PositionFetch {
 
   /** Keeps the batches for a pass of the reader's own. Returns false if they aren't there. */
   #hold(log: FetchCache, offset: number): boolean {
-    const piece = log.pieceAt(offset);
-    if (piece === undefined || this.#held?.has(piece)) return piece !== undefined;
-    (this.#held ??= new Set()).add(piece);
-    this.#memory.hold(piece.block);
+    const fetchedRange = log.fetchedRangeAt(offset);
+    if (fetchedRange === undefined || this.#held?.has(fetchedRange)) return fetchedRange !== undefined;
+    (this.#held ??= new Set()).add(fetchedRange);
+    this.#memory.hold(fetchedRange.block);
     return true;
   }
 }

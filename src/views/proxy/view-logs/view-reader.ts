@@ -7,7 +7,7 @@ import type { ResultMemory } from '../passes/result-memory.js';
 import type { BrokerLogs } from './broker-logs.js';
 import type { FetchPosition, PositionOwner } from './fetch-position.js';
 import type { FetchCache } from './fetch-cache.js';
-import { PIECES_AHEAD, READER_SHARE_MAX } from './limits.js';
+import { FETCHED_RANGES_AHEAD, READER_SHARE_MAX } from './limits.js';
 
 export class ViewReader implements PositionOwner {
   readonly viewName: string;
@@ -81,9 +81,13 @@ export class ViewReader implements PositionOwner {
     for (const position of this.#positions.values()) {
       const { state, unjudged } = position;
       if (state.is !== 'reading' || unjudged === undefined || !position.isActive(nowMs)) continue;
-      let piece = state.log.pieceAt(unjudged);
-      for (let count = 0; piece !== undefined && count < PIECES_AHEAD; count++, piece = state.log.pieceAt(piece.next))
-        bytes += piece.batches.bytes.length;
+      let fetchedRange = state.log.fetchedRangeAt(unjudged);
+      for (
+        let count = 0;
+        fetchedRange !== undefined && count < FETCHED_RANGES_AHEAD;
+        count++, fetchedRange = state.log.fetchedRangeAt(fetchedRange.next)
+      )
+        bytes += fetchedRange.batches.bytes.length;
     }
     return bytes;
   }

@@ -62,7 +62,7 @@ describe('a view log', () => {
   });
 });
 
-it('a reader that is inside a batch joins the pass of a slower one in the same piece', async () => {
+it('a reader that is inside a batch joins the pass of a slower one in the same fetched range', async () => {
   const base = stage.base(2);
   fill(base, 6);
   const readers = await stage.behind(base, { [await base.view('a')]: 0, [await base.view('d')]: 12 });
