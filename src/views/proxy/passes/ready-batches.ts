@@ -85,7 +85,7 @@ export class PassMarks {
     this.cells = cells;
   }
 
-  /** They count once, while any stretch has them. If memory is short, those stretches are dropped next. */
+  /** They count once, while any filtered range has them. If memory is short, those filtered ranges are dropped next. */
   hold(memory: ResultMemory, keptAtMs: number): void {
     if (this.#holders++ > 0) return;
     this.#kept = { bytes: CELL_BYTES * this.cells.length, keptAtMs, drop: () => void memory.remove(this.#kept!) };

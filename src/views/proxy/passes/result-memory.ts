@@ -1,8 +1,8 @@
 /**
- * The memory for results that wait for their readers: the stretches of view logs, and the passes that are kept for
+ * The memory for results that wait for their readers: the filtered ranges of view logs, and the passes that are kept for
  * readers with their own connections. It is half of `kafka.cache_max`.
  *
- * A stretch (../view-logs/view-log.ts) is held by the view logs that have it, and counts once until the last lets go. A
+ * A filtered range (../view-logs/view-log.ts) is held by the view logs that have it, and counts once until the last lets go. A
  * kept pass (shared-passes.ts) is held for its sharers. No reader can pin either: `shrink` drops them all the same.
  *
  * Invariants:

@@ -5,7 +5,7 @@
  *   or names another epoch            ├───────► refused ───► outdated    the reader has got the broker's error
  *                                     └───────► outdated                 Winnow's client has failed
  *
- * The next Fetch replaces a position that is outdated. For example, one that reads at 40 while the stretches 40 to 55
+ * The next Fetch replaces a position that is outdated. For example, one that reads at 40 while the filtered ranges 40 to 55
  * and 55 to 70 are ready has its reach at 70.
  */
 import type { Marker } from '../../../connectors/kafka/client/fetched-batches.js';
@@ -61,10 +61,10 @@ export class FetchPosition implements LogReader, ViewLogReader {
   #view: ViewLog | undefined;
   #offset: number;
   #reach: number;
-  /** The matches from `offset` to `reach`, and the memory of their stretches. */
+  /** The matches from `offset` to `reach`, and the memory of their filtered ranges. */
   #matchBytes = 0;
   #waitingBytes = 0;
-  /** True if the stretch at `reach` is unusual. */
+  /** True if the filtered range at `reach` is unusual. */
   #isStopped = false;
   /** The offset at which the ready batches didn't fit the reader's limits, or began before it. */
   #unfitAt = -1;
@@ -255,14 +255,18 @@ export class FetchPosition implements LogReader, ViewLogReader {
 
   advance(): void {
     const view = this.#view;
-    let stretch = view?.stretchAt(this.#reach);
+    let filteredRange = view?.filteredRangeAt(this.#reach);
     let bytes = 0;
-    for (; stretch !== undefined && typeof stretch.content !== 'string'; stretch = view!.stretchAt(this.#reach)) {
-      this.#matchBytes += stretch.content.bytes.length;
-      this.#reach = stretch.next;
-      bytes += stretch.bytes;
+    for (
+      ;
+      filteredRange !== undefined && typeof filteredRange.content !== 'string';
+      filteredRange = view!.filteredRangeAt(this.#reach)
+    ) {
+      this.#matchBytes += filteredRange.content.bytes.length;
+      this.#reach = filteredRange.next;
+      bytes += filteredRange.bytes;
     }
-    this.#isStopped = stretch?.content === 'unusual';
+    this.#isStopped = filteredRange?.content === 'unusual';
     this.#waitingBytes += bytes;
     this.owner.noteWaiting(bytes);
   }

@@ -16,7 +16,7 @@ import type { PassOutcome, ViewPass } from '../passes/view-passes.js';
 import type { BatchMemory } from './batch-memory.js';
 import { type FetchCache, type FetchedRange, wake } from './fetch-cache.js';
 import { OWN_FETCH_BYTES, PART_BYTES, TASK_BYTES_MIN, TASK_PASSES_MAX } from './limits.js';
-import { Stretch, type ViewLog } from './view-log.js';
+import { FilteredRange, type ViewLog } from './view-log.js';
 
 /** Which passes one loop of tasks is for. */
 interface Lane {
@@ -35,7 +35,7 @@ interface PlannedPass extends ViewPass {
   readonly log: FetchCache;
   readonly fetchedRange: FetchedRange;
   /** In the order of the filters. */
-  readonly members: readonly { readonly view: ViewLog; readonly reserved: Stretch }[];
+  readonly members: readonly { readonly view: ViewLog; readonly reserved: FilteredRange }[];
 }
 
 export class Filling {
@@ -198,7 +198,7 @@ export class Filling {
     if (slowest === undefined) return undefined;
     const { from, fetchedRange, program, compression } = slowest;
     const members: PlannedPass['members'][number][] = [];
-    const whole = new Stretch([], from, fetchedRange.next, 'filtering', 0);
+    const whole = new FilteredRange([], from, fetchedRange.next, 'filtering', 0);
     const edges = new Set<number>();
     for (const view of log.views) {
       const start = view.compression === compression ? view.firstWanted(from, fetchedRange.next) : undefined;
@@ -293,12 +293,12 @@ function nextTaskBytes(before: number, passes: readonly PlannedPass[], outcomes:
   return Math.min(Math.max(before, 1.5 * bytes), OWN_FETCH_BYTES);
 }
 
-/** PERF: most views keep nothing of a round's few records, and those share one stretch. */
+/** PERF: most views keep nothing of a round's few records, and those share one filtered range. */
 function giveResults(pass: PlannedPass, outcome: Extract<PassOutcome, { is: 'judged' }>, nowMs: number): void {
   const { from, members } = pass;
   const { results, rejected, lastOffset } = outcome;
   const next = rejected.lastOffset + 1;
-  let shared: readonly Stretch[] | undefined;
+  let shared: readonly FilteredRange[] | undefined;
   for (let place = 0; place < members.length; place++) {
     const { view, reserved } = members[place]!;
     const batches = results[place] ?? rejected;
@@ -308,7 +308,7 @@ function giveResults(pass: PlannedPass, outcome: Extract<PassOutcome, { is: 'jud
       (reserved.next === next || (reserved.next > next && next > lastOffset))
     ) {
       shared ??= [
-        new Stretch(
+        new FilteredRange(
           members.map((member) => member.view),
           from,
           next,

@@ -178,8 +178,8 @@ export const BLOCK_BYTES_MIN = 4 * KIB;
 /** No more results are made for a reader whose own take this share of their memory, so that it can't crowd the others out. */
 export const READER_SHARE_MAX = 1 / 4;
 
-/** The size of the objects of a stretch, and of the references for each view log that has it. */
-export const STRETCH_BYTES = 320;
+/** The size of the objects of a filtered range, and of the references for each view log that has it. */
+export const FILTERED_RANGE_BYTES = 320;
 export const HOLDER_BYTES = 16;
 
 /**

@@ -6,7 +6,7 @@
  * | its matches have `fetch.min.bytes`                                           | the client asked for that            |
  * | a position is refused or outdated                                            | the client must hear it, or try anew |
  * | a log has records, and the reader's filter isn't known or may have changed   | only a due Fetch looks it up         |
- * | a position has come to an unusual stretch, and its batches are there         | it runs a pass of its own            |
+ * | a position has come to an unusual filtered range, and its batches are there         | it runs a pass of its own            |
  * | a backlog has moved on, and the client takes any amount                      | its progress should show             |
  * | so many results wait for it that no more are made                            | it would wait in vain                |
  *
@@ -322,7 +322,7 @@ export class ViewRead implements PositionFetch {
       const hasNoNews =
         offset >= log.end ||
         (reach > offset && member.position.mayDeferMarker(markedSinceMs) && !member.reader.isOlderThan(catalog, view));
-      // A log that hasn't heard from the broker proves nothing, and a stretch that the connection remembers needs a check.
+      // A log that hasn't heard from the broker proves nothing, and a rejected range that the connection remembers needs a check.
       if (hasNoNews && nowMs - answeredAtMs < END_DOUBTED_MS && sent === asked) {
         quiet.push({ partition: member.partition, offsets });
         continue;
