@@ -28,7 +28,7 @@ import type { Warnings } from './warnings.js';
 import type { QuietPartition, ViewAnswer, ViewRead } from '../view-logs/view-read.js';
 import type { LogEnds } from './log-ends.js';
 import type { AskedPartition, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
-import type { RejectedStretches } from './progress.js';
+import type { RejectedRanges } from './progress.js';
 import type { FetchRoute, Route } from './gate.js';
 
 /** What the broker or a kept log has for a partition. */
@@ -132,7 +132,7 @@ export class FetchWatch {
   }
 
   /** `served` is undefined if the Fetch has failed. */
-  end(served: ReadonlyMap<AskedPartition, FetchedPartition> | undefined, stretches: RejectedStretches): void {
+  end(served: ReadonlyMap<AskedPartition, FetchedPartition> | undefined, rejectedRanges: RejectedRanges): void {
     clearInterval(this.#timer);
     this.#step = undefined;
     // A client that the broker hasn't answered may not even have logged in.
@@ -142,7 +142,8 @@ export class FetchWatch {
       const { asked, sent } = answer;
       const reply = served?.get(asked);
       const hasMoved =
-        reply !== undefined && (reply.records.length > 0 || stretches.ahead(asked, this.#request).offset > sent.offset);
+        reply !== undefined &&
+        (reply.records.length > 0 || rejectedRanges.ahead(asked, this.#request).offset > sent.offset);
       if (hasMoved) this.#release(answer);
       if (this.#causes?.has(asked) === true || !(hasMoved || (hasOthersServed && this.#hasMore(answer))))
         this.#judge(answer, answer, reply?.error);

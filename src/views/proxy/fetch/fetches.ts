@@ -53,7 +53,7 @@ import type {
 import { PartitionTurns } from './partition-turns.js';
 import { FRUITLESS_MS, PollPace } from './poll-pace.js';
 import { needsOwnWatermark } from '../libraries.js';
-import { RejectedStretches } from './progress.js';
+import { RejectedRanges } from './progress.js';
 import { hasNotice, ReadOn } from './read-on.js';
 import { routeOf } from './routes.js';
 import { type Fetching, FetchServing, type Served } from './serving.js';
@@ -199,12 +199,12 @@ export class Fetches {
 
   /** Leaves out the partitions that are paused or throttled. */
   #awakeOf(call: FetchCall, request: FetchRequest): PartitionToServe[] {
-    const { stretches, throttle } = this.#connectionOf(call);
+    const { rejectedRanges, throttle } = this.#connectionOf(call);
     const isPaused = this.#serving.pausesOf({ call, request });
     const all = request.partitions.map((asked) => ({
       key: keyOf(asked),
       asked,
-      sent: stretches.ahead(asked, request),
+      sent: rejectedRanges.ahead(asked, request),
     }));
     if (isPaused === undefined && throttle.held.size === 0) return all;
     return all.filter((one) => !isPaused?.(one) && !throttle.held.has(one.asked.topic));
@@ -221,14 +221,26 @@ export class Fetches {
   ): Promise<Outcome | undefined> {
     const { policies, settings, metrics, clock } = this.#options;
     const { request } = readOn;
-    const { turns, stretches, gaps, sizes, filled, silence, lastGate, throttle } = this.#connectionOf(call);
+    const { turns, rejectedRanges, gaps, sizes, filled, silence, lastGate, throttle } = this.#connectionOf(call);
     // The catalog isn't asked yet, because the client may not even have logged in.
     const guessed = this.#route(call, names);
     const awake = opened?.awake ?? this.#awakeOf(call, request);
     const watch = new FetchWatch(this.#watching, call, request, awake, guessed, opened && timed.endOf(0));
     const confirmed = policies.confirmation();
     const startedAtMs = clock.nowMs();
-    const fetching = { call, request, startedAtMs, confirmed, watch, readOn, turns, stretches, gaps, sizes, filled };
+    const fetching = {
+      call,
+      request,
+      startedAtMs,
+      confirmed,
+      watch,
+      readOn,
+      turns,
+      rejectedRanges,
+      gaps,
+      sizes,
+      filled,
+    };
     let sources = opened?.sources;
     let served: Served | undefined;
     let gathered: Gathered;
@@ -271,7 +283,7 @@ export class Fetches {
       served = chunks.length === 0 ? new Map() : await this.#serving.serve(fetching, chunks, found.graced);
     } finally {
       sources?.read?.end();
-      watch.end(served, stretches);
+      watch.end(served, rejectedRanges);
     }
     const { read, others, hasUnserved } = sources;
     const { waitMs, reply } = gathered;
@@ -423,7 +435,7 @@ export class Fetches {
     if (known !== undefined) return known;
     const connection: Connection = {
       turns: new PartitionTurns(),
-      stretches: new RejectedStretches(),
+      rejectedRanges: new RejectedRanges(),
       gaps: new GapReader(this.#options.proxyState.gaps),
       sizes: new FetchSizes(),
       filled: new Set(),

@@ -5,10 +5,10 @@
  * That is the client's position, and not a cache like the replica's gaps. Those can be evicted by other readers, and need
  * topic ids and leader epochs. A client that depended on them could ask for the same rejected records for ever.
  *
- * Invariant: a remembered stretch saves work, but the client gets what it would get from its own position. So the
- * stretch is forgotten when the position, the filter or the log may have changed.
+ * Invariant: a remembered range saves work, but the client gets what it would get from its own position. So the
+ * range is forgotten when the position, the filter or the log may have changed.
  *
- * One exception: if the client names no leader epoch, a cut at an offset beyond the stretch can go unseen. If that cut
+ * One exception: if the client names no leader epoch, a cut at an offset beyond the range can go unseen. If that cut
  * removes an abort marker, the aborted records stay skipped, as for a consumer of the topic that has passed them.
  */
 import { REQUEST_ITEMS_MAX } from '../../../core/limits/broker-limits.js';
@@ -30,32 +30,32 @@ interface RejectedRange {
 }
 
 /** Those of one connection. */
-export class RejectedStretches {
+export class RejectedRanges {
   /** Every partition of a request must fit, or none would get on. */
-  readonly #stretches = new RecentlyUsed<RejectedRange>(REQUEST_ITEMS_MAX, Infinity);
+  readonly #rejectedRanges = new RecentlyUsed<RejectedRange>(REQUEST_ITEMS_MAX, Infinity);
 
   /** Returns what to ask the broker for. */
   ahead(asked: AskedPartition, request: FetchRequest): AskedPartition {
-    if (this.#stretches.size === 0) return asked;
-    const stretch = this.#stretches.get(keyOf(asked));
-    if (stretch?.position !== asked.offset || stretch.terms !== termsOf(asked, request)) {
+    if (this.#rejectedRanges.size === 0) return asked;
+    const range = this.#rejectedRanges.get(keyOf(asked));
+    if (range?.position !== asked.offset || range.terms !== termsOf(asked, request)) {
       this.forget(asked);
       return asked;
     }
     // The client's last epoch belongs to its own offset, and the broker would take the pair for a diverged log.
-    return stretch.next === asked.offset ? asked : { ...asked, offset: stretch.next, lastFetchedEpoch: -1 };
+    return range.next === asked.offset ? asked : { ...asked, offset: range.next, lastFetchedEpoch: -1 };
   }
 
   /** Call it if the broker was asked ahead. Returns false if the client's next fetch must start at its position. `logEpoch` is that of a kept log. */
   confirm(asked: AskedPartition, selection: Selection, { records }: FetchedPartition, logEpoch = -1): boolean {
-    const stretch = this.#stretches.get(keyOf(asked))!;
+    const range = this.#rejectedRanges.get(keyOf(asked))!;
     const batches = new FetchedBatches(records, []);
     // A new leader may have cut the log, and written other records at those offsets.
-    const leaderEpoch = Math.max(stretch.leaderEpoch, batches.bytes.length > 0 ? batches.leaderEpochOf(0) : logEpoch);
-    const holds = selection.is === 'filtered' && judgeOf(selection) === stretch.judge;
-    if (holds && leaderEpoch === stretch.leaderEpoch) return true;
+    const leaderEpoch = Math.max(range.leaderEpoch, batches.bytes.length > 0 ? batches.leaderEpochOf(0) : logEpoch);
+    const holds = selection.is === 'filtered' && judgeOf(selection) === range.judge;
+    if (holds && leaderEpoch === range.leaderEpoch) return true;
     // The epoch is kept, or the client would be sent back each time that it gets here.
-    this.#stretches.set(keyOf(asked), { ...stretch, next: stretch.position, leaderEpoch }, 0);
+    this.#rejectedRanges.set(keyOf(asked), { ...range, next: range.position, leaderEpoch }, 0);
     return false;
   }
 
@@ -66,22 +66,22 @@ export class RejectedStretches {
     filtered: FilteredRecords,
     logEpoch = -1,
   ): void {
-    const stretch = {
+    const range = {
       position: filtered.lastKept < 0 ? asked.offset : BigInt(filtered.lastKept + 1),
       next: BigInt(filtered.lastOffset + 1),
       judge: judgeOf(selection),
       terms: termsOf(asked, request),
-      leaderEpoch: Math.max(filtered.leaderEpoch, logEpoch, this.#stretches.get(keyOf(asked))?.leaderEpoch ?? -1),
+      leaderEpoch: Math.max(filtered.leaderEpoch, logEpoch, this.#rejectedRanges.get(keyOf(asked))?.leaderEpoch ?? -1),
     };
-    this.#stretches.set(keyOf(asked), stretch, 0);
+    this.#rejectedRanges.set(keyOf(asked), range, 0);
   }
 
   forget(asked: AskedPartition): void {
-    this.#stretches.delete(keyOf(asked));
+    this.#rejectedRanges.delete(keyOf(asked));
   }
 }
 
-/** A restored catalog can give the same ids to another filter. Skips don't count: a stretch ends before any stop. */
+/** A restored catalog can give the same ids to another filter. Skips don't count: a range ends before any stop. */
 function judgeOf({ common: { entry } }: FilteredSelection): string {
   return JSON.stringify([entry.policy, entry.definition?.digest]);
 }

@@ -37,7 +37,7 @@ import type { AskedPartition, FetchedPartition, PartitionToServe } from '../fetc
 import { noteDelivered, noteForbidden, recordsIn } from './audited.js';
 import type { PartitionTurns } from './partition-turns.js';
 import { markerFor } from '../libraries.js';
-import type { RejectedStretches } from './progress.js';
+import type { RejectedRanges } from './progress.js';
 import type { ReadOn } from './read-on.js';
 import type { OpenRoute } from './gate.js';
 
@@ -48,7 +48,7 @@ export interface Fetching extends FetchStep {
   readonly watch: FetchWatch;
   readonly readOn: ReadOn;
   readonly turns: PartitionTurns;
-  readonly stretches: RejectedStretches;
+  readonly rejectedRanges: RejectedRanges;
   readonly gaps: GapReader;
   readonly sizes: FetchSizes;
   /** The topics that have been seen to hold records. */
@@ -80,7 +80,7 @@ export class FetchServing {
    * stands in for a catalog that is away.
    */
   async serve(fetching: Fetching, answered: readonly Chunk[], graced?: GraceViews): Promise<Served> {
-    const { request, turns, stretches, gaps, watch } = fetching;
+    const { request, turns, rejectedRanges, gaps, watch } = fetching;
     watch.noteStep('checking topic');
     if (answered.some(({ fetched }) => fetched.records.length > 0)) turns.noteRecords();
     const served: Served = new Map();
@@ -95,7 +95,7 @@ export class FetchServing {
     for (const chunk of sure) {
       const { asked, fetched } = chunk;
       const hasFailed = fetched.error !== KAFKA_ERRORS.none;
-      if (hasFailed) stretches.forget(asked);
+      if (hasFailed) rejectedRanges.forget(asked);
       if (fetched.error === KAFKA_ERRORS.topicForbidden) noteForbidden(fetching.call, chunk.route);
       // The client's own offset may well be in range.
       if (isAhead(chunk) && isOutOfRange(chunk)) continue;
@@ -116,7 +116,7 @@ export class FetchServing {
       if (isOutOfRange(chunk)) selected.push([chunk, selection]);
       else if (selection.is === 'problem') this.#withhold(fetching, chunk, selection.problem);
       else if (filter !== undefined && 'problem' in filter) this.#withhold(fetching, chunk, filter.problem);
-      else if (isAhead(chunk) && !stretches.confirm(asked, selection, fetched, chunk.leaderEpoch)) continue;
+      else if (isAhead(chunk) && !rejectedRanges.confirm(asked, selection, fetched, chunk.leaderEpoch)) continue;
       else if (chunk.ready !== undefined && !(filter !== undefined && chunk.ready.confirm(filter, nowMs))) continue;
       else if (hasRecords(chunk)) selected.push([chunk, selection]);
       else if (!isBlank(fetched) && sent.offset >= readableEnd(fetched, request.isCommitted)) {
@@ -277,10 +277,10 @@ export class FetchServing {
     filtered: FilteredRecords,
     logEpoch: number | undefined,
   ): void {
-    const { call, request, stretches, readOn } = fetching;
+    const { call, request, rejectedRanges, readOn } = fetching;
     const { asked, sent } = chunk;
     const [from, { lastKept, lastOffset }] = [Number(sent.offset), filtered];
-    if (markerFor(call, request) === null) stretches.note(asked, request, selection, filtered, logEpoch);
+    if (markerFor(call, request) === null) rejectedRanges.note(asked, request, selection, filtered, logEpoch);
     if (lastKept < 0 && lastOffset >= from) readOn.notePassed(asked, filtered);
     this.#options.metrics.fetches.recordFiltered(selection.stops?.reader.group, asked.index, filtered);
     call.load?.noteFiltered(chunk.route, filtered);
@@ -400,7 +400,7 @@ function hasRecords({ fetched, ready }: Chunk): boolean {
   return fetched.records.length > 0 || ready !== undefined;
 }
 
-/** True if the broker was asked behind a stretch of rejected records. */
+/** True if the broker was asked behind a range of rejected records. */
 function isAhead({ asked, sent }: PartitionToServe): boolean {
   return sent.offset !== asked.offset;
 }
