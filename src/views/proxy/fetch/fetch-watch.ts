@@ -31,7 +31,7 @@ import type { AskedPartition, FetchedPartition, FetchRequest, PartitionToServe }
 import type { RejectedRanges } from './progress.js';
 import type { FetchRoute, Route } from './gate.js';
 
-/** What the broker or a kept log has for a partition. */
+/** What the broker or a fetch cache has for a partition. */
 type Answer = PartitionToServe & Pick<ViewAnswer, 'fetched'> & Partial<Pick<ViewAnswer, 'ready' | 'answeredAtMs'>>;
 
 /** What all watches share. */
@@ -63,7 +63,7 @@ export class FetchWatch {
   #dueAtMs: number;
   #reportedAtMs = -Infinity;
   #causes: Map<AskedPartition, PartitionWait | 'excused'> | undefined;
-  /** Those whose kept log hasn't heard from the broker lately, so that its end proves nothing. */
+  /** Those whose fetch cache hasn't heard from the broker lately, so that its end proves nothing. */
   #doubted: Set<AskedPartition> | undefined;
   /** Those that the broker wasn't asked for, because another reading of their partition had its turn. */
   #deferred: Set<AskedPartition> | undefined;

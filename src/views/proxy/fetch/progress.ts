@@ -46,7 +46,7 @@ export class RejectedRanges {
     return range.next === asked.offset ? asked : { ...asked, offset: range.next, lastFetchedEpoch: -1 };
   }
 
-  /** Call it if the broker was asked ahead. Returns false if the client's next fetch must start at its position. `logEpoch` is that of a kept log. */
+  /** Call it if the broker was asked ahead. Returns false if the client's next fetch must start at its position. `logEpoch` is that of a fetch cache. */
   confirm(asked: AskedPartition, selection: Selection, { records }: FetchedPartition, logEpoch = -1): boolean {
     const range = this.#rejectedRanges.get(keyOf(asked))!;
     const batches = new FetchedBatches(records, []);

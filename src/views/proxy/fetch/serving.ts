@@ -85,7 +85,7 @@ export class FetchServing {
     if (answered.some(({ fetched }) => fetched.records.length > 0)) turns.noteRecords();
     const served: Served = new Map();
     const chunks: Chunk[] = [];
-    // A kept log has its base's id, so only its errors can come from another topic.
+    // A fetch cache has its base's id, so only its errors can come from another topic.
     const areSure = answered.every(
       ({ leaderEpoch, fetched }) => leaderEpoch !== undefined && fetched.error === KAFKA_ERRORS.none,
     );
@@ -167,7 +167,7 @@ export class FetchServing {
   }
 
   /**
-   * Withholds the views whose base is gone. An answer to the base's id, as a kept log's, is the base's own, unless it is
+   * Withholds the views whose base is gone. An answer to the base's id, as a fetch cache's, is the base's own, unless it is
    * an error. The reader of a private view can't ask for the base, but Winnow's client has done so just before any error.
    */
   async #withoutReplaced(fetching: Fetching, chunks: readonly Chunk[]): Promise<Chunk[]> {

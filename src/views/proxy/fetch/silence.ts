@@ -9,7 +9,7 @@ import type { FetchedPartition } from '../fetch-messages.js';
 import type { QuietPartition } from '../view-logs/view-read.js';
 
 export class Silence {
-  /** Those of the last reply, if all its partitions were quiet. A kept log makes a new object for any change. */
+  /** Those of the last reply, if all its partitions were quiet. A fetch cache makes a new object for any change. */
   #offsets: readonly FetchedPartition[] = [];
   #sinceMs = Infinity;
 

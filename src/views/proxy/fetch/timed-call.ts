@@ -1,4 +1,4 @@
-/** The waits of one fetch: for the broker or a kept log, and in their place. The rest of its time is what the listener adds. */
+/** The waits of one fetch: for the broker or a fetch cache, and in their place. The rest of its time is what the listener adds. */
 import { setTimeout } from 'node:timers/promises';
 import type { Clock } from '../../../core/clock.js';
 import { PAUSE_MS } from '../../../core/limits/fetch-limits.js';

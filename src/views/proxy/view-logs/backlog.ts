@@ -1,8 +1,8 @@
 /**
  * Fetches for the readers that are behind, at one broker and for one isolation level. The broker is asked for the next
- * offset that each log lacks, and waits only for remote storage (`kafka/client/fetch-pace.ts`).
+ * offset that each cache lacks, and waits only for remote storage (`kafka/client/fetch-pace.ts`).
  *
- * For example, A reads at 40 and B at 9,000. Their log is asked for at 40 and at 9,000 in turns. If B is
+ * For example, A reads at 40 and B at 9,000. Their partition is fetched at 40 and at 9,000 in turns. If B is
  * only a few fetches ahead, A gets longer turns, so that they meet and share all further fetches.
  *
  * Partitions take turns, because many brokers read only one remote partition for each Fetch.
@@ -17,7 +17,7 @@ import type { Clock } from '../../../core/clock.js';
 import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
-import { type FetchCache, type LogReader, wake } from './fetch-cache.js';
+import { type FetchCache, type CacheReader, wake } from './fetch-cache.js';
 import {
   CATCH_UP_FETCHES,
   CATCH_UP_TURN_MS,
@@ -26,7 +26,7 @@ import {
   LEAD_FETCHES_MAX,
   FETCHED_RANGES_AHEAD,
 } from './limits.js';
-import type { Landed, LogFetcher, WantedLog } from './log-fetch.js';
+import type { Landed, LogFetcher, WantedCache } from './log-fetch.js';
 
 interface Behind {
   readonly base: Base;
@@ -39,18 +39,18 @@ interface Behind {
 
 /** Where one reader lacks batches. */
 interface Gap {
-  readonly reader: LogReader;
+  readonly reader: CacheReader;
   readonly from: number;
 }
 
-interface Turn extends WantedLog {
+interface Turn extends WantedCache {
   /** The readers at that offset. The turn is the first one's, and the others go along. */
-  readonly readers: readonly LogReader[];
+  readonly readers: readonly CacheReader[];
 }
 
 export class Backlog {
   readonly #fetcher: LogFetcher;
-  /** `remote` is for the logs that wait for remote storage, so that they hold up no other. */
+  /** `remote` is for the caches that wait for remote storage, so that they hold up no other. */
   readonly #kind: 'local' | 'remote';
   readonly #filling: Filling;
   readonly #memory: BatchMemory;
@@ -59,7 +59,7 @@ export class Backlog {
   /** By view: the bytes that it has got more than others. A view without a lead has no entry. */
   readonly #leads = new Map<string, number>();
   /** The number of the fetch in which a reader last had its turn, or before which it came. */
-  readonly #lastTurns = new WeakMap<LogReader, number>();
+  readonly #lastTurns = new WeakMap<CacheReader, number>();
   #fetches = 0;
   #isRunning = false;
 
@@ -71,9 +71,9 @@ export class Backlog {
     this.#clock = clock;
   }
 
-  /** A reader of this log lacks batches before its end. */
-  note(base: Base, log: FetchCache): void {
-    if (!this.#behind.has(log)) this.#behind.set(log, { base, from: -1, offsetsPerFetch: 0, turnBeganAtMs: 0 });
+  /** A reader of this cache lacks batches before its end. */
+  note(base: Base, cache: FetchCache): void {
+    if (!this.#behind.has(cache)) this.#behind.set(cache, { base, from: -1, offsetsPerFetch: 0, turnBeganAtMs: 0 });
     if (!this.#isRunning) void this.#loop();
   }
 
@@ -98,29 +98,33 @@ export class Backlog {
     this.#isRunning = false;
   }
 
-  async #filter(wanted: readonly WantedLog[], { block, fetchedRanges }: Landed, before?: Promise<void>): Promise<void> {
-    const logs = wanted.map(({ log }) => log);
+  async #filter(
+    wanted: readonly WantedCache[],
+    { block, fetchedRanges }: Landed,
+    before?: Promise<void>,
+  ): Promise<void> {
+    const caches = wanted.map(({ cache }) => cache);
     const filled = this.#filling.fillBacklog(fetchedRanges, before);
-    wake(logs);
+    wake(caches);
     await filled;
     const nowMs = this.#clock.nowMs();
-    for (const log of logs) for (const reader of log.readers) reader.askForMore(nowMs);
-    wake(logs);
+    for (const cache of caches) for (const reader of cache.readers) reader.askForMore(nowMs);
+    wake(caches);
     if (block !== undefined) this.#memory.release(block);
   }
 
-  /** Among equal views, the log that has waited longest comes first. Many brokers read only one from remote storage. */
+  /** Among equal views, the cache that has waited longest comes first. Many brokers read only one from remote storage. */
   #takeMissing(): Turn[] {
     const nowMs = this.#clock.nowMs();
-    const bytesAhead = new Map<LogReader['owner'], number>();
-    const hasEnough = ({ owner }: LogReader): boolean => {
+    const bytesAhead = new Map<CacheReader['owner'], number>();
+    const hasEnough = ({ owner }: CacheReader): boolean => {
       if (!bytesAhead.has(owner)) bytesAhead.set(owner, owner.bytesAhead(nowMs));
       return bytesAhead.get(owner)! >= FETCHED_RANGES_AHEAD * this.#fetcher.bytesMax;
     };
     const turns: Turn[] = [];
     const logsByView = new Map<string, number>();
-    for (const [log, behind] of this.#behind) {
-      const gaps = log.pace.isSlowed === (this.#kind === 'remote') ? gapsOf(log, nowMs, hasEnough) : [];
+    for (const [cache, behind] of this.#behind) {
+      const gaps = cache.pace.isSlowed === (this.#kind === 'remote') ? gapsOf(cache, nowMs, hasEnough) : [];
       for (const { reader } of gaps) if (!this.#lastTurns.has(reader)) this.#lastTurns.set(reader, this.#fetches - 1);
       gaps.sort(
         (one, other) =>
@@ -128,14 +132,14 @@ export class Backlog {
           this.#lastTurns.get(one.reader)! - this.#lastTurns.get(other.reader)! ||
           one.from - other.from,
       );
-      const gap = takeTurn(log, gaps, behind, nowMs);
+      const gap = takeTurn(cache, gaps, behind, nowMs);
       if (gap === undefined) {
-        this.#behind.delete(log);
+        this.#behind.delete(cache);
         continue;
       }
       const readers = gaps.filter(({ from }) => from === gap.from).map(({ reader }) => reader);
       const windowBytes = readers.reduce((most, reader) => Math.max(most, reader.windowBytes), 0);
-      turns.push({ base: behind.base, log, from: (behind.from = gap.from), windowBytes, readers });
+      turns.push({ base: behind.base, cache, from: (behind.from = gap.from), windowBytes, readers });
       addTo(logsByView, gap.reader.owner.viewName, 1);
     }
     return turns
@@ -143,12 +147,12 @@ export class Backlog {
       .sort(
         (one, other) =>
           this.#byLead(one.readers[0]!, other.readers[0]!) ||
-          one.log.turnsAtMs.backlog - other.log.turnsAtMs.backlog ||
+          one.cache.turnsAtMs.backlog - other.cache.turnsAtMs.backlog ||
           0,
       );
   }
 
-  #byLead(one: LogReader, other: LogReader): number {
+  #byLead(one: CacheReader, other: CacheReader): number {
     return (this.#leads.get(one.owner.viewName) ?? 0) - (this.#leads.get(other.owner.viewName) ?? 0);
   }
 
@@ -156,8 +160,8 @@ export class Backlog {
   #charge(turns: readonly Turn[], { fetchedRanges }: Landed, bytesMax: number): void {
     const bytesByView = new Map<string, number>();
     this.#fetches += 1;
-    for (const [place, { log, readers }] of turns.entries()) {
-      const bytes = fetchedRanges.get(log)?.records.length ?? 0;
+    for (const [place, { cache, readers }] of turns.entries()) {
+      const bytes = fetchedRanges.get(cache)?.records.length ?? 0;
       if (bytes === 0 && place > 0) continue;
       for (const reader of readers) this.#lastTurns.set(reader, this.#fetches);
       for (const view of new Set(readers.map(({ owner }) => owner.viewName))) addTo(bytesByView, view, bytes);
@@ -181,11 +185,11 @@ function addTo(sums: Map<string, number>, key: string, amount: number): void {
 }
 
 /** A broker answers only one entry for a partition, so its gaps take turns. The first of `gaps` has the best claim. */
-function takeTurn(log: FetchCache, gaps: readonly Gap[], behind: Behind, nowMs: number): Gap | undefined {
-  const fetched = log.fetchedRangeAt(behind.from);
+function takeTurn(cache: FetchCache, gaps: readonly Gap[], behind: Behind, nowMs: number): Gap | undefined {
+  const fetched = cache.fetchedRangeAt(behind.from);
   if (fetched !== undefined) behind.offsetsPerFetch = fetched.next - fetched.from;
   // The gap that has the turn has moved on to here.
-  const reached = log.firstMissing(behind.from, Infinity)!;
+  const reached = cache.firstMissing(behind.from, Infinity)!;
   const current = gaps.find(({ from }) => from === reached);
   // The readers of one view don't meet at the cost of other views.
   const ofOthers = gaps.filter(({ reader }) => reader.owner.viewName !== current?.reader.owner.viewName);
@@ -196,15 +200,16 @@ function takeTurn(log: FetchCache, gaps: readonly Gap[], behind: Behind, nowMs: 
   return gaps[0];
 }
 
-function gapsOf(log: FetchCache, nowMs: number, hasEnough: (reader: LogReader) => boolean): Gap[] {
+function gapsOf(cache: FetchCache, nowMs: number, hasEnough: (reader: CacheReader) => boolean): Gap[] {
   const gaps: Gap[] = [];
-  for (const reader of log.readers) {
+  for (const reader of cache.readers) {
     const { ownPassAt, unjudged, windowBytes } = reader;
     if (windowBytes === 0) continue;
     let from: number | undefined;
-    if (ownPassAt !== undefined && log.fetchedRangeAt(ownPassAt) === undefined) from = ownPassAt;
-    else if (unjudged !== undefined && reader.isActive(nowMs) && !hasEnough(reader)) from = log.firstMissing(unjudged);
-    if (from !== undefined && from < log.backlogEnd) gaps.push({ reader, from });
+    if (ownPassAt !== undefined && cache.fetchedRangeAt(ownPassAt) === undefined) from = ownPassAt;
+    else if (unjudged !== undefined && reader.isActive(nowMs) && !hasEnough(reader))
+      from = cache.firstMissing(unjudged);
+    if (from !== undefined && from < cache.backlogEnd) gaps.push({ reader, from });
   }
   return gaps;
 }

@@ -1,9 +1,9 @@
 /**
- * One base at one broker: its kept logs, and whether Winnow's client may be used for it.
+ * One base at one broker: its fetch caches, and whether Winnow's client may be used for it.
  *
  * Invariants:
- * - A log begins with an answer of the broker for its epoch, and ends with any error or a newer epoch.
- * - A failure of Winnow's client ends all logs. Ordinary views then fall back to their clients' connections. Private
+ * - A cache begins with an answer of the broker for its epoch, and ends with any error or a newer epoch.
+ * - A failure of Winnow's client ends all caches. Ordinary views then fall back to their clients' connections. Private
  *   ones have no other way, so they try Winnow's client again sooner.
  */
 import type { Clock } from '../../../core/clock.js';
@@ -37,11 +37,11 @@ export class Base {
   readonly id: string;
   readonly brokerClient: BrokerClient;
   /** By partition and isolation. */
-  readonly logs = new Map<string, FetchCache>();
+  readonly caches = new Map<string, FetchCache>();
   /** True if the last failure was that the broker lacks a topic with this id. */
   isGone = false;
   readonly #options: BaseOptions;
-  /** The partitions that have shown a transaction. Each has a log for each isolation level. */
+  /** The partitions that have shown a transaction. Each has a cache for each isolation level. */
   readonly #transactional = new Set<number>();
   #usedAtMs: number;
   #fallbackMs = 0;
@@ -77,32 +77,32 @@ export class Base {
     return undefined;
   }
 
-  /** Returns the log for a reader that the broker has just answered without an error, unless that answer is outdated. */
+  /** Returns the cache for a reader that the broker has just answered without an error, unless that answer is outdated. */
   logFor(answer: FetchedPartition, leaderEpoch: number, isCommitted: boolean): FetchCache | undefined {
     const { index } = answer;
     const nowMs = this.#options.clock.nowMs();
     if (nowMs < this.#retryAtMs) return undefined;
-    for (const log of this.logsOf(index)) {
-      if (log.leaderEpoch > leaderEpoch) return undefined;
-      if (log.leaderEpoch < leaderEpoch) this.end(log);
+    for (const cache of this.cachesOf(index)) {
+      if (cache.leaderEpoch > leaderEpoch) return undefined;
+      if (cache.leaderEpoch < leaderEpoch) this.end(cache);
     }
     this.noteTransactions(answer, new FetchedBatches(answer.records, []));
     const own = isCommitted ? 'committed' : 'uncommitted';
     const isolation = this.#transactional.has(index) ? own : 'both';
-    let log = this.logs.get(keyOf(index, isolation));
-    if (log === undefined)
-      this.logs.set(keyOf(index, isolation), (log = new FetchCache(this.topic, index, leaderEpoch, isolation)));
-    log.noteAnswer(answer, 0, nowMs);
-    return log;
+    let cache = this.caches.get(keyOf(index, isolation));
+    if (cache === undefined)
+      this.caches.set(keyOf(index, isolation), (cache = new FetchCache(this.topic, index, leaderEpoch, isolation)));
+    cache.noteAnswer(answer, 0, nowMs);
+    return cache;
   }
 
-  /** The first transaction of a partition ends the log that served both isolation levels. */
+  /** The first transaction of a partition ends the cache that served both isolation levels. */
   noteTransactions({ index, lastStableOffset, highWatermark }: FetchedPartition, batches?: FetchedBatches): void {
     const isOpen = lastStableOffset >= 0n && lastStableOffset < highWatermark;
     if (!isOpen && !batches?.hasTransactions) return;
     this.#transactional.add(index);
-    const log = this.logs.get(keyOf(index, 'both'));
-    if (log !== undefined) this.end(log);
+    const cache = this.caches.get(keyOf(index, 'both'));
+    if (cache !== undefined) this.end(cache);
   }
 
   noteFetched(bytes: number): void {
@@ -117,10 +117,10 @@ export class Base {
     this.#options.onFallback(this.topic, undefined);
   }
 
-  end(log: FetchCache): void {
-    if (log.hasEnded) return;
-    this.logs.delete(keyOf(log.index, log.isolation));
-    log.close();
+  end(cache: FetchCache): void {
+    if (cache.hasEnded) return;
+    this.caches.delete(keyOf(cache.index, cache.isolation));
+    cache.close();
   }
 
   /**
@@ -151,22 +151,22 @@ export class Base {
     this.#fallbackUntilMs = nowMs + this.#fallbackMs;
     this.#retryAtMs = nowMs + Math.min(this.#fallbackMs, RETRY_MS_MAX);
     if (isLasting && detail !== undefined) this.#options.onFallback(this.topic, detail);
-    for (const log of this.logs.values()) this.end(log);
+    for (const cache of this.caches.values()) this.end(cache);
   }
 
-  /** Ends the logs that nobody reads. Returns true if nobody reads the base either. */
+  /** Ends the caches that nobody reads. Returns true if nobody reads the base either. */
   sweep(nowMs: number): boolean {
-    for (const log of this.logs.values()) {
-      log.sweep(nowMs - LOG_KEPT_MS, nowMs - UNCLAIMED_MS);
-      if (log.readers.size === 0 && nowMs - log.answeredAtMs > LOG_KEPT_MS) this.end(log);
+    for (const cache of this.caches.values()) {
+      cache.sweep(nowMs - LOG_KEPT_MS, nowMs - UNCLAIMED_MS);
+      if (cache.readers.size === 0 && nowMs - cache.answeredAtMs > LOG_KEPT_MS) this.end(cache);
     }
-    const isUnused = this.logs.size === 0 && nowMs - this.#usedAtMs > BASE_KEPT_MS;
+    const isUnused = this.caches.size === 0 && nowMs - this.#usedAtMs > BASE_KEPT_MS;
     if (isUnused && this.#fallbackMs > 0) this.#options.onFallback(this.topic, undefined);
     return isUnused;
   }
 
-  logsOf(index: number): FetchCache[] {
-    return (['both', 'committed', 'uncommitted'] as const).flatMap((one) => this.logs.get(keyOf(index, one)) ?? []);
+  cachesOf(index: number): FetchCache[] {
+    return (['both', 'committed', 'uncommitted'] as const).flatMap((one) => this.caches.get(keyOf(index, one)) ?? []);
   }
 }
 

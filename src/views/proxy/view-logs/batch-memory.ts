@@ -11,7 +11,7 @@
  * | a filter that waits to run alone (filling.ts)         | it has had its turn                   |
  * | a Fetch that needs a pass of its own (view-read.ts)   | its reply is made, or never will be   |
  *
- * A kept log doesn't hold its fetched ranges. It loses them when their place is needed, or after `BATCHES_KEPT_MS`.
+ * A fetch cache doesn't hold its fetched ranges. It loses them when their place is needed, or after `BATCHES_KEPT_MS`.
  *
  * Invariants:
  * - A block that is held keeps its place.

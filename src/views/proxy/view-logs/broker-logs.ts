@@ -29,12 +29,12 @@ export class BrokerLogs {
     this.#filling = filling;
   }
 
-  /** Sees to it that a log gets its batches from `from` on. With `needsPass`, those that it has are filtered too. */
-  want(base: Base, log: FetchCache, from: number, needsPass: boolean, nowMs: number): void {
-    const missing = log.firstMissing(from);
-    if (needsPass && missing !== from) this.#filling.note(log, from >= (log.tail?.from ?? Infinity));
+  /** Sees to it that a cache gets its batches from `from` on. With `needsPass`, those that it has are filtered too. */
+  want(base: Base, cache: FetchCache, from: number, needsPass: boolean, nowMs: number): void {
+    const missing = cache.firstMissing(from);
+    if (needsPass && missing !== from) this.#filling.note(cache, from >= (cache.tail?.from ?? Infinity));
     if (missing === undefined) return;
-    if (missing >= log.backlogEnd) this.rounds.follow(base, log, nowMs);
-    else (log.pace.isSlowed ? this.#remote : this.#local).note(base, log);
+    if (missing >= cache.backlogEnd) this.rounds.follow(base, cache, nowMs);
+    else (cache.pace.isSlowed ? this.#remote : this.#local).note(base, cache);
   }
 }

@@ -43,7 +43,7 @@ export interface Sleeper {
 }
 
 /** What those who fill a log have to know of a reader. `FetchPosition` is one. */
-export interface LogReader {
+export interface CacheReader {
   /** Undefined until its filter is known. */
   readonly view: ViewLog | undefined;
   readonly sleeper: Sleeper;
@@ -82,7 +82,7 @@ export class FetchCache {
   readonly pace = new FetchPace();
   /** When it last got batches, or was the first to get none. New records at its end mustn't cost its backlog a turn. */
   readonly turnsAtMs = { round: -Infinity, backlog: -Infinity };
-  readonly #readers = new Set<LogReader>();
+  readonly #readers = new Set<CacheReader>();
   #views: ViewLog[] = [];
   readonly #fetchedRanges: FetchedRange[] = [];
   #offsets!: FetchedPartition;
@@ -100,7 +100,7 @@ export class FetchCache {
     this.isolation = isolation;
   }
 
-  get readers(): ReadonlySet<LogReader> {
+  get readers(): ReadonlySet<CacheReader> {
     return this.#readers;
   }
 
@@ -189,11 +189,11 @@ export class FetchCache {
     this.#tail = undefined;
   }
 
-  addReader(reader: LogReader): void {
+  addReader(reader: CacheReader): void {
     this.#readers.add(reader);
   }
 
-  removeReader(reader: LogReader): void {
+  removeReader(reader: CacheReader): void {
     this.#readers.delete(reader);
   }
 
@@ -282,13 +282,13 @@ export class FetchCache {
 }
 
 /** Calls each Fetch that reads these logs once. */
-export function wake(logs: Iterable<FetchCache>): void {
-  for (const sleeper of sleepersOf(logs)) sleeper.look();
+export function wake(caches: Iterable<FetchCache>): void {
+  for (const sleeper of sleepersOf(caches)) sleeper.look();
 }
 
-function sleepersOf(logs: Iterable<FetchCache>): Set<Sleeper> {
+function sleepersOf(caches: Iterable<FetchCache>): Set<Sleeper> {
   const sleepers = new Set<Sleeper>();
-  for (const log of logs) for (const { sleeper } of log.readers) sleepers.add(sleeper);
+  for (const cache of caches) for (const { sleeper } of cache.readers) sleepers.add(sleeper);
   return sleepers;
 }
 

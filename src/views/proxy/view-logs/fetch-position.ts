@@ -1,7 +1,7 @@
 /**
  * Where one connection reads one partition of a view, and what is ready for it there.
  *
- *   a Fetch starts, seeks back ──► checking ──► reading ───► outdated    its log has ended, or it stayed away
+ *   a Fetch starts, seeks back ──► checking ──► reading ───► outdated    its cache has ended, or it stayed away
  *   or names another epoch            ├───────► refused ───► outdated    the reader has got the broker's error
  *                                     └───────► outdated                 Winnow's client has failed
  *
@@ -16,7 +16,7 @@ import type { PlannedFilter } from '../passes/planned-filters.js';
 import type { ResultMemory } from '../passes/result-memory.js';
 import type { Base } from './base.js';
 import type { BrokerLogs } from './broker-logs.js';
-import type { FetchCache, LogReader, Sleeper } from './fetch-cache.js';
+import type { FetchCache, CacheReader, Sleeper } from './fetch-cache.js';
 import { FIRST_WINDOW_BYTES, LOG_TRUSTED_MS, OWN_FETCH_BYTES, READER_ACTIVE_MS, WINDOW_GROWTH } from './limits.js';
 import type { FetchReply } from './broker-client.js';
 import type { ViewLog, ViewLogReader } from './view-log.js';
@@ -24,7 +24,7 @@ import type { ViewLog, ViewLogReader } from './view-log.js';
 export type PositionState =
   /** Until the broker has answered the reader's own offset and epoch. */
   | { readonly is: 'checking' }
-  | { readonly is: 'reading'; readonly log: FetchCache; readonly source: BrokerLogs }
+  | { readonly is: 'reading'; readonly cache: FetchCache; readonly source: BrokerLogs }
   | { readonly is: 'refused'; readonly answer: FetchedPartition; readonly endpoints: FetchReply['endpoints'] }
   | { readonly is: 'outdated' };
 
@@ -45,13 +45,13 @@ export interface PositionOwner {
   readonly isFull: boolean;
   noteWaiting(bytes: number): void;
   bytesAhead(nowMs: number): number;
-  sourceOf(log: FetchCache): BrokerLogs;
+  sourceOf(cache: FetchCache): BrokerLogs;
 }
 
 const CHECKING: PositionState = { is: 'checking' };
 const OUTDATED: PositionState = { is: 'outdated' };
 
-export class FetchPosition implements LogReader, ViewLogReader {
+export class FetchPosition implements CacheReader, ViewLogReader {
   readonly base: Base;
   readonly isCommitted: boolean;
   readonly owner: PositionOwner;
@@ -130,14 +130,14 @@ export class FetchPosition implements LogReader, ViewLogReader {
 
   /** True if the rounds have brought it as far as it is. */
   get isLive(): boolean {
-    const tail = this.#state.is === 'reading' ? this.#state.log.tail : undefined;
+    const tail = this.#state.is === 'reading' ? this.#state.cache.tail : undefined;
     return tail !== undefined && this.#offset >= tail.from;
   }
 
   /** True while a worker has yet to finish the fetched range in which its reply begins. */
   get isInFirstFetchedRange(): boolean {
     if (this.#state.is !== 'reading' || this.#view === undefined || this.#isStopped || this.isHeldBack) return false;
-    return this.#reach < (this.#state.log.fetchedRangeAt(this.#offset)?.next ?? 0);
+    return this.#reach < (this.#state.cache.fetchedRangeAt(this.#offset)?.next ?? 0);
   }
 
   get windowBytes(): number {
@@ -173,19 +173,20 @@ export class FetchPosition implements LogReader, ViewLogReader {
     if (base !== this.base || isCommitted !== this.isCommitted || state.is === 'outdated') return false;
     if (state.is !== 'reading')
       return asked.offset === this.#asked.offset && asked.leaderEpoch === this.#asked.leaderEpoch;
-    const { log } = state;
-    if (asked.leaderEpoch >= 0 && asked.leaderEpoch !== log.leaderEpoch) return false;
+    const { cache } = state;
+    if (asked.leaderEpoch >= 0 && asked.leaderEpoch !== cache.leaderEpoch) return false;
     const isRecent =
-      log.tail !== undefined || nowMs - log.answeredAtMs < LOG_TRUSTED_MS || base.brokerClient.isThrottled;
+      cache.tail !== undefined || nowMs - cache.answeredAtMs < LOG_TRUSTED_MS || base.brokerClient.isThrottled;
     // PERF: most partitions haven't moved, and to compare bigints by size takes longer than all else here.
-    if (asked.offset === this.#asked.offset) return isRecent && this.#offset >= Math.max(log.start, this.#lastKept + 1);
-    const { logStart, highWatermark } = log.offsets;
+    if (asked.offset === this.#asked.offset)
+      return isRecent && this.#offset >= Math.max(cache.start, this.#lastKept + 1);
+    const { logStart, highWatermark } = cache.offsets;
     return isRecent && !this.isSoughtBack(asked) && asked.offset >= logStart && asked.offset <= highWatermark;
   }
 
   /** Call it at the start of each Fetch that goes on from here. */
   begin(asked: AskedPartition, fetch: PositionFetch, nowMs: number): void {
-    const log = this.#state.is === 'reading' ? this.#state.log : undefined;
+    const cache = this.#state.is === 'reading' ? this.#state.cache : undefined;
     const hasMoved = asked.offset !== this.#asked.offset;
     this.#asked = asked;
     this.#fetch = fetch;
@@ -198,7 +199,7 @@ export class FetchPosition implements LogReader, ViewLogReader {
       this.#view?.notePassed(before, this.#offset);
     }
     // PERF: the rounds go on by themselves for a reader that has all that they have brought.
-    const tail = log?.tail;
+    const tail = cache?.tail;
     if (tail === undefined || this.#reach < tail.next || this.#unfitAt === this.#offset) this.askForMore(nowMs);
   }
 
@@ -209,12 +210,12 @@ export class FetchPosition implements LogReader, ViewLogReader {
     if (this.#offset !== before.#offset) this.#noteMove(before.#isSeekTo(this.#offset), nowMs);
   }
 
-  /** Ends its check. Without a log, it is worth asking again. */
-  join(log: FetchCache | undefined, nowMs: number): void {
+  /** Ends its check. Without a cache, it is worth asking again. */
+  join(cache: FetchCache | undefined, nowMs: number): void {
     if (this.#state.is !== 'checking') return;
-    if (log === undefined) return this.leave();
-    this.#state = { is: 'reading', log, source: this.owner.sourceOf(log) };
-    log.addReader(this);
+    if (cache === undefined) return this.leave();
+    this.#state = { is: 'reading', cache, source: this.owner.sourceOf(cache) };
+    cache.addReader(this);
     this.followFilter(nowMs);
   }
 
@@ -228,7 +229,7 @@ export class FetchPosition implements LogReader, ViewLogReader {
     const { filter, compression, memory } = this.owner;
     if (this.#state.is !== 'reading' || filter === undefined) return this.askForMore(nowMs);
     this.#view?.removeReader(this);
-    this.#view = this.#state.log.viewLogOf(filter, compression, memory);
+    this.#view = this.#state.cache.viewLogOf(filter, compression, memory);
     this.#view.addReader(this);
     this.#unfitAt = -1;
     this.recount();
@@ -236,7 +237,7 @@ export class FetchPosition implements LogReader, ViewLogReader {
   }
 
   leave(): void {
-    if (this.#state.is === 'reading') this.#state.log.removeReader(this);
+    if (this.#state.is === 'reading') this.#state.cache.removeReader(this);
     this.#state = OUTDATED;
     this.#view?.removeReader(this);
     this.#view = undefined;
@@ -246,11 +247,11 @@ export class FetchPosition implements LogReader, ViewLogReader {
   askForMore(nowMs: number): void {
     const state = this.#state;
     if (state.is !== 'reading' || !this.isActive(nowMs)) return;
-    const { log, source } = state;
+    const { cache, source } = state;
     const { unjudged, ownPassAt } = this;
-    if (ownPassAt !== undefined) source.want(this.base, log, ownPassAt, false, nowMs);
-    if (unjudged !== undefined) source.want(this.base, log, unjudged, true, nowMs);
-    else if (this.#reach >= log.backlogEnd) source.rounds.follow(this.base, log, nowMs);
+    if (ownPassAt !== undefined) source.want(this.base, cache, ownPassAt, false, nowMs);
+    if (unjudged !== undefined) source.want(this.base, cache, unjudged, true, nowMs);
+    else if (this.#reach >= cache.backlogEnd) source.rounds.follow(this.base, cache, nowMs);
   }
 
   advance(): void {
@@ -297,7 +298,7 @@ export class FetchPosition implements LogReader, ViewLogReader {
   /** No reply can have taken it beyond what was ready, or beyond the fetched range of a pass of its own. */
   #isSeekTo(offset: number): boolean {
     if (offset <= this.#reach || offset <= this.#takenNext) return false;
-    return this.#state.is !== 'reading' || offset > (this.#state.log.fetchedRangeAt(this.#offset)?.next ?? 0);
+    return this.#state.is !== 'reading' || offset > (this.#state.cache.fetchedRangeAt(this.#offset)?.next ?? 0);
   }
 
   #noteMove(isSeek: boolean, nowMs: number): void {

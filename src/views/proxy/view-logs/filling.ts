@@ -1,5 +1,5 @@
 /**
- * Fills view logs: it decides which passes run over the fetched ranges of kept logs, and gives their results to the view logs.
+ * Fills view logs: it decides which passes run over the fetched ranges of fetch caches, and gives their results to the view logs.
  *
  * A pass runs the filters of all readers whose next offset is in its fetched range. The slowest go first, so that they meet.
  * For example, A is at 40, B at 90, and fetched ranges cover 40 to 120. A's filter runs up to B's fetched range, and then both run.
@@ -28,11 +28,11 @@ interface Lane {
   taskBytes: number;
 }
 
-/** The logs that may need passes, each with the lowest offset to look at. */
+/** The caches that may need passes, each with the lowest offset to look at. */
 type Work = Map<FetchCache, number>;
 
 interface PlannedPass extends ViewPass {
-  readonly log: FetchCache;
+  readonly cache: FetchCache;
   readonly fetchedRange: FetchedRange;
   /** In the order of the filters. */
   readonly members: readonly { readonly view: ViewLog; readonly reserved: FilteredRange }[];
@@ -43,16 +43,16 @@ export class Filling {
   readonly #options: FilteringOptions;
   readonly #live: Lane = { isLive: true, taskBytes: PART_BYTES };
   readonly #behind: Lane = { isLive: false, taskBytes: PART_BYTES };
-  /** The logs whose readers have found fetched ranges that nobody filters. */
+  /** The caches whose readers have found fetched ranges that nobody filters. */
   #noted: Work = new Map();
-  /** The logs whose readers haven't heard of their last round yet. */
+  /** The caches whose readers haven't heard of their last round yet. */
   readonly #unwoken = new Set<FetchCache>();
   #isPumping = false;
-  /** By log: the latest fetched range of its backlog, until that is filtered. Its readers ask again then. */
+  /** By cache: the latest fetched range of its backlog, until that is filtered. Its readers ask again then. */
   readonly #filling = new Map<FetchCache, FetchedRange>();
   /** What waits for each trial. The fetched range is held, because one that is too large to be kept would go. */
   readonly #apart = new Map<SharedProgram, Map<FetchCache, FetchedRange>>();
-  /** By log: the offset of the pass that last filled a task. Readers beyond the next gap in its fetched ranges come next. */
+  /** By cache: the offset of the pass that last filled a task. Readers beyond the next gap in its fetched ranges come next. */
   readonly #turns = new WeakMap<FetchCache, number>();
 
   constructor(memory: BatchMemory, options: FilteringOptions) {
@@ -62,10 +62,10 @@ export class Filling {
 
   /** Filters the fetched ranges of a round, and wakes their readers. It never rejects. */
   async fillRound(fetchedRanges: ReadonlyMap<FetchCache, FetchedRange>): Promise<void> {
-    for (const log of fetchedRanges.keys()) this.#unwoken.add(log);
+    for (const cache of fetchedRanges.keys()) this.#unwoken.add(cache);
     await this.#fill(fetchedRanges, this.#live);
-    // A log has no pass if its readers have no filter yet, or run passes of their own.
-    wake([...fetchedRanges.keys()].filter((log) => this.#unwoken.delete(log)));
+    // A cache has no pass if its readers have no filter yet, or run passes of their own.
+    wake([...fetchedRanges.keys()].filter((cache) => this.#unwoken.delete(cache)));
   }
 
   /** The same for a backlog. It begins once the fetched ranges `before` these are done. */
@@ -73,33 +73,33 @@ export class Filling {
     fetchedRanges: ReadonlyMap<FetchCache, FetchedRange>,
     before: Promise<void> | undefined,
   ): Promise<void> {
-    for (const [log, fetchedRange] of fetchedRanges) this.#filling.set(log, fetchedRange);
+    for (const [cache, fetchedRange] of fetchedRanges) this.#filling.set(cache, fetchedRange);
     await before;
     await this.#fill(fetchedRanges, this.#behind);
-    for (const [log, fetchedRange] of fetchedRanges)
-      if (this.#filling.get(log) === fetchedRange) this.#filling.delete(log);
+    for (const [cache, fetchedRange] of fetchedRanges)
+      if (this.#filling.get(cache) === fetchedRange) this.#filling.delete(cache);
   }
 
   async #fill(fetchedRanges: ReadonlyMap<FetchCache, FetchedRange>, lane: Lane): Promise<void> {
     const parts: Work[] = [];
     let bytes = Infinity;
     const partBytes = partBytesOf(fetchedRanges, this.#options.fetchFilter.viewPasses.workers);
-    for (const [log, fetchedRange] of fetchedRanges) {
+    for (const [cache, fetchedRange] of fetchedRanges) {
       if (bytes >= partBytes) {
         parts.push(new Map());
         bytes = 0;
       }
-      parts.at(-1)!.set(log, lane.isLive ? fetchedRange.from : 0);
+      parts.at(-1)!.set(cache, lane.isLive ? fetchedRange.from : 0);
       bytes += fetchedRange.batches.bytes.length;
     }
     await Promise.all(parts.map((part) => this.#run(part, lane)));
   }
 
-  /** A reader of this log needs a pass over a fetched range that is there. */
-  note(log: FetchCache, isLive: boolean): void {
+  /** A reader of this cache needs a pass over a fetched range that is there. */
+  note(cache: FetchCache, isLive: boolean): void {
     // A reader at the end may have missed a round, and must not wait for the backlog.
-    if (this.#filling.has(log) && !isLive) return;
-    this.#noted.set(log, 0);
+    if (this.#filling.has(cache) && !isLive) return;
+    this.#noted.set(cache, 0);
     if (!this.#isPumping) void this.#pump();
   }
 
@@ -116,7 +116,7 @@ export class Filling {
     const lane = { isLive: false, trial, taskBytes: TASK_BYTES_MIN };
     for (let held = this.#apart.get(trial)!; held.size > 0; held = this.#apart.get(trial)!) {
       this.#apart.set(trial, new Map());
-      const all = (): Work => new Map(Array.from(held.keys(), (log) => [log, 0]));
+      const all = (): Work => new Map(Array.from(held.keys(), (cache) => [cache, 0]));
       await this.#run(all(), lane);
       // Its filters may have proved themselves by now.
       await this.#run(all(), this.#behind);
@@ -125,7 +125,7 @@ export class Filling {
     this.#apart.delete(trial);
   }
 
-  /** Runs one task after another, until these logs need no more passes in this lane. */
+  /** Runs one task after another, until these caches need no more passes in this lane. */
   async #run(work: Work, lane: Lane): Promise<void> {
     const { fetchFilter, onFault } = this.#options;
     while (work.size > 0) {
@@ -144,20 +144,20 @@ export class Filling {
     }
   }
 
-  /** Takes the logs that it is done with out of `work`, and puts the one that fills the task last. */
+  /** Takes the caches that it is done with out of `work`, and puts the one that fills the task last. */
   #planTask(work: Work, lane: Lane): PlannedPass[] {
     const nowMs = this.#options.clock.nowMs();
     const passes: PlannedPass[] = [];
     // Other tasks may have filled the memory during the wait for a worker.
     if (!lane.isLive && this.#options.fetchFilter.memory.needsRest) return passes;
     let bytes = 0;
-    for (const [log, fromMin] of work) {
-      work.delete(log);
-      const programs = this.#options.fetchFilter.viewPasses.programs.of(this.#options.settings.stream, log.topic);
-      const last = lane.isLive ? undefined : this.#turns.get(log);
-      let turn = last === undefined ? fromMin : log.firstMissing(last, Infinity)!;
+    for (const [cache, fromMin] of work) {
+      work.delete(cache);
+      const programs = this.#options.fetchFilter.viewPasses.programs.of(this.#options.settings.stream, cache.topic);
+      const last = lane.isLive ? undefined : this.#turns.get(cache);
+      let turn = last === undefined ? fromMin : cache.firstMissing(last, Infinity)!;
       for (;;) {
-        const pass = this.#planPass(log, turn, lane, programs, nowMs);
+        const pass = this.#planPass(cache, turn, lane, programs, nowMs);
         if (pass === undefined && turn <= fromMin) break;
         if (pass === undefined) turn = fromMin;
         if (pass === undefined || pass === 'unusual') continue;
@@ -166,8 +166,8 @@ export class Filling {
         const isTaskFull = bytes >= lane.taskBytes || passes.length >= TASK_PASSES_MAX;
         if (!isTaskFull && lane.isLive && servesAll(pass)) break;
         if (!isTaskFull) continue;
-        this.#turns.set(log, pass.from);
-        work.set(log, fromMin);
+        this.#turns.set(cache, pass.from);
+        work.set(cache, fromMin);
         return passes;
       }
     }
@@ -176,23 +176,23 @@ export class Filling {
 
   /** Plans the pass for the slowest reader from `fromMin` on that has a fetched range to go on with. */
   #planPass(
-    log: FetchCache,
+    cache: FetchCache,
     fromMin: number,
     lane: Lane,
     programs: TopicPrograms,
     nowMs: number,
   ): PlannedPass | 'unusual' | undefined {
     let slowest: Pick<PlannedPass, 'from' | 'fetchedRange' | 'program' | 'compression'> | undefined;
-    for (const reader of log.readers) {
+    for (const reader of cache.readers) {
       const { unjudged: from, view } = reader;
       if (from === undefined) continue;
       // It has missed a round or lost its results. If it sleeps, all further rounds would pass it by.
       if (from < fromMin && lane.isLive && reader.isLive) reader.askForMore(nowMs);
       if (from < fromMin || from >= (slowest?.from ?? Infinity)) continue;
-      const fetchedRange = reader.isActive(nowMs) ? log.fetchedRangeAt(from) : undefined;
+      const fetchedRange = reader.isActive(nowMs) ? cache.fetchedRangeAt(from) : undefined;
       if (fetchedRange === undefined) continue;
       const program = programs.programOf(view!.filter, nowMs);
-      if (this.#isInLane(program, log, fetchedRange, lane))
+      if (this.#isInLane(program, cache, fetchedRange, lane))
         slowest = { from, fetchedRange, program, compression: view!.compression };
     }
     if (slowest === undefined) return undefined;
@@ -200,18 +200,18 @@ export class Filling {
     const members: PlannedPass['members'][number][] = [];
     const whole = new FilteredRange([], from, fetchedRange.next, 'filtering', 0);
     const edges = new Set<number>();
-    for (const view of log.views) {
+    for (const view of cache.views) {
       const start = view.compression === compression ? view.firstWanted(from, fetchedRange.next) : undefined;
       if (start === undefined) continue;
       const own = programs.programOf(view.filter, nowMs);
-      if (!this.#isInLane(own, log, fetchedRange, lane) || own !== program) continue;
+      if (!this.#isInLane(own, cache, fetchedRange, lane) || own !== program) continue;
       const reserved = view.reserve(start, whole);
       members.push({ view, reserved });
       if (start > from) edges.add(start);
       if (reserved.next < fetchedRange.next) edges.add(reserved.next);
     }
     const { batches } = fetchedRange;
-    const { topic, index: partition } = log;
+    const { topic, index: partition } = cache;
     const where = { topic, partition, unjudged: new Unjudged(batches, from) };
     const { at, bytesLeft } = where.unjudged;
     // Only a batch with a wrong length is left, or the view's filter would lose the worker.
@@ -219,14 +219,14 @@ export class Filling {
       bytesLeft === 0 || this.#options.fetchFilter.costly.hasGivenUp(filter, where);
     if (members.some(({ view }) => isUnusual(view))) {
       for (const { view, reserved } of members) view.settle(reserved, undefined, isUnusual(view), nowMs);
-      wake([log]);
+      wake([cache]);
       return 'unusual';
     }
     this.#memory.hold(fetchedRange.block);
     const filters = members.map(({ view }) => view.filter);
     const cuts = [...edges].sort((one, other) => one - other);
     return {
-      log,
+      cache,
       fetchedRange,
       members,
       programs,
@@ -243,14 +243,14 @@ export class Filling {
   }
 
   /** A trial is handed to its own lane. */
-  #isInLane(program: SharedProgram, log: FetchCache, fetchedRange: FetchedRange, lane: Lane): boolean {
+  #isInLane(program: SharedProgram, cache: FetchCache, fetchedRange: FetchedRange, lane: Lane): boolean {
     if (lane.trial !== undefined) return program === lane.trial;
     if (!program.isTrial) return true;
     const isRunning = this.#apart.has(program);
     const held = this.#apart.get(program) ?? new Map<FetchCache, FetchedRange>();
-    if (!held.has(log)) {
+    if (!held.has(cache)) {
       this.#memory.hold(fetchedRange.block);
-      this.#apart.set(program, held.set(log, fetchedRange));
+      this.#apart.set(program, held.set(cache, fetchedRange));
     }
     if (!isRunning) queueMicrotask(() => void this.#runTrial(program));
     return false;
@@ -259,28 +259,28 @@ export class Filling {
   #settle(passes: readonly PlannedPass[], outcomes: readonly PassOutcome[], work: Work, lane: Lane): void {
     const { clock, fetchFilter } = this.#options;
     const nowMs = clock.nowMs();
-    const logs = new Set<FetchCache>();
+    const caches = new Set<FetchCache>();
     for (const [index, pass] of passes.entries()) {
-      const { log, fetchedRange, members } = pass;
+      const { cache, fetchedRange, members } = pass;
       const outcome = outcomes[index] ?? { is: 'failed' };
       if (outcome.is === 'judged') giveResults(pass, outcome, nowMs);
       else for (const { view, reserved } of members) view.settle(reserved, undefined, outcome.is === 'failed', nowMs);
       const isCut = outcome.is === 'undone' || (outcome.is === 'judged' && outcome.lastOffset + 1 < fetchedRange.next);
-      if (isCut && !work.has(log)) work.set(log, lane.isLive ? fetchedRange.from : 0);
-      logs.add(log);
-      this.#unwoken.delete(log);
+      if (isCut && !work.has(cache)) work.set(cache, lane.isLive ? fetchedRange.from : 0);
+      caches.add(cache);
+      this.#unwoken.delete(cache);
     }
     fetchFilter.memory.shrink();
-    if (!lane.isLive) for (const log of logs) for (const reader of log.readers) reader.askForMore(nowMs);
+    if (!lane.isLive) for (const cache of caches) for (const reader of cache.readers) reader.askForMore(nowMs);
     // A reader that needs a pass of its own holds the fetched range from here on.
-    wake(logs);
+    wake(caches);
     for (const { fetchedRange } of passes) this.#memory.release(fetchedRange.block);
   }
 }
 
-/** True if the pass takes each reader of its log to the end. PERF: that spares a round another walk over them all. */
-function servesAll({ log, fetchedRange, members }: PlannedPass): boolean {
-  const isEachMember = members.length === log.readers.size && fetchedRange.next >= log.end;
+/** True if the pass takes each reader of its cache to the end. PERF: that spares a round another walk over them all. */
+function servesAll({ cache, fetchedRange, members }: PlannedPass): boolean {
+  const isEachMember = members.length === cache.readers.size && fetchedRange.next >= cache.end;
   return isEachMember && members.every(({ reserved }) => reserved.next === fetchedRange.next);
 }
 
@@ -332,8 +332,8 @@ function partBytesOf(fetchedRanges: ReadonlyMap<FetchCache, FetchedRange>, worke
   return Math.max(PART_BYTES, bytes / workers);
 }
 
-function hasOneReader(logs: Iterable<FetchCache>): boolean {
+function hasOneReader(caches: Iterable<FetchCache>): boolean {
   let only: unknown;
-  for (const log of logs) for (const { sleeper } of log.readers) if (sleeper !== (only ??= sleeper)) return false;
+  for (const cache of caches) for (const { sleeper } of cache.readers) if (sleeper !== (only ??= sleeper)) return false;
   return true;
 }

@@ -162,7 +162,7 @@ export const TAIL_IDLE_MS = 1000;
 /** How long the broker's last word on a log holds, outside the rounds. The log may be cut or trimmed since. */
 export const LOG_TRUSTED_MS = 1000;
 
-/** How long batches are kept, and a log that nobody reads. Readers that start together come within seconds. */
+/** How long batches are kept, and a fetch cache that nobody reads. Readers that start together come within seconds. */
 export const BATCHES_KEPT_MS = 10_000;
 export const LOG_KEPT_MS = 30_000;
 

@@ -1,4 +1,4 @@
-/** Sends one Fetch for kept logs of any bases of one broker, and turns its batches into fetched ranges of those logs. */
+/** Sends one Fetch for fetch caches of any bases of one broker, and turns its batches into fetched ranges of those caches. */
 import type { Clock } from '../../../core/clock.js';
 import { isBlank, readableEnd } from '../../../connectors/kafka/client/fetch-ends.js';
 import { REMOTE_WAIT, STORAGE_WAIT } from '../../../connectors/kafka/client/fetch-pace.js';
@@ -14,17 +14,17 @@ import { type FetchCache, NONE_ABORTED, type FetchedRange } from './fetch-cache.
 import { GAP_MARGIN, OWN_FETCH_BYTES, OWN_FETCH_SHARE, OWN_PARTITION_BYTES, ROUND_WAIT } from './limits.js';
 import type { BrokerClient } from './broker-client.js';
 
-export interface WantedLog {
+export interface WantedCache {
   readonly base: Base;
-  readonly log: FetchCache;
+  readonly cache: FetchCache;
   readonly from: number;
   /** The most that its readers have use for, if that is known. */
   readonly windowBytes?: number;
-  /** Its share of the reply, if the logs don't have equal ones. */
+  /** Its share of the reply, if the caches don't have equal ones. */
   readonly share?: number;
 }
 
-/** An answer whose fetched ranges are in their logs. Release its block when they are filtered. */
+/** An answer whose fetched ranges are in their caches. Release its block when they are filtered. */
 export interface Landed {
   readonly block: Block | undefined;
   readonly fetchedRanges: ReadonlyMap<FetchCache, FetchedRange>;
@@ -62,85 +62,86 @@ export class LogFetcher {
   }
 
   /**
-   * Asks on the connection of that name. A round waits for new records, and moves the logs' tails. It never rejects. A
+   * Asks on the connection of that name. A round waits for new records, and moves the caches' tails. It never rejects. A
    * broker fills its reply in the order of `wanted`.
    */
   async fetch(
-    wanted: readonly WantedLog[],
+    wanted: readonly WantedCache[],
     connection: string,
     isRound: boolean,
     bytesMax = this.bytesMax,
   ): Promise<Landed> {
     const isCommitted = this.#isCommitted;
-    // A log is its leader's. The versions in which that can't name another replica have no topic ids.
+    // A cache holds only the leader's batches. The versions in which the leader can't name another replica have no topic ids.
     const isByName = this.brokerClient.namesReplicas;
-    const partitions = wanted.map(({ base, log, from, windowBytes = Infinity, share = 1 / wanted.length }) => {
-      const { index, leaderEpoch } = log;
+    const partitions = wanted.map(({ base, cache, from, windowBytes = Infinity, share = 1 / wanted.length }) => {
+      const { index, leaderEpoch } = cache;
       const shareBytes = Math.min(Math.max(Math.floor(bytesMax * share), OWN_PARTITION_BYTES), bytesMax);
       // What reaches into the next fetched range is thrown away.
-      const bytes = Math.min(shareBytes, windowBytes, GAP_MARGIN * log.gapBytes(from), log.pace.bytesMax);
+      const bytes = Math.min(shareBytes, windowBytes, GAP_MARGIN * cache.gapBytes(from), cache.pace.bytesMax);
       return { topic: isByName ? base.topic : base.id, index, leaderEpoch, offset: BigInt(from), bytesMax: bytes };
     });
     const fetchedRanges = new Map<FetchCache, FetchedRange>();
     let block: Block | undefined;
     try {
-      const isSlowed = wanted.some(({ log, from }) => log.pace.isSlowed && from < log.end);
+      const isSlowed = wanted.some(({ cache, from }) => cache.pace.isSlowed && from < cache.end);
       const wait = isSlowed ? REMOTE_WAIT : isRound ? ROUND_WAIT : STORAGE_WAIT;
       const request = { waitMs: wait.waitMs, bytesMin: wait.bytesMin, bytesMax, isCommitted, partitions };
       const memory = (length: number) => (block = this.#memory.allocate(length, this.#clock.nowMs())).bytes;
       const version = isByName ? FETCH_FROM_LEADER.api.newest : FETCH_TOPIC_IDS_FROM;
       const reply = await this.brokerClient.fetch(request, version, `${isCommitted} ${connection}`, memory, !isRound);
-      // This ends the logs of a base whose name is now another topic's.
+      // This ends the caches of a base whose name is now another topic's.
       if (isByName) await Promise.all(basesOf(wanted).map((base) => base.confirm()));
       const nowMs = this.#clock.nowMs();
       const answers = inOrderOf(partitions, reply.partitions);
       noteFetched(wanted, answers);
       const missed = firstMissed(partitions, reply, isCommitted);
-      wanted[missed]?.log.pace.noteEmpty(partitions[missed]!.bytesMax);
-      wanted[missed]?.log.noteTurn(isRound, nowMs);
+      wanted[missed]?.cache.pace.noteEmpty(partitions[missed]!.bytesMax);
+      wanted[missed]?.cache.noteTurn(isRound, nowMs);
       for (const [at, one] of wanted.entries()) {
         const answer = answers[at];
-        const fetchedRange = answer && !one.log.hasEnded ? this.#take(one, answer, block!, isRound, nowMs) : undefined;
-        if (fetchedRange !== undefined) fetchedRanges.set(one.log, fetchedRange);
+        const fetchedRange =
+          answer && !one.cache.hasEnded ? this.#take(one, answer, block!, isRound, nowMs) : undefined;
+        if (fetchedRange !== undefined) fetchedRanges.set(one.cache, fetchedRange);
       }
     } catch (thrown) {
       for (const base of basesOf(wanted)) base.fail(thrown);
     }
     if (fetchedRanges.size > 0)
-      block!.onDrop = () => fetchedRanges.forEach((fetchedRange, log) => log.remove(fetchedRange));
+      block!.onDrop = () => fetchedRanges.forEach((fetchedRange, cache) => cache.remove(fetchedRange));
     return { block, fetchedRanges };
   }
 
   #take(
-    { base, log, from }: WantedLog,
+    { base, cache, from }: WantedCache,
     answer: FetchedPartition,
     block: Block,
     isRound: boolean,
     nowMs: number,
   ): FetchedRange | undefined {
     if (answer.error !== KAFKA_ERRORS.none) {
-      if (READERS_ERRORS.includes(answer.error)) base.end(log);
+      if (READERS_ERRORS.includes(answer.error)) base.end(cache);
       else base.failWith(answer.error);
       return undefined;
     }
     if (isBlank(answer) || answer.preferredReplica >= 0) return undefined;
     base.noteSuccess();
-    const limit = Math.min(log.nextFrom(from), (!isRound && log.tail?.next) || Infinity);
+    const limit = Math.min(cache.nextFrom(from), (!isRound && cache.tail?.next) || Infinity);
     const aborted = this.#isCommitted ? answer.aborted : NONE_ABORTED;
     const batches = answer.records.length === 0 ? undefined : new FetchedBatches(answer.records, aborted, limit);
     base.noteTransactions(answer, batches);
-    if (log.hasEnded) return undefined;
+    if (cache.hasEnded) return undefined;
     const reached = (batches?.lastOffset ?? -1) + 1;
-    log.noteAnswer(answer, reached, nowMs);
-    const known = log.fetchedRangeAt(from);
+    cache.noteAnswer(answer, reached, nowMs);
+    const known = cache.fetchedRangeAt(from);
     // A reader meets a batch with a wrong length in its own pass, and reports it. No round can get past it.
     const next = known?.next ?? Math.min(Math.max(reached, batches?.isBroken ? from + 1 : from), limit);
-    if (isRound && log.tail !== undefined) {
-      // A log that one round couldn't empty would make the next ones slow for all. But if a backlog has used up the
-      // quota, it isn't that log's doing, and as a backlog it would wait for long.
-      const isBehind = next < log.end && next < readableEnd(answer, this.#isCommitted);
-      if ((isBehind && !this.brokerClient.budget.isOverdrawn) || batches?.isBroken) log.endTail();
-      else log.setTail(next);
+    if (isRound && cache.tail !== undefined) {
+      // A cache that one round couldn't empty would make the next ones slow for all. But if a backlog has used up the
+      // quota, it isn't that cache's doing, and as a backlog it would wait for long.
+      const isBehind = next < cache.end && next < readableEnd(answer, this.#isCommitted);
+      if ((isBehind && !this.brokerClient.budget.isOverdrawn) || batches?.isBroken) cache.endTail();
+      else cache.setTail(next);
     }
     if (batches === undefined || known !== undefined || next <= from) return undefined;
     const fetchedRange = {
@@ -151,19 +152,19 @@ export class LogFetcher {
       aborted,
       block,
     };
-    log.add(fetchedRange);
+    cache.add(fetchedRange);
     if (isRound) this.brokerClient.budget.noteLive();
-    log.noteTurn(isRound, nowMs);
-    log.pace.noteRecords();
+    cache.noteTurn(isRound, nowMs);
+    cache.pace.noteRecords();
     return fetchedRange;
   }
 }
 
-function basesOf(wanted: readonly WantedLog[]): Base[] {
+function basesOf(wanted: readonly WantedCache[]): Base[] {
   return [...new Set(wanted.map(({ base }) => base))];
 }
 
-function noteFetched(wanted: readonly WantedLog[], answers: readonly (FetchedPartition | undefined)[]): void {
+function noteFetched(wanted: readonly WantedCache[], answers: readonly (FetchedPartition | undefined)[]): void {
   const bytesByBase = new Map<Base, number>();
   for (const [at, { base }] of wanted.entries()) {
     const bytes = answers[at]?.records.length ?? 0;

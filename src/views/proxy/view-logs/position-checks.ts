@@ -1,8 +1,8 @@
 /**
  * Asks the broker about readers that start, seek or name another leader epoch. The question is the reader's own Fetch,
- * for one byte. So the reader gets the broker's own error, or else joins a log whose offsets are as new as its request.
+ * for one byte. So the reader gets the broker's own error, or else joins a fetch cache whose offsets are as new as its request.
  *
- * A broker answers even that with a whole batch. So an offset that a kept log has is first asked about at the log's end.
+ * A broker answers even that with a whole batch. So an offset that a fetch cache has is first asked about at the log's end.
  *
  * The checks at one broker go in *steps*: Metadata, and then a few Fetches for all that wait. For example, 200 bases
  * that start while a step is under way share one Fetch in the next.
@@ -127,9 +127,9 @@ function joined(checks: readonly Check[]): JointCheck[] {
 }
 
 function questionOf({ position: { base, asked }, version, needsOwnOffset }: Check): AskedPartition {
-  const [log] = needsOwnOffset ? [] : base.logsOf(asked.index);
-  const isKnown = log !== undefined && asked.lastFetchedEpoch < 0 && isWithin(asked, log.offsets);
-  const offset = isKnown ? log.offsets.highWatermark : asked.offset;
+  const [cache] = needsOwnOffset ? [] : base.cachesOf(asked.index);
+  const isKnown = cache !== undefined && asked.lastFetchedEpoch < 0 && isWithin(asked, cache.offsets);
+  const offset = isKnown ? cache.offsets.highWatermark : asked.offset;
   return {
     ...asked,
     topic: version >= FETCH_TOPIC_IDS_FROM ? base.id : base.topic,

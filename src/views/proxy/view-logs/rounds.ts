@@ -15,7 +15,7 @@ import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
 import { type FetchCache, type FetchedRange, wake } from './fetch-cache.js';
 import { CROWD_READERS_MIN, ROUND_CONNECTIONS, TAIL_IDLE_MS } from './limits.js';
-import type { LogFetcher, WantedLog } from './log-fetch.js';
+import type { LogFetcher, WantedCache } from './log-fetch.js';
 import { RoundRest, type RoundSize } from './round-rest.js';
 
 interface Followed {
@@ -51,12 +51,12 @@ export class Rounds {
   }
 
   /** Has the rounds fetch the end of a log, for some time from now. */
-  follow(base: Base, log: FetchCache, nowMs: number): void {
-    const followed = this.#followed.get(log);
-    if (followed === undefined) this.#followed.set(log, { base, awaitedAtMs: nowMs, isBusy: false });
+  follow(base: Base, cache: FetchCache, nowMs: number): void {
+    const followed = this.#followed.get(cache);
+    if (followed === undefined) this.#followed.set(cache, { base, awaitedAtMs: nowMs, isBusy: false });
     else followed.awaitedAtMs = nowMs;
-    if (log.tail !== undefined) return;
-    log.setTail(log.end);
+    if (cache.tail !== undefined) return;
+    cache.setTail(cache.end);
     if (this.#resting === 0 && this.#free.length > 0) void this.#loop(this.#free.pop()!);
   }
 
@@ -84,7 +84,7 @@ export class Rounds {
     this.#free.push(connection);
   }
 
-  async #round(wanted: readonly WantedLog[], connection: number): Promise<void> {
+  async #round(wanted: readonly WantedCache[], connection: number): Promise<void> {
     const { clock } = this.#options;
     const size = this.#takeSize(wanted.length);
     this.#beginRest(size);
@@ -99,9 +99,9 @@ export class Rounds {
       void this.#watchCatalog();
     }
     const behind: FetchCache[] = [];
-    for (const { log } of wanted) {
-      this.#followed.get(log)!.isBusy = false;
-      if (log.tail === undefined) behind.push(log);
+    for (const { cache } of wanted) {
+      this.#followed.get(cache)!.isBusy = false;
+      if (cache.tail === undefined) behind.push(cache);
     }
     askForMore(behind, clock.nowMs());
     wake(behind);
@@ -131,26 +131,26 @@ export class Rounds {
     wake(this.#followed.keys());
   }
 
-  #takeTails(): WantedLog[] {
+  #takeTails(): WantedCache[] {
     const nowMs = this.#options.clock.nowMs();
-    const wanted: WantedLog[] = [];
-    for (const [log, followed] of this.#followed) {
+    const wanted: WantedCache[] = [];
+    for (const [cache, followed] of this.#followed) {
       if (followed.isBusy) continue;
-      if (log.tail !== undefined && nowMs - followed.awaitedAtMs > TAIL_IDLE_MS) {
+      if (cache.tail !== undefined && nowMs - followed.awaitedAtMs > TAIL_IDLE_MS) {
         // A reader that still waits for the end says so now.
-        askForMore([log], nowMs);
-        if (followed.awaitedAtMs < nowMs) log.endTail();
+        askForMore([cache], nowMs);
+        if (followed.awaitedAtMs < nowMs) cache.endTail();
       }
-      if (log.tail === undefined) {
-        this.#followed.delete(log);
+      if (cache.tail === undefined) {
+        this.#followed.delete(cache);
         continue;
       }
       followed.isBusy = true;
-      wanted.push({ base: followed.base, log, from: log.tail.next });
+      wanted.push({ base: followed.base, cache, from: cache.tail.next });
     }
     // A throttled connection asks for less, and the same logs must not always be the ones that get it.
     if (this.#fetcher.brokerClient.budget.isOverdrawn)
-      wanted.sort((one, other) => one.log.turnsAtMs.round - other.log.turnsAtMs.round || 0);
+      wanted.sort((one, other) => one.cache.turnsAtMs.round - other.cache.turnsAtMs.round || 0);
     return wanted;
   }
 }
@@ -161,12 +161,12 @@ function offsetsIn(fetchedRanges: Iterable<FetchedRange>): number {
   return offsets;
 }
 
-function crowdReadersOf(logs: Iterable<FetchCache>): number {
+function crowdReadersOf(caches: Iterable<FetchCache>): number {
   let readers = 0;
-  for (const log of logs) if (log.readers.size >= CROWD_READERS_MIN) readers += log.readers.size;
+  for (const cache of caches) if (cache.readers.size >= CROWD_READERS_MIN) readers += cache.readers.size;
   return readers;
 }
 
-function askForMore(logs: readonly FetchCache[], nowMs: number): void {
-  for (const log of logs) for (const reader of log.readers) reader.askForMore(nowMs);
+function askForMore(caches: readonly FetchCache[], nowMs: number): void {
+  for (const cache of caches) for (const reader of cache.readers) reader.askForMore(nowMs);
 }

@@ -1,5 +1,5 @@
 /**
- * One partition of a view, as a short log of ready batches. It is for one filter, one compression and one kept log.
+ * One partition of a view, as a short log of ready batches. It is for one filter, one compression and one fetch cache.
  *
  * For example, A reads at 40 and B at 90, and the filtered ranges cover 80 to 120. B takes bytes. A waits until a pass has
  * filled 40 to 80, and the filtered range from 80 to 90 stays only if A has come that far by then.

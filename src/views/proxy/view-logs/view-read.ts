@@ -97,13 +97,13 @@ export class ReadyRecords {
   /** The view as it was before the filter was looked up. */
   readonly #view: StoredView | undefined;
 
-  constructor(read: ViewRead, member: Member, log: FetchCache, view: StoredView | undefined) {
+  constructor(read: ViewRead, member: Member, cache: FetchCache, view: StoredView | undefined) {
     this.bytes = member.position.matchBytes + PROGRESS_BATCH_BYTES;
     this.#read = read;
     this.#member = member;
     this.#filter = member.position.view?.filter;
     this.reach = member.position.reach;
-    this.abortedEnd = log.abortedEnd;
+    this.abortedEnd = cache.abortedEnd;
     this.#view = view;
   }
 
@@ -220,17 +220,17 @@ export class ViewRead implements PositionFetch {
       const { state, offset, reach } = position;
       if (state.is === 'checking') isChecking = true;
       else if (state.is !== 'reading') hasNews = true;
-      else if (offset < state.log.end) {
-        const { log } = state;
+      else if (offset < state.cache.end) {
+        const { cache } = state;
         bytes += position.matchBytes;
         hasMoved ||= reach > offset;
-        isFiltering ||= reach < log.end && position.isInFirstFetchedRange;
-        isBehind ||= reach < log.end && !position.base.brokerClient.isThrottled;
+        isFiltering ||= reach < cache.end && position.isInFirstFetchedRange;
+        isBehind ||= reach < cache.end && !position.base.brokerClient.isThrottled;
         if (!position.isLive) {
           hasProgress ||= reach > offset && this.#bytesMin <= 1;
-          if (reach < log.end) readers = Math.max(readers, log.readers.size);
+          if (reach < cache.end) readers = Math.max(readers, cache.readers.size);
         }
-        if (position.ownPassAt !== undefined) hasNews = this.#hold(log, offset) || hasNews;
+        if (position.ownPassAt !== undefined) hasNews = this.#hold(cache, offset) || hasNews;
         else if (position.view === undefined) hasNews = true;
         else if (reach > offset)
           hasNews ||= position.isStopped || position.isHeldBack || reader.isOlderThan(catalog, partition.view);
@@ -249,13 +249,13 @@ export class ViewRead implements PositionFetch {
     const position = this.#positions.get(asked);
     if (position === undefined) return undefined;
     const { state, reach, base } = position;
-    const log = state.is === 'reading' ? state.log : undefined;
-    if (log?.fetchedRangeAt(reach) !== undefined)
+    const cache = state.is === 'reading' ? state.cache : undefined;
+    if (cache?.fetchedRangeAt(reach) !== undefined)
       return this.#options.fetchFilter.memory.needsRest ? 'result memory' : 'filtering';
     if (base.brokerClient.isThrottled || base.brokerClient.holdsBacklogs) return 'login throttled';
-    if (log === undefined) return state.is === 'checking' ? 'checking offset' : 'login failed';
+    if (cache === undefined) return state.is === 'checking' ? 'checking offset' : 'login failed';
     if (this.#memory.isFull) return 'batch memory';
-    return log.pace.isSlowed ? 'storage' : 'fetching';
+    return cache.pace.isSlowed ? 'storage' : 'fetching';
   }
 
   /**
@@ -316,24 +316,24 @@ export class ViewRead implements PositionFetch {
       }
       if (state.is === 'outdated') this.#isOutdated = true;
       if (state.is !== 'reading') continue;
-      const { log } = state;
-      const { offsets, leaderEpoch, answeredAtMs } = log;
-      const markedSinceMs = nowMs - (log.readers.size >= CROWD_READERS_MIN ? CROWD_MARKER_MS : markerMs);
+      const { cache } = state;
+      const { offsets, leaderEpoch, answeredAtMs } = cache;
+      const markedSinceMs = nowMs - (cache.readers.size >= CROWD_READERS_MIN ? CROWD_MARKER_MS : markerMs);
       const hasNoNews =
-        offset >= log.end ||
+        offset >= cache.end ||
         (reach > offset && member.position.mayDeferMarker(markedSinceMs) && !member.reader.isOlderThan(catalog, view));
       // A log that hasn't heard from the broker proves nothing, and a rejected range that the connection remembers needs a check.
       if (hasNoNews && nowMs - answeredAtMs < END_DOUBTED_MS && sent === asked) {
         quiet.push({ partition: member.partition, offsets });
         continue;
       }
-      const hasOwnPass = ownPassAt !== undefined && this.#hold(log, offset);
-      const own = hasOwnPass ? log.fetchedRangeAt(offset) : undefined;
+      const hasOwnPass = ownPassAt !== undefined && this.#hold(cache, offset);
+      const own = hasOwnPass ? cache.fetchedRangeAt(offset) : undefined;
       const fetched = own === undefined ? offsets : { ...offsets, records: own.records, aborted: own.aborted };
       const mayMove =
-        ownPassAt === undefined && (reach > offset || (member.position.view === undefined && offset < log.end));
+        ownPassAt === undefined && (reach > offset || (member.position.view === undefined && offset < cache.end));
       if (mayMove) rounds ??= state.source.rounds;
-      const ready = mayMove ? new ReadyRecords(this, member, log, catalog?.viewNamed(view.name)) : undefined;
+      const ready = mayMove ? new ReadyRecords(this, member, cache, catalog?.viewNamed(view.name)) : undefined;
       answers.push({ key, asked, sent, view, fetched, leaderEpoch, answeredAtMs, ready });
     }
     if (hasMatches) rounds?.noteReply(this.#call.disconnected, this.#members.length);
@@ -367,8 +367,8 @@ export class ViewRead implements PositionFetch {
   }
 
   /** Keeps the batches for a pass of the reader's own. Returns false if they aren't there. */
-  #hold(log: FetchCache, offset: number): boolean {
-    const fetchedRange = log.fetchedRangeAt(offset);
+  #hold(cache: FetchCache, offset: number): boolean {
+    const fetchedRange = cache.fetchedRangeAt(offset);
     if (fetchedRange === undefined || this.#held?.has(fetchedRange)) return fetchedRange !== undefined;
     (this.#held ??= new Set()).add(fetchedRange);
     this.#memory.hold(fetchedRange.block);

@@ -81,11 +81,11 @@ export class ViewReader implements PositionOwner {
     for (const position of this.#positions.values()) {
       const { state, unjudged } = position;
       if (state.is !== 'reading' || unjudged === undefined || !position.isActive(nowMs)) continue;
-      let fetchedRange = state.log.fetchedRangeAt(unjudged);
+      let fetchedRange = state.cache.fetchedRangeAt(unjudged);
       for (
         let count = 0;
         fetchedRange !== undefined && count < FETCHED_RANGES_AHEAD;
-        count++, fetchedRange = state.log.fetchedRangeAt(fetchedRange.next)
+        count++, fetchedRange = state.cache.fetchedRangeAt(fetchedRange.next)
       )
         bytes += fetchedRange.batches.bytes.length;
     }

@@ -1,4 +1,4 @@
-/** Under which leader epoch a reader joins a kept log. */
+/** Under which leader epoch a reader joins a fetch cache. */
 import { expect, test } from 'vitest';
 import { Base } from '../../../../src/views/proxy/view-logs/base.js';
 import type { BrokerClient } from '../../../../src/views/proxy/view-logs/broker-client.js';
@@ -37,6 +37,6 @@ test.each(['before', 'after'])(
     const owner = { sourceOf: () => ({ rounds: { follow() {} } }) } as unknown as PositionOwner;
     const position = new FetchPosition(owner, base, asked, false, { endedAtMs: Infinity, look() {} });
     await checkPositions(base, [position], 4, clock);
-    expect(position.state).toMatchObject({ is: 'reading', log: { leaderEpoch: 1, end: 40 } });
+    expect(position.state).toMatchObject({ is: 'reading', cache: { leaderEpoch: 1, end: 40 } });
   },
 );
