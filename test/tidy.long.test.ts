@@ -1,4 +1,4 @@
-/** The rule of tidy.test.ts that must parse every file. No compiler checks the tests and the benchmarks. */
+/** The rules of tidy.test.ts that must parse every file. No compiler checks the tests and the benchmarks. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ParseResult, parseSync } from 'rolldown/utils';
@@ -33,4 +33,15 @@ it('tests and benchmarks import only names that are exported', () => {
   expect(named.length).toBeGreaterThan(1000);
   expect(named.filter(({ file, from, name }) => !canImport(file, from, name!))).toEqual([]);
   expect(canImport('test/tidy.long.test.ts', './suites.js', 'nameOf'), 'a private name').toBe(false);
+});
+
+it('only the tests in test/bench import benchmarks', () => {
+  const files = filesIn('test').filter((file) => file.endsWith('.ts'));
+  const importers = files.filter((file) =>
+    moduleOf(file).staticImports.some(
+      ({ moduleRequest: { value } }) => value.startsWith('.') && /^(dist\/)?bench\//.test(join(file, '..', value)),
+    ),
+  );
+  expect(importers).toContain('test/bench/comparison.test.ts');
+  expect(importers.filter((file) => !file.startsWith('test/bench/'))).toEqual([]);
 });

@@ -17,7 +17,7 @@ import { selectivityFilter } from '../../test/support/datasets/orbit-filters.js'
 import { orbitDataset } from '../../test/support/datasets/orbit.js';
 import { type Case, type CaseResult, Checksum, measure, type Side } from '../support/harness.js';
 import type { Part } from './micro/parts.js';
-import { ownNanoseconds } from './macro/process-usage.js';
+import { ownNanoseconds } from '../../test/support/process-usage.js';
 
 const GROUPS = 8;
 const STAYS = new AbortController().signal;

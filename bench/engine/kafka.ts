@@ -16,7 +16,7 @@ import { writeSegmentFile } from '../../test/support/datasets/write.js';
 import { type Case, type CaseResult, measure, type Side } from '../support/harness.js';
 import { JavaConsumer, missingForKafka } from '../support/java-consumer.js';
 import type { Part, RunOptions } from './micro/parts.js';
-import { ownNanoseconds } from './macro/process-usage.js';
+import { ownNanoseconds } from '../../test/support/process-usage.js';
 import { ENGINES } from './programs.js';
 import { sliceSide } from './slices.js';
 

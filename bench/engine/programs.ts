@@ -1,10 +1,9 @@
 /** Sets up engines and compiles programs in this process, the same way a worker does. */
 import type { FilterDocument } from '../../test/support/datasets/orbit-filters.js';
 import type { AnyFilter } from '../../test/support/datasets/other-languages.js';
-import { ORBIT_SCHEMAS } from '../../test/support/datasets/orbit-schemas.js';
-import { type Engine, once } from '../support/harness.js';
+import { type Engine } from '../support/harness.js';
+import { once } from '../../test/support/once.js';
 import type { DecoderLimits } from '../../src/engine/codec/walker.js';
-import { compileSchema, type WriterSchema } from '../../src/engine/codec/codecs.js';
 import { Kernel } from '../../src/core/kernel.js';
 import { DEPTH_MAX, PAYLOAD_BYTES_MAX } from '../../src/core/limits/limits.js';
 import type { FilterCost } from '../../src/engine/filter/advice/cost.js';
@@ -15,6 +14,7 @@ import { rustRegexEngine } from '../../src/engine/filter/text/rust-regex.js';
 import { programInputs } from '../../src/engine/scan/compile/program-inputs.js';
 import { hasWasmSimd, loadKernelModule } from '../../workers/kernel-module.js';
 import { loadRegexModule } from '../../workers/regex-module.js';
+import { orbitSchemasOf } from '../../test/support/datasets/orbit-writer-schemas.js';
 
 export const regex = rustRegexEngine(loadRegexModule());
 
@@ -26,13 +26,6 @@ export const ENGINES: readonly Engine[] = hasWasmSimd() ? ['kernel', 'walker'] :
 
 /** The one kernel of this process. */
 export const theKernel = once(() => new Kernel(loadKernelModule()));
-
-/** The writer schemas of `orbit` that filters refer to, compiled, by id. */
-export function orbitSchemasOf(filters: readonly AnyFilter[]): ReadonlyMap<number, WriterSchema> {
-  const ids = new Set(filters.flatMap((filter) => ('schema_refs' in filter ? filter.schema_refs : [])));
-  const referred = ORBIT_SCHEMAS.filter(({ id }) => ids.has(id));
-  return new Map(referred.map(({ id, source }) => [id, compileSchema(source())]));
-}
 
 /** What a program of the engine is given. */
 export function kernelOf(engine: Engine): Kernel | undefined {

@@ -6,7 +6,7 @@
  */
 
 import type { EngineName } from '../../src/core/engine.js';
-import { clockNanoseconds, threadNanoseconds } from '../engine/macro/process-usage.js';
+import { clockNanoseconds, threadNanoseconds } from '../../test/support/process-usage.js';
 
 /**
  * One thing to time. `run` does the whole work once and returns a checksum of what it selected, or what works that out
@@ -78,12 +78,6 @@ export function spreadOf(values: readonly number[]): Spread {
 /** The value that `share` of the values lie below, such as 0.99. NaN if there are none. */
 export function quantileOf(values: readonly number[], share: number): number {
   return values.toSorted((a, b) => a - b)[Math.floor(share * values.length)] ?? Number.NaN;
-}
-
-/** Makes a value when it is first asked for, once. */
-export function once<T>(make: () => T): () => T {
-  let made: { readonly value: T } | undefined;
-  return () => (made ??= { value: make() }).value;
 }
 
 /** Order-sensitive 32-bit checksum (FNV-1a over the offsets' low words): equal selections give equal sums. */

@@ -6,7 +6,7 @@ import { spawnJava } from '../../test/support/kafka/java.js';
 import { kafkaJars } from '../../test/support/kafka/kafka-broker.js';
 import type { Side } from './harness.js';
 
-const SOURCES = new URL(import.meta.url.endsWith('.ts') ? '.' : '../../bench/', import.meta.url);
+const SOURCES = new URL(import.meta.url.endsWith('.ts') ? '..' : '../../../bench/', import.meta.url);
 
 /** What this machine lacks, and how to get it; empty where everything is there. */
 export function missingForKafka(): string {
@@ -26,7 +26,7 @@ export class JavaConsumer {
   private nanoseconds = 0;
 
   /** `program` is a file in `bench/` that answers each line with a line. */
-  constructor(address: string, program = 'FilteringConsumer.java', jars = kafkaJars('4.4.0')) {
+  constructor(address: string, program = 'support/FilteringConsumer.java', jars = kafkaJars('4.4.0')) {
     // Java takes the last of options that say different things: broker and clients of tests are compiled in a hurry.
     const java = ['-Xmx1g', '-XX:TieredStopAtLevel=4', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error'];
     this.process = spawnJava(jars, [...java, new URL(program, SOURCES).pathname, address]);

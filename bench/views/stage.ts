@@ -18,13 +18,8 @@ export interface Stage {
   /** `HOST:PORT` of each. */
   readonly broker: string;
   readonly listener: string;
-  readonly servicePid: number;
-  /** The same broker behind another service, which has a catalog of its own. `dist` is the folder of another build. */
-  withNewService(dist?: string): Promise<Stage>;
   /** Writes the change records to a new topic of one partition. */
   fill(topic: string, codec: string): Promise<void>;
-  /** Gives a group the filter that selects this share of the records. */
-  filter(topic: string, group: string, percent: number, validate?: 'all' | 'candidates'): Promise<void>;
   /** Creates a view with that filter, and returns the filter's text. */
   view(topic: string, name: string, percent: number): Promise<string>;
   /** Reads a topic from start to end. With `percent`, the consumer itself selects that share. */
@@ -95,38 +90,29 @@ export async function onStage<Result>(records: number, work: (stage: Stage) => P
     started.push(consumer, broker);
     const lines = join(folder, 'records.ndjson');
     writeSegmentFile(orbitDataset(), 'ndjson', records, lines);
-    const withNewService = async (dist?: string): Promise<Stage> => {
-      const catalog = join(folder, `catalog-${started.length}.db`);
-      const {
-        service,
-        address: listener,
-        winnow,
-      } = await startListener(broker.address, catalog, { dist, settings: PATIENT_SETTINGS });
-      started.push(service);
-      return {
-        broker: broker.address,
-        listener,
-        servicePid: service.pid,
-        withNewService,
-        async fill(topic, codec) {
-          await consumer.ask(`fill ${topic} ${codec} ${lines} ${BATCH_RECORDS}`);
-        },
-        async filter(topic, group, percent, validate) {
-          const filter = { ...filterOf(percent), ...(validate && { validate }) };
-          await winnow.stream('kafka').topic(topic).consumerGroup(group).create({ filter });
-        },
-        async view(topic, name, percent) {
-          const filter = filterOf(percent);
-          await winnow.view(name).create(topic, filter);
-          return filter.filter;
-        },
-        async consume(address, topic, group, percent) {
-          const slot = percent === undefined ? 'all' : slotBelow(percent);
-          return consumedOf(await consumer.ask(`consume ${address} ${topic} ${group} ${slot}`));
-        },
-      };
-    };
-    return await work(await withNewService());
+    const catalog = join(folder, 'catalog.db');
+    const {
+      service,
+      address: listener,
+      winnow,
+    } = await startListener(broker.address, catalog, { settings: PATIENT_SETTINGS });
+    started.push(service);
+    return await work({
+      broker: broker.address,
+      listener,
+      async fill(topic, codec) {
+        await consumer.ask(`fill ${topic} ${codec} ${lines} ${BATCH_RECORDS}`);
+      },
+      async view(topic, name, percent) {
+        const filter = filterOf(percent);
+        await winnow.view(name).create(topic, filter);
+        return filter.filter;
+      },
+      async consume(address, topic, group, percent) {
+        const slot = percent === undefined ? 'all' : slotBelow(percent);
+        return consumedOf(await consumer.ask(`consume ${address} ${topic} ${group} ${slot}`));
+      },
+    });
   } finally {
     await Promise.all(started.map((one) => one.stop())).finally(() => rmSync(folder, { recursive: true }));
   }

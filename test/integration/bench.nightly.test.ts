@@ -110,37 +110,11 @@ it('four groups select the same records through two builds', { timeout: BENCHMAR
   expect(out).toMatch(/^\| A quiet shard's p99, ms \| [\d.]+ \| [\d.]+ \| \d/m);
 });
 
-it('the pages of two builds are compared', async () => {
-  const { out } = await runBuilt([join(DIST, 'bench/compare-pages.js'), ROOT, '--rounds', '1', '--pages', '4']);
-  expect(out).toMatch(/^\| ratio \| \d+\.\d\d /m);
-});
-
 it('a case is profiled', async () => {
   const args = ['document records', '--engine', 'walker', '--seconds', '0.1'];
   const { out } = await runBuilt([join(DIST, 'bench/profile.js'), ...args]);
   expect(tablesIn(out)[0]!.length).toBeGreaterThan(3);
   expect(out).toMatch(/^\| document records \(walker\), walker \| own time \|$/m);
-});
-
-it("a view delivers what a group's filter does, among few views or many", { timeout: BENCHMARKS_MS_MAX }, async () => {
-  const small = ['--records', '1000', '--rounds', '1', '--views', '12'];
-  const { out } = await runBuilt([join(DIST, 'bench/views/main.js'), ...small], BENCHMARKS_MS_MAX);
-  expect(out.match(/\| [0-9a-f]{8} \|$/gm)).toHaveLength(3);
-});
-
-it('the consumer keeps the same records alone and behind the listener', { timeout: BENCHMARKS_MS_MAX }, async () => {
-  const small = ['--records', '2000', '--rounds', '1'];
-  const { out } = await runBuilt([join(DIST, 'bench/views/main.js'), ...small], BENCHMARKS_MS_MAX);
-  const [costs, latencies] = tablesIn(out);
-  expect(costs).toHaveLength(6);
-  for (const row of costs!) expect(row).toMatch(/ \| [0-9a-f]{8} \|$/);
-  expect(latencies).toHaveLength(4);
-});
-
-it('two builds of the listener deliver the same records', { timeout: BENCHMARKS_MS_MAX }, async () => {
-  const small = ['--records', '1000', '--rounds', '1', '--against', join(DIST, '..')];
-  const { out } = await runBuilt([join(DIST, 'bench/views/main.js'), ...small], BENCHMARKS_MS_MAX);
-  expect(out.match(/\| [0-9a-f]{8} \|$/gm)).toHaveLength(4);
 });
 
 it.each([
@@ -242,25 +216,11 @@ it('each kind of scan has all its figures for each pool size', { timeout: BENCHM
   expect(tablesIn(out)[0]).toEqual(Array(4 * 2).fill(expect.stringMatching(/^\| [^|]+ \| [13]( \| [\d.,]+){8} \|$/)));
 });
 
-it('two builds apply a table of tenants', { timeout: BENCHMARKS_MS_MAX }, async () => {
-  const small = ['--tenants', '5', '--kinds', 'strict', '--against', ROOT];
-  const { out } = await runBuilt([join(DIST, 'bench/apply.js'), ...small], BENCHMARKS_MS_MAX);
-  expect(tablesIn(out)[0]).toEqual(Array(6).fill(expect.stringMatching(/ build( \| [\d,]+ \| \d+\.\d\d){2} \|$/)));
-});
-
-it.each([
-  ['worst', ['json', '--rounds', '2']],
-  ['kafka-files', [ROOT, '--records', '1000', '--rounds', '1']],
-  ['console', ['--records', '1000', '--rate', '500', '--seconds', '1', '--mb', '1']],
-])('the benchmark %s prints its figures', { timeout: BENCHMARKS_MS_MAX }, async (name, small) => {
-  const { out } = await runBuilt([join(DIST, `bench/${name}/main.js`), ...small], BENCHMARKS_MS_MAX);
+it('the benchmark worst prints its figures', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const small = ['json', '--rounds', '2'];
+  const { out } = await runBuilt([join(DIST, 'bench/engine/worst/main.js'), ...small], BENCHMARKS_MS_MAX);
   expect(tablesIn(out)[0]!.length).toBeGreaterThan(1);
   expect(out).not.toContain('NaN');
-});
-
-it('the start-up of two builds is compared', async () => {
-  const { out } = await runBuilt([join(DIST, 'bench/start-up.js'), '--rounds', '1', '--against', ROOT]);
-  expect(tablesIn(out)[0]).toEqual(Array(4).fill(expect.stringMatching(/( \| [\d,]+){2} \| \d+\.\d\d \|$/)));
 });
 
 it('the costs of two builds are compared', async () => {

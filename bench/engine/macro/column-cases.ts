@@ -9,7 +9,7 @@ import { ORBIT_SLOTS, orbitDataset } from '../../../test/support/datasets/orbit.
 import { writeSegmentFile } from '../../../test/support/datasets/write.js';
 import { type CaseResult, Checksum, measure, type Side, type Sides } from '../../support/harness.js';
 import type { Part, RunOptions } from '../micro/parts.js';
-import { processNanoseconds } from './process-usage.js';
+import { processNanoseconds } from '../../../test/support/process-usage.js';
 import { ENGINES } from '../programs.js';
 import { type ServiceProcess, startService } from '../../../test/support/service-process.js';
 import { filterEntry, STORED_SEGMENTS } from './loads.js';

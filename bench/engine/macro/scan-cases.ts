@@ -6,9 +6,10 @@ import { selectivityFilter } from '../../../test/support/datasets/orbit-filters.
 import { orbitDataset } from '../../../test/support/datasets/orbit.js';
 import { segmentBytes } from '../../../test/support/datasets/write.js';
 import { framesSide } from '../frames.js';
-import { type Case, type Engine, once, type Side } from '../../support/harness.js';
+import { type Case, type Engine, type Side } from '../../support/harness.js';
+import { once } from '../../../test/support/once.js';
 import { ENGINES } from '../programs.js';
-import { processNanoseconds } from './process-usage.js';
+import { processNanoseconds } from '../../../test/support/process-usage.js';
 import type { ServiceProcess } from '../../../test/support/service-process.js';
 import { scanBody, ScanClient, checksumOf } from './scan-client.js';
 import { LOG, type Services } from './services.js';

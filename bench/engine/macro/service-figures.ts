@@ -6,7 +6,7 @@ import { ORBIT_GROUPS } from '../../../test/support/datasets/orbit-filters.js';
 import { readGroup } from '../../support/read-group.js';
 import { type Figure, figure } from '../figures.js';
 import { type Engine, spreadOf } from '../../support/harness.js';
-import { type ProcessUsage, usageOf } from './process-usage.js';
+import { type ProcessUsage, usageOf } from '../../../test/support/process-usage.js';
 import type { ServiceProcess } from '../../../test/support/service-process.js';
 import { filterEntry, inlineBody, PageReader, STORED_JOB, STORED_SEGMENTS } from './loads.js';
 import { ScanClient, scanBody } from './scan-client.js';

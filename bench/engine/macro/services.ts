@@ -11,7 +11,8 @@ import { orbitDataset } from '../../../test/support/datasets/orbit.js';
 import { writeSegmentFile } from '../../../test/support/datasets/write.js';
 import type { FilterDocument } from '../../../test/support/datasets/orbit-filters.js';
 import { Winnow } from '../../../src/client/client.js';
-import { type Engine, once } from '../../support/harness.js';
+import { type Engine } from '../../support/harness.js';
+import { once } from '../../../test/support/once.js';
 import { type ServiceProcess, startService } from '../../../test/support/service-process.js';
 
 /** Name of the log in the store `data` of every service. */

@@ -12,7 +12,8 @@ import { ORBIT_AVRO, ORBIT_PROTO, ORBIT_SCHEMA_IDS } from '../../../test/support
 import { ORBIT_SLOTS } from '../../../test/support/datasets/orbit.js';
 import { celEntry, type FilterEntry } from '../../../test/support/datasets/other-languages.js';
 import { webhooksDataset } from '../../../test/support/datasets/webhooks.js';
-import { type Case, once } from '../../support/harness.js';
+import { type Case } from '../../support/harness.js';
+import { once } from '../../../test/support/once.js';
 import { sliceSide } from '../slices.js';
 
 const PERCENTS = [0.1, 5];

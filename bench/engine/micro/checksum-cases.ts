@@ -4,7 +4,8 @@
 import { selectivityFilter } from '../../../test/support/datasets/orbit-filters.js';
 import { orbitDataset } from '../../../test/support/datasets/orbit.js';
 import { sharedSegmentBytes } from '../../../test/support/datasets/write.js';
-import { type Case, once } from '../../support/harness.js';
+import { type Case } from '../../support/harness.js';
+import { once } from '../../../test/support/once.js';
 import { ENGINES } from '../programs.js';
 import { sliceSide } from '../slices.js';
 

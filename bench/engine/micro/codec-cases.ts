@@ -14,7 +14,8 @@ import {
   schemaIdHeader,
 } from '../../../test/support/datasets/orbit-codecs.js';
 import { type FilterDocument, ORBIT_GROUPS, selectivityFilter } from '../../../test/support/datasets/orbit-filters.js';
-import { type Case, Checksum, type Engine, once, type Side } from '../../support/harness.js';
+import { type Case, Checksum, type Engine, type Side } from '../../support/harness.js';
+import { once } from '../../../test/support/once.js';
 import { compileNaive, type NaiveNode, type Utf8Bytes } from '../naive.js';
 import { type Payloads, payloadsOf } from './payloads.js';
 import { PEERS } from '../peers.js';

@@ -11,7 +11,7 @@ import type { FilterDocument } from '../../../test/support/datasets/orbit-filter
 import { ORBIT_BLOCK, orbitDataset } from '../../../test/support/datasets/orbit.js';
 import { segmentBytes } from '../../../test/support/datasets/write.js';
 import { spreadOf } from '../../support/harness.js';
-import { threadNanoseconds } from '../macro/process-usage.js';
+import { threadNanoseconds } from '../../../test/support/process-usage.js';
 import { costOf, ENGINES, kernelOf, programOf } from '../programs.js';
 import { rankCorrelation } from './rank-correlation.js';
 import type { FrameTable, Kernel } from '../../../src/core/kernel.js';

@@ -5,7 +5,8 @@ import { ORBIT_GROUPS, selectivityFilter } from '../../../test/support/datasets/
 import { orbitDataset } from '../../../test/support/datasets/orbit.js';
 import { segmentBytes } from '../../../test/support/datasets/write.js';
 import { framesSide, headerBlocksSide } from '../frames.js';
-import { type Case, once } from '../../support/harness.js';
+import { type Case } from '../../support/harness.js';
+import { once } from '../../../test/support/once.js';
 import { naiveSide, payloadsOf } from './payloads.js';
 import { ENGINES } from '../programs.js';
 

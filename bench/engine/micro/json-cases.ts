@@ -1,7 +1,8 @@
 /**
  * Payload cases on one thread: the program over either engine against the baseline, same bytes, same selection.
  */
-import { type Case, type Engine, once, type Sides } from '../../support/harness.js';
+import { type Case, type Engine, type Sides } from '../../support/harness.js';
+import { once } from '../../../test/support/once.js';
 import { copySide, engineSide, type Payloads, naiveSide, parseSide, payloadsOf } from './payloads.js';
 import { validateSide } from './walker-cases.js';
 import { ENGINES, kernelOf } from '../programs.js';

@@ -14,7 +14,8 @@ import type { FilterDocument } from '../../../test/support/datasets/orbit-filter
 import { orbitDataset } from '../../../test/support/datasets/orbit.js';
 import { sharedSegmentBytes } from '../../../test/support/datasets/write.js';
 import { type Figure, figure } from '../figures.js';
-import { type Case, type Engine, once } from '../../support/harness.js';
+import { type Case, type Engine } from '../../support/harness.js';
+import { once } from '../../../test/support/once.js';
 import { ENGINES } from '../programs.js';
 import { engineSide, naiveSide, parseSide, payloadsOf } from './payloads.js';
 import { evaluationsPerRecord, sliceSide } from '../slices.js';

@@ -4,7 +4,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { READ_BUFFER_BYTES } from '../../../src/core/limits/limits.js';
-import { type Case, once, type Side } from '../../support/harness.js';
+import { type Case, type Side } from '../../support/harness.js';
+import { once } from '../../../test/support/once.js';
 import { copySide, engineSide, type Payloads, payloadsOf } from './payloads.js';
 import { validateSide } from './walker-cases.js';
 import { ENGINES, theKernel } from '../programs.js';

@@ -6,7 +6,8 @@ import { ORBIT_GROUPS, selectivityFilter, type FilterDocument } from '../../../t
 import { ORBIT_CARGO, ORBIT_SLOTS, orbitDataset } from '../../../test/support/datasets/orbit.js';
 import { sharedSegmentBytes } from '../../../test/support/datasets/write.js';
 import { verdictsSide } from '../frames.js';
-import { type Case, once } from '../../support/harness.js';
+import { type Case } from '../../support/harness.js';
+import { once } from '../../../test/support/once.js';
 import { ENGINES } from '../programs.js';
 import { sliceSide } from '../slices.js';
 

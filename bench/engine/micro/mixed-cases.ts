@@ -9,7 +9,8 @@ import { inCodec, ORBIT_CODECS, type OrbitCodec } from '../../../test/support/da
 import { selectivityFilter } from '../../../test/support/datasets/orbit-filters.js';
 import { segmentBytes } from '../../../test/support/datasets/write.js';
 import { framesSide } from '../frames.js';
-import { type Case, Checksum, once, type Side } from '../../support/harness.js';
+import { type Case, Checksum, type Side } from '../../support/harness.js';
+import { once } from '../../../test/support/once.js';
 import { compileNaive, type Json, type NaiveNode, type Utf8Bytes } from '../naive.js';
 import { PEERS } from '../peers.js';
 import { ENGINES } from '../programs.js';

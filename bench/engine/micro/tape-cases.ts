@@ -3,7 +3,8 @@
  * tables call a record is a cell here.
  */
 import { READ_BUFFER_BYTES } from '../../../src/core/limits/limits.js';
-import { type Case, Checksum, once, type Side } from '../../support/harness.js';
+import { type Case, Checksum, type Side } from '../../support/harness.js';
+import { once } from '../../../test/support/once.js';
 import { ENGINES, LIMITS, theKernel } from '../programs.js';
 import { orbitDataset } from '../../../test/support/datasets/orbit.js';
 import { Random } from '../../../test/support/datasets/random.js';

@@ -2,7 +2,8 @@
  * The kernel's walker by itself, without a program: against the adapter, and what it gains from walking rows ahead.
  */
 import { SLOT_STRING, SLOT_STRING_ESCAPED } from '../../../src/core/record/slots.js';
-import { type Case, Checksum, type Engine, once, type Side } from '../../support/harness.js';
+import { type Case, Checksum, type Engine, type Side } from '../../support/harness.js';
+import { once } from '../../../test/support/once.js';
 import { type Payloads, payloadsOf } from './payloads.js';
 import { ENGINES, kernelOf, LIMITS, regex, theKernel } from '../programs.js';
 import { bringerOf } from '../stretches.js';

@@ -1,6 +1,6 @@
 /** Times `POST /v1/search` on a service that has answered it before. It needs Linux. */
 import type { SearchFrame } from '../../../src/api/browse/search.js';
-import { usageOf } from '../../engine/macro/process-usage.js';
+import { usageOf } from '../../../test/support/process-usage.js';
 import { PATIENT_SETTINGS, type ServiceProcess, startService } from '../../../test/support/service-process.js';
 import type { TimedCommand } from '../../support/time-command.js';
 import type { Stage } from './stage.js';

@@ -1,7 +1,7 @@
 /** A load is work for a warm service. This runs one on several services in turn, and takes what it costs from Linux. */
 import { inTurns } from '../../support/harness.js';
 import { peakMiB, socketsAt } from '../../views/fan-out/meter.js';
-import { coarseNanoseconds, threadNanoseconds, usageOf } from '../../engine/macro/process-usage.js';
+import { coarseNanoseconds, threadNanoseconds, usageOf } from '../../../test/support/process-usage.js';
 import type { ServiceProcess } from '../../../test/support/service-process.js';
 import { WARM_UP_SEARCHES } from '../../search/topic/warm-service.js';
 import type { Stage } from './stage.js';

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { appendFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { chooseTlsCurve } from '../../support/tls-curve.js';
+import { chooseTlsCurve } from '../../../test/support/tls-curve.js';
 import { makeIdentity } from '../../../test/support/certificates.js';
 import { freePorts } from '../../../test/support/free-ports.js';
 import { outputOf } from '../../../test/support/installed.js';

@@ -13,7 +13,8 @@ import { COMPARISONS, printForms, printFormsHead } from './forms.js';
 import { GO_NEEDED, hasGo, startGoPeer } from './go-peer.js';
 import { hasSubscribers, type InlineLoad, LOADS } from './loads.js';
 import { measureLoad, type Round, type Server } from './measure.js';
-import { compareMemory, MEMORY_LOADS } from './memory.js';
+import { MEMORY_LOADS } from '../../../test/support/body-memory.js';
+import { compareMemory } from './memory.js';
 import { compareShards, GREEDY_LOADS } from './shards.js';
 import { BATCHES, findThresholds } from './thresholds.js';
 

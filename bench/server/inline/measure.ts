@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { makeIdentity } from '../../../test/support/certificates.js';
 import { inTurns } from '../../support/harness.js';
-import { usageOf } from '../../engine/macro/process-usage.js';
+import { usageOf } from '../../../test/support/process-usage.js';
 import { ScanClient } from '../../engine/macro/scan-client.js';
 import type { ServiceProcess } from '../../../test/support/service-process.js';
-import { chooseTlsCurve } from '../../support/tls-curve.js';
+import { chooseTlsCurve } from '../../../test/support/tls-curve.js';
 import { bodyOf, checkPages, type InlineLoad, replyTypeOf, typeOf } from './loads.js';
 
 export interface Server {

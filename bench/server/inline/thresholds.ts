@@ -1,7 +1,7 @@
 /** `bench:inline --thresholds`: from how many messages in a call a Go broker saves CPU time by calling Winnow. */
 import { inTurns, spreadOf } from '../../support/harness.js';
 import { medianOf, printHead, printRow, ratiosOf } from '../../views/table.js';
-import { processNanoseconds } from '../../engine/macro/process-usage.js';
+import { processNanoseconds } from '../../../test/support/process-usage.js';
 import type { ServiceProcess } from '../../../test/support/service-process.js';
 import { startGoPeer } from './go-peer.js';
 import type { Server } from './measure.js';

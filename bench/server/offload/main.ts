@@ -8,7 +8,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ORBIT_BLOCK } from '../../../test/support/datasets/orbit.js';
 import { inTurns } from '../../support/harness.js';
-import { usageOf } from '../../engine/macro/process-usage.js';
+import { usageOf } from '../../../test/support/process-usage.js';
 import { integer, oneOf } from '../../support/option-values.js';
 import { PATIENT_SETTINGS, type ServiceProcess, startService } from '../../../test/support/service-process.js';
 import { temporaryFolder } from '../../support/temporary-folder.js';

@@ -1,7 +1,7 @@
 /** A server and the four groups' consumers, each in its own process. With one scan, all groups share a consumer. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
-import { type ProcessUsage, usageOf } from '../../engine/macro/process-usage.js';
+import { type ProcessUsage, usageOf } from '../../../test/support/process-usage.js';
 import type { ServiceProcess } from '../../../test/support/service-process.js';
 import type { Job, Method, Reading, Transfer } from './consumer.js';
 import type { Partition } from './partitions.js';

@@ -9,7 +9,7 @@ import { writeUnlessKept } from '../../support/data-folder.js';
 import { ORDER_SCHEMAS } from '../../../test/support/datasets/orders.js';
 import { inTurns } from '../../support/harness.js';
 import { medianOf, printHead, printRow, rangeOf, ratiosOf } from '../../views/table.js';
-import { processNanoseconds } from '../../engine/macro/process-usage.js';
+import { processNanoseconds } from '../../../test/support/process-usage.js';
 import { checksumOf, framesToEnd, scanBody, ScanClient } from '../../engine/macro/scan-client.js';
 import { integer, named, variableOf } from '../../support/option-values.js';
 import { PATIENT_SETTINGS, startService } from '../../../test/support/service-process.js';

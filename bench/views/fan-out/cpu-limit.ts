@@ -2,7 +2,7 @@
  * Holds a process to a share of the CPU by stopping and continuing it, which needs no rights. It works like a container's
  * limit: the process earns CPU time steadily, can save up little, and stands still while it is in debt.
  */
-import { coarseNanoseconds } from '../../engine/macro/process-usage.js';
+import { coarseNanoseconds } from '../../../test/support/process-usage.js';
 
 /** Linux reports a process's CPU time in steps of this size. */
 const STEP_MS = 10;

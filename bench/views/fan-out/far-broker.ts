@@ -15,9 +15,8 @@ import { KafkaClient } from '../../../test/support/kafka/kafka-broker-client.js'
 import { startKafkaBroker } from '../../../test/support/kafka/kafka-broker.js';
 import { startListener } from '../stage.js';
 import { printHead, printRow, rangeOf, ratiosOf } from '../table.js';
-import { brokerUrl, guardedBroker, USERS } from './logins.js';
+import { brokerUrl, guardedBroker, USERS, TOPIC } from '../../../test/support/kafka/guarded-broker.js';
 import type { Options } from './options.js';
-import { TOPIC } from './producer.js';
 
 const ROUND_TRIP_MS = 30;
 const PARTITIONS = 12;

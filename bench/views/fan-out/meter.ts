@@ -5,7 +5,7 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { coarseNanoseconds, ownNanoseconds, usageOf } from '../../engine/macro/process-usage.js';
+import { coarseNanoseconds, ownNanoseconds, usageOf } from '../../../test/support/process-usage.js';
 import type { Listener } from '../stage.js';
 import type { Producer } from './producer.js';
 import type { Streams } from './streams.js';

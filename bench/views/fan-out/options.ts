@@ -3,7 +3,8 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { integer, multiple, oneOf, variableOf } from '../../support/option-values.js';
 import { BATCH_RECORDS, type ListenerOptions } from '../stage.js';
-import { BATCH_ROWS_MAX, COMPRESSIONS, TOPIC } from './producer.js';
+import { BATCH_ROWS_MAX, COMPRESSIONS } from './producer.js';
+import { TOPIC } from '../../../test/support/kafka/guarded-broker.js';
 import { CYCLE_RECORDS, FLEET_WISHES } from './workload.js';
 
 const EXTRA_READERS = ['behind', 'seeks', 'list-offsets'] as const;

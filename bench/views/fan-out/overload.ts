@@ -6,7 +6,7 @@
  * of all receipts came in a phase, it served a tenth of the topic. So the figure is also right if readers stay behind.
  */
 import { figure } from '../../../src/cli/terminal-text.js';
-import { processNanoseconds } from '../../engine/macro/process-usage.js';
+import { processNanoseconds } from '../../../test/support/process-usage.js';
 import { inTurns } from '../../support/harness.js';
 import { printHead, printRow, rangeOf } from '../table.js';
 import { limitCpu } from './cpu-limit.js';

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { setTimeout } from 'node:timers/promises';
 import { endingWithUs } from '../../../test/support/installed.js';
 import { inTurns } from '../../support/harness.js';
-import { usageOf } from '../../engine/macro/process-usage.js';
+import { usageOf } from '../../../test/support/process-usage.js';
 import type { Listener } from '../stage.js';
 import { printHead, printRow, rangeOf } from '../table.js';
 import type { Side } from './options.js';

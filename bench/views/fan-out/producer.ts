@@ -16,10 +16,10 @@ import { COMPRESSORS } from '../../../test/support/compressors.js';
 import { sealBatch, varint } from '../../../test/support/kafka/kafka-writer.js';
 import { RawWriter } from '../../../test/support/kafka/raw-writer.js';
 import { CYCLE_RECORDS, type CycleRecord } from './workload.js';
+import { TOPIC } from '../../../test/support/kafka/guarded-broker.js';
 
 /** In the order of their numbers in a batch. */
 export const COMPRESSIONS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
-export const TOPIC = 'changes';
 export const topicOf = (base: number): string => (base === 0 ? TOPIC : `${TOPIC}-${base}`);
 /** In place of a row's offset. */
 export const ABORTED = -1;

@@ -9,10 +9,9 @@ import { setQuota } from '../../../test/support/kafka/quotas.js';
 import { inTurns } from '../../support/harness.js';
 import { printHead, printRow, rangeOf } from '../table.js';
 import { delaysIn, type Outcome, rateNotes, runLive, verdictOf } from './live-run.js';
-import { brokerUrl, reading, USERS } from './logins.js';
+import { brokerUrl, reading, USERS, TOPIC } from '../../../test/support/kafka/guarded-broker.js';
 import { percentile } from './meter.js';
 import type { Side } from './options.js';
-import { TOPIC } from './producer.js';
 import { type Scene, topicText } from './scene.js';
 
 const { AclOperationTypes, AclResourceTypes, Kafka, logLevel } = kafkajs;

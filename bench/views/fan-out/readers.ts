@@ -5,9 +5,8 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { endingWithUs } from '../../../test/support/installed.js';
 import type { JavaConsumer } from '../../support/java-consumer.js';
-import { protocolOf } from './logins.js';
+import { protocolOf, TOPIC } from '../../../test/support/kafka/guarded-broker.js';
 import type { ExtraReader } from './options.js';
-import { TOPIC } from './producer.js';
 import type { Receipts } from './receipts.js';
 import type { Wish } from './workload.js';
 

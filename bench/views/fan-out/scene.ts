@@ -14,13 +14,13 @@ import { MockRegistry } from '../../../test/support/mock-registry.js';
 import { profileFileMarkdown } from '../../support/cpu-profile.js';
 import { ORBIT_AVRO, ORBIT_PROTO, ORBIT_SCHEMA_IDS } from '../../../test/support/datasets/orbit-schemas.js';
 import { JavaConsumer } from '../../support/java-consumer.js';
-import { chooseTlsCurve } from '../../support/tls-curve.js';
+import { chooseTlsCurve } from '../../../test/support/tls-curve.js';
 import { type Listener, startListener } from '../stage.js';
 import { changeFeedOf, rowsWish } from './change-feed.js';
-import { brokerUrl, grantRights, guardedBroker, USERS } from './logins.js';
+import { brokerUrl, grantRights, guardedBroker, USERS, TOPIC } from '../../../test/support/kafka/guarded-broker.js';
 import { type Metered, socketsAt } from './meter.js';
 import { type Options, readsDirectly, type Side } from './options.js';
-import { Producer, TOPIC, topicOf } from './producer.js';
+import { Producer, topicOf } from './producer.js';
 import { type ReadPlan, type Readers, startJavaReaders, startKcats, startNodeReaders } from './readers.js';
 import type { ReceiptForm, Receipts } from './receipts.js';
 import { Streams } from './streams.js';
@@ -87,7 +87,7 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
     const views = options.sides.flatMap((side) => wishesOf(options, side, Math.max(...options.viewCounts)));
     if (hasLogins)
       await grantRights(server.address, [...new Set(views.map(({ name }) => name))], options.where === 'status');
-    const java = options.readers === 'java' ? new JavaConsumer(address, 'listener/fan-out/Readers.java') : undefined;
+    const java = options.readers === 'java' ? new JavaConsumer(address, 'views/fan-out/Readers.java') : undefined;
     if (java !== undefined) started.add(java);
     const streams = hasStreams ? new Streams(address, dataFolder, options.compression) : undefined;
     if (streams !== undefined) started.add(streams);

@@ -15,7 +15,7 @@ import { printHead, printRow, rangeOf } from '../table.js';
 import { delaysIn, type LiveRun, runLive, verdictOf } from './live-run.js';
 import { percentile } from './meter.js';
 import type { Side } from './options.js';
-import { TOPIC } from './producer.js';
+import { TOPIC } from '../../../test/support/kafka/guarded-broker.js';
 import { type Scene, topicText } from './scene.js';
 import type { Wish } from './workload.js';
 

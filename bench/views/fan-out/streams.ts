@@ -6,7 +6,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { INSTALLS } from '../../../test/integration/clients/installs.js';
 import { JavaConsumer } from '../../support/java-consumer.js';
-import { TOPIC } from './producer.js';
+import { TOPIC } from '../../../test/support/kafka/guarded-broker.js';
 import type { ReadPlan } from './readers.js';
 
 export class Streams {
@@ -19,7 +19,7 @@ export class Streams {
   constructor(address: string, dataFolder: string, compression: string) {
     const jars = INSTALLS.streams.download!.folder;
     if (!existsSync(jars)) throw new Error('--streams needs the jars of Kafka Streams. Run npm run test:setup.');
-    this.#java = new JavaConsumer(address, 'listener/fan-out/Router.java', jars);
+    this.#java = new JavaConsumer(address, 'views/fan-out/Router.java', jars);
     this.#dataFolder = dataFolder;
     this.#compression = compression;
   }

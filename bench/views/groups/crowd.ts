@@ -5,14 +5,13 @@
 import { readFileSync } from 'node:fs';
 import pg from 'pg';
 import { inTurns } from '../../support/harness.js';
-import { coarseNanoseconds, usageOf } from '../../engine/macro/process-usage.js';
+import { coarseNanoseconds, usageOf } from '../../../test/support/process-usage.js';
 import { limitCpu } from '../fan-out/cpu-limit.js';
-import { USERS } from '../fan-out/logins.js';
-import { TOPIC } from '../fan-out/producer.js';
+import { USERS, TOPIC } from '../../../test/support/kafka/guarded-broker.js';
 import { printHead, printRow, rangeOf, ratiosOf } from '../table.js';
 import type { GroupOptions, GroupSide } from './main.js';
-import { type GroupFigures, startGroups } from './readers.js';
-import { type GroupScene, openGroupScene, withStops } from './scene.js';
+import { type GroupFigures, startGroups } from '../../../test/support/replicas/readers.js';
+import { type GroupScene, openGroupScene, withStops } from '../../../test/support/replicas/scene.js';
 
 const PARTITIONS = [0, 1, 2];
 

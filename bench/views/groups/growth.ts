@@ -1,24 +1,11 @@
-/**
- * Replicas are added one by one behind round-robin, with `kafka.connection_age`, while groups read. After two ages, each
- * replica's main thread and fetches are counted.
- */
-import { setTimeout as pause } from 'node:timers/promises';
-import { usageOf } from '../../engine/macro/process-usage.js';
-import type { ServiceProcess } from '../../../test/support/service-process.js';
+/** `bench:views -- growth`: prints each replica's load while replicas are added behind round-robin. */
+import { grow, type GrowthStep } from '../../../test/support/replicas/growth.js';
+import { HOSTS } from '../../../test/support/replicas/haproxy.js';
+import { openGroupScene, withStops } from '../../../test/support/replicas/scene.js';
 import { printHead, printRow, rangeOf, ratiosOf } from '../table.js';
-import { balanceInTurn, HOSTS } from './haproxy.js';
 import type { GroupOptions } from './main.js';
-import { type GroupFigures, whileReading } from './readers.js';
-import { type Build, type GroupScene, openGroupScene, withStops } from './scene.js';
 
 const COUNTED_MS = 8_000;
-
-/** With one more replica each. */
-export interface GrowthStep extends GroupFigures {
-  /** In cores. */
-  readonly busiestMainThread: number;
-  readonly newestShare: number;
-}
 
 export function measureGrowth({ groups = 300, rounds, seconds = 15, builds }: GroupOptions): Promise<void> {
   return withStops(async (defer) => {
@@ -46,47 +33,4 @@ export function measureGrowth({ groups = 300, rounds, seconds = 15, builds }: Gr
       printRow([String(at + 1), ...load, rangeOf(column(at, 'newestShare'), 2), ...others]);
     }
   });
-}
-
-export function grow(scene: GroupScene, build: Build, ageMs: number, countedMs: number): Promise<GrowthStep[]> {
-  return withStops(async (defer) => {
-    // Without a handover, they stop at once in the end.
-    const settings = { ...build.settings, WINNOW_KAFKA_CONNECTION_AGE: `${ageMs}ms` };
-    const replicas: ServiceProcess[] = [];
-    defer(() => Promise.allSettled(replicas.map((replica) => replica.stop())));
-    const add = async (host: string) => replicas.push(await scene.startReplica(host, { ...build, settings }));
-    await add(HOSTS[0]!);
-    defer(balanceInTurn(scene));
-    return whileReading(scene, scene.views, async (measure) => {
-      const steps: GrowthStep[] = [];
-      for (const [at, host] of HOSTS.entries()) {
-        let load: Awaited<ReturnType<typeof loadOf>> | undefined;
-        const figures = await measure(async () => {
-          if (at > 0) await add(host);
-          // The first has its share already. It only waits until connections move, as they do for the others.
-          await pause(at > 0 ? 2 * ageMs : ageMs);
-          load = await loadOf(replicas, countedMs);
-        });
-        steps.push({ ...figures, ...load! });
-      }
-      return steps;
-    });
-  });
-}
-
-async function loadOf(replicas: readonly ServiceProcess[], countedMs: number) {
-  const [before, startMs] = [await Promise.all(replicas.map(totalsOf)), performance.now()];
-  await pause(countedMs);
-  const after = await Promise.all(replicas.map(totalsOf));
-  const grown = (name: 'mainMs' | 'fetches'): number[] => after.map((totals, at) => totals[name] - before[at]![name]);
-  return {
-    busiestMainThread: Math.max(...grown('mainMs')) / (performance.now() - startMs),
-    newestShare: grown('fetches').at(-1)! / grown('fetches').reduce((sum, count) => sum + count),
-  };
-}
-
-async function totalsOf({ address, pid }: ServiceProcess): Promise<{ mainMs: number; fetches: number }> {
-  const metrics = await (await fetch(`${address}/metrics`)).text();
-  const fetches = Number(/^winnow_kafka_fetches_total\{kind="Fetch"\} (\d+)/m.exec(metrics)?.[1] ?? 0);
-  return { mainMs: usageOf(pid)!.mainThreadMs, fetches };
 }

@@ -4,7 +4,7 @@ import { integer, multiple, variableOf } from '../../support/option-values.js';
 import { measureCrowd } from './crowd.js';
 import { measureGrowth } from './growth.js';
 import { measureRestarts } from './restart.js';
-import type { Build } from './scene.js';
+import type { Build } from '../../../test/support/replicas/scene.js';
 
 export const GROUP_BENCHMARKS = new Map([
   ['crowd', measureCrowd],

@@ -1,32 +1,11 @@
-/**
- * Two steps behind the shipped HAProxy files, which are measured apart. In the *failover*, the only replica stops, and
- * two cold ones take over. In the *rolling restart*, those two are restarted in turn. The control has bare TCP relays.
- */
+/** `bench:views -- restart`: prints what groups notice of a failover and of a rolling restart. */
 import { setTimeout as pause } from 'node:timers/promises';
+import type { GroupFigures } from '../../../test/support/replicas/readers.js';
+import { restart, STEPS } from '../../../test/support/replicas/restart.js';
+import { openGroupScene, withStops } from '../../../test/support/replicas/scene.js';
 import { inTurns } from '../../support/harness.js';
 import { printHead, printRow, rangeOf, ratiosOf } from '../table.js';
-import { balanceByBroker, balanceInTurn, HOSTS } from './haproxy.js';
-import type { GroupOptions, GroupSide } from './main.js';
-import { type GroupFigures, whileReading } from './readers.js';
-import { type GroupScene, openGroupScene, withStops } from './scene.js';
-
-/** A bare relay stays away about as long as Winnow takes to start. */
-const RELAY_AWAY_MS = 4400;
-
-const STEPS = ['failover', 'rolling'] as const;
-
-export interface RestartPlan {
-  readonly isInTurn?: boolean;
-  /** Waits after each start of the rolling restart. `ended` has a line for each connection that has ended since. */
-  settle(turn: number, ended: readonly string[]): Promise<unknown>;
-}
-
-export interface RestartFigures extends Record<(typeof STEPS)[number], GroupFigures> {
-  /** In the rolling restart. */
-  readonly longestStopMs: number;
-  /** The connections that HAProxy itself has closed in it. */
-  readonly cut: number;
-}
+import type { GroupOptions } from './main.js';
 
 export function measureRestarts(options: GroupOptions): Promise<void> {
   const { groups = 300, rounds, seconds = 15, builds, hasControl, isInTurn } = options;
@@ -34,7 +13,7 @@ export function measureRestarts(options: GroupOptions): Promise<void> {
   return withStops(async (defer) => {
     const scene = await openGroupScene({ groups, partitions: 1, hasRealTopics: hasControl }, defer);
     const plan = { isInTurn, settle: () => pause(1000 * seconds) };
-    const results = await inTurns(sides, rounds, (side) => restart(scene, side, plan));
+    const results = await inTurns(sides, rounds, ({ build }) => restart(scene, build, plan));
     const figures = ['longestPauseMs', 'rebalances', 'missing', 'repeated', 'foreign', 'timeouts'] as const;
     for (const step of STEPS) {
       const column = (at: number, name: keyof GroupFigures): number[] => results.at(at)!.map((run) => run[step][name]);
@@ -53,44 +32,5 @@ export function measureRestarts(options: GroupOptions): Promise<void> {
       console.log(hasControl ? `\nLongest pause ÷ the control's: ${ratios}\n` : '');
     }
     console.log(`A replica took ${rangeOf(results[0]!.map(({ longestStopMs }) => longestStopMs))} ms to stop.`);
-  });
-}
-
-export function restart(scene: GroupScene, { build }: GroupSide, plan: RestartPlan): Promise<RestartFigures> {
-  return withStops(async (defer) => {
-    const settings = { ...build?.settings, ...(plan.isInTurn && { WINNOW_KAFKA_BEHIND_BALANCER: 'true' }) };
-    const start = (at: number): Promise<{ stop(): Promise<void> }> =>
-      build ? scene.startReplica(HOSTS[at]!, { ...build, settings }) : scene.startBareRelay(HOSTS[at]!);
-    const first = scene.port % 2;
-    const replicas = new Map([[first, await start(first)]]);
-    defer(() => Promise.allSettled([...replicas.values()].map((replica) => replica.stop())));
-    const ended: string[] = [];
-    let [cut, longestStopMs] = [0, 0];
-    const onLine = (line: string): void => {
-      ended.push(line);
-      if (/ [DU]\S \d+\//.test(line)) cut++;
-    };
-    defer((plan.isInTurn ? balanceInTurn : balanceByBroker)(scene, onLine));
-
-    const replace = async (stopped: number, started: readonly number[]): Promise<void> => {
-      const startMs = performance.now();
-      await replicas.get(stopped)!.stop();
-      longestStopMs = Math.max(longestStopMs, performance.now() - startMs);
-      if (!build) await pause(RELAY_AWAY_MS);
-      await Promise.all(started.map(async (at) => replicas.set(at, await start(at))));
-    };
-    return whileReading(scene, build ? scene.views : scene.realTopics, async (measure) => {
-      const failover = await measure(() => replace(first, [0, 1]));
-      cut = longestStopMs = 0;
-      const rolling = await measure(async () => {
-        // The broker's first replica goes first.
-        for (const [turn, at] of [first, 1 - first].entries()) {
-          await replace(at, [at]);
-          ended.length = 0;
-          await plan.settle(turn, ended);
-        }
-      });
-      return { failover, rolling, longestStopMs, cut };
-    });
   });
 }

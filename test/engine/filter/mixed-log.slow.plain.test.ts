@@ -8,7 +8,7 @@ import { inCodec, ORBIT_CODECS, type OrbitCodec } from '../../support/datasets/o
 import type { FilterDocument } from '../../support/datasets/orbit-filters.js';
 import { ORBIT_SCHEMA_IDS } from '../../support/datasets/orbit-schemas.js';
 import { ORBIT_CARGO } from '../../support/datasets/orbit.js';
-import { orbitSchemasOf } from '../../../bench/engine/programs.js';
+import { orbitSchemasOf } from '../../support/datasets/orbit-writer-schemas.js';
 import type { PayloadWalker } from '../../../src/engine/codec/walker.js';
 import { SELECTED, verdictOf } from '../../../src/core/record/verdict.js';
 import { compileLaser } from '../../../src/engine/filter/dialect/laser/compile.js';

@@ -1,8 +1,8 @@
 /** The short forms of `npm run bench:views -- restart` and `growth`, with a real HAProxy, broker and clients. */
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { grow } from '../../../bench/views/groups/growth.js';
-import { restart } from '../../../bench/views/groups/restart.js';
-import { type GroupScene, openGroupScene } from '../../../bench/views/groups/scene.js';
+import { grow } from '../../support/replicas/growth.js';
+import { restart } from '../../support/replicas/restart.js';
+import { type GroupScene, openGroupScene } from '../../support/replicas/scene.js';
 
 const GROUPS = 30;
 const UNHARMED = { rebalances: 0, missing: 0, repeated: 0, foreign: 0 };
@@ -24,7 +24,7 @@ async function expectMovedBack(turn: number, ended: readonly string[]): Promise<
 }
 
 it('groups move to the standby and back without a rebalance or a wrong record', { timeout: 400_000 }, async () => {
-  const figures = await restart(scene, { name: 'Winnow', build: {} }, { settle: expectMovedBack });
+  const figures = await restart(scene, {}, { settle: expectMovedBack });
   expect(figures).toMatchObject({ failover: { missing: 0, foreign: 0 }, rolling: UNHARMED, cut: 0 });
   // All but the last 20 connections have moved at 8 a second.
   expect(figures.longestStopMs).toBeGreaterThan(2000);

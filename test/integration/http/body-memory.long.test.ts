@@ -2,11 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { measureMemory, MEMORY_LOADS } from '../../../bench/server/inline/memory.js';
+import { measureMemory, MEMORY_LOADS } from '../../support/body-memory.js';
 import { PATIENT_SETTINGS, startService } from '../../support/service-process.js';
 
 const server = {
-  name: 'this build',
   start: (more) => startService({ ...PATIENT_SETTINGS, ...more }, [], 'dist/src/cli/main.js'),
 };
 

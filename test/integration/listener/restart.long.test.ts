@@ -1,6 +1,6 @@
-/** A rolling restart of two replicas under running consumers. `bench/views/restart.ts` describes the scene. */
+/** A rolling restart of two replicas under running consumers. `test/support/replicas/behind-tcp-balancer.ts` describes the scene. */
 import { expect, it } from 'vitest';
-import { restartInTurn } from '../../../bench/views/restart.js';
+import { restartInTurn } from '../../support/replicas/behind-tcp-balancer.js';
 import { FETCH_MODE } from '../../support/kafka/fetch-mode.js';
 
 function byPartition(records: readonly string[]): string[] {

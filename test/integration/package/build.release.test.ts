@@ -41,8 +41,3 @@ it.each([
   const ended = await project.run(process.execPath, [join(ROOT, 'src/build/prepare.js')], variables);
   expect(ended).toEqual({ code, out: '', error: expect.stringContaining(advice) });
 });
-
-it('has a start-up benchmark that runs', async () => {
-  const { out } = await succeeds(project.run(process.execPath, [join(ROOT, 'dist/bench/start-up.js'), '--rounds=1']));
-  expect(out).toMatch(/`winnow scan` \| [\d,]+ /);
-});

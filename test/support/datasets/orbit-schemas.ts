@@ -9,7 +9,7 @@ import avsc from 'avsc';
 import protobuf from 'protobufjs';
 import descriptor, { type IDescriptorProto } from 'protobufjs/ext/descriptor.js';
 import type { SchemaSource } from '../../../src/engine/codec/schema-source.js';
-import { once } from '../../../bench/support/harness.js';
+import { once } from '../once.js';
 
 /** What `agdx.sid` of the records names. */
 export const ORBIT_SCHEMA_IDS = { avro: 41, protobuf: 42 } as const;

@@ -10,7 +10,7 @@ import { KAFKA_PASSWORD, KAFKA_USER } from '../../../../test/support/kafka/kafka
 import { type KafkaBroker, startKafkaBroker } from '../../../../test/support/kafka/kafka-broker.js';
 import { setQuota } from '../../../../test/support/kafka/quotas.js';
 import { orderAt } from '../../../../test/support/datasets/orders.js';
-import { chooseTlsCurve } from '../../../support/tls-curve.js';
+import { chooseTlsCurve } from '../../../../test/support/tls-curve.js';
 import { PRODUCER } from '../stage.js';
 import { hostOver, type Link } from './far-link.js';
 import { buildsOf, isWanted, type Plan, race, type Side } from './race.js';

@@ -12,14 +12,13 @@ import { pipeline } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import kafkajs from 'kafkajs';
 import { cel, Winnow } from '../../../src/client/client.js';
-import { startPostgres } from '../../../test/support/catalog/postgres.js';
-import { makeIdentity } from '../../../test/support/certificates.js';
-import { freePorts } from '../../../test/support/free-ports.js';
-import { startKafkaBroker } from '../../../test/support/kafka/kafka-broker.js';
-import { PATIENT_SETTINGS, type ServiceProcess, startService } from '../../../test/support/service-process.js';
-import { chooseTlsCurve } from '../../support/tls-curve.js';
-import { brokerUrl, grantRights, guardedBroker, reading, USERS } from '../fan-out/logins.js';
-import { TOPIC } from '../fan-out/producer.js';
+import { startPostgres } from '../catalog/postgres.js';
+import { makeIdentity } from '../certificates.js';
+import { freePorts } from '../free-ports.js';
+import { startKafkaBroker } from '../kafka/kafka-broker.js';
+import { PATIENT_SETTINGS, type ServiceProcess, startService } from '../service-process.js';
+import { chooseTlsCurve } from '../tls-curve.js';
+import { brokerUrl, grantRights, guardedBroker, reading, USERS, TOPIC } from '../kafka/guarded-broker.js';
 
 const LEADERS_MS_MAX = 120_000;
 

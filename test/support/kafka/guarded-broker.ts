@@ -3,11 +3,13 @@
  * private views have no right on the base, so a side that served them ordinary views would deliver nothing.
  */
 import kafkajs, { type AclEntry } from 'kafkajs';
-import type { Identity } from '../../../test/support/certificates.js';
-import type { KafkaBrokerOptions } from '../../../test/support/kafka/kafka-broker.js';
-import { TOPIC } from './producer.js';
+import type { Identity } from '../certificates.js';
+import type { KafkaBrokerOptions } from './kafka-broker.js';
 
 const { AclOperationTypes, AclPermissionTypes, AclResourceTypes, Kafka, logLevel, ResourcePatternTypes } = kafkajs;
+
+/** The topic that the views filter. */
+export const TOPIC = 'changes';
 
 /** Each one's password is its name. */
 export const USERS = { winnow: 'winnow', ofBase: 'insider', ofViews: 'outsider' } as const;

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { endingWithUs, findHaproxy } from '../../../test/support/installed.js';
+import { endingWithUs, findHaproxy } from '../installed.js';
 import type { GroupScene } from './scene.js';
 
 export const HOSTS = ['127.0.0.2', '127.0.0.3', '127.0.0.4'];

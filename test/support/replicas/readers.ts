@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
-import { INSTALLS } from '../../../test/integration/clients/installs.js';
-import { endingWithUs } from '../../../test/support/installed.js';
+import { INSTALLS } from '../../integration/clients/installs.js';
+import { endingWithUs } from '../installed.js';
 import type { GroupScene } from './scene.js';
 
 const WRITE_PAUSE_MS = 1000;
@@ -50,7 +50,7 @@ export interface Groups {
 export function startGroups(topics: readonly string[], settings: Record<string, string>, first: number): Groups {
   const figures = noFigures();
   const groups = new Map(topics.map((topic) => [topic, { read: new Set<number>(), atMs: Infinity }]));
-  const parameters = ['bench/views/groups/groups.py', JSON.stringify(settings), ...topics];
+  const parameters = ['test/support/replicas/groups.py', JSON.stringify(settings), ...topics];
   const env = { ...process.env, PYTHONPATH: INSTALLS.confluent.download!.folder };
   const child = spawn(...endingWithUs('KILL', 'python3', parameters), { env });
   const closed = once(child, 'close');
