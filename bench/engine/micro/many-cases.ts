@@ -59,14 +59,14 @@ function document(expr: unknown): FilterDocument {
 }
 
 /** A thousand filters that the equality index tells apart. */
-export function equalityFilters(): FilterDocument[] {
+function equalityFilters(): FilterDocument[] {
   return Array.from({ length: EQUALITIES }, (_, i) =>
     document(pred('source.slot', 'eq', long(i * (ORBIT_SLOTS / EQUALITIES)))),
   );
 }
 
 /** Sixteen filters as sixteen teams would write them; together they read eight paths. */
-export const SIXTEEN: readonly FilterDocument[] = [
+const SIXTEEN: readonly FilterDocument[] = [
   selectivityFilter(5),
   ...['safe', 'eclipse', 'slewing', 'imaging'].map((mode) =>
     document({ all: [pred('table', 'eq', text('satellites')), pred('after.mode', 'eq', text(mode))] }),
