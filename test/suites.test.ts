@@ -67,7 +67,7 @@ it('repeats the tests of clients and clusters without kafka.fetch_once', () => {
   expect(filesWithoutFetchOnce('release')).toEqual(
     expect.arrayContaining(names.map((name) => `test/integration/${name}.test.ts`)),
   );
-  expect(filesWithoutFetchOnce('nightly')).toContain(pathOf('integration/listener/platformatic.release'));
+  expect(filesWithoutFetchOnce('nightly')).toContain(pathOf('integration/listener/server-names.release'));
 });
 
 it.each(SUITES)('has a script that runs all of the %s suite', (suite) => {
