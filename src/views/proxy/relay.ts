@@ -1,13 +1,13 @@
 /**
- * Relays one client connection over a broker connection of its own, so SASL, ACLs and quotas stay the broker's.
+ * Relays one client connection over its own broker connection, so the broker still enforces SASL, ACLs and quotas.
  *
  * Invariants:
- * - Requests reach the broker in the client's order, one is read at a time, and replies keep that order. A client that
- *   doesn't read holds one request, and one reply or the small ones of its lookups (`pipeline.ts`).
- * - With `kafka.logins_file`, the broker gets the subject's login before any request, and none of the client's SASL.
+ * - Requests are read one at a time, and requests and replies keep the client's order. A client that stops reading
+ *   holds the memory of one request, and of one reply or several small lookup replies (`pipeline.ts`).
+ * - With `kafka.logins_file`, the proxy first logs in for the certificate's subject. No client SASL is relayed.
  * - Any failure closes both connections. Clients then retry, as they do when a broker goes away.
- * - Once a reply finds the client gone, its further requests are dropped, as by a broker. It repeats them on a new
- *   connection, where an old commit could overwrite a newer one. Those with acks=0 aren't repeated, and still pass.
+ * - Once a reply finds the client disconnected, its remaining requests are dropped, as by a broker: the client resends
+ *   them on a new connection, and an old commit could overwrite a newer one. Only acks=0, never resent, still passes.
  */
 import type { Socket } from 'node:net';
 import type { LoginTable } from '../../config/logins-file.js';
@@ -62,33 +62,33 @@ export class Relay {
   private readonly upstream: Upstream;
   private readonly brokerRequests: BrokerRequests;
   private readonly watch: TransferWatch;
-  private readonly pipeline = new Pipeline(this.fail.bind(this), this.endIfOver.bind(this));
+  private readonly pipeline = new Pipeline(this.endWithError.bind(this), this.endIfFinished.bind(this));
   private software: ClientProgram['software'];
   private hasAskedVersions = false;
-  /** That of the last request. Java's admin client logs in under another id than it then uses. */
+  /** The client id of the last request. Java's admin client logs in with one id and then uses another. */
   private clientId: string | undefined;
   /** Made at the first request after the login. */
   private link: Link | undefined;
   private keeper: PlaceKeeper | undefined;
-  /** PERF: all its Fetches share one, which has the body of the last. */
+  /** PERF: all Fetches of the connection reuse this object. Its `body` is that of the latest Fetch. */
   private fetchCall: (FetchCall & { body: Buffer }) | undefined;
-  /** The request that is taken up, until it is answered or in the pipeline. */
+  /** The request being handled, until it is answered or moves into the pipeline. */
   private request: Request | undefined;
-  /** The memory of the broker's reply whose turn it is. */
+  /** The buffer of the broker reply that goes to the client next. */
   private reply: PooledBuffer | undefined;
   private room: { readonly bytes: number; giveBack(): void } | undefined;
   private spare = 0;
   private closing: Promise<void> | undefined;
   private isOnlyReplyLeft = false;
   private isLoggingIn = false;
-  /** True from the late acceptance of a token until the next request. */
+  /** True after a broker reply has confirmed the client's token, until the connection is counted for that user. */
   private isUncounted = false;
   private isDraining = false;
   private isReplyLost = false;
   private hasFetched = false;
   private isPinned = false;
 
-  /** `subject` is that of the client's certificate, if the listener has verified one. */
+  /** `subject` is the subject of the client's certificate, if the listener has verified a certificate. */
   constructor(socket: Socket, route: PortRoute, context: RelayContext, subject?: string) {
     this.context = context;
     this.route = route;
@@ -104,10 +104,10 @@ export class Relay {
       disconnected: this.disconnected.signal,
       hasClientLeft: () => socket.destroyed && !this.client.hasUnread,
       // A reply that has arrived is still delivered, such as the refusal of a password.
-      onClose: () => this.endIfOver(),
+      onClose: () => this.endIfFinished(),
       onUnreachable: () => {
         context.onUnreachable();
-        // A reset is the closest to the broker's own refusal. After an orderly close, franz-go blames TLS and doesn't retry.
+        // Mimic a refused connection with a reset. After an orderly close, franz-go blames TLS and doesn't retry.
         reset(socket);
       },
     });
@@ -130,37 +130,37 @@ export class Relay {
   /** Resolves when the connection has ended and its memory is given back. Never rejects. */
   async run(): Promise<void> {
     try {
-      this.takeLogin();
+      this.selectBrokerLogin();
       this.countConnection();
-      while (!this.isOver) {
+      while (!this.isClosing) {
         const message = await this.client.read();
         if (message === undefined) break;
-        await this.serve(message);
+        await this.serveRequest(message);
         if (this.isUncounted) this.countConnection();
       }
       if (!this.client.socket.destroyed) await this.pipeline.answered;
       this.end();
     } catch (thrown) {
       await this.pipeline.answered;
-      this.fail(thrown);
+      this.endWithError(thrown);
     }
     await this.pipeline.answered;
     await this.closing;
   }
 
-  /** Takes no more requests, and ends once those in flight are answered. A Fetch changes nothing, so it is cut off. */
+  /** Stops taking requests, and ends once those in flight are answered. A Fetch changes nothing, so it is aborted. */
   drain(): void {
     this.isDraining = true;
     if (this.request?.name === 'Fetch') this.end();
-    else this.endIfOver();
+    else this.endIfFinished();
   }
 
-  /** Only the first call counts: what fails later is its consequence. */
+  /** Closes both connections. Only the first call has an effect, because later failures result from the first. */
   end(fault?: unknown): void {
     if (this.disconnected.signal.aborted) return;
     if (fault !== undefined) this.context.onFault(fault, this.address, this.clientId);
     // A reset could cost the client its last replies, such as an acknowledgement or the refusal of a password.
-    const isOrderly = fault === undefined && this.isOver && (this.isIdle || this.isDraining);
+    const isOrderly = fault === undefined && this.isClosing && (this.isIdle || this.isDraining);
     this.disconnected.abort();
     this.context.users.release(this);
     if (isOrderly) this.closing = this.client.close();
@@ -171,8 +171,8 @@ export class Relay {
 
   get mayAge(): boolean {
     const wouldRebalance = libraryOf(this.software?.name).rebootstraps && this.context.hasOneBroker();
-    // kafkajs must stay: for some seconds after a move, another move crashes its consumer, and `disconnect()` can hang.
-    // It doesn't name itself, but its connections for fetches never send ApiVersions.
+    // Never disconnect kafkajs: two reconnects within seconds crash its consumer, and `disconnect()` can hang. kafkajs
+    // doesn't send its name, but can be recognised because its fetch connections never send ApiVersions.
     return this.hasFetched && this.hasAskedVersions && !this.isPinned && !wouldRebalance;
   }
 
@@ -180,7 +180,7 @@ export class Relay {
     return this.link !== undefined && this.context.readers.needsOneReplica(this.link);
   }
 
-  /** Ends the connection if the new table no longer gives it the same user. */
+  /** Ends the connection if the reloaded `kafka.logins_file` has removed or changed its credentials. */
   followLogins(table: LoginTable): void {
     if (this.upstream.login?.follow(table) === false)
       this.end(new ConnectionFault(`kafka.logins_file has removed ${this.subject}, or given it other credentials`));
@@ -202,8 +202,8 @@ export class Relay {
     }
   }
 
-  /** True if no further request is taken up. */
-  private get isOver(): boolean {
+  /** True if no further request will be handled. */
+  private get isClosing(): boolean {
     return this.isDraining || this.disconnected.signal.aborted || this.upstream.broker?.socket.destroyed === true;
   }
 
@@ -211,55 +211,55 @@ export class Relay {
     return this.request === undefined && this.pipeline.isEmpty;
   }
 
-  private endIfOver(): void {
-    if (this.isOver && this.isIdle) this.end();
+  private endIfFinished(): void {
+    if (this.isClosing && this.isIdle) this.end();
   }
 
-  private fail(thrown: unknown): void {
+  private endWithError(thrown: unknown): void {
     if (this.disconnected.signal.aborted) return;
     const { login, broker } = this.upstream;
     if (thrown instanceof LoginRefusal || login?.isCertificateRefused(broker)) this.audit?.noteRefusedLogin();
     this.end(thrown);
   }
 
-  private takeLogin(): void {
+  private selectBrokerLogin(): void {
     const table = this.context.logins();
     if (table === undefined) return;
     this.upstream.login = new ClientLogin(this.subject, table, this.context.clock);
   }
 
-  private async serve(message: PooledBuffer): Promise<void> {
+  private async serveRequest(message: PooledBuffer): Promise<void> {
     try {
       const request = readRequest(message.bytes);
-      this.identify(request);
+      this.identifyClient(request);
       const overlap = HANDLING[request.name].overlap?.(request);
       if (!this.pipeline.isEmpty) await this.pipeline.roomFor(overlap);
-      if (this.isOver || (this.isReplyLost && hasReply(request))) return;
+      if (this.isClosing || (this.isReplyLost && hasReply(request))) return;
       this.request = overlap === 'lookup' ? readRequest(Buffer.from(message.bytes)) : request;
-      const parts = await this.answer(this.request, message, overlap);
-      if (parts !== undefined) await this.deliver(request, parts);
+      const parts = await this.dispatch(this.request, message, overlap);
+      if (parts !== undefined) await this.sendReply(request, parts);
     } finally {
       message.release();
       if (this.pipeline.isEmpty) this.releaseReply();
-      this.endSpare();
+      this.releaseSpare();
       this.request = undefined;
       this.isOnlyReplyLeft = false;
     }
   }
 
-  private async deliver(request: Request, parts: Parts): Promise<void> {
+  private async sendReply(request: Request, parts: Parts): Promise<void> {
     const isFiltered = this.room !== undefined;
-    await this.send([replyHeader(request), ...parts]);
+    await this.writeToClient([replyHeader(request), ...parts]);
     if (isFiltered) parts.forEach(discard);
     this.isReplyLost = !this.client.socket.writable;
     this.hasFetched ||= request.name === 'Fetch';
   }
 
-  private deliverInTurn(request: Request, overlap: Overlap, reply: () => Promise<Parts>): undefined {
+  private sendInOrder(request: Request, overlap: Overlap, reply: () => Promise<Parts>): undefined {
     this.pipeline.add(overlap, async () => {
       try {
         this.disconnected.signal.throwIfAborted();
-        await this.deliver(request, await reply());
+        await this.sendReply(request, await reply());
         if (this.isUncounted) this.countConnection();
       } finally {
         this.releaseReply();
@@ -267,7 +267,7 @@ export class Relay {
     });
   }
 
-  private identify(request: Request): void {
+  private identifyClient(request: Request): void {
     this.clientId = request.clientId;
     this.isPinned ||= HANDLING[request.name].pins === true;
     this.load.noteRequest(request.clientId);
@@ -275,7 +275,7 @@ export class Relay {
     if (!LOGIN_APIS.has(request.name)) {
       this.link ??= new Link(this.address, request.clientId, {
         software: this.software,
-        // Two subjects are two clients, also if they share a login.
+        // Two certificate subjects are two clients, even if they share a broker login.
         user: this.upstream.login?.subject ?? this.identity.lastingUser,
       });
       if (request.clientId !== this.link.clientId) throw new ConnectionFault('the client changed its client id');
@@ -285,7 +285,7 @@ export class Relay {
     }
   }
 
-  /** Call it again when the connection's user becomes known. */
+  /** Counts the connection against its user's limit, or throws. Call it again when the user becomes known. */
   private countConnection(): void {
     this.disconnected.signal.throwIfAborted();
     this.isUncounted = false;
@@ -294,7 +294,7 @@ export class Relay {
   }
 
   /** Returns undefined if the request has no reply, or has gone into the pipeline. */
-  private async answer(request: Request, message: PooledBuffer, overlap?: Overlap): Promise<Parts | undefined> {
+  private async dispatch(request: Request, message: PooledBuffer, overlap?: Overlap): Promise<Parts | undefined> {
     const { name } = request;
     if (request.isTooNew) return askOlderVersion();
     const saslRefusal = this.upstream.login && refuseSasl(request);
@@ -310,21 +310,21 @@ export class Relay {
     }
     if (LOGIN_APIS.has(name)) this.rights.forget();
     if (name === 'SaslHandshake') this.isLoggingIn = this.link?.isAccepted !== true;
-    else if (this.isLoggingIn && !LOGIN_APIS.has(name)) await this.endLogin(request);
+    else if (this.isLoggingIn && !LOGIN_APIS.has(name)) await this.probeLogin(request);
     if (name === 'SaslAuthenticate' && this.context.settings.private_bases.length > 0)
       return this.authenticate(request);
-    if (!LOGIN_APIS.has(name)) this.keeper ??= this.newKeeper();
+    if (!LOGIN_APIS.has(name)) this.keeper ??= this.createKeeper();
     const { pause } = this.context.arrivals;
     // A new connection must get through its login in time, and a write shouldn't wait for readers.
     if (pause !== undefined && !LOGIN_APIS.has(name) && name !== 'Produce') await pause;
     if (name === 'Fetch' || name === 'ShareFetch') return this.fetch(name, request);
     if (name === 'ApiVersions' && this.upstream.broker === undefined && this.route.addresses.length > 1)
-      return rewriteReply(request, await this.greetAny(request, body), this.context.cluster);
-    return this.handle(request, body, message, overlap);
+      return rewriteReply(request, await this.askAnyBroker(request, body), this.context.cluster);
+    return this.runHandlingSteps(request, body, message, overlap);
   }
 
   /** Takes the steps of the request's row in {@link HANDLING}. */
-  private async handle(
+  private async runHandlingSteps(
     request: Request,
     body: Uint8Array,
     message: PooledBuffer,
@@ -332,38 +332,38 @@ export class Relay {
   ): Promise<Parts | undefined> {
     const { paced, refuse, before, keepsBody } = HANDLING[request.name];
     if (paced !== undefined) {
-      await this.pace('offsets', paced(request));
+      await this.rateLimit('offsets', paced(request));
       this.disconnected.signal.throwIfAborted();
     }
     const [groups, isAnswered] = [groupsNamed(request), hasReply(request)];
     // The reply to a JoinGroup can take minutes, and the client's other connections may be fetching.
-    if (this.link?.isAccepted) this.learn(request, groups);
-    const call = this.newCall(request, overlap);
+    if (this.link?.isAccepted) this.noteReaderRequest(request, groups);
+    const call = this.createCall(request, overlap);
     if (overlap === 'lookup') {
       const reply = this.brokerRequests.send(request).then((answer) => {
-        this.learn(request, groups);
-        return this.correct(call, answer);
+        this.noteReaderRequest(request, groups);
+        return this.adaptReply(call, answer);
       });
-      // Its turn reports the failure.
+      // Avoids an unhandled rejection. The pipeline reports the failure when this reply is next.
       reply.catch(() => {});
-      return this.deliverInTurn(request, overlap, () => reply);
+      return this.sendInOrder(request, overlap, () => reply);
     }
     const refused = await refuse?.(call);
-    // A refusal holds a copy of the request, so it is a barrier.
+    // A refusal holds a copy of the request, so it isn't pipelined: earlier requests are answered first.
     if (refused !== undefined) await this.pipeline.answered;
     if (refused !== undefined && refused.rest === undefined) return isAnswered ? [refused.complete()] : undefined;
     const broker = await this.sendToBroker(request, refused?.rest ?? (await before?.(call)) ?? body, isAnswered);
     if (!keepsBody) message.release();
     if (!isAnswered) return undefined;
     if (overlap === 'relayed' && refused === undefined)
-      return this.deliverInTurn(request, overlap, async () =>
-        this.correct(call, await this.receive(broker, request, groups)),
+      return this.sendInOrder(request, overlap, async () =>
+        this.adaptReply(call, await this.readBody(broker, request, groups)),
       );
-    const reply = await this.receive(broker, request, groups);
-    return this.correct(call, refused === undefined ? reply : Buffer.from(refused.complete(reply)));
+    const reply = await this.readBody(broker, request, groups);
+    return this.adaptReply(call, refused === undefined ? reply : Buffer.from(refused.complete(reply)));
   }
 
-  private async correct(call: HandledCall, reply: Buffer): Promise<Parts> {
+  private async adaptReply(call: HandledCall, reply: Buffer): Promise<Parts> {
     const { request } = call;
     for (const step of HANDLING[request.name].after ?? []) {
       const changed = await step(call, reply);
@@ -372,7 +372,7 @@ export class Relay {
     return rewriteReply(request, reply, this.context.cluster);
   }
 
-  private newCall(request: Request, overlap?: Overlap): HandledCall {
+  private createCall(request: Request, overlap?: Overlap): HandledCall {
     const { views, lostViews, privateBases, topicIds, onViewTrouble } = this.context;
     return {
       request,
@@ -395,7 +395,7 @@ export class Relay {
     };
   }
 
-  private newKeeper(): PlaceKeeper | undefined {
+  private createKeeper(): PlaceKeeper | undefined {
     const { floors, views, topicIds, clock } = this.context;
     if (floors === undefined || views === undefined) return undefined;
     const link = this.link!;
@@ -421,12 +421,13 @@ export class Relay {
   private fetch(kind: 'Fetch' | 'ShareFetch', { version, body }: Request): Promise<Parts> {
     this.isOnlyReplyLeft = kind === 'Fetch';
     this.endIfAbandoned();
-    if (this.fetchCall?.kind !== kind || this.fetchCall.version !== version) this.fetchCall = this.newFetchCall(kind);
+    if (this.fetchCall?.kind !== kind || this.fetchCall.version !== version)
+      this.fetchCall = this.createFetchCall(kind);
     this.fetchCall.body = body;
     return this.context.handleFetch(this.fetchCall);
   }
 
-  private newFetchCall(kind: FetchCall['kind']): FetchCall {
+  private createFetchCall(kind: FetchCall['kind']): FetchCall {
     const { settings, cluster, readers, replies, topicIds, lostViews } = this.context;
     const { version, clientId, body } = this.request!;
     const ask: AskTopics = (...asked) => this.askTopics(this.request!, ...asked);
@@ -446,12 +447,13 @@ export class Relay {
       mayRead: (names, trustedMs) => this.rights.toRead(names, ask, trustedMs),
       knownRight: (name, trustedMs) => this.rights.known(name, trustedMs),
       hasLoginEnded: () => this.rights.hasLoginEnded,
-      paceSeeks: (partitions) => this.pace('seek', partitions),
+      paceSeeks: (partitions) => this.rateLimit('seek', partitions),
       broker: () => this.upstream.address,
       isBaseReplaced: (view) => topicIds.isReplaced(view, ask),
       lostViews: (names) => lostViews.withheld(names, clientId),
-      // A share group loses a delivery of each acquired record that doesn't fit.
-      room: (bytes) => this.reserve(kind === 'Fetch' ? Math.min(bytes, settings.buffer_max * ROOM_SHARE_MAX) : bytes),
+      // A ShareFetch gets all it asks for: an acquired record that doesn't fit would use up a delivery attempt.
+      room: (bytes) =>
+        this.reserveRoom(kind === 'Fetch' ? Math.min(bytes, settings.buffer_max * ROOM_SHARE_MAX) : bytes),
       isWaitingForMemory: () => this.upstream.broker?.isWaitingForMemory === true,
       release: () => this.releaseReply(),
       spare: (bytes) => (this.spare = replies.expect(bytes)),
@@ -460,13 +462,13 @@ export class Relay {
     };
   }
 
-  private pace(kind: PacedKind, partitions: readonly NamedPartition[]): Promise<void> {
+  private rateLimit(kind: PacedKind, partitions: readonly NamedPartition[]): Promise<void> {
     return this.context.pace.wait(this.disconnected.signal, `${this.address} ${this.clientId}`, kind, partitions);
   }
 
   /**
-   * Passes one step of a login on, and learns for private views when that login expires. A broker ends it even if the
-   * client's version can't say when. It is then asked in the next version, whose request is the same.
+   * Relays a SaslAuthenticate, and notes for private views when the session expires. The broker expires it even if the
+   * client's version has no field for the lifetime, so such a request is sent in the next version, with the same body.
    */
   private async authenticate(request: Request): Promise<Parts> {
     const isTooOld = request.version < SASL_LIFE_FROM;
@@ -479,10 +481,10 @@ export class Relay {
   }
 
   /**
-   * In the middle of a login, a broker answers one other request with an error, and then closes. So a request of ours
-   * goes first, which needs no rights. If the client's request is answered too, the login was complete.
+   * During a login, a broker answers one non-SASL request with an error and then closes. So the proxy first sends its
+   * own Metadata request, which needs no rights. If the client's request is answered too, the login was complete.
    */
-  private async endLogin(next: Request): Promise<void> {
+  private async probeLogin(next: Request): Promise<void> {
     this.isLoggingIn = false;
     const metadata = topicsRequest(next, [], 4);
     const broker = await this.sendToBroker(metadata, metadata.body);
@@ -496,10 +498,10 @@ export class Relay {
 
   private async forward(request: Request, body: Uint8Array): Promise<Buffer> {
     this.releaseBrokerReply();
-    return this.receive(await this.sendToBroker(request, body), request, []);
+    return this.readBody(await this.sendToBroker(request, body), request, []);
   }
 
-  /** A login of `kafka.logins_file` needs the connection for itself, so it waits until the `earlier` replies are read. */
+  /** Returns the broker connection. A login from `kafka.logins_file` needs it idle, so `earlier` is awaited first. */
   private async brokerFor(request: Request, earlier: Promise<unknown> | undefined): Promise<BrokerSocket> {
     const { broker, login } = this.upstream;
     if (broker !== undefined && login?.isDue !== true) return broker;
@@ -513,13 +515,13 @@ export class Relay {
     return broker;
   }
 
-  private async receive(broker: BrokerSocket, request: Request, groups: readonly string[]): Promise<Buffer> {
+  private async readBody(broker: BrokerSocket, request: Request, groups: readonly string[]): Promise<Buffer> {
     this.isOnlyReplyLeft = this.pipeline.isEmpty;
     this.endIfAbandoned();
     this.reply = await this.readReply(broker, request);
-    this.endSpare();
+    this.releaseSpare();
     const body = replyBody(request, this.reply.bytes);
-    this.learn(request, groups);
+    this.noteReaderRequest(request, groups);
     if (request.name === 'SaslHandshake' || request.name === 'SaslAuthenticate') this.noteLogin(request, body);
     return body;
   }
@@ -532,7 +534,7 @@ export class Relay {
   }
 
   private async readReply(broker: BrokerSocket, { name }: Request): Promise<PooledBuffer> {
-    // Waiting for memory while holding some could block all connections for good.
+    // Wait for memory only while holding none. Otherwise all connections could deadlock.
     const reply = await broker.read(this.reply === undefined && this.room === undefined);
     if (reply !== undefined) {
       if (!LOGIN_APIS.has(name) && this.identity.confirmToken()) this.isUncounted = true;
@@ -543,13 +545,13 @@ export class Relay {
     );
   }
 
-  private learn({ name }: Request, groups: readonly string[]): void {
+  private noteReaderRequest({ name }: Request, groups: readonly string[]): void {
     if (LOGIN_APIS.has(name)) return;
     this.disconnected.signal.throwIfAborted();
     this.context.readers.note(this.link!, groups, HANDLING[name].isStart === true);
   }
 
-  private async reserve(wanted: number): Promise<number> {
+  private async reserveRoom(wanted: number): Promise<number> {
     const bytes = Math.max(Math.floor(wanted), ROOM_BYTES_MIN);
     this.room ??= { bytes, giveBack: await this.context.filtered.reserve(bytes, this.disconnected.signal) };
     return this.room.bytes;
@@ -566,19 +568,19 @@ export class Relay {
     this.room = undefined;
   }
 
-  private endSpare(): void {
+  private releaseSpare(): void {
     this.context.replies.arrived(this.spare);
     this.spare = 0;
   }
 
-  private send(parts: readonly Uint8Array[]): Promise<void> {
+  private writeToClient(parts: readonly Uint8Array[]): Promise<void> {
     const { reply, room } = this;
     const length = parts.reduce((sum, part) => sum + part.length, 0);
     const newBytes = parts.reduce((sum, part) => sum + (part.buffer === reply?.bytes.buffer ? 0 : part.length), 0);
-    // A few bytes that wait for the client mustn't keep a large buffer.
+    // Copy a small reply, so that it doesn't hold a large buffer while the client is slow to read.
     const isCopied = length <= SMALL_MESSAGE_BYTES;
     const sent = isCopied ? this.client.writeCopy(parts) : this.client.write(parts);
-    // From here on the reply counts with its true size.
+    // Replace the reservation with the reply's actual size.
     const bytes = newBytes > SMALL_MESSAGE_BYTES ? newBytes : 0;
     this.room = { bytes, giveBack: (room === undefined ? this.context.replies : this.context.filtered).count(bytes) };
     room?.giveBack();
@@ -590,7 +592,7 @@ export class Relay {
     if (this.isOnlyReplyLeft && this.client.socket.destroyed && !this.client.hasUnread) this.end();
   }
 
-  private async greetAny(request: Request, body: Uint8Array): Promise<Buffer> {
+  private async askAnyBroker(request: Request, body: Uint8Array): Promise<Buffer> {
     this.reply = await this.upstream.greetAny(request, body);
     return replyBody(request, this.reply.bytes);
   }

@@ -292,9 +292,9 @@ export class FetchWatch {
   #causeOf(asked: AskedPartition, answer: Answer | undefined, needsLogin: boolean): StallCause {
     const step = this.#step;
     if (step === 'forwarding' && this.#call.isWaitingForMemory()) return 'reply memory';
-    if (step !== undefined) return (step === 'fetching' ? this.#read?.causeOf(asked) : undefined) ?? step;
+    if (step !== undefined) return (step === 'fetching' ? this.#read?.findStallCause(asked) : undefined) ?? step;
     if (answer !== undefined && (answer.fetched.records.length > 0 || answer.ready !== undefined)) return 'unknown';
-    const ofLog = this.#read?.causeOf(asked);
+    const ofLog = this.#read?.findStallCause(asked);
     if (ofLog !== undefined) return ofLog;
     if (needsLogin) return 'login failed';
     if (this.#isThrottled) return 'reader throttled';

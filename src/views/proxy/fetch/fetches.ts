@@ -1,13 +1,18 @@
 /**
- * Answers Fetch requests: decides what is asked for, and which answers count (docs/contract/kafka-progress.md).
+ * Answers Fetch requests: decides where each partition is read from, and which of the results the client may get
+ * (docs/contract/kafka-progress.md).
+ *
+ * A Fetch runs one *step*, or several if it reads on past rejected records (read-on.ts). A step has up to `TRIES_MAX`
+ * attempts. Each attempt routes the topics, passes the gate, waits for data, passes the gate again, and filters.
  *
  * Invariants:
- * - A request is routed by what the catalog said last, and the routes are confirmed after the broker has answered. So
- *   an answer of a view's empty topic reaches no client: its offsets and errors would make a consumer reset its
- *   position.
- * - Every partition of a reply starts out without records and offsets, and gets them only from `FetchServing`.
- * - A partition that waits gets no error, because clients have no common code for "try again later". kafkajs discards a
- *   whole reply for an error in one partition, and `@platformatic/kafka` ends its stream after a few retries.
+ * - A request is routed by the cached catalog, and the routes are confirmed after the broker has replied. So the
+ *   broker's reply for a view's own, empty topic never reaches a client: its offsets and errors would make a consumer
+ *   reset its position.
+ * - Every partition of a reply starts without records and offsets. It gets records only from `FetchServing`.
+ * - A partition that has to wait gets no error, because clients have no common code for "try again later". kafkajs
+ *   discards a whole reply for an error in one partition, and `@platformatic/kafka` ends its stream after a few
+ *   retries.
  */
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import type { KafkaTopics } from '../../../server/catalog/views/views.js';
@@ -61,6 +66,7 @@ import { Silence } from './silence.js';
 import { Throttle } from './throttle.js';
 import type { TimedCall } from './timed-call.js';
 
+/** The state that a client connection keeps from one Fetch to the next. */
 interface Connection extends Omit<Fetching, keyof FetchStep | 'confirmed' | 'watch' | 'readOn'> {
   readonly silence: Silence;
   readonly lastGate: LastGate;
@@ -68,7 +74,7 @@ interface Connection extends Omit<Fetching, keyof FetchStep | 'confirmed' | 'wat
   readonly throttle: Throttle;
 }
 
-/** A try that has passed the gate once, and has its sources. */
+/** An attempt that has passed the gate before its wait, and has opened its sources. */
 interface Opened {
   readonly awake: readonly PartitionToServe[];
   readonly before: Gates;
@@ -77,11 +83,11 @@ interface Opened {
 
 interface Confirmed {
   readonly routes: Routes;
-  /** Set if the catalog is away, and these views go on without it. */
+  /** Set if the catalog is unreachable: the views that are still served during `catalog.grace`. */
   readonly graced?: GraceViews | undefined;
 }
 
-/** What one try of a Fetch has come to. */
+/** The result of one attempt. */
 interface Outcome extends Pick<Gathered, 'reply'> {
   readonly served: Served;
   /** In the order of the request. */
@@ -91,8 +97,8 @@ interface Outcome extends Pick<Gathered, 'reply'> {
 }
 
 /**
- * A Fetch that would get nothing starts anew if that helps: its log has ended, it has just learnt its filter, or it needs
- * a pass of its own. All three can come in a row.
+ * A step that would return nothing is retried if its fetch cache was closed, if it has just looked up its filter, or if
+ * it needs its own filter pass. All three can happen in a row, so the fourth attempt is the last.
  */
 const TRIES_MAX = 4;
 
@@ -122,25 +128,28 @@ export class Fetches {
   async answer(call: FetchCall, timed: TimedCall): Promise<Uint8Array[]> {
     const { version } = call;
     const request = readFetchRequest(call.body, version);
-    // Such a request lists only what changed in a session.
+    // An incremental Fetch lists only what changed in its fetch session, and the proxy keeps no sessions.
     if (request.sessionEpoch > 0) {
       await timed.idle(FRUITLESS_MS);
       return writeFetchReply({ error: KAFKA_ERRORS.fetchSessionIdNotFound }, version);
     }
-    const names = topicsIn(request.partitions);
+    const names = listTopics(request.partitions);
     if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics(names);
     await call.places?.noteFetch(call, request);
     const { pace, throttle } = this.#connectionOf(call);
     let paced = pace.withWait(request);
     if (throttle.begin(call, names)) paced = await throttle.admit(paced, timed);
     // PERF: objects that outlive the wait reach V8's old generation. So a Fetch waits before it makes most of them.
-    const opened = this.#reopen(call, paced, names);
+    const opened = this.#openLikeLastFetch(call, paced, names);
     if (opened?.sources.read !== undefined) await timed.waiting(opened.sources.read.wait(timed.endOf(paced.waitMs), 0));
-    return this.#reply(call, request, paced, names, timed, opened);
+    return this.#buildReply(call, request, paced, names, timed, opened);
   }
 
-  /** `paced` is the client's request with the wait and the limits that apply. */
-  async #reply(
+  /**
+   * Runs the steps and encodes the reply. `paced` is `request` with the wait and the byte limits that the proxy
+   * applies.
+   */
+  async #buildReply(
     call: FetchCall,
     request: FetchRequest,
     paced: FetchRequest,
@@ -149,28 +158,28 @@ export class Fetches {
     opened: Opened | undefined,
   ): Promise<Uint8Array[]> {
     const readOn = new ReadOn(paced);
-    let outcome = opened && (await this.#try(call, readOn, names, timed, 1, opened));
-    outcome ??= await this.#step(call, readOn, names, timed, opened === undefined ? 1 : 2);
+    let outcome = opened && (await this.#runAttempt(call, readOn, names, timed, 1, opened));
+    outcome ??= await this.#runStep(call, readOn, names, timed, opened === undefined ? 1 : 2);
     const mayGoOn = ({ reply, errors }: Outcome): boolean =>
-      timed.leftOf(request.waitMs) > 0 && !isRefused(reply) && !hasErrors(errors) && !call.hasLoginEnded();
+      timed.leftOf(request.waitMs) > 0 && !isRefusedOrThrottled(reply) && !hasErrors(errors) && !call.hasLoginEnded();
     while (mayGoOn(outcome) && readOn.goesOn(outcome.served)) {
       call.release();
-      outcome = await this.#step(call, readOn, names, timed);
+      outcome = await this.#runStep(call, readOn, names, timed);
     }
     const { reply, served, errors, endpoints: told } = outcome;
     const { pace, throttle } = this.#connectionOf(call);
     const leastMs = pace.noteReply(readOn.isAtEnd(served), readOn.isFruitless(served));
     if (leastMs > 0) await timed.idle(leastMs);
-    const topics = topicsOf(readOn, outcome, needsOwnWatermark(call, request));
+    const topics = buildReplyTopics(readOn, outcome, needsOwnWatermark(call, request));
     await call.places?.noteReply(call, request, topics);
     const endpoints = told && (await advertise(told, call));
     const ofRatesMs = throttle.end(call, topics);
-    // A reader without the right isn't told how busy a view is.
+    // The throttle time reveals a view's traffic, so a reader that gets an error, such as "forbidden", isn't told it.
     const throttleMs = Math.max(reply?.throttleMs ?? 0, hasErrors(errors) ? 0 : ofRatesMs);
     return writeFetchReply({ throttleMs, error: reply?.error, topics, endpoints }, call.version);
   }
 
-  async #step(
+  async #runStep(
     call: FetchCall,
     readOn: ReadOn,
     names: readonly string[],
@@ -179,28 +188,31 @@ export class Fetches {
   ): Promise<Outcome> {
     let outcome: Outcome | undefined;
     for (let tries = firstTry; outcome === undefined; tries++)
-      outcome = await this.#try(call, readOn, names, timed, tries);
+      outcome = await this.#runAttempt(call, readOn, names, timed, tries);
     return outcome;
   }
 
-  /** Opens a Fetch that reads the same view as the last one, and so needs to ask nobody before its wait. */
-  #reopen(call: FetchCall, request: FetchRequest, names: readonly string[]): Opened | undefined {
+  /**
+   * The fast path for a Fetch that reads the same view as the connection's last Fetch: it needs no request to the
+   * broker or the catalog before its wait. Returns undefined if the fast path doesn't apply.
+   */
+  #openLikeLastFetch(call: FetchCall, request: FetchRequest, names: readonly string[]): Opened | undefined {
     const { policies, settings, clock } = this.#options;
     const { lastGate, silence } = this.#connectionOf(call);
     const routes = lastGate.routesOf(names, policies.lastKafkaTopics(settings.stream));
     const trustedMs = silence.rightsTrustedMs(clock.nowMs());
     const before = routes && lastGate.gatesOf(routes, call, (view) => this.#mayShare(call, view), trustedMs);
     if (before === undefined || request.bytesMin <= 0) return undefined;
-    const awake = this.#awakeOf(call, request);
+    const awake = this.#listActivePartitions(call, request);
     if (awake.length < request.partitions.length) return undefined;
     call.disconnected.throwIfAborted();
-    return { awake, before, sources: this.#sourcesOf(call, request, awake, before) };
+    return { awake, before, sources: this.#openSources(call, request, awake, before) };
   }
 
-  /** Leaves out the partitions that are paused or throttled. */
-  #awakeOf(call: FetchCall, request: FetchRequest): PartitionToServe[] {
+  /** Returns the request's partitions, except those that are paused or throttled. */
+  #listActivePartitions(call: FetchCall, request: FetchRequest): PartitionToServe[] {
     const { rejectedRanges, throttle } = this.#connectionOf(call);
-    const isPaused = this.#serving.pausesOf({ call, request });
+    const isPaused = this.#serving.createPauseTest({ call, request });
     const all = request.partitions.map((asked) => ({
       key: keyOf(asked),
       asked,
@@ -210,8 +222,8 @@ export class Fetches {
     return all.filter((one) => !isPaused?.(one) && !throttle.held.has(one.asked.topic));
   }
 
-  /** Returns undefined if the step should start anew. */
-  async #try(
+  /** Returns undefined if the step needs another attempt. */
+  async #runAttempt(
     call: FetchCall,
     readOn: ReadOn,
     names: readonly string[],
@@ -222,9 +234,9 @@ export class Fetches {
     const { policies, settings, metrics, clock } = this.#options;
     const { request } = readOn;
     const { turns, rejectedRanges, gaps, sizes, filled, silence, lastGate, throttle } = this.#connectionOf(call);
-    // The catalog isn't asked yet, because the client may not even have logged in.
-    const guessed = this.#route(call, names);
-    const awake = opened?.awake ?? this.#awakeOf(call, request);
+    // Route by the cached catalog. A client that may not even have logged in mustn't cause a catalog query.
+    const guessed = this.#routeTopics(call, names);
+    const awake = opened?.awake ?? this.#listActivePartitions(call, request);
     const watch = new FetchWatch(this.#watching, call, request, awake, guessed, opened && timed.endOf(0));
     const confirmed = policies.confirmation();
     const startedAtMs = clock.nowMs();
@@ -248,9 +260,10 @@ export class Fetches {
     let [before, after]: Gates[] = [];
     const wasLoggedIn = opened !== undefined || !call.hasLoginEnded();
     try {
-      before = opened?.before ?? (await this.#gateBefore(call, guessed, silence.rightsTrustedMs(clock.nowMs())));
+      before =
+        opened?.before ?? (await this.#passGateBeforeWait(call, guessed, silence.rightsTrustedMs(clock.nowMs())));
       watch.noteGates(before);
-      sources ??= this.#sourcesOf(call, request, awake, before);
+      sources ??= this.#openSources(call, request, awake, before);
       watch.noteRead(sources.read);
       const isFirst = tries === 1 && readOn.isFirstStep && throttle.waitedMs === 0;
       gathered = await gather(fetching, timed, sources, metrics, isFirst);
@@ -260,9 +273,9 @@ export class Fetches {
       );
       watch.noteAnswers(answers, ofViews.quiet, gathered.reply?.throttleMs);
       watch.noteStep('catalog');
-      const found = await this.#confirm(fetching, awake, before, gathered.reply?.partitions ?? []);
-      // If the login has expired during the wait, a question about its rights would end the connection. So the reply
-      // is empty, and the client can log in again.
+      const found = await this.#confirmRoutes(fetching, awake, before, gathered.reply?.partitions ?? []);
+      // If the login has expired during the wait, the broker would close the connection at a request for the reader's
+      // rights. So the reply is empty, and the client can log in again.
       const routes: Routes = wasLoggedIn && call.hasLoginEnded() ? new Map() : found.routes;
       const wasShared = ({ name }: StoredView): boolean => sources!.sharedViews.has(name);
       watch.noteStep('checking rights');
@@ -277,9 +290,9 @@ export class Fetches {
         for (const route of after.values()) if (route.is === 'open') call.load?.noteFetch(route);
       for (const [name, route] of routes)
         if (route.is === 'open' && isForbidden(after.get(name)!)) noteForbidden(call, route);
-      quiet = stillAllowed(ofViews.quiet, before, after);
+      quiet = keepAllowedQuiet(ofViews.quiet, before, after);
       silence.noteAllowed(quiet, request.partitions.length, clock.nowMs());
-      const chunks = chunksOf(answers, before, after);
+      const chunks = keepAllowedAnswers(answers, before, after);
       served = chunks.length === 0 ? new Map() : await this.#serving.serve(fetching, chunks, found.graced);
     } finally {
       sources?.read?.end();
@@ -287,7 +300,7 @@ export class Fetches {
     }
     const { read, others, hasUnserved } = sources;
     const { waitMs, reply } = gathered;
-    if (read?.isOutdated === true && tries < TRIES_MAX && !hasNews(served, reply)) return undefined;
+    if (read?.isOutdated === true && tries < TRIES_MAX && !hasRecordsOrNotice(served, reply)) return undefined;
     const errors = this.#reportClosed(call, before, after);
     const hasAsked = read !== undefined || others.length > 0 || hasUnserved;
     if (
@@ -299,7 +312,7 @@ export class Fetches {
     return { served, quiet, errors, reply, endpoints: reply?.endpoints ?? read?.endpoints };
   }
 
-  async #gateBefore(call: FetchCall, guessed: Routes, trustedMs: number): Promise<Gates> {
+  async #passGateBeforeWait(call: FetchCall, guessed: Routes, trustedMs: number): Promise<Gates> {
     const mayShare = (view: StoredView): boolean => this.#mayShare(call, view);
     const { routes, untold } = await passGate(guessed, call, mayShare, this.#options.settings, trustedMs);
     call.disconnected.throwIfAborted();
@@ -307,16 +320,18 @@ export class Fetches {
     return routes;
   }
 
-  /** The right on an ordinary view's base is asked for only if Winnow's client could serve it. */
+  /**
+   * True if Winnow's own Kafka client can fetch the view's base. Only then is the reader's right on the base checked.
+   */
   #mayShare(call: FetchCall, view: StoredView): boolean {
     return this.#options.settings.fetch_once && this.#viewLogs?.standingOf(call, view, false) === 'usable';
   }
 
   /** PERF: here and below, spreads and `flatMap` would take several percent of a small Fetch. */
-  #sourcesOf(call: FetchCall, request: FetchRequest, partitions: readonly PartitionToServe[], gates: Gates): Sources {
+  #openSources(call: FetchCall, request: FetchRequest, partitions: readonly PartitionToServe[], gates: Gates): Sources {
     const sharedViews = new Set<string>();
     for (const route of gates.values())
-      if (route.is === 'open' && this.#isShared(call, route)) sharedViews.add(viewOf(route)!.name);
+      if (route.is === 'open' && this.#usesViewLogs(call, route)) sharedViews.add(viewOf(route)!.name);
     const shared: ViewPartition[] = [];
     const others: ClientPartition[] = [];
     let hasUnserved = false;
@@ -342,8 +357,8 @@ export class Fetches {
     return { others, read, sharedViews, hasUnserved };
   }
 
-  /** True if view logs are to serve the route. If they can't, and it has no other way, that is reported. */
-  #isShared(call: FetchCall, route: OpenRoute): boolean {
+  /** True if view logs serve this route. Warns if they can't and the view is private, since it has no other source. */
+  #usesViewLogs(call: FetchCall, route: OpenRoute): boolean {
     if (route.way === 'client') return false;
     const view = viewOf(route)!;
     const standing = this.#viewLogs!.standingOf(call, view, route.way === 'shared only');
@@ -356,11 +371,12 @@ export class Fetches {
   }
 
   /**
-   * Returns the routes as they are now. If the catalog is down, those that need it are left out, and their partitions
-   * are paused. A topic that has ever held a record is no view, so a known reader needs no catalog for its route. Nor
-   * does an ordinary view during `catalog.grace`.
+   * Returns the routes according to the current catalog. If the catalog is down, the routes that depend on it are left
+   * out, and their partitions are paused. Two kinds of route don't depend on the catalog:
+   * - An identified reader's route to a topic that has ever held a record, because a view's topic is always empty.
+   * - A route to an ordinary view during `catalog.grace`.
    */
-  async #confirm(
+  async #confirmRoutes(
     fetching: Fetching,
     awake: readonly PartitionToServe[],
     guessed: Gates,
@@ -368,12 +384,13 @@ export class Fetches {
   ): Promise<Confirmed> {
     const { call, filled, confirmed } = fetching;
     const { policies, grace, settings } = this.#options;
-    const names = topicsIn(awake.map(({ asked }) => asked));
+    const names = listTopics(awake.map(({ asked }) => asked));
     const { held } = this.#connectionOf(call).throttle;
-    // A reader without the right gets its error, also for a paused partition. A throttled view may have a new rate.
+    // Also confirm forbidden topics, whose error is due even for a paused partition, and throttled views, whose rate
+    // limit may have changed.
     for (const [name, route] of guessed) if (isForbidden(route) || held.has(name)) names.push(name);
-    const routes = this.#route(call, names);
-    // Without an answer of the broker nothing is sure, whoever the reader is.
+    const routes = this.#routeTopics(call, names);
+    // Until the broker has answered for a partition, every route needs the catalog, whoever the reader is.
     const isKnown = filled.size + answers.length > 0 && ['group', 'named'].includes(call.reader().is);
     const isSure = (name: string, proofs: ReadonlySet<string>): boolean => {
       const route = routes.get(name)!;
@@ -388,7 +405,7 @@ export class Fetches {
     let problem: Problem = CATALOG_AWAY;
     try {
       if (graced === undefined)
-        return { routes: this.#route(call, names, await policies.kafkaTopics(settings.stream, confirmed)) };
+        return { routes: this.#routeTopics(call, names, await policies.kafkaTopics(settings.stream, confirmed)) };
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) throw thrown;
       problem = thrown.problem;
@@ -396,7 +413,8 @@ export class Fetches {
     const left = new Map(routes);
     for (const [name, route] of routes) {
       const reader = route.is === 'open' ? route.reader : undefined;
-      // An error such as a change of leader proves nothing, so earlier replies count too.
+      // A reply with an error, such as a leader change, doesn't show that the topic has records. So use `filled`, which
+      // remembers earlier replies.
       if (isSure(name, filled) || (reader?.is === 'view' && graced?.filterOf(reader.view) !== undefined)) continue;
       left.delete(name);
       this.#warnings.problem(call, reader, (route.is === 'open' ? route.topic : route.why.topic) ?? name, problem);
@@ -409,7 +427,7 @@ export class Fetches {
     return { routes: left, graced };
   }
 
-  #route(call: FetchCall, names: readonly string[], confirmed?: KafkaTopics): Routes {
+  #routeTopics(call: FetchCall, names: readonly string[], confirmed?: KafkaTopics): Routes {
     const { policies, settings } = this.#options;
     const topics = confirmed ?? policies.lastKafkaTopics(settings.stream);
     const known = this.#connectionOf(call).lastGate.routesOf(names, topics);
@@ -419,7 +437,10 @@ export class Fetches {
     return routes;
   }
 
-  /** Returns the errors of the topics that are forbidden, or weren't asked for and still can't be. Most get none. */
+  /**
+   * Warns about each topic that is forbidden, or was closed both before and after the wait. Returns the Kafka error
+   * code of each such topic, which is undefined for most reasons.
+   */
   #reportClosed(call: FetchCall, guessed: Gates, routes: Gates): Map<string, number | undefined> {
     const errors = new Map<string, number | undefined>();
     for (const [name, route] of routes) {
@@ -449,20 +470,20 @@ export class Fetches {
   }
 }
 
-/** Names each topic once. PERF: the partitions of one topic mostly come together. */
-function topicsIn(partitions: readonly AskedPartition[]): string[] {
+/** Returns the distinct topics. PERF: the partitions of one topic are usually adjacent. */
+function listTopics(partitions: readonly AskedPartition[]): string[] {
   const names: string[] = [];
   for (const { topic } of partitions) if (names.length === 0 || topic !== names[names.length - 1]) names.push(topic);
   return names.length < 2 ? names : [...new Set(names)];
 }
 
-function hasNews(served: Served, reply: Gathered['reply']): boolean {
-  if (isRefused(reply)) return true;
+function hasRecordsOrNotice(served: Served, reply: Gathered['reply']): boolean {
+  if (isRefusedOrThrottled(reply)) return true;
   for (const one of served.values()) if (one.records.length > 0 || hasNotice(one)) return true;
   return false;
 }
 
-function isRefused(reply: Gathered['reply']): boolean {
+function isRefusedOrThrottled(reply: Gathered['reply']): boolean {
   return reply !== undefined && (reply.error !== KAFKA_ERRORS.none || reply.throttleMs > 0);
 }
 
@@ -472,10 +493,11 @@ function hasErrors(errors: Outcome['errors']): boolean {
 }
 
 /**
- * An answer counts only if it is from the topic that the confirmed route names, and came by a way that the gate still
- * allows. A new base can have the old one's name, and a view can be created again as a private or an ordinary one.
+ * Keeps an answer only if it is from the topic that the confirmed route names, and from a source that the gate still
+ * allows. During the wait, a base may have been recreated under the same name, or a view recreated as private or as
+ * ordinary.
  */
-function chunksOf(answers: readonly (ClientAnswer | ViewAnswer)[], before: Gates, after: Gates): Chunk[] {
+function keepAllowedAnswers(answers: readonly (ClientAnswer | ViewAnswer)[], before: Gates, after: Gates): Chunk[] {
   const chunks: Chunk[] = [];
   for (const answer of answers) {
     const { key, asked, sent, fetched } = answer;
@@ -497,8 +519,8 @@ function isStillAllowed({ asked, view }: ViewPartition, before: Gates, after: Ga
   return route.way === (before.get(asked.topic) as OpenRoute).way && viewOf(route)?.base_id === view.base_id;
 }
 
-/** A log's offsets too are only for those who may read it. */
-function stillAllowed(quiet: readonly QuietPartition[], before: Gates, after: Gates): QuietPartition[] {
+/** A quiet partition has no records, but its offsets too are only for readers that the gate still allows. */
+function keepAllowedQuiet(quiet: readonly QuietPartition[], before: Gates, after: Gates): QuietPartition[] {
   let topic: string | undefined;
   let isAllowed = false;
   return quiet.filter(({ partition }) => {
@@ -508,8 +530,8 @@ function stillAllowed(quiet: readonly QuietPartition[], before: Gates, after: Ga
   });
 }
 
-/** Java discards a reply that lacks one of the partitions that it asked for, so this has them all. */
-function topicsOf(readOn: ReadOn, { served, quiet, errors }: Outcome, needsOwnEnd: boolean): ReplyTopic[] {
+/** Lists every requested partition, because the Java client discards a reply that lacks one. */
+function buildReplyTopics(readOn: ReadOn, { served, quiet, errors }: Outcome, needsOwnEnd: boolean): ReplyTopic[] {
   const { request } = readOn;
   const markers = readOn.markersBeside(served);
   let [at, quietAt] = [0, 0];
@@ -520,7 +542,8 @@ function topicsOf(readOn: ReadOn, { served, quiet, errors }: Outcome, needsOwnEn
       ? quiet[quietAt++]!.offsets
       : (served.get(asked) ?? { index: asked.index, error: errors.get(asked.topic) });
     if (one.records?.length || one.error === KAFKA_ERRORS.topicForbidden) return one;
-    // Any other error is about the offset behind the marker. The client gets it once it is there.
+    // If an earlier step left a marker, any other error concerns the offset after that marker. Send the marker; the
+    // client gets the error when it fetches from that offset.
     return markers.get(asked) ?? (needsOwnEnd ? { ...one, highWatermark: asked.offset } : one);
   };
   return request.topics.map(({ name, id, partitions }) => ({ name, id, partitions: partitions.map(nextPartition) }));

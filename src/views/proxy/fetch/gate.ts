@@ -1,22 +1,23 @@
 /**
- * The one gate for access: when may this reader get bytes, and from where? A Fetch passes it before its wait and again
- * after it, and gets only what both answers allow. No other file of the fetch path knows that a view is private.
+ * The access check of a Fetch: may this reader get data of a topic, and from which source? A Fetch passes the gate
+ * before its wait and again after it, and gets only what both checks allow. No other file of the fetch path knows that
+ * a view is private.
  *
- * | The topic is      | and the broker says that the reader | Way                                                    |
- * |-------------------|-------------------------------------|--------------------------------------------------------|
- * | a private view    | may read the view                   | `shared only`, unless it is paused, deleted or unlisted |
- * | a private view    | may not, or doesn't say             | closed, whatever the view's state                      |
- * | an ordinary view  | may read the base                   | `shared or client`, unless it is paused or deleted     |
- * | an ordinary view  | may not, or wasn't asked            | `client`, where the broker gives its own answer        |
- * | any other topic   |                                     | `client`                                               |
+ * | The topic is     | and the broker says that the reader | Way                                                     |
+ * |------------------|-------------------------------------|---------------------------------------------------------|
+ * | a private view   | may read the view                   | `shared only`, unless it is paused, deleted or unlisted |
+ * | a private view   | may not, or doesn't say             | closed, whatever the view's state                       |
+ * | an ordinary view | may read the base                   | `shared or client`, unless it is paused or deleted      |
+ * | an ordinary view | may not, or wasn't asked            | `client`, where the broker gives its own answer         |
+ * | any other topic  |                                     | `client`                                                |
  *
- * `shared` is what Winnow's own login has fetched, and `client` is the reader's own connection to the broker.
- * A closed topic gets no records and no offsets. Unlisted means that the base isn't in `kafka.private_bases`.
+ * `shared` is what Winnow has fetched with its own login, and `client` is the reader's own connection to the broker. A
+ * closed topic gets no records and no offsets. Unlisted means that the base isn't in `kafka.private_bases`.
  *
- * The broker's word on a right is at most a second old, unless the reply tells nothing new (silence.ts). It is asked about
- * an ordinary view's base only if the view `mayShare`: before the wait, if `kafka.fetch_once` is on and Winnow's client can
- * fetch the base; after it, if view logs were read for the view. The first pass has the views as the catalog last gave
- * them, and the second has them confirmed.
+ * A reader's rights are cached for at most a second, or longer while its replies contain nothing new (silence.ts). The
+ * right on an ordinary view's base is checked only if `mayShare` is true. Before the wait, that means that
+ * `kafka.fetch_once` is on and Winnow's client can fetch the base. After the wait, it means that view logs were read
+ * for the view. The first check uses the cached catalog, and the second uses the confirmed catalog.
  */
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import type { ListenerSettings } from '../../../config/listener-settings.js';
@@ -45,13 +46,16 @@ export interface ClosedRoute {
 
 export type FetchRoute = OpenRoute | ClosedRoute;
 
-/** Both are by the client's name or id of the topic. */
+/** `Routes` and `Gates` are keyed by the topic name or id that the client sent. `Gates` are routes after the check. */
 export type Routes = ReadonlyMap<string, Route | ClosedRoute>;
 export type Gates = ReadonlyMap<string, FetchRoute>;
 
 type GateSettings = Pick<ListenerSettings, 'private_bases'>;
 
-/** `right` is the reader's on the topic that {@link guardOf} names, or undefined if nobody has asked. */
+/**
+ * Applies the table above to one route. `right` is the reader's right on the topic that {@link topicToAuthorize}
+ * returns, or undefined if the broker wasn't asked.
+ */
 export function gate(route: Route | ClosedRoute, right: ReadRight | undefined, settings: GateSettings): FetchRoute {
   if (route.is === 'closed') return route;
   const { is, reader, topic, source } = route;
@@ -66,19 +70,22 @@ export function gate(route: Route | ClosedRoute, right: ReadRight | undefined, s
   return { is, reader, topic, source, way: 'shared only' };
 }
 
-/** Returns the topic on which a reader needs Read to get shared records. An ordinary view has one only if it `mayShare`. */
-export function guardOf(view: StoredView, mayShare: (view: StoredView) => boolean): string | undefined {
+/**
+ * Returns the topic on which a reader needs the Read right to get shared records: a private view's own topic, or an
+ * ordinary view's base. Returns undefined for an ordinary view that isn't active or can't be shared.
+ */
+export function topicToAuthorize(view: StoredView, mayShare: (view: StoredView) => boolean): string | undefined {
   if (view.private) return view.name;
   return view.state === 'active' && mayShare(view) ? view.topic : undefined;
 }
 
 export interface Gated {
   readonly routes: Gates;
-  /** The ordinary views about whose bases the broker doesn't tell. */
+  /** The ordinary views for which the broker didn't report the reader's rights on the base. */
   readonly untold: readonly StoredView[];
 }
 
-/** Asks the broker for the rights that these routes need, on the reader's own connection, and lets each pass the gate. */
+/** Asks the broker, on the reader's own connection, for the rights that the routes need. Then checks each route. */
 export async function passGate(
   routes: Routes,
   call: Pick<FetchCall, 'mayRead'>,
@@ -89,7 +96,7 @@ export async function passGate(
   const guards = new Map<Route | ClosedRoute, string>();
   for (const route of routes.values()) {
     const view = viewOf(route);
-    const guard = view && guardOf(view, mayShare);
+    const guard = view && topicToAuthorize(view, mayShare);
     if (guard !== undefined) guards.set(route, guard);
   }
   const rights = guards.size === 0 ? undefined : await call.mayRead([...guards.values()], trustedMs);

@@ -7,7 +7,7 @@
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import type { KafkaTopics } from '../../../server/catalog/views/views.js';
 import type { FetchCall } from '../exchange.js';
-import { type Gates, guardOf, type Routes, viewOf } from './gate.js';
+import { type Gates, topicToAuthorize, type Routes, viewOf } from './gate.js';
 
 export class LastGate {
   #last: { readonly view: StoredView; readonly routes: Routes; readonly gates: Gates } | undefined;
@@ -34,7 +34,7 @@ export class LastGate {
     trustedMs: number,
   ): Gates | undefined {
     const last = this.#last;
-    const guard = last?.routes === routes ? guardOf(last.view, mayShare) : undefined;
+    const guard = last?.routes === routes ? topicToAuthorize(last.view, mayShare) : undefined;
     return guard !== undefined && call.knownRight(guard, trustedMs) === 'granted' ? last!.gates : undefined;
   }
 }

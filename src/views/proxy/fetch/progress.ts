@@ -29,7 +29,7 @@ interface RejectedRange {
   readonly leaderEpoch: number;
 }
 
-/** Those of one connection. */
+/** The rejected ranges that one connection remembers, at most one for each partition. */
 export class RejectedRanges {
   /** Every partition of a request must fit, or none would get on. */
   readonly #rejectedRanges = new RecentlyUsed<RejectedRange>(REQUEST_ITEMS_MAX, Infinity);
@@ -46,7 +46,10 @@ export class RejectedRanges {
     return range.next === asked.offset ? asked : { ...asked, offset: range.next, lastFetchedEpoch: -1 };
   }
 
-  /** Call it if the broker was asked ahead. Returns false if the client's next fetch must start at its position. `logEpoch` is that of a fetch cache. */
+  /**
+   * Call it if the broker was asked for a later offset than the client's. Returns false if the range no longer holds,
+   * so that the next fetch must start at the client's position. `logEpoch` is the leader epoch of a fetch cache.
+   */
   confirm(asked: AskedPartition, selection: Selection, { records }: FetchedPartition, logEpoch = -1): boolean {
     const range = this.#rejectedRanges.get(keyOf(asked))!;
     const batches = new FetchedBatches(records, []);

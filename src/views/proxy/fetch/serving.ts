@@ -1,15 +1,15 @@
 /**
- * Turns the partitions that a broker has sent into those that a client gets (docs/contract/kafka-progress.md).
+ * Turns the partitions that a broker has sent into the partitions that a client gets (docs/contract/kafka-progress.md).
  *
- * A partition that the broker hasn't answered for has the high watermark −1. librdkafka, and so `kcat -e`, would take
- * its own position there for the end.
+ * A partition that the broker hasn't answered for gets the high watermark −1. If it got the client's own position
+ * instead, librdkafka, and so `kcat -e`, would report the end of the partition.
  *
  * Invariants:
- * - The filter is looked up after the broker has answered. So a record that was written after a change of the filter is
- *   never judged by the old one, however long the broker waited for it. `catalog.grace` is the one exception.
- * - Records come only from a selection.
- * - A partition that can't be served is paused: it is left out of requests for a while. Otherwise the broker would
- *   answer at once with the same records, and the client would spin.
+ * - The filter is looked up after the broker has replied. So a record that was written after a change of the filter is
+ *   never judged by the old filter, however long the Fetch waited. `catalog.grace` is the one exception.
+ * - Records are served only through a `Selection`, which says whether the reader gets all records or filtered records.
+ * - A partition that can't be served is paused: it is left out of requests to the broker for a while. Otherwise the
+ *   broker would reply at once with the same records, and the client would spin.
  */
 import type { Problem } from '../../../core/error-codes.js';
 import { FILTERED_BYTES_MAX, PAUSE_MS, PAUSE_NAME_CHARS_KEPT, PAUSES_KEPT } from '../../../core/limits/fetch-limits.js';
@@ -41,9 +41,9 @@ import type { RejectedRanges } from './progress.js';
 import type { ReadOn } from './read-on.js';
 import type { OpenRoute } from './gate.js';
 
-/** One Fetch, with what its connection keeps from one to the next. */
+/** One Fetch, with the state that its connection keeps between Fetches. */
 export interface Fetching extends FetchStep {
-  /** Routes and filters share it, so it must not be called before the broker has answered. */
+  /** One catalog check, shared by the lookups of routes and filters. Don't call it before the broker has replied. */
   readonly confirmed: Confirmation;
   readonly watch: FetchWatch;
   readonly readOn: ReadOn;
@@ -65,7 +65,7 @@ export class FetchServing {
   readonly #selections: Selections;
   readonly #warnings: Warnings;
   readonly #departures: Departures;
-  /** By reader, then by partition and offset: when the pause ends. A client that seeks elsewhere is served at once. */
+  /** When each pause ends, by reader, then by offset and partition. A client that seeks elsewhere is served at once. */
   readonly #pauses = new RecentlyUsed<Map<string, number>>(PAUSES_KEPT, PAUSE_NAME_CHARS_KEPT);
 
   constructor(options: FilteringOptions, selections: Selections, warnings: Warnings) {
@@ -76,8 +76,8 @@ export class FetchServing {
   }
 
   /**
-   * Returns what the client gets for each partition. One that is missing gets neither records nor offsets. `graced`
-   * stands in for a catalog that is away.
+   * Returns what the client gets for each partition. A partition that isn't in the result gets neither records nor
+   * offsets. `graced` supplies the views' filters while the catalog is unreachable.
    */
   async serve(fetching: Fetching, answered: readonly Chunk[], graced?: GraceViews): Promise<Served> {
     const { request, turns, rejectedRanges, gaps, watch } = fetching;
@@ -85,19 +85,20 @@ export class FetchServing {
     if (answered.some(({ fetched }) => fetched.records.length > 0)) turns.noteRecords();
     const served: Served = new Map();
     const chunks: Chunk[] = [];
-    // A fetch cache has its base's id, so only its errors can come from another topic.
+    // Only answers from a fetch cache have a `leaderEpoch`. The cache fetches by topic id, so unless such an answer is
+    // an error, it can't be from another topic with the same name.
     const areSure = answered.every(
       ({ leaderEpoch, fetched }) => leaderEpoch !== undefined && fetched.error === KAFKA_ERRORS.none,
     );
     const sure = areSure
       ? answered
-      : await this.#withoutLost(fetching, await this.#withoutReplaced(fetching, answered));
+      : await this.#dropLostViews(fetching, await this.#dropReplacedBases(fetching, answered));
     for (const chunk of sure) {
       const { asked, fetched } = chunk;
       const hasFailed = fetched.error !== KAFKA_ERRORS.none;
       if (hasFailed) rejectedRanges.forget(asked);
       if (fetched.error === KAFKA_ERRORS.topicForbidden) noteForbidden(fetching.call, chunk.route);
-      // The client's own offset may well be in range.
+      // The error is about the later offset that the proxy asked for. The client's own offset may be in range.
       if (isAhead(chunk) && isOutOfRange(chunk)) continue;
       served.set(asked, withRecords(fetched, NO_BYTES));
       if (hasFailed ? isOutOfRange(chunk) : hasRecords(chunk) || isAhead(chunk)) chunks.push(chunk);
@@ -106,7 +107,7 @@ export class FetchServing {
     watch.noteStep('catalog');
     const selections = await this.#selections.ofFetched(routes, fetching.confirmed, graced);
     watch.noteStep('filtering');
-    const filters = await this.#filtersOf(fetching, chunks, selections);
+    const filters = await this.#planFilters(fetching, chunks, selections);
     const nowMs = this.#options.clock.nowMs();
     let selected: Selected[] = [];
     for (const chunk of chunks) {
@@ -130,13 +131,13 @@ export class FetchServing {
     if (jumps.some((jump) => jump !== undefined))
       selected = withJumps(selected, await Promise.all(jumps.map(async (jump) => jump)), served);
     if (selected.length === 0) return served;
-    for (const [route, records] of await this.#fill(fetching, selected, served))
+    for (const [route, records] of await this.#addRecords(fetching, selected, served))
       noteDelivered(fetching.call, route, selections.get(route)!, records);
     return served;
   }
 
-  /** Returns the filter that ready batches must have been made by, for each route that has some. */
-  async #filtersOf({ call }: Fetching, chunks: readonly Chunk[], selections: ReadonlyMap<ReaderOfTopic, Selection>) {
+  /** Returns the current filter of each route that has ready batches. Batches from any other filter aren't served. */
+  async #planFilters({ call }: Fetching, chunks: readonly Chunk[], selections: ReadonlyMap<ReaderOfTopic, Selection>) {
     const filters = new Map<OpenRoute, Awaited<ReturnType<FiltersFetches['plan']>>>();
     for (const { route, ready } of chunks) {
       const selection = ready === undefined || filters.has(route) ? undefined : selections.get(route);
@@ -146,7 +147,7 @@ export class FetchServing {
     return filters;
   }
 
-  /** Leaves a partition out of its reader's requests for a while, as long as those ask for `offset`. */
+  /** Pauses a partition for `PAUSE_MS`. The pause applies only to this reader's Fetches at `offset`. */
   pause(fetching: Fetching, { key, sent }: PartitionToServe, offset: number | bigint = sent.offset): void {
     fetching.turns.noteTurn(key);
     fetching.readOn.noteStopped(key);
@@ -157,7 +158,7 @@ export class FetchServing {
   }
 
   /** Returns a test of whether a partition is paused now, or undefined if none is. */
-  pausesOf(fetching: Pick<Fetching, 'call' | 'request'>): ((wanted: PartitionToServe) => boolean) | undefined {
+  createPauseTest(fetching: Pick<Fetching, 'call' | 'request'>): ((wanted: PartitionToServe) => boolean) | undefined {
     const pauses = this.#pauses.size === 0 ? undefined : this.#pauses.get(readerKeyOf(fetching));
     if (pauses === undefined) return undefined;
     const nowMs = this.#options.clock.nowMs();
@@ -167,10 +168,12 @@ export class FetchServing {
   }
 
   /**
-   * Withholds the views whose base is gone. An answer to the base's id, as a fetch cache's, is the base's own, unless it is
-   * an error. The reader of a private view can't ask for the base, but Winnow's client has done so just before any error.
+   * Drops and pauses the partitions of views whose base was deleted or recreated. Only errors and answers to a fetch by
+   * topic name need the check: a fetch by topic id, such as a fetch cache's, can't return another topic's records.
+   * Private views are skipped. Their readers can't look up the base, but Winnow's client does so before it passes on
+   * any error.
    */
-  async #withoutReplaced(fetching: Fetching, chunks: readonly Chunk[]): Promise<Chunk[]> {
+  async #dropReplacedBases(fetching: Fetching, chunks: readonly Chunk[]): Promise<Chunk[]> {
     const { call } = fetching;
     const replaced = new Map<OpenRoute, boolean>();
     for (const { route, fetched, leaderEpoch } of chunks) {
@@ -182,15 +185,15 @@ export class FetchServing {
     }
     for (const chunk of chunks) {
       if (!replaced.get(chunk.route)) continue;
-      // The view is broken, and the records that the broker may have are another topic's.
+      // Don't report a stall: the view is broken, and any records at the broker belong to another topic.
       fetching.watch.excuse(chunk.asked);
       this.pause(fetching, chunk);
     }
     return chunks.filter(({ route }) => !replaced.get(route));
   }
 
-  /** Withholds the empty topics of views that the catalog doesn't have. */
-  async #withoutLost(fetching: Fetching, chunks: Chunk[]): Promise<Chunk[]> {
+  /** Drops and pauses the partitions of lost views, whose empty topic exists although the catalog has no such view. */
+  async #dropLostViews(fetching: Fetching, chunks: Chunk[]): Promise<Chunk[]> {
     const doubted = chunks.filter(
       ({ route, fetched }) => route.reader.is !== 'view' && !fetching.filled.has(route.source) && mayMislead(fetched),
     );
@@ -202,13 +205,17 @@ export class FetchServing {
   }
 
   /** Puts records into `served`, and returns how many each topic has got. */
-  async #fill(fetching: Fetching, selected: readonly Selected[], served: Served): Promise<Map<OpenRoute, number>> {
+  async #addRecords(
+    fetching: Fetching,
+    selected: readonly Selected[],
+    served: Served,
+  ): Promise<Map<OpenRoute, number>> {
     const { call, request, turns, sizes, watch } = fetching;
     const { fetchFilter, metrics, clock, settings } = this.#options;
     const compression = compressionFor(call, settings);
     const weights = selected.reduce((sum, [chunk]) => sum + weightOf(chunk), 0);
     watch.noteStep('filtered memory');
-    const room = await roomFor(fetching, selected);
+    const room = await reserveReplyBytes(fetching, selected);
     watch.noteStep('filtering');
     const shareOf = (chunk: Chunk): number =>
       Math.max(Math.min(Math.floor(room * (weightOf(chunk) / weights)), chunk.asked.bytesMax), 0);
@@ -216,7 +223,7 @@ export class FetchServing {
     for (const [chunk, selection, jump] of selected) {
       if (selection.is === 'filtered') call.load?.noteFilter(chunk.route, selection.common.entry);
       if (selection.is === 'filtered' && chunk.ready === undefined && jump === undefined)
-        filterRequests.push(filterRequestOf(fetching, chunk, selection, shareOf(chunk), compression));
+        filterRequests.push(createFilterRequest(fetching, chunk, selection, shareOf(chunk), compression));
     }
     const marker = markerFor(call, request);
     const startedAtMs = clock.nowMs();
@@ -231,7 +238,7 @@ export class FetchServing {
       void delivered.set(route, (delivered.get(route) ?? 0) + records);
     const add = ({ key, asked }: Chunk, partition: FetchedPartition): boolean => {
       const { length } = partition.records;
-      // As with a broker, only the records that are served first may exceed the limits, so that the client moves on.
+      // As with a broker, only the first partition with records may exceed the limits, so that the client advances.
       if (bytesServed > 0 && length > Math.max(Math.min(asked.bytesMax, room - bytesServed), 0)) return false;
       turns.noteTurn(key);
       bytesServed += length;
@@ -241,7 +248,7 @@ export class FetchServing {
     for (const [chunk, selection, jump] of selected) {
       const { key, asked, fetched } = chunk;
       if (selection.is !== 'filtered') {
-        const records = cutTo(Math.min(asked.bytesMax, request.bytesMax), fetched.records);
+        const records = truncateBatches(Math.min(asked.bytesMax, request.bytesMax), fetched.records);
         if (!add(chunk, { ...fetched, records })) continue;
         metrics.fetches.recordUnfiltered(records.length);
         call.load?.noteUnfiltered(chunk.route, records.length);
@@ -250,7 +257,7 @@ export class FetchServing {
       }
       if (jump !== undefined) {
         if (add(chunk, withRecords(fetched, jump.filtered.records)))
-          this.#noteMove(fetching, chunk, selection, jump.filtered, jump.leaderEpoch);
+          this.#noteProgress(fetching, chunk, selection, jump.filtered, jump.leaderEpoch);
         continue;
       }
       const roomLeft = Math.min(asked.bytesMax, room - bytesServed);
@@ -261,16 +268,16 @@ export class FetchServing {
       if ('problem' in filtered) this.#withhold(fetching, chunk, filtered.problem);
       else if (add(chunk, withRecords(fetched, filtered.records))) {
         if (chunk.leaderEpoch === undefined) sizes.note(key, filtered, shareOf(chunk), tookMs, stepMs);
-        this.#noteMove(fetching, chunk, selection, filtered, chunk.leaderEpoch);
-        this.#notePass(fetching, chunk, selection, filtered);
+        this.#noteProgress(fetching, chunk, selection, filtered, chunk.leaderEpoch);
+        this.#noteFilterResult(fetching, chunk, selection, filtered);
         count(chunk, filtered.counts.matched);
       }
     }
     return delivered;
   }
 
-  /** For a pass and a jump alike. */
-  #noteMove(
+  /** Records how far the partition has advanced, whether by a filter pass or by a jump over a known gap. */
+  #noteProgress(
     fetching: Fetching,
     chunk: Chunk,
     selection: FilteredSelection,
@@ -288,7 +295,8 @@ export class FetchServing {
     this.#departures.note(fetching, chunk, selection, filtered);
   }
 
-  #notePass(fetching: Fetching, chunk: Chunk, selection: FilteredSelection, filtered: FilteredRecords): void {
+  /** Records a filter pass. Pauses the partition if the pass stopped at a record or has to wait for a schema. */
+  #noteFilterResult(fetching: Fetching, chunk: Chunk, selection: FilteredSelection, filtered: FilteredRecords): void {
     const { call, gaps, watch } = fetching;
     const { reader, topic } = chunk.route;
     const { index } = chunk.asked;
@@ -315,6 +323,7 @@ export class FetchServing {
     this.pause(fetching, chunk, filtered.lastOffset + 1);
   }
 
+  /** Serves no records of the partition because of `problem`: warns, and pauses the partition. */
   #withhold(fetching: Fetching, chunk: Chunk, problem: Problem): void {
     const { route, asked, sent } = chunk;
     if (fetching.call.disconnected.aborted) return;
@@ -336,8 +345,10 @@ function withJumps(selected: readonly Selected[], jumps: readonly (Jump | undefi
   });
 }
 
-/** Returns how many bytes of records the reply may have. Filtered ones need memory of their own, and wait for it. */
-async function roomFor({ call, request }: Fetching, selected: readonly Selected[]): Promise<number> {
+/**
+ * Returns how many bytes of records the reply may have. If any are filtered, waits until memory for them is reserved.
+ */
+async function reserveReplyBytes({ call, request }: Fetching, selected: readonly Selected[]): Promise<number> {
   if (selected.every(([, selection]) => selection.is === 'everything')) return request.bytesMax;
   const bytesAsked = selected.reduce(
     (sum, [{ asked, ready }]) => sum + Math.min(Math.max(asked.bytesMax, 0), ready?.bytes ?? Infinity),
@@ -348,15 +359,16 @@ async function roomFor({ call, request }: Fetching, selected: readonly Selected[
 }
 
 /**
- * Records can grow when they lose their compression, so partitions share the room by what the broker has sent. What it
- * sent beyond the client's limit doesn't count, or a partition with few matches would take the room of the others.
+ * Returns a partition's weight when the reply's bytes are divided among partitions. Records can grow when they are
+ * decompressed, so the weight is the size that the broker sent. It is capped at the client's limit for the partition,
+ * or a partition with few matches would crowd out the others.
  */
 function weightOf({ asked, fetched, ready }: Chunk): number {
   return Math.min(ready?.bytes ?? fetched.records.length, Math.max(asked.bytesMax, 1));
 }
 
-/** The broker may have been asked for more than `bytesMax`. Like a broker, this keeps the first batch in any case. */
-function cutTo(bytesMax: number, records: Uint8Array): Uint8Array {
+/** Cuts whole batches to `bytesMax`, as the broker may have been asked for more. Always keeps the first batch. */
+function truncateBatches(bytesMax: number, records: Uint8Array): Uint8Array {
   if (records.length <= bytesMax) return records;
   const batches = new FetchedBatches(records, []);
   let end = 0;
@@ -364,7 +376,7 @@ function cutTo(bytesMax: number, records: Uint8Array): Uint8Array {
   return end === 0 ? records : records.subarray(0, end);
 }
 
-function filterRequestOf(
+function createFilterRequest(
   { call, request }: Fetching,
   { asked, sent, fetched }: Chunk,
   { common: { stream, topic, entry }, stops }: FilteredSelection,
@@ -387,7 +399,10 @@ function filterRequestOf(
   };
 }
 
-/** Readers with one key share their pauses. An aborted record stops only those that read uncommitted ones. */
+/**
+ * Readers with the same key share their pauses. The key includes the isolation level, because a record of an aborted
+ * transaction can stop only read_uncommitted readers.
+ */
 function readerKeyOf({ call, request }: Pick<Fetching, 'call' | 'request'>): string {
   return JSON.stringify([call.reader(), request.isCommitted]);
 }
@@ -400,7 +415,7 @@ function hasRecords({ fetched, ready }: Chunk): boolean {
   return fetched.records.length > 0 || ready !== undefined;
 }
 
-/** True if the broker was asked behind a range of rejected records. */
+/** True if the proxy fetched from a later offset than the client's, to skip records that it knows are rejected. */
 function isAhead({ asked, sent }: PartitionToServe): boolean {
   return sent.offset !== asked.offset;
 }

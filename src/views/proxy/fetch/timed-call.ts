@@ -1,4 +1,4 @@
-/** The waits of one fetch: for the broker or a fetch cache, and in their place. The rest of its time is what the listener adds. */
+/** Times one Fetch, so that waiting for the broker or a fetch cache isn't counted as latency that the proxy adds. */
 import { setTimeout } from 'node:timers/promises';
 import type { Clock } from '../../../core/clock.js';
 import { PAUSE_MS } from '../../../core/limits/fetch-limits.js';

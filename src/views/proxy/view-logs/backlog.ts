@@ -17,7 +17,7 @@ import type { Clock } from '../../../core/clock.js';
 import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
-import { type FetchCache, type CacheReader, wake } from './fetch-cache.js';
+import { type FetchCache, type CacheReader, wakeFetches } from './fetch-cache.js';
 import {
   CATCH_UP_FETCHES,
   CATCH_UP_TURN_MS,
@@ -105,11 +105,11 @@ export class Backlog {
   ): Promise<void> {
     const caches = wanted.map(({ cache }) => cache);
     const filled = this.#filling.fillBacklog(fetchedRanges, before);
-    wake(caches);
+    wakeFetches(caches);
     await filled;
     const nowMs = this.#clock.nowMs();
     for (const cache of caches) for (const reader of cache.readers) reader.askForMore(nowMs);
-    wake(caches);
+    wakeFetches(caches);
     if (block !== undefined) this.#memory.release(block);
   }
 

@@ -1,14 +1,14 @@
 /**
- * One partition of a base, as one broker gave it under one leader epoch: its offsets, the batches that were fetched
- * lately, and the view logs that are made of them.
+ * Caches one partition of a base topic, as one broker returned it under one leader epoch: the partition's offsets, the
+ * recently fetched batches, and the view logs that were filtered from those batches.
  *
- * For example, its fetched ranges may cover 0 to 40 and 80 to 120, and its tail may be at 120. Rounds then fetch from 120 on,
- * and the backlog fetches from 40 for a reader that has come that far.
+ * For example, the fetched ranges may cover the offsets 0 to 40 and 80 to 120, with the tail at 120. Rounds (rounds.ts)
+ * then fetch from 120 on, and the backlog (backlog.ts) fetches from 40 once a reader has come that far.
  *
  * Invariants:
- * - Its fetched ranges ascend, and don't overlap.
- * - A log that serves both isolation levels has shown no transaction.
- * - A log that has ended gets no further batches. So no reader ever takes results from two histories of a partition.
+ * - The fetched ranges are sorted by offset, and don't overlap.
+ * - A cache serves both isolation levels only while the partition has shown no transaction.
+ * - A closed cache gets no further batches. So no reader mixes results from before and after a log truncation.
  */
 import { readableEnd } from '../../../connectors/kafka/client/fetch-ends.js';
 import { FetchPace } from '../../../connectors/kafka/client/fetch-pace.js';
@@ -22,51 +22,54 @@ import type { Block } from './batch-memory.js';
 import { FETCHED_RANGES_AHEAD } from './limits.js';
 import { ViewLog } from './view-log.js';
 
-/** The readers that a log serves. */
+/** The isolation levels of the readers that a cache serves. */
 export type Isolation = 'both' | 'committed' | 'uncommitted';
 
-/** The batches of one answer, for the offsets from `from` up to `next`. */
+/** The batches of one broker reply, for the offsets from `from` up to but not including `next`. */
 export interface FetchedRange {
   readonly from: number;
   readonly next: number;
   readonly batches: FetchedBatches;
-  /** The same as the broker sent them, for a reader's own pass. A broken batch is still among them. */
+  /** The batches as the broker sent them, for a reader's own pass. Unlike `batches`, this includes a broken batch. */
   readonly records: FetchedPartition['records'];
   readonly aborted: FetchedPartition['aborted'];
   readonly block: Block;
 }
 
-/** A Fetch that sleeps, or the last one of a reader. */
-export interface Sleeper {
-  /** Call it when a log has changed. */
-  look(): void;
+/** A Fetch that is waiting for records. Between two Fetches of a reader, this is its last Fetch. */
+export interface WaitingFetch {
+  /** Checks whether the Fetch can be answered now. Call it when a cache has changed. */
+  checkIfDue(): void;
 }
 
-/** What those who fill a log have to know of a reader. `FetchPosition` is one. */
+/** What rounds, backlogs and filter passes need to know about a reader. `FetchPosition` implements it. */
 export interface CacheReader {
-  /** Undefined until its filter is known. */
+  /** The view log that the reader reads. Undefined until the reader's filter is known. */
   readonly view: ViewLog | undefined;
-  readonly sleeper: Sleeper;
-  /** The same for all partitions of its view. It tells the fetched bytes that wait for a pass there. */
+  readonly waitingFetch: WaitingFetch;
+  /** Shared by the reader's partitions of one view. `bytesAhead` sums their fetched but not yet filtered bytes. */
   readonly owner: { readonly viewName: string; bytesAhead(nowMs: number): number };
-  /** The first offset that it wants a pass for. Undefined if it has enough for now, or has met something unusual. */
+  /** The first offset that needs filtering. Undefined if the reader has enough results, or is at an `unusual` range. */
   readonly unjudged: number | undefined;
-  /** The offset at which it waits for batches, to run a pass of its own. */
+  /** The offset at which the reader needs the base's batches, to run its own filter pass. */
   readonly ownPassAt: number | undefined;
-  /** The most to fetch for it at once while it is behind. It is 0 until a reader that has just come asks again. */
+  /**
+   * The most bytes to fetch at once while the reader is behind. For a reader that hasn't advanced since it started or
+   * sought, this is 0 between its Fetches.
+   */
   readonly windowBytes: number;
-  /** True if the rounds have brought it as far as it is. */
+  /** True if the reader's offset is in the part of the partition that rounds have fetched, so it isn't in a backlog. */
   readonly isLive: boolean;
-  /** False if it has sent no Fetch lately. It then goes along with others, but nothing is done only for it. */
+  /** False if the reader has sent no Fetch lately. It still joins other readers' passes, but causes no work itself. */
   isActive(nowMs: number): boolean;
-  /** Has that fetched and filtered which it needs next. */
+  /** Requests the fetching and filtering of the records that the reader needs next. */
   askForMore(nowMs: number): void;
-  /** Called when the log has ended, or the reader has been away for long. */
+  /** Detaches the reader. Called when the cache is closed, or the reader has sent no Fetch for a long time. */
   leave(): void;
   isAwaySince(thanMs: number): boolean;
 }
 
-/** Where rounds began to fetch a log, and what they fetch next. */
+/** `from` is the offset at which rounds began to fetch the partition, and `next` is the offset that they fetch next. */
 interface Tail {
   readonly from: number;
   readonly next: number;
@@ -80,7 +83,10 @@ export class FetchCache {
   readonly leaderEpoch: number;
   readonly isolation: Isolation;
   readonly pace = new FetchPace();
-  /** When it last got batches, or was the first to get none. New records at its end mustn't cost its backlog a turn. */
+  /**
+   * When a round and a backlog last gave the cache its turn: it got batches, or was the first in the request to get
+   * none. The times are separate so that new records at the end don't cost the backlog a turn.
+   */
   readonly turnsAtMs = { round: -Infinity, backlog: -Infinity };
   readonly #readers = new Set<CacheReader>();
   #views: ViewLog[] = [];
@@ -104,7 +110,7 @@ export class FetchCache {
     return this.#readers;
   }
 
-  /** By their filters' serial numbers, so that passes with the same filters list them alike. */
+  /** Sorted by filter serial number, so that passes with the same filters list them in the same order. */
   get views(): readonly ViewLog[] {
     return this.#views;
   }
@@ -124,22 +130,22 @@ export class FetchCache {
     return this.#end;
   }
 
-  /** No fetched range has had an aborted transaction from this offset on. */
+  /** No fetched range from this offset on has contained an aborted transaction. */
   get abortedEnd(): number {
     return this.#abortedEnd;
   }
 
-  /** When the broker last answered for it. */
+  /** When the broker last answered for this partition. */
   get answeredAtMs(): number {
     return this.#answeredAtMs;
   }
 
-  /** Undefined while rounds leave this log out. */
+  /** Undefined while rounds don't fetch this partition. */
   get tail(): Tail | undefined {
     return this.#tail;
   }
 
-  /** From here on, only rounds fetch. */
+  /** The offset at which backlogs stop fetching. From there on, only rounds fetch. */
   get backlogEnd(): number {
     return this.#tail?.next ?? this.#end;
   }
@@ -148,12 +154,15 @@ export class FetchCache {
     return this.#hasEnded;
   }
 
-  /** Takes the offsets of an answer that is neither an error nor blank. Answers on two connections can overtake each other. */
+  /**
+   * Updates the offsets from a broker's answer that is neither an error nor blank. `next` is the offset after the
+   * answer's batches, if any. Offsets never decrease, because replies on two connections can arrive out of order.
+   */
   noteAnswer(answer: FetchedPartition, next: number, nowMs: number): void {
     this.#answeredAtMs = nowMs;
     if (next <= 0 && this.#offsets !== undefined && hasSameOffsets(answer, this.#offsets)) return;
     const before = this.#offsets ?? answer;
-    // A broker reads its offsets first, so its batches can go further.
+    // A broker reads its offsets before its batches, so the batches can reach beyond the reported offsets.
     const reached = BigInt(next);
     const highWatermark = highest(answer.highWatermark, before.highWatermark, reached);
     const stable = highest(
@@ -180,7 +189,7 @@ export class FetchCache {
     this.turnsAtMs[isRound ? 'round' : 'backlog'] = nowMs;
   }
 
-  /** Rounds fetch it from `next` on. */
+  /** Makes rounds fetch the partition from `next` on. */
   setTail(next: number): void {
     if (next !== this.#tail?.next) this.#tail = { from: this.#tail?.from ?? next, next };
   }
@@ -197,7 +206,7 @@ export class FetchCache {
     this.#readers.delete(reader);
   }
 
-  viewLogOf(filter: PlannedFilter, compression: Compression, memory: ResultMemory): ViewLog {
+  openViewLog(filter: PlannedFilter, compression: Compression, memory: ResultMemory): ViewLog {
     let view = this.#views.find((one) => one.filter === filter && one.compression === compression);
     if (view !== undefined) return view;
     view = new ViewLog(filter, compression, memory);
@@ -211,12 +220,15 @@ export class FetchCache {
     return fetchedRange !== undefined && offset < fetchedRange.next ? fetchedRange : undefined;
   }
 
-  /** Where the next fetched range behind this offset begins. */
-  nextFrom(offset: number): number {
+  /** Returns the start of the first fetched range that begins after `offset`, or Infinity. */
+  nextRangeStart(offset: number): number {
     return this.#fetchedRanges[this.#indexAfter(offset)]?.from ?? Infinity;
   }
 
-  /** Returns the first offset from `offset` on that has no fetched range, or undefined if that is more than `rangesMax` away. */
+  /**
+   * Returns the first uncached offset from `offset` on. Returns undefined if `rangesMax` ranges are cached from there
+   * and end before `backlogEnd`: enough has then been fetched ahead.
+   */
   firstMissing(offset: number, rangesMax: number = FETCHED_RANGES_AHEAD): number | undefined {
     let next = offset;
     for (let count = 0; count < rangesMax; count++) {
@@ -227,8 +239,11 @@ export class FetchCache {
     return next >= this.backlogEnd ? next : undefined;
   }
 
-  /** Guesses the bytes from this offset to the next fetched range, by the size of that fetched range's records. A batch can span both. */
-  gapBytes(offset: number): number {
+  /**
+   * Estimates the bytes from `offset` to the next fetched range, from that range's bytes per offset. Adds one batch,
+   * because a batch can span the boundary. Returns Infinity if there is no range to estimate from.
+   */
+  estimateGapBytes(offset: number): number {
     const fetchedRange = this.#fetchedRanges[this.#indexAfter(offset)];
     if (fetchedRange === undefined || fetchedRange.batches.isBroken) return Infinity;
     const { from, next, batches } = fetchedRange;
@@ -250,25 +265,25 @@ export class FetchCache {
     else this.#fetchedRanges.splice(index, 1);
   }
 
-  /** Lets go of the readers that have been away since `readersThanMs`, and of the results that nobody has come to. */
+  /** Detaches readers with no Fetch since `readersThanMs`, and drops unclaimed results from before `resultsThanMs`. */
   sweep(readersThanMs: number, resultsThanMs: number): void {
     for (const reader of this.#readers) if (reader.isAwaySince(readersThanMs)) reader.leave();
     this.#views = this.#views.filter((view) => !view.sweep(resultsThanMs));
   }
 
-  /** Drops its results. Its readers ask the broker again, each with its own epoch and offset. */
+  /** Drops all results and detaches all readers. The broker then checks each reader's offset and epoch again. */
   close(): void {
     this.#hasEnded = true;
     this.#tail = undefined;
-    const sleepers = sleepersOf([this]);
+    const waitingFetches = listWaitingFetches([this]);
     for (const reader of this.#readers) reader.leave();
     for (const view of this.#views.splice(0)) view.clear();
-    for (const sleeper of sleepers) sleeper.look();
+    for (const waitingFetch of waitingFetches) waitingFetch.checkIfDue();
   }
 
   #indexAfter(offset: number): number {
     const fetchedRanges = this.#fetchedRanges;
-    // PERF: most questions are about the end.
+    // PERF: most lookups are for the last range.
     if (fetchedRanges.length === 0 || fetchedRanges[fetchedRanges.length - 1]!.from <= offset)
       return fetchedRanges.length;
     let low = 0;
@@ -281,15 +296,15 @@ export class FetchCache {
   }
 }
 
-/** Calls each Fetch that reads these logs once. */
-export function wake(caches: Iterable<FetchCache>): void {
-  for (const sleeper of sleepersOf(caches)) sleeper.look();
+/** Makes each Fetch that reads any of these caches check, once, whether it can be answered. */
+export function wakeFetches(caches: Iterable<FetchCache>): void {
+  for (const waitingFetch of listWaitingFetches(caches)) waitingFetch.checkIfDue();
 }
 
-function sleepersOf(caches: Iterable<FetchCache>): Set<Sleeper> {
-  const sleepers = new Set<Sleeper>();
-  for (const cache of caches) for (const { sleeper } of cache.readers) sleepers.add(sleeper);
-  return sleepers;
+function listWaitingFetches(caches: Iterable<FetchCache>): Set<WaitingFetch> {
+  const waitingFetches = new Set<WaitingFetch>();
+  for (const cache of caches) for (const { waitingFetch } of cache.readers) waitingFetches.add(waitingFetch);
+  return waitingFetches;
 }
 
 function hasSameOffsets(one: FetchedPartition, other: FetchedPartition): boolean {

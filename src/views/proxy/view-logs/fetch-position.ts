@@ -16,7 +16,7 @@ import type { PlannedFilter } from '../passes/planned-filters.js';
 import type { ResultMemory } from '../passes/result-memory.js';
 import type { Base } from './base.js';
 import type { BrokerLogs } from './broker-logs.js';
-import type { FetchCache, CacheReader, Sleeper } from './fetch-cache.js';
+import type { FetchCache, CacheReader, WaitingFetch } from './fetch-cache.js';
 import { FIRST_WINDOW_BYTES, LOG_TRUSTED_MS, OWN_FETCH_BYTES, READER_ACTIVE_MS, WINDOW_GROWTH } from './limits.js';
 import type { FetchReply } from './broker-client.js';
 import type { ViewLog, ViewLogReader } from './view-log.js';
@@ -29,7 +29,7 @@ export type PositionState =
   | { readonly is: 'outdated' };
 
 /** The Fetch that named a position last. */
-export interface PositionFetch extends Sleeper {
+export interface PositionFetch extends WaitingFetch {
   /** Infinity while it lasts. */
   readonly endedAtMs: number;
 }
@@ -94,7 +94,7 @@ export class FetchPosition implements CacheReader, ViewLogReader {
     return this.#asked;
   }
 
-  get sleeper(): Sleeper {
+  get waitingFetch(): WaitingFetch {
     return this.#fetch;
   }
 
@@ -229,7 +229,7 @@ export class FetchPosition implements CacheReader, ViewLogReader {
     const { filter, compression, memory } = this.owner;
     if (this.#state.is !== 'reading' || filter === undefined) return this.askForMore(nowMs);
     this.#view?.removeReader(this);
-    this.#view = this.#state.cache.viewLogOf(filter, compression, memory);
+    this.#view = this.#state.cache.openViewLog(filter, compression, memory);
     this.#view.addReader(this);
     this.#unfitAt = -1;
     this.recount();

@@ -14,7 +14,7 @@ import type { TopicPrograms } from '../passes/topic-programs.js';
 import { Unjudged } from '../passes/unjudged.js';
 import type { PassOutcome, ViewPass } from '../passes/view-passes.js';
 import type { BatchMemory } from './batch-memory.js';
-import { type FetchCache, type FetchedRange, wake } from './fetch-cache.js';
+import { type FetchCache, type FetchedRange, wakeFetches } from './fetch-cache.js';
 import { OWN_FETCH_BYTES, PART_BYTES, TASK_BYTES_MIN, TASK_PASSES_MAX } from './limits.js';
 import { FilteredRange, type ViewLog } from './view-log.js';
 
@@ -65,7 +65,7 @@ export class Filling {
     for (const cache of fetchedRanges.keys()) this.#unwoken.add(cache);
     await this.#fill(fetchedRanges, this.#live);
     // A cache has no pass if its readers have no filter yet, or run passes of their own.
-    wake([...fetchedRanges.keys()].filter((cache) => this.#unwoken.delete(cache)));
+    wakeFetches([...fetchedRanges.keys()].filter((cache) => this.#unwoken.delete(cache)));
   }
 
   /** The same for a backlog. It begins once the fetched ranges `before` these are done. */
@@ -219,7 +219,7 @@ export class Filling {
       bytesLeft === 0 || this.#options.fetchFilter.costly.hasGivenUp(filter, where);
     if (members.some(({ view }) => isUnusual(view))) {
       for (const { view, reserved } of members) view.settle(reserved, undefined, isUnusual(view), nowMs);
-      wake([cache]);
+      wakeFetches([cache]);
       return 'unusual';
     }
     this.#memory.hold(fetchedRange.block);
@@ -273,7 +273,7 @@ export class Filling {
     fetchFilter.memory.shrink();
     if (!lane.isLive) for (const cache of caches) for (const reader of cache.readers) reader.askForMore(nowMs);
     // A reader that needs a pass of its own holds the fetched range from here on.
-    wake(caches);
+    wakeFetches(caches);
     for (const { fetchedRange } of passes) this.#memory.release(fetchedRange.block);
   }
 }
@@ -334,6 +334,7 @@ function partBytesOf(fetchedRanges: ReadonlyMap<FetchCache, FetchedRange>, worke
 
 function hasOneReader(caches: Iterable<FetchCache>): boolean {
   let only: unknown;
-  for (const cache of caches) for (const { sleeper } of cache.readers) if (sleeper !== (only ??= sleeper)) return false;
+  for (const cache of caches)
+    for (const { waitingFetch } of cache.readers) if (waitingFetch !== (only ??= waitingFetch)) return false;
   return true;
 }

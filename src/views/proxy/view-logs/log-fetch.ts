@@ -1,4 +1,4 @@
-/** Sends one Fetch for fetch caches of any bases of one broker, and turns its batches into fetched ranges of those caches. */
+/** Sends one Fetch for any fetch caches of one broker, and adds the reply's batches to them as fetched ranges. */
 import type { Clock } from '../../../core/clock.js';
 import { isBlank, readableEnd } from '../../../connectors/kafka/client/fetch-ends.js';
 import { REMOTE_WAIT, STORAGE_WAIT } from '../../../connectors/kafka/client/fetch-pace.js';
@@ -78,7 +78,7 @@ export class LogFetcher {
       const { index, leaderEpoch } = cache;
       const shareBytes = Math.min(Math.max(Math.floor(bytesMax * share), OWN_PARTITION_BYTES), bytesMax);
       // What reaches into the next fetched range is thrown away.
-      const bytes = Math.min(shareBytes, windowBytes, GAP_MARGIN * cache.gapBytes(from), cache.pace.bytesMax);
+      const bytes = Math.min(shareBytes, windowBytes, GAP_MARGIN * cache.estimateGapBytes(from), cache.pace.bytesMax);
       return { topic: isByName ? base.topic : base.id, index, leaderEpoch, offset: BigInt(from), bytesMax: bytes };
     });
     const fetchedRanges = new Map<FetchCache, FetchedRange>();
@@ -126,7 +126,7 @@ export class LogFetcher {
     }
     if (isBlank(answer) || answer.preferredReplica >= 0) return undefined;
     base.noteSuccess();
-    const limit = Math.min(cache.nextFrom(from), (!isRound && cache.tail?.next) || Infinity);
+    const limit = Math.min(cache.nextRangeStart(from), (!isRound && cache.tail?.next) || Infinity);
     const aborted = this.#isCommitted ? answer.aborted : NONE_ABORTED;
     const batches = answer.records.length === 0 ? undefined : new FetchedBatches(answer.records, aborted, limit);
     base.noteTransactions(answer, batches);

@@ -1,28 +1,30 @@
 /**
- * Follows the ends of all bases of one broker, for one isolation level. A *round* is one Fetch for all their tails, at
- * which the broker may wait, and the passes over what it brings.
+ * Fetches the new records of all base topics at one broker, for one isolation level. A *round* is one long-polling
+ * Fetch for the ends of all their partitions, followed by the filter passes over the reply.
  *
- * For example, 50 bases of 6 partitions take one Fetch of 300 partitions. If 40 have news, one task has 40 passes.
+ * For example, 50 bases of 6 partitions take one Fetch of 300 partitions. If 40 partitions have new records, one worker
+ * task runs 40 passes.
  *
  * Invariants:
- * - A log is left out once no reader has come to its end for a while, or a round hasn't emptied it. It is then a backlog.
- * - The number of connections doesn't depend on the bases.
+ * - A fetch cache leaves the rounds if no reader has reached its end for `TAIL_IDLE_MS`, or if a round couldn't fetch
+ *   all of its new records. A backlog (backlog.ts) then fetches for its readers.
+ * - The number of broker connections doesn't depend on the number of bases.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { FilteringOptions } from '../fetch-options.js';
 import type { Base } from './base.js';
 import type { BatchMemory } from './batch-memory.js';
 import type { Filling } from './filling.js';
-import { type FetchCache, type FetchedRange, wake } from './fetch-cache.js';
+import { type FetchCache, type FetchedRange, wakeFetches } from './fetch-cache.js';
 import { CROWD_READERS_MIN, ROUND_CONNECTIONS, TAIL_IDLE_MS } from './limits.js';
 import type { LogFetcher, WantedCache } from './log-fetch.js';
 import { RoundRest, type RoundSize } from './round-rest.js';
 
 interface Followed {
   readonly base: Base;
-  /** When a reader last came to the end. */
+  /** When a reader last reached the end of the partition. */
   awaitedAtMs: number;
-  /** True while a round has it. */
+  /** True while a round is fetching or filtering the partition. */
   isBusy: boolean;
 }
 
@@ -32,13 +34,16 @@ export class Rounds {
   readonly #memory: BatchMemory;
   readonly #options: FilteringOptions;
   readonly #followed = new Map<FetchCache, Followed>();
-  /** The connections that are free, and how many of the others are resting, or have their answer filtered. */
+  /** The numbers of the unused connections. The next two fields count those that wait for a round, or for filtering. */
   readonly #free = Array.from({ length: ROUND_CONNECTIONS }, (_, at) => ROUND_CONNECTIONS - at);
   #resting = 0;
   #filtering = 0;
   readonly #rest = new RoundRest();
   #dueAtMs = -Infinity;
-  /** The partitions of each connection that got matches since the last round. One that never pauses counts once. */
+  /**
+   * For each client connection that got matches since the last round, the number of partitions in its Fetch. A
+   * connection that got several replies counts once.
+   */
   readonly #replied = new Map<object, number>();
   /** The catalog's views, as the last round saw them. */
   #topics: unknown;
@@ -50,22 +55,22 @@ export class Rounds {
     this.#options = options;
   }
 
-  /** Has the rounds fetch the end of a log, for some time from now. */
+  /** Includes the cache in the rounds for at least `TAIL_IDLE_MS`, and starts a round if none is about to start. */
   follow(base: Base, cache: FetchCache, nowMs: number): void {
     const followed = this.#followed.get(cache);
     if (followed === undefined) this.#followed.set(cache, { base, awaitedAtMs: nowMs, isBusy: false });
     else followed.awaitedAtMs = nowMs;
     if (cache.tail !== undefined) return;
     cache.setTail(cache.end);
-    if (this.#resting === 0 && this.#free.length > 0) void this.#loop(this.#free.pop()!);
+    if (this.#resting === 0 && this.#free.length > 0) void this.#runRounds(this.#free.pop()!);
   }
 
   noteReply(connection: object, partitions: number): void {
-    // Only a round empties the list, and none runs while all readers are behind.
+    // Only a round clears `#replied`, and no round runs while all readers are behind. The map would then only grow.
     if (this.#followed.size > 0) this.#replied.set(connection, partitions);
   }
 
-  async #loop(connection: number): Promise<void> {
+  async #runRounds(connection: number): Promise<void> {
     const { clock } = this.#options;
     const { brokerClient } = this.#fetcher;
     for (;;) {
@@ -75,28 +80,28 @@ export class Rounds {
       if (brokerClient.isThrottled) await this.#fetcher.ready(`end ${connection}`);
       await this.#memory.reserve(0);
       this.#resting -= 1;
-      const wanted = this.#takeTails();
+      const wanted = this.#claimTails();
       if (wanted.length === 0) break;
-      await this.#round(wanted, connection);
-      // The other connection is about to ask again, and takes these logs along.
+      await this.#runRound(wanted, connection);
+      // The other connection is about to start a round, which will include these caches.
       if (this.#resting + this.#filtering > 0) break;
     }
     this.#free.push(connection);
   }
 
-  async #round(wanted: readonly WantedCache[], connection: number): Promise<void> {
+  async #runRound(wanted: readonly WantedCache[], connection: number): Promise<void> {
     const { clock } = this.#options;
-    const size = this.#takeSize(wanted.length);
-    this.#beginRest(size);
+    const size = this.#takeRoundSize(wanted.length);
+    this.#scheduleNextRound(size);
     const { block, fetchedRanges } = await this.#fetcher.fetch(wanted, `end ${connection}`, true);
-    // An empty answer has had its rest at the broker.
+    // After an empty reply the delay isn't restarted, because the Fetch has already waited at the broker.
     if (fetchedRanges.size > 0) {
-      this.#rest.noteTraffic(offsetsIn(fetchedRanges.values()), size.replies);
-      this.#beginRest({ ...size, crowdReaders: crowdReadersOf(fetchedRanges.keys()) });
+      this.#rest.noteTraffic(countOffsets(fetchedRanges.values()), size.replies);
+      this.#scheduleNextRound({ ...size, crowdReaders: countCrowdReaders(fetchedRanges.keys()) });
       this.#filtering += 1;
       await this.#filling.fillRound(fetchedRanges);
       this.#filtering -= 1;
-      void this.#watchCatalog();
+      void this.#wakeIfCatalogChanged();
     }
     const behind: FetchCache[] = [];
     for (const { cache } of wanted) {
@@ -104,12 +109,12 @@ export class Rounds {
       if (cache.tail === undefined) behind.push(cache);
     }
     askForMore(behind, clock.nowMs());
-    wake(behind);
+    wakeFetches(behind);
     if (block !== undefined) this.#memory.release(block);
   }
 
-  /** Returns the size of a round that fetches so many partitions, by the replies since the last one. */
-  #takeSize(fetched: number): RoundSize {
+  /** Returns the size of a round of `fetched` partitions, including the client replies since the last round. */
+  #takeRoundSize(fetched: number): RoundSize {
     const replies = this.#replied.size;
     let partitions = fetched;
     for (const count of this.#replied.values()) partitions += count;
@@ -117,27 +122,31 @@ export class Rounds {
     return { replies, partitions, crowdReaders: 0 };
   }
 
-  #beginRest(size: RoundSize): void {
+  #scheduleNextRound(size: RoundSize): void {
     const { clock, settings } = this.#options;
     this.#dueAtMs = clock.nowMs() + this.#rest.msAfter(size, settings.tail_interval);
   }
 
-  /** A reader that sleeps must learn that its filter has changed. If the catalog is down, its own Fetch reports that. */
-  async #watchCatalog(): Promise<void> {
+  /**
+   * Wakes the waiting Fetches if the views have changed, so that they look up their filters again. A catalog failure is
+   * ignored here, because each reader's own Fetch reports it.
+   */
+  async #wakeIfCatalogChanged(): Promise<void> {
     const { policies, settings } = this.#options;
     const topics = await policies.kafkaTopics(settings.stream).catch(() => undefined);
     if (topics === this.#topics) return;
     this.#topics = topics;
-    wake(this.#followed.keys());
+    wakeFetches(this.#followed.keys());
   }
 
-  #takeTails(): WantedCache[] {
+  /** Returns the caches for the next round, and marks them as busy. Stops following caches that no reader waits for. */
+  #claimTails(): WantedCache[] {
     const nowMs = this.#options.clock.nowMs();
     const wanted: WantedCache[] = [];
     for (const [cache, followed] of this.#followed) {
       if (followed.isBusy) continue;
       if (cache.tail !== undefined && nowMs - followed.awaitedAtMs > TAIL_IDLE_MS) {
-        // A reader that still waits for the end says so now.
+        // A reader that still waits at the end calls `follow` here, which updates `awaitedAtMs`.
         askForMore([cache], nowMs);
         if (followed.awaitedAtMs < nowMs) cache.endTail();
       }
@@ -148,20 +157,20 @@ export class Rounds {
       followed.isBusy = true;
       wanted.push({ base: followed.base, cache, from: cache.tail.next });
     }
-    // A throttled connection asks for less, and the same logs must not always be the ones that get it.
+    // Over its quota, the client fetches less. The caches that have waited longest go first, so that none starves.
     if (this.#fetcher.brokerClient.budget.isOverdrawn)
       wanted.sort((one, other) => one.cache.turnsAtMs.round - other.cache.turnsAtMs.round || 0);
     return wanted;
   }
 }
 
-function offsetsIn(fetchedRanges: Iterable<FetchedRange>): number {
+function countOffsets(fetchedRanges: Iterable<FetchedRange>): number {
   let offsets = 0;
   for (const { from, next } of fetchedRanges) offsets += next - from;
   return offsets;
 }
 
-function crowdReadersOf(caches: Iterable<FetchCache>): number {
+function countCrowdReaders(caches: Iterable<FetchCache>): number {
   let readers = 0;
   for (const cache of caches) if (cache.readers.size >= CROWD_READERS_MIN) readers += cache.readers.size;
   return readers;

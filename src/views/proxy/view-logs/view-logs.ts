@@ -157,7 +157,7 @@ export class ViewLogs {
         await checkPositions(base, positions, call.version, clock);
         // The old positions have gone along with the passes so far, so a mere check lets no reader fall behind.
         for (const position of replaced) position.leave();
-        return connection.read?.look();
+        return connection.read?.checkIfDue();
       });
     }
     read.start();
@@ -223,7 +223,7 @@ export class ViewLogs {
     this.#connections.set(disconnected, connection);
     disconnected.addEventListener('abort', () => {
       this.#leave(connection);
-      connection.read?.noteGone();
+      connection.read?.noteDisconnected();
     });
     return connection;
   }

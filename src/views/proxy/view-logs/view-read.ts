@@ -1,33 +1,34 @@
 /**
- * The part of one Fetch that is answered from view logs. It sleeps until they have enough.
+ * The part of one Fetch that is answered from view logs. It waits until the Fetch is *due*, that is, ready for a reply.
  *
- * | A Fetch is due once no position is being checked, and                        | because                              |
- * |------------------------------------------------------------------------------|--------------------------------------|
- * | its matches have `fetch.min.bytes`                                           | the client asked for that            |
- * | a position is refused or outdated                                            | the client must hear it, or try anew |
- * | a log has records, and the reader's filter isn't known or may have changed   | only a due Fetch looks it up         |
- * | a position has come to an unusual filtered range, and its batches are there         | it runs a pass of its own            |
- * | a backlog has moved on, and the client takes any amount                      | its progress should show             |
- * | so many results wait for it that no more are made                            | it would wait in vain                |
+ * | A Fetch is due once no position is being checked, and                       | because                                |
+ * |-----------------------------------------------------------------------------|----------------------------------------|
+ * | its matches reach `fetch.min.bytes`                                         | the client asked for that              |
+ * | a position is refused or outdated                                           | it needs the error, or another attempt |
+ * | a cache has records, and the reader's filter is unknown or may have changed | only a due Fetch looks the filter up   |
+ * | a position is at an `unusual` filtered range, whose batches are cached      | the reader runs its own filter pass    |
+ * | a reader that is behind has advanced, and `fetch.min.bytes` is at most 1    | the client should see the progress     |
+ * | its unread results are so large that filtering has paused for it            | waiting would bring nothing more       |
  *
- * For its first 2 s, it also waits for a worker to finish the first fetched range of each partition, unless results have to
- * be taken first. So a busy worker's short turns don't cut a small log into many replies. In a backlog that hundreds
- * share, it gathers matches for up to 500 ms, for the same reason.
+ * Two rules delay a due Fetch, to avoid many small replies. For its first 2 s, a Fetch waits until a worker has
+ * finished the first fetched range of each partition, unless result memory is short. In a backlog that hundreds of
+ * readers share, a Fetch collects matches for up to 500 ms.
  *
- * Otherwise it ends with the client's wait. That wait is for new records, so it doesn't cut off an answer that the
- * broker or a worker owes, for up to `OWED_MS_MAX` more. One is owed while a position is being *checked* (the broker has
- * yet to accept its offset and epoch, and a client that seeks without pause waits for its turn), or while a log has
- * records that aren't fetched or filtered yet, no position can move, and Winnow's client isn't throttled.
+ * A Fetch that isn't due ends after the client's maximum wait. That wait is meant for new records, so it is extended by
+ * up to `OWED_MS_MAX` while the broker or a worker *owes* a result. A result is owed in these cases:
+ * - A position is being *checked*: the broker has yet to accept its offset and epoch, or its seek is rate-limited.
+ * - The partition has records that aren't fetched or filtered yet, no position can advance, and Winnow's client isn't
+ *   throttled.
  *
- * A Fetch also waits outside this file: for the broker's word on its rights, for partitions on the client's own connection
- * (../fetch/gather.ts), and for the catalog and its own passes once it is due. One whose topics are all closed, or whose
- * partitions are all paused, has no read and sits out a wait (../fetch/fetches.ts).
+ * A Fetch also waits outside this file: for the check of its rights, for partitions on the client's own connection
+ * (../fetch/gather.ts), and, once it is due, for the catalog and its own passes. If all its topics are closed or all
+ * its partitions are paused, it has no `ViewRead` and waits in ../fetch/fetches.ts.
  *
- * A partition without news is *quiet*: its reply has only the log's offsets, and it skips the rest of the fetch path. So is
- * one with only a marker, if it has had one lately and the reply goes out for the matches of others, or its log has
- * hundreds of readers.
+ * A partition with nothing new is *quiet*: its reply has only offsets, and it skips the rest of the fetch path. A
+ * partition with only a progress marker is quiet too, if it has advanced recently and either the reply carries matches
+ * of other partitions or its cache has hundreds of readers.
  *
- * Invariant: what the read returns was there before the caller checks the reader's right and filter again.
+ * Invariant: everything that a read returns was fetched before the caller checks the reader's right and filter again.
  */
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import { FETCH_FILTER_MS_MAX } from '../../../core/limits/fetch-filter-limits.js';
@@ -63,10 +64,10 @@ export interface ViewPartition extends PartitionToServe {
 
 /** What a view log has for one partition of a Fetch. */
 export interface ViewAnswer extends ViewPartition {
-  /** It has the base's records only if the reader must run a pass of its own over them. */
+  /** The partition's offsets or error. Includes the base's records only if the reader must run its own filter pass. */
   readonly fetched: FetchedPartition;
   readonly leaderEpoch: number;
-  /** When the broker last answered for the log. */
+  /** When the broker last answered for the partition's fetch cache. */
   readonly answeredAtMs: number;
   /** Present if the reader may be able to move on without a pass of its own. */
   readonly ready: ReadyRecords | undefined;
@@ -85,9 +86,9 @@ interface Member {
 
 /** The batches that were ready for a position when the wait ended. */
 export class ReadyRecords {
-  /** What they take in a reply, at most. */
+  /** The most bytes that the batches take in a reply. */
   readonly bytes: number;
-  /** The offset behind them. */
+  /** The first offset after the batches. */
   readonly reach: number;
   /** From this offset on, no aborted record was passed over. */
   readonly abortedEnd: number;
@@ -107,7 +108,10 @@ export class ReadyRecords {
     this.#view = view;
   }
 
-  /** Takes the filter that the catalog has just confirmed. Returns false, and outdates the read, if they are another's. */
+  /**
+   * Gives the reader the filter that the catalog has just confirmed. If a different filter made the batches, returns
+   * false and marks the read as outdated.
+   */
   confirm(filter: PlannedFilter, nowMs: number): boolean {
     this.#member.reader.confirm(filter, this.#view, nowMs);
     if (filter === this.#filter) return true;
@@ -115,7 +119,10 @@ export class ReadyRecords {
     return false;
   }
 
-  /** Call `confirm` first. `isWholeRoom` is true if no later Fetch would have more room for them. */
+  /**
+   * Returns the batches that fit in `room` bytes. Call `confirm` first. `isWholeRoom` is true if no later Fetch would
+   * have more room; if nothing fits even then, the read becomes outdated and the reader runs its own pass.
+   */
   take(room: number, isWholeRoom: boolean, marker: Marker | null): FilteredRecords | undefined {
     const taken = this.#member.position.take(this.reach, room, isWholeRoom, marker);
     if (taken !== 'unfit') return taken;
@@ -132,10 +139,10 @@ export class ViewRead implements PositionFetch {
   readonly #queue: ReplyQueue;
   readonly #options: FilteringOptions;
   readonly #members: Member[] = [];
-  /** The same by partition. Only a read that stalls needs it. */
+  /** The members' positions by partition. Built only when a stall has to be explained. */
   #positions: Map<AskedPartition, FetchPosition> | undefined;
   #phase: 'opening' | 'sleeping' | 'due' | 'answered' = 'opening';
-  /** True while the broker or a worker is about to bring the reader something. */
+  /** True while the broker or a worker owes a result, as the top of this file defines it. */
   #isOwed = false;
   #isOutdated = false;
   #hasWaited = false;
@@ -168,7 +175,7 @@ export class ViewRead implements PositionFetch {
     return this.#phase === 'due';
   }
 
-  /** True if the same Fetch would get further if it started anew, as after the end of a log or a change of filter. */
+  /** True if another attempt would get further, for example after a cache was closed or the filter has changed. */
   get isOutdated(): boolean {
     return this.#isOutdated;
   }
@@ -177,7 +184,7 @@ export class ViewRead implements PositionFetch {
     return this.#endedAtMs;
   }
 
-  /** The brokers that a refusal has named. */
+  /** The addresses of the new leaders that the broker sent with an error. */
   get endpoints(): FetchReply['endpoints'] {
     return this.#endpoints;
   }
@@ -193,26 +200,26 @@ export class ViewRead implements PositionFetch {
   /** Call it once all partitions are added. */
   start(): void {
     this.#phase = 'sleeping';
-    this.look();
+    this.checkIfDue();
   }
 
   noteOutdated(): void {
     this.#isOutdated = true;
   }
 
-  /** Its client has gone. */
-  noteGone(): void {
+  /** Ends the wait, because the client has disconnected. */
+  noteDisconnected(): void {
     this.#isGone = true;
-    this.look();
+    this.checkIfDue();
   }
 
-  /** Sees what the logs have now. */
-  look(): void {
+  /** Decides from the current state of all positions whether the Fetch is due, and if so ends its wait. */
+  checkIfDue(): void {
     if (this.#phase !== 'sleeping' && this.#phase !== 'due') return;
     const { policies, settings } = this.#options;
     const catalog = policies.lastKafkaTopics(settings.stream);
     let bytes = 0;
-    // The most readers of any partition in which this Fetch is behind.
+    // The highest number of readers among the partitions in which this Fetch is behind.
     let readers = 0;
     let hasProgress = false;
     let [hasNews, hasMoved, isChecking, isBehind, isFiltering] = [false, false, false, false, false];
@@ -230,21 +237,21 @@ export class ViewRead implements PositionFetch {
           hasProgress ||= reach > offset && this.#bytesMin <= 1;
           if (reach < cache.end) readers = Math.max(readers, cache.readers.size);
         }
-        if (position.ownPassAt !== undefined) hasNews = this.#hold(cache, offset) || hasNews;
+        if (position.ownPassAt !== undefined) hasNews = this.#holdFetchedRange(cache, offset) || hasNews;
         else if (position.view === undefined) hasNews = true;
         else if (reach > offset)
           hasNews ||= position.isStopped || position.isHeldBack || reader.isOlderThan(catalog, partition.view);
       }
     }
-    hasNews ||= (hasProgress || bytes >= Math.max(this.#bytesMin, 1)) && !this.#gathers(readers, bytes);
+    hasNews ||= (hasProgress || bytes >= Math.max(this.#bytesMin, 1)) && !this.#waitsForMoreMatches(readers, bytes);
     const isHeld = isChecking || (isFiltering && this.#mayWaitForWorker());
     this.#isOwed = isHeld || (isBehind && !hasMoved);
     this.#phase = (hasNews && !isHeld) || this.#isGone ? 'due' : 'sleeping';
     this.#resume?.();
   }
 
-  /** Says what a partition's next records are waiting for. Returns undefined if it isn't one of this read. */
-  causeOf(asked: AskedPartition): StallCause | undefined {
+  /** Returns what a partition's next records are waiting for, or undefined if the partition isn't part of this read. */
+  findStallCause(asked: AskedPartition): StallCause | undefined {
     this.#positions ??= new Map(this.#members.map(({ partition, position }) => [partition.asked, position]));
     const position = this.#positions.get(asked);
     if (position === undefined) return undefined;
@@ -259,8 +266,8 @@ export class ViewRead implements PositionFetch {
   }
 
   /**
-   * Resolves when the Fetch is due, or the client's wait has ended at `endsAtMs`. What is owed gets more time, and a
-   * second call waits only for that.
+   * Resolves when the Fetch is due, or at `endsAtMs`, when the client's wait ends. An owed result extends the wait by
+   * up to `owedMsMax`. A second call returns at once unless a result is owed.
    */
   wait(endsAtMs: number, owedMsMax = OWED_MS_MAX): Promise<void> {
     const { clock } = this.#options;
@@ -275,8 +282,8 @@ export class ViewRead implements PositionFetch {
       };
       const onLate = (): void => {
         isLate = true;
-        // A fetched range may have come that isn't filtered yet.
-        this.look();
+        // A range may have been fetched but not filtered yet, in which case a result is owed.
+        this.checkIfDue();
         if (this.#resume !== undefined && this.#isOwed)
           timer = setTimeout(() => this.#queue.add(end, false), owedMsMax);
       };
@@ -286,7 +293,7 @@ export class ViewRead implements PositionFetch {
     });
   }
 
-  /** Ends the wait. A partition that is left out gets nothing. */
+  /** Ends the wait and returns the results. A partition that is in neither list gets neither records nor offsets. */
   answers(): { answers: ViewAnswer[]; quiet: QuietPartition[] } {
     const { policies, settings, clock } = this.#options;
     const catalog = policies.lastKafkaTopics(settings.stream);
@@ -322,12 +329,13 @@ export class ViewRead implements PositionFetch {
       const hasNoNews =
         offset >= cache.end ||
         (reach > offset && member.position.mayDeferMarker(markedSinceMs) && !member.reader.isOlderThan(catalog, view));
-      // A log that hasn't heard from the broker proves nothing, and a rejected range that the connection remembers needs a check.
+      // A partition isn't quiet if the cache's offsets are stale, or if the connection skipped a rejected range (`sent
+      // !== asked`), which `FetchServing` has to confirm.
       if (hasNoNews && nowMs - answeredAtMs < END_DOUBTED_MS && sent === asked) {
         quiet.push({ partition: member.partition, offsets });
         continue;
       }
-      const hasOwnPass = ownPassAt !== undefined && this.#hold(cache, offset);
+      const hasOwnPass = ownPassAt !== undefined && this.#holdFetchedRange(cache, offset);
       const own = hasOwnPass ? cache.fetchedRangeAt(offset) : undefined;
       const fetched = own === undefined ? offsets : { ...offsets, records: own.records, aborted: own.aborted };
       const mayMove =
@@ -340,7 +348,7 @@ export class ViewRead implements PositionFetch {
     return { answers, quiet };
   }
 
-  /** Call it once the reply is made, or never will be. */
+  /** Releases the held batches. Call it once the reply is built or abandoned. */
   end(): void {
     this.#phase = 'answered';
     this.#endedAtMs = this.#options.clock.nowMs();
@@ -349,13 +357,15 @@ export class ViewRead implements PositionFetch {
     clearTimeout(this.#gatherTimer);
   }
 
-  /** True while it waits for more matches of a backlog that so many readers share. */
-  #gathers(readers: number, bytes: number): boolean {
+  /**
+   * True while the Fetch should collect more matches, because `readers` are many and share a backlog. Starts a timer.
+   */
+  #waitsForMoreMatches(readers: number, bytes: number): boolean {
     if (readers < CROWD_READERS_MIN || bytes >= GATHER_BYTES || this.#hasGathered) return false;
     if (this.#options.fetchFilter.memory.needsRest) return false;
     const end = (): void => {
       this.#hasGathered = true;
-      this.look();
+      this.checkIfDue();
     };
     this.#gatherTimer ??= setTimeout(end, Math.min(readers * ROUND_MS_PER_REPLY, ROUND_WAIT.waitMs));
     return true;
@@ -366,8 +376,8 @@ export class ViewRead implements PositionFetch {
     return clock.nowMs() - this.#startedAtMs < FETCH_FILTER_MS_MAX && !fetchFilter.memory.needsRest;
   }
 
-  /** Keeps the batches for a pass of the reader's own. Returns false if they aren't there. */
-  #hold(cache: FetchCache, offset: number): boolean {
+  /** Keeps the batches at `offset` in memory for the reader's own pass. Returns false if they aren't cached. */
+  #holdFetchedRange(cache: FetchCache, offset: number): boolean {
     const fetchedRange = cache.fetchedRangeAt(offset);
     if (fetchedRange === undefined || this.#held?.has(fetchedRange)) return fetchedRange !== undefined;
     (this.#held ??= new Set()).add(fetchedRange);
