@@ -509,7 +509,7 @@ describe('the files', () => {
         /from '.*\/connectors\/(kafka|iggy)\//.test(text),
     );
     expect(users.map(({ path }) => path).toSorted()).toEqual([
-      'src/server/status/group-lag.ts',
+      'src/views/status/kafka-group-lag.ts',
       'src/views/status/kafka-lag.ts',
     ]);
   });

@@ -25,6 +25,7 @@ import {
 import { viewKey } from '../core/view-key.js';
 import { type GaugeSeries, GroupFigures, type KnownView } from '../server/metrics/group-figures.js';
 import { unjudgedRowProblems } from '../views/status/unjudged-rows.js';
+import { KafkaGroupLag } from '../views/status/kafka-group-lag.js';
 import type { FilteredTopic } from '../views/status/match-lag.js';
 import { STOPPED } from '../server/status/reader-waits.js';
 import { RunningGroups } from '../views/status/running-groups.js';
@@ -181,22 +182,20 @@ export class GroupGauges implements GaugeRounds {
     let paidMs = 0;
     try {
       await groupMonitor?.saved();
-      const lags = lagMeasurementOf(
-        { ...this.#options, catalog: () => this.#options.catalog! },
-        { disconnected: stopped, groupMsMax: Infinity },
-      );
+      const kafkaLag = kafka && new KafkaGroupLag({ kafka, starts: catalog.starts, disconnected: stopped });
+      const lags = lagMeasurementOf(this.#options, { disconnected: stopped, groupMsMax: Infinity, kafka: kafkaLag });
       const figures = new GroupFigures();
       const filtered: FilteredTopic[] = [];
       for await (const { group } of progress.groups()) {
         const one = await progress.of(group);
         if (one === undefined) continue;
         const status = await lags.measure(one);
-        const running = status.offsets_in_kafka && (await lags.runningOn(status.stream, status.topic));
+        const running = status.offsets_in_kafka && ((await kafkaLag?.runningOn(status.stream, status.topic)) ?? []);
         const drift = kafka?.drift.membersOf(status, status, true);
         figures.add({ ...status, ...drift }, running && this.#running.absences(status.topic, [status], running));
         if (status.offsets_in_kafka && one.revision !== null && kafka?.matchLag.whyOff() === undefined) {
           const { stream, topic, identity } = status;
-          const unread = await lags.unreadOf(stream, topic, [status]);
+          const unread = (await kafkaLag?.unreadOf(stream, topic, [status])) ?? new Map<string, never>();
           filtered.push({
             key: { stream, topic, group: status.group },
             generation: identity.source_generation,
@@ -214,10 +213,10 @@ export class GroupGauges implements GaugeRounds {
         const key = viewKey(stream, name);
         const status = withFalls(await lags.ofView(ofView, view), view, known, kafka!.address());
         const problems = [...(shown.problems ?? []), ...unjudgedRowProblems(ofView)];
-        const absences = this.#running.absences(name, status.groups, await lags.runningOn(stream, name));
+        const absences = this.#running.absences(name, status.groups, await kafkaLag!.runningOn(stream, name));
         figures.addView({ ...shown, problems }, status, absences);
         if (kafka!.matchLag.whyOff(view) === undefined) {
-          const unread = await lags.unreadOf(stream, topic, status.groups, name);
+          const unread = await kafkaLag!.unreadOf(stream, topic, status.groups, name);
           filtered.push({ key, view, generation: '', topic, hasFaults: ofView?.faults.size !== 0, unread });
         }
         if (stopped.aborted) return;

@@ -1,6 +1,7 @@
 /** All routes of the service, by resource, in the order of the page at `/docs`. */
 import type { RouteGroup } from '../server/http/route.js';
 import { COLUMNS } from '../server/http/routes/columns.js';
+import { ACCEPT_GROUP_DRIFT_ROUTE } from '../views/http/routes/accept-drift.js';
 import { FILTER_CHECK } from '../views/http/routes/filter-check.js';
 import { FILTERS } from '../server/http/routes/filters.js';
 import { GROUPS } from '../server/http/routes/groups.js';
@@ -12,12 +13,16 @@ import { SEARCH } from '../search/http/search.js';
 import { TOPICS } from '../search/http/topics.js';
 import { VIEWS } from '../views/http/routes/views.js';
 
+/** Searches and views each add one route to a resource of the scan service, which can't import them. */
 export const RESOURCES: readonly RouteGroup[] = [
   { ...SCANS, routes: [...SCANS.routes, SEARCH] },
   TOPICS,
   FILTERS,
   SAVED_FILTERS,
-  GROUPS,
+  {
+    ...GROUPS,
+    routes: GROUPS.routes.flatMap((one) => (one.id === 'getGroup' ? [one, ACCEPT_GROUP_DRIFT_ROUTE] : one)),
+  },
   OFFSETS,
   VIEWS,
   FILTER_CHECK,

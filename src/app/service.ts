@@ -32,14 +32,15 @@ import { VERSION } from '../core/version.js';
 import type { Dialect } from '../engine/filter/dialect/compiled-filter.js';
 import { DIALECTS } from '../engine/filter/dialect/dialects.js';
 import { isGuarded } from '../server/http/auth/access.js';
+import type { AppOptions } from '../server/http/app-options.js';
 import { buildApp } from '../server/http/app.js';
 import { KeyRing } from '../server/http/auth/key-ring.js';
 import { RenewedAccess } from '../server/http/auth/renewed-access.js';
-import { catalogProbeOf } from './group-gauges.js';
+import { catalogProbeOf, GroupGauges } from './group-gauges.js';
 import { HttpListener } from '../server/http/listen.js';
 import { faultPlace, type Logger } from '../server/http/log.js';
 import { readinessOf } from '../server/http/readiness.js';
-import { ROUTE_LABELS } from './resources.js';
+import { RESOURCES, ROUTE_LABELS } from './resources.js';
 import { TlsPort } from '../server/http/tls-port.js';
 import { ColumnIndex } from '../server/column-cache/column-index.js';
 import { ColumnCache } from '../server/column-cache/column-cache.js';
@@ -192,7 +193,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     });
   const isRunning = () => runtime !== undefined && runtime.pool.workers > 0 && !runtime.runner.stopped.aborted;
   let isDraining = false;
-  const app = await buildApp({
+  const appOptions: AppOptions = {
     tls,
     groupMonitor,
     isCatalogUp: catalog && catalogProbeOf(catalog),
@@ -214,7 +215,8 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     isDraining: () => isDraining,
     handover: () => kafka?.listener?.handover,
     whyNotReady: readinessOf(isRunning, catalog, kafka, PROCESS_CLOCK),
-  });
+  };
+  const app = await buildApp(appOptions, RESOURCES, new GroupGauges(appOptions));
   const loopDelays = monitorEventLoopDelay({ resolution: LOOP_DELAY_PERIOD_MS });
   runtime = await startRuntime({
     config: { ...config, brokers: readableBrokers(config) },

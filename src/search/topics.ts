@@ -5,7 +5,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import { asRefusal, Refusal } from '../core/error-codes.js';
-import { problemFor } from '../views/status/kafka-lag.js';
+import { problemFor } from '../server/status/lag-figures.js';
 import { OtherViewTopic } from '../server/run/logs/empty-topics.js';
 import type { Log, MeasuredTopic } from '../server/run/logs/log.js';
 import type { RequestContext } from '../server/run/run-request.js';

@@ -20,15 +20,18 @@ import { LeaderLookup } from '../connectors/kafka/client/leader-lookup.js';
 import { KafkaOffsetLookup } from '../connectors/kafka/client/offset-lookup.js';
 import { PartitionLog } from '../connectors/kafka/client/partition-log.js';
 import type { FilteringOptions } from './proxy/fetch-options.js';
+import type { FetchFilter } from './proxy/passes/fetch-filter.js';
 import type { KafkaListener } from './proxy/kafka-listener.js';
 import type { Metrics } from '../server/metrics/metrics.js';
 import { CatalogGrace } from '../server/run/groups/catalog-grace.js';
 import type { Policies } from '../server/run/groups/policies.js';
 import type { RemoteView } from '../server/run/logs/logs.js';
-import type { Runtime } from '../app/runtime.js';
+import type { FetchedSchemas } from '../server/run/fetched-schemas.js';
+import type { Runner } from '../server/run/runner.js';
 import { STATUS_SHARD } from '../server/status/group-lag.js';
 import type { GroupMonitor } from '../server/status/group-monitor.js';
 import { JointPasses } from './status/joint-passes.js';
+import { KafkaGroupLag } from './status/kafka-group-lag.js';
 import { MatchLag } from './status/match-lag.js';
 import { ProxyState } from './status/proxy-state.js';
 import type { FateFinder, ResolvedEntry } from './status/record-fate.js';
@@ -42,6 +45,33 @@ import { TopicAdmin } from './topics/topic-admin.js';
 import { ViewReconciler } from './topics/view-reconciler.js';
 import type { LoadReport } from '../api/kafka-load.js';
 import { runFetchPass, runFetchPasses } from './tasks/run-tasks.js';
+
+declare module '../server/http/app-options.js' {
+  interface KafkaSide {
+    readonly admin: TopicAdmin;
+    readonly privateProblems: PrivateProblems;
+    readonly knownAccess: KnownAccess;
+    readonly reconciler: ViewReconciler;
+    readonly ages: OffsetAges;
+    readonly watch: OffsetWatch;
+    load(): LoadReport;
+    readonly matchLag: MatchLag;
+    readonly drift: DriftWatch;
+    /** True if a service with another catalog is likely to take these views over. */
+    readonly isTrial: boolean;
+    /** Returns any revision as the listener would run it on `base`. */
+    filterOf(entry: ResolvedEntry, base: string, shard: string): Promise<FateFinder>;
+  }
+}
+
+/** What the listener needs of the service once its workers run. */
+interface Runtime {
+  readonly runner: Runner;
+  readonly fetchFilter: FetchFilter;
+  /** The schemas from the registry of the listener's cluster, and that registry's name. */
+  readonly fetched: FetchedSchemas | undefined;
+  readonly listenersRegistry: string | undefined;
+}
 
 export interface KafkaServiceParts {
   readonly settings: ListenerSettings;
@@ -138,6 +168,11 @@ export class KafkaService implements KafkaSide {
   readonly load = (): LoadReport => this.#opened().usage.load.report();
   readonly topics = (): Promise<KafkaTopics> => this.#parts.policies.kafkaTopics(this.settings.stream);
   readonly lastTopics = (): KafkaTopics | undefined => this.#parts.policies.lastKafkaTopics(this.settings.stream);
+  readonly isPrivateBase = (topic: string): boolean => this.privateProblems.whyUnlisted(topic) === undefined;
+  readonly refreshDrifts: KafkaSide['refreshDrifts'] = () => this.drift.stored.refresh();
+  readonly describeDrift: KafkaSide['describeDrift'] = (...args) => this.drift.membersOf(...args);
+  readonly createLag = (disconnected: AbortSignal): KafkaGroupLag =>
+    new KafkaGroupLag({ kafka: this, starts: this.#parts.catalog.starts, disconnected });
 
   async openView(view: StoredView, { shard, mayReadBase }: ViewReader): Promise<RemoteView> {
     const { ViewSource } = await import('./proxy/by-name/view-source.js');
@@ -201,7 +236,7 @@ function matchLagOf(
 
 function driftWatchOf(
   { settings, catalog, running, metrics, log }: KafkaServiceParts,
-  { cluster, privateProblems, topics }: Pick<KafkaService, 'cluster' | 'privateProblems' | 'topics'>,
+  { cluster, isPrivateBase, topics }: Pick<KafkaService, 'cluster' | 'isPrivateBase' | 'topics'>,
   stopped: AbortSignal,
 ): DriftWatch {
   return new DriftWatch({
@@ -211,7 +246,7 @@ function driftWatchOf(
     topics,
     clock: PROCESS_CLOCK,
     unixMs: WALL_CLOCK.unixMs,
-    isPrivateBase: (topic) => privateProblems.whyUnlisted(topic) === undefined,
+    isPrivateBase,
     lookup: () => new KafkaOffsetLookup(cluster, stopped),
     read: async (topic, partition, from, bytesMax, signal) =>
       (await PartitionLog.open(cluster, { topic, partition, isCommitted: true }, signal, true)).read(

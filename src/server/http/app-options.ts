@@ -2,7 +2,7 @@
  * The dependencies of the HTTP server, and the properties that we add to Fastify's requests and routes.
  */
 import type { Audit } from '../audit/audit.js';
-import type { Catalog } from '../catalog/catalog.js';
+import type { Catalog, GroupKey } from '../catalog/catalog.js';
 import type { StoredView } from '../catalog/views/view.js';
 import type { KafkaTopics } from '../catalog/views/views.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
@@ -14,20 +14,12 @@ import type { Cluster } from '../../connectors/kafka/client/cluster.js';
 import type { Metrics } from '../metrics/metrics.js';
 import type { Balanced } from '../../core/balancer-check.js';
 import type { CatalogGrace } from '../run/groups/catalog-grace.js';
+import type { KafkaLag } from '../status/group-lag.js';
 import type { GroupMonitor } from '../status/group-monitor.js';
-import type { FateFinder, ResolvedEntry } from '../../views/status/record-fate.js';
-import type { DriftWatch } from '../../views/drift/drift-watch.js';
-import type { MatchLag } from '../../views/status/match-lag.js';
 import type { RemoteView } from '../run/logs/logs.js';
 import type { Runner } from '../run/runner.js';
-import type { KnownAccess } from '../../views/topics/known-access.js';
-import type { OffsetAges } from '../../views/positions/ages.js';
-import type { OffsetWatch } from '../../views/positions/watch.js';
-import type { PrivateProblems } from '../../views/topics/private-problems.js';
-import type { TopicAdmin } from '../../views/topics/topic-admin.js';
-import type { ViewReconciler } from '../../views/topics/view-reconciler.js';
 import type { DialectDetails } from '../../api/capabilities.js';
-import type { LoadReport } from '../../api/kafka-load.js';
+import type { DriftMembers } from '../../api/group-status.js';
 import type { SchemaList } from '../../api/schema-list.js';
 import type { IdentityProvider } from './auth/identity-provider.js';
 import type { KeyRing } from './auth/key-ring.js';
@@ -65,35 +57,31 @@ declare module 'fastify' {
   }
 }
 
+/** What the scan service calls on the Kafka listener. `views/kafka-service.ts` adds the members that only views use. */
 export interface KafkaSide {
   readonly settings: ListenerSettings;
   /** The broker behind the listener, with Winnow's own login. */
   readonly cluster: Cluster;
-  readonly admin: TopicAdmin;
-  readonly privateProblems: PrivateProblems;
-  readonly knownAccess: KnownAccess;
-  readonly reconciler: ViewReconciler;
-  readonly ages: OffsetAges;
-  readonly watch: OffsetWatch;
   /** Returns the `HOST:PORT` that clients are told. */
   address(): string;
-  load(): LoadReport;
   topics(): Promise<KafkaTopics>;
   /** The latest answer of `topics`, which may be out of date. */
   lastTopics(): KafkaTopics | undefined;
   /** Present with `catalog.grace`. */
   readonly grace: CatalogGrace | undefined;
-  readonly matchLag: MatchLag;
-  readonly drift: DriftWatch;
-  /** True if a service with another catalog is likely to take these views over. */
-  readonly isTrial: boolean;
+  /** True if `kafka.private_bases` lists the topic. */
+  isPrivateBase(topic: string): boolean;
+  /** Returns the Kafka half of one lag measurement. */
+  createLag(disconnected: AbortSignal): KafkaLag;
+  /** Reloads the stored schema drifts from the catalog. */
+  refreshDrifts(): Promise<unknown>;
+  /** Returns the drift of a group or view. Without `hasDetails`, the result names no field, offset or time. */
+  describeDrift(key: GroupKey, user: Pick<StoredView, 'topic' | 'binding'>, hasDetails: boolean): DriftMembers;
   /** Returns a view as a log, for one request. Throws `conflict` if it is paused or deleted. */
   openView(view: StoredView, reader: ViewReader): Promise<RemoteView>;
-  /** Returns any revision as the listener would run it on `base`. */
-  filterOf(entry: ResolvedEntry, base: string, shard: string): Promise<FateFinder>;
 }
 
-/** What routes ask of `group-gauges.ts`. */
+/** What routes ask of `app/group-gauges.ts`. */
 export interface GaugeRounds {
   refresh(): Promise<void>;
   refreshMatchLags(isLaterPage: boolean): Promise<void>;

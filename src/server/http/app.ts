@@ -17,19 +17,17 @@ import { refuseShutdown } from '../run/acquire.js';
 import { Guard, isGuarded } from './auth/access.js';
 import { refuseForeignPage } from './auth/browsers.js';
 import { IdentityProvider } from './auth/identity-provider.js';
-import type { AppOptions } from './app-options.js';
+import type { AppOptions, GaugeRounds } from './app-options.js';
 import type { PathNames } from './audit/request-audit.js';
 import { addBodyReaders } from './body.js';
 import { GROUP_NAME_BYTES_MAX } from './routes/catalog-request.js';
 import { Connections } from './connections.js';
 import { PAGE_ROUTE, registerConsolePage } from './console-page.js';
-import { GroupGauges } from '../../app/group-gauges.js';
 import { faultPlace } from './log.js';
 import { describeRoute, openApiOptions } from './openapi.js';
 import { registerDocumentPage } from './openapi-page.js';
 import { problemOfError, replyWithProblem } from './problem-reply.js';
-import { routeOptions, type RouteDeps } from './route.js';
-import { RESOURCES } from '../../app/resources.js';
+import { routeOptions, type RouteDeps, type RouteGroup } from './route.js';
 import { RequestTrace } from './trace.js';
 
 /** The longest path parameter: a name of 255 bytes with every byte written as `%XX`. */
@@ -49,8 +47,12 @@ const INTERNAL_ERROR: Problem = {
 };
 const NOTHING_HERE: Problem = { code: 'not_found', detail: 'Unknown path. See /docs for the list of routes.' };
 
-/** Builds the server with all its routes. It is ready, but not listening yet. */
-export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
+/** Builds the server with the routes of `resources`. It is ready, but not listening yet. */
+export async function buildApp(
+  options: AppOptions,
+  resources: readonly RouteGroup[],
+  groupGauges: GaugeRounds,
+): Promise<FastifyInstance> {
   const { http, auth } = options.config;
   const provider = auth.oidc && new IdentityProvider(auth.oidc, options);
   const guard = await Guard.open(auth, provider, options);
@@ -137,13 +139,13 @@ export async function buildApp(options: AppOptions): Promise<FastifyInstance> {
     waiting.get(raw)?.writeContinue();
     waiting.delete(raw);
   });
-  await app.register(swagger, openApiOptions(RESOURCES, options.version, isGuarded(auth)));
+  await app.register(swagger, openApiOptions(resources, options.version, isGuarded(auth)));
   const deps: RouteDeps = {
     ...options,
     catalog: () => options.catalog ?? refuse('unsupported', NO_CATALOG),
-    groupGauges: new GroupGauges(options),
+    groupGauges,
   };
-  for (const resource of RESOURCES) {
+  for (const resource of resources) {
     for (const route of resource.routes) {
       const schema = describeRoute(app, route, resource.name, isGuarded(auth));
       app.route({ ...routeOptions(route, resource, deps), schema });

@@ -9,15 +9,12 @@
  * only `estimated_matches_left` needs a scan for each partition, and only it can be late.
  */
 import type { FaultState, LogSource, Progress, StoredOffset, ViewProgress } from '../catalog/catalog.js';
-import type { GroupStarts } from '../catalog/groups/start-note.js';
 import type { StoredView } from '../catalog/views/view.js';
 import type { Clock } from '../../core/clock.js';
-import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
+import { refuse } from '../../core/error-codes.js';
 import { SAMPLE_BYTES, SAMPLE_RECORDS, SAMPLE_SCANS_MAX } from '../../core/limits/status-limits.js';
 import { LoopShare } from '../../core/loop-share.js';
 import { checkStoredOffset } from '../../core/same-log.js';
-import type { Cluster } from '../../connectors/kafka/client/cluster.js';
-import { KafkaOffsetLookup, type TopicReaders } from '../../connectors/kafka/client/offset-lookup.js';
 import type { FetchMetrics } from '../metrics/fetch-metrics.js';
 import type { ResolvedEntry } from '../../engine/scan/plan/plan-resolved.js';
 import {
@@ -27,27 +24,13 @@ import {
   type QueryFilter,
   type ScanQuery,
 } from '../../engine/scan/plan/query.js';
-import type { Range, TopicRanges } from '../../connectors/remote/remote-log.js';
-import type { GroupStatus, Membership, PlaceRisks, ViewFigures, ViewReader } from '../../api/group-status.js';
+import type { Range } from '../../connectors/remote/remote-log.js';
+import type { GroupStatus, Membership, PlaceRisks, ViewFigures } from '../../api/group-status.js';
 import type { PlainPage } from '../../engine/scan/pages/plain-page.js';
 import type { RequestContext, Rights } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
 import type { GroupTallies } from './group-tallies.js';
-import {
-  committedFigures,
-  type Figures,
-  furtherSide,
-  type KnownPlaces,
-  membershipOf,
-  placeFactsOf,
-  problemFor,
-  totalsOf,
-  unreadRange,
-} from '../../views/status/kafka-lag.js';
-import { knownRanges, type KnownRanges } from './known-ranges.js';
-import { KnownStarts } from '../../views/status/known-starts.js';
-import { positionsOf } from '../../views/positions/position.js';
-import { lacksEvidence, lacksPlace, risksOf } from '../../views/positions/risks.js';
+import { type Figures, problemFor, totalsOf } from './lag-figures.js';
 import { SharedRanges } from './shared-ranges.js';
 
 /** Lag measurements have their own shard, so they don't use up the slots of a consumer's. */
@@ -61,13 +44,8 @@ export interface LagOptions {
   readonly groupMsMax: number;
   /** If false, records are sampled only where nothing else can vouch for a stored offset. */
   readonly isEstimating?: boolean;
-  /** The cluster behind this replica's Kafka listener, the stream of its groups, and `kafka.keep_place`. */
-  readonly kafka: { readonly cluster: Cluster; readonly stream: string; readonly keepsPlace: boolean } | undefined;
-  starts(): Pick<GroupStarts, 'ofGroups'>;
-  /** Tells the groups that read views. By default the measurement asks for them itself. */
-  readonly kafkaGroups?: KafkaOffsetLookup | undefined;
-  /** Adds the risk that a Kafka group's offsets expire. */
-  withExpiry<Status extends PlaceRisks>(status: Status, topic: string, group: string): Status;
+  /** Present with a Kafka listener. */
+  readonly kafka: KafkaLag | undefined;
   readonly tallies: GroupTallies | undefined;
   readonly fetches: Pick<FetchMetrics, 'ofGroup'>;
   isInKafka(progress: Progress): boolean;
@@ -80,31 +58,27 @@ export interface LagOptions {
 }
 
 /** The partitions of a group's topic, and how to measure one. */
-interface Measurable {
+export interface Measurable {
   readonly ids: Iterable<number>;
   readonly place?: LogSource;
   readonly risks?: PlaceRisks;
   figuresOf(id: number): Figures | Promise<Figures>;
 }
 
-/** The figures of a Kafka group, with each partition of its topic in order. */
-type KafkaReader = Pick<ViewReader, 'group' | 'partitions'>;
-
-/** The cluster behind the Kafka listener. */
-interface Listener {
-  readonly lookup: KafkaOffsetLookup;
-  readonly rangesOf: KnownRanges;
-  readonly starts: KnownStarts;
-  readonly keepsPlace: boolean;
+/** Asks the cluster behind the Kafka listener about its groups. One instance serves one measurement. */
+export interface KafkaLag {
+  /** Reads the group's commits and the ranges of its topic. */
+  loadTopic(progress: Progress): Promise<Measurable>;
+  /** Measures the Kafka groups that read the view. */
+  measureReaders(view: StoredView): Promise<Pick<ViewFigures, 'groups' | 'groups_problem'>>;
+  /** Returns the members of Kafka groups that have just been measured on `topic`, in the order of `groups`. */
+  listMembers(stream: string, topic: string, groups: readonly string[]): Promise<Membership[]>;
 }
-
-const NONE: ReadonlyMap<number, number> = new Map();
 
 export class LagMeasurement {
   readonly #options: LagOptions;
   readonly #ranges: SharedRanges;
   readonly #share: LoopShare;
-  #listener: Listener | undefined;
 
   constructor(options: LagOptions) {
     const { runner, disconnected } = options;
@@ -136,7 +110,7 @@ export class LagMeasurement {
       ...('ids' in topic ? totalsOf(partitions) : topic),
       ...('place' in topic && { place: topic.place }),
       ...(isInKafka ? { offsets_in_kafka: true as const } : {}),
-      ...('risks' in topic && this.#options.withExpiry(topic.risks, progress.group.topic, progress.group.group)),
+      ...('risks' in topic && topic.risks),
       ...faultMembers(worstFault(progress)),
       partitions,
     });
@@ -155,50 +129,10 @@ export class LagMeasurement {
     return this.#completed(progress, { ...faultMembers(worstFault(progress)), partitions, ...readers });
   }
 
-  /**
-   * Returns, for each Kafka group that has just been measured on `topic`, the offsets of each partition that it has not
-   * committed. Without a commit they begin at the log's start. A group is left out if it has no commit or floor at all,
-   * or if a partition is unknown.
-   */
-  async unreadOf(
-    stream: string,
-    topic: string,
-    readers: readonly KafkaReader[],
-    view?: string,
-  ): Promise<Map<string, Range[]>> {
-    const unread = new Map<string, Range[]>();
-    for (const { group, partitions } of readers) {
-      if (partitions.every(({ lag }) => lag === undefined)) continue;
-      const { rangesOf, starts } = this.#listenerOf(stream);
-      const whole = await rangesOf({ stream, topic, isCommitted: false }, new Map()).catch(asRefusal);
-      if (whole instanceof Refusal) break;
-      const seen = positionsOf({
-        notes: (await starts.of(group, view ?? topic))?.values(),
-      });
-      const ranges = partitions.map((one) =>
-        unreadRange(one, whole.partitions[one.partition_id], seen(one.partition_id).policy),
-      );
-      if (ranges.every((range) => range !== undefined)) unread.set(group, ranges);
-    }
-    return unread;
-  }
-
-  /** Returns the commits of all Kafka groups, from which {@link ofView} takes its figures. */
-  async kafkaReaders(stream: string): Promise<TopicReaders> {
-    return this.#groupsOf(stream).readers();
-  }
-
-  /** Returns the Kafka groups whose members have partitions of `topic`, as far as the broker tells. */
-  async runningOn(stream: string, topic: string): Promise<string[]> {
-    if (this.#options.kafka?.stream !== stream) return [];
-    const running = await this.#groupsOf(stream).assignments().catch(asRefusal);
-    return running instanceof Refusal ? [] : [...(running.assigned.get(topic)?.keys() ?? [])];
-  }
-
-  /** Returns the members of Kafka groups that have just been measured on `topic`, in their order. */
+  /** Returns the members of Kafka groups that have just been measured on `topic`, in the order of `groups`. */
   async kafkaMembers(stream: string, topic: string, groups: readonly string[]): Promise<Membership[]> {
     try {
-      return (await this.#groupsOf(stream).describe(groups)).map((one) => membershipOf(one, topic));
+      return await this.#kafka().listMembers(stream, topic, groups);
     } catch (thrown) {
       return groups.map(() => ({ members_problem: problemFor(thrown).problem }));
     }
@@ -211,56 +145,16 @@ export class LagMeasurement {
     return { ...(tallies?.completed(status, group) ?? status), ...(listener && { listener }) };
   }
 
-  async #readersOf(view: StoredView): Promise<Pick<ViewFigures, 'groups' | 'groups_problem'>> {
-    const listener = this.#listenerOf(view.stream);
-    const lookup = this.#groupsOf(view.stream);
-    const [readers, running] = await Promise.all([lookup.readers(), lookup.assignments()]);
-    const commits = readers.commits.get(view.name);
-    const floors = listener.keepsPlace ? readers.floors.get(view.name) : undefined;
-    const assigned = running.assigned.get(view.name);
-    const groups: ViewReader[] = [];
-    const allGroups = (): string[] => [...readers.commits.values()].flatMap((byGroup) => [...byGroup.keys()]);
-    for (const group of [...new Set([...(commits?.keys() ?? []), ...(assigned?.keys() ?? [])])].toSorted()) {
-      const places = { commits: commits?.get(group)?.() ?? NONE, floors: floors?.get(group)?.() ?? NONE };
-      if (places.commits.size + places.floors.size === 0 && !assigned?.has(group)) continue;
-      const notes = await listener.starts.of(group, view.name, allGroups);
-      const baseCommits = readers.commits.get(view.topic)?.get(group)?.();
-      const baseFloors = readers.floors.get(view.topic)?.get(group)?.() ?? NONE;
-      const known = { ...places, notes, baseCommits: new Map([...baseFloors, ...(baseCommits ?? NONE)]) };
-      const figures = await baseFigures(listener, view, group, known, assigned?.get(group)).catch(
-        (thrown: unknown) => ({
-          ...problemFor(thrown),
-          partitions: [],
-        }),
-      );
-      const readsBase = (baseCommits?.size ?? 0) > 0;
-      const onBase = { commits: baseCommits ?? NONE, floors: baseFloors };
-      const reader: ViewReader = {
-        group,
-        ...(readsBase && { reads_base: true, ...furtherSide(places, onBase) }),
-        ...figures,
-      };
-      groups.push(this.#options.withExpiry(reader, view.name, group));
-    }
-    const refusal = readers.refusal ?? running.refusal;
-    return { groups, ...(refusal && { groups_problem: problemFor(refusal).problem }) };
+  #kafka(): KafkaLag {
+    return this.#options.kafka ?? refuseWithoutListener();
   }
 
-  /** Like Kafka's own tools, this counts up to the high watermark: the broker doesn't know a group's isolation. */
-  async #inKafka({ group: { stream, topic, group }, revision }: Progress): Promise<Measurable> {
-    const { lookup, rangesOf, starts, keepsPlace } = this.#listenerOf(stream);
-    const { commits, floors } = await lookup.places(group, topic);
-    const places = { commits, floors: keepsPlace && revision !== null ? floors : NONE };
-    const { partitions } = await rangesPast(rangesOf, stream, topic, places);
-    const measurable: Measurable = {
-      ids: partitions.keys(),
-      figuresOf: (id) => committedFigures(partitions[id], places, id),
-    };
-    if (revision === null) return measurable;
-    const known = { ...places, notes: await starts.of(group, topic) };
-    const isInDoubt = placeFactsOf(partitions, known, undefined).some((one) => lacksPlace(one) || lacksEvidence(one));
-    const assigned = isInDoubt ? (await lookup.assignments()).assigned.get(topic)?.get(group) : undefined;
-    return { ...measurable, risks: risksOf(placeFactsOf(partitions, known, assigned), keepsPlace, { group, topic }) };
+  async #readersOf(view: StoredView): ReturnType<KafkaLag['measureReaders']> {
+    return this.#kafka().measureReaders(view);
+  }
+
+  async #inKafka(progress: Progress): Promise<Measurable> {
+    return this.#kafka().loadTopic(progress);
   }
 
   async #inLog(progress: Progress): Promise<Measurable> {
@@ -296,24 +190,6 @@ export class LagMeasurement {
       }
     };
     return { ids: ranges.ids, place, figuresOf };
-  }
-
-  #groupsOf(stream: string): KafkaOffsetLookup {
-    return this.#options.kafkaGroups ?? this.#listenerOf(stream).lookup;
-  }
-
-  /** Replicas that share a catalog may listen for different clusters, or for none. */
-  #listenerOf(stream: string): Listener {
-    const { kafka, disconnected } = this.#options;
-    if (kafka?.stream !== stream)
-      refuse('unsupported', 'Kafka has these offsets. Ask a replica that runs the Kafka listener for this stream.');
-    const lookup = this.#listener?.lookup ?? new KafkaOffsetLookup(kafka.cluster, disconnected);
-    return (this.#listener ??= {
-      lookup,
-      rangesOf: knownRanges(lookup),
-      starts: new KnownStarts(this.#options.starts(), stream),
-      keepsPlace: kafka.keepsPlace,
-    });
   }
 
   /** Runs the group's filter on its next records. The scan also checks that the stored offset fits the log. */
@@ -355,30 +231,6 @@ function entryOf({ revision: definition }: Progress, stored: StoredOffset | null
   return { policy: { group: NO_GROUP, revision: { filter_id, revision } }, definition, stored };
 }
 
-/** A group commits on the view, at the offsets of the base. */
-async function baseFigures(
-  { rangesOf, keepsPlace }: Listener,
-  view: StoredView,
-  group: string,
-  places: KnownPlaces,
-  assigned: ReadonlySet<number> | undefined,
-): Promise<Omit<ViewReader, 'group'>> {
-  const { id, partitions: ranges } = await rangesPast(rangesOf, view.stream, view.topic, places);
-  if (id !== view.base_id)
-    refuse('source_changed', `A broker says that the topic ${view.topic} was deleted and created again.`);
-  const partitions = ranges.map((range, at) => ({ partition_id: at, ...committedFigures(range, places, at) }));
-  return {
-    ...totalsOf(partitions),
-    partitions,
-    ...risksOf(placeFactsOf(ranges, places, assigned), keepsPlace, { group, topic: view.name }),
-  };
-}
-
-/** Returns ranges that are no older than the group's commits and floors. */
-function rangesPast(rangesOf: KnownRanges, stream: string, topic: string, places: KnownPlaces): Promise<TopicRanges> {
-  return rangesOf({ stream, topic, isCommitted: false }, new Map([...places.floors, ...places.commits]));
-}
-
 /** Returns the latest fault. One that still stops the reader comes first. */
 function worstFault({ faults }: Pick<Progress, 'faults'>): FaultState | undefined {
   return [...faults.values()].toSorted(
@@ -388,6 +240,11 @@ function worstFault({ faults }: Pick<Progress, 'faults'>): FaultState | undefine
 
 function faultMembers(met: FaultState | undefined): Pick<GroupStatus, 'stuck' | 'last_fault'> {
   return met === undefined ? { stuck: false } : { stuck: met.isStuck, last_fault: met.fault };
+}
+
+/** Replicas that share a catalog may listen for different clusters, or for none. */
+export function refuseWithoutListener(): never {
+  refuse('unsupported', 'Kafka has these offsets. Ask a replica that runs the Kafka listener for this stream.');
 }
 
 function refuseLate(): never {

@@ -4,17 +4,10 @@ import { Refusal } from '../../core/error-codes.js';
 import type { KafkaGroup } from '../../connectors/kafka/client/group-members.js';
 import type { StoredGroupOffsets } from '../../connectors/kafka/client/offset-lookup.js';
 import type { Range } from '../../connectors/remote/remote-log.js';
-import type { GroupMember, LagProblem, Membership, PartitionStatus } from '../../api/group-status.js';
+import type { Membership } from '../../api/group-status.js';
 import { nextOffsetOf, type ResetPolicy } from '../positions/position.js';
 import type { PlaceFacts } from '../positions/risks.js';
-
-export type Figures = Omit<PartitionStatus, 'partition_id' | 'stuck' | 'last_fault'>;
-
-const NO_COMMIT: LagProblem = {
-  code: 'no_commit',
-  detail:
-    'The group has no commit in this partition to count from. A consumer group gets a lag with its first commit there.',
-};
+import { type Figures, inOrder, NO_COMMIT, problemFor } from '../../server/status/lag-figures.js';
 
 /** `range` is undefined if the topic lacks the partition. */
 export function committedFigures(range: Range | Refusal | undefined, places: KnownPlaces, partition: number): Figures {
@@ -78,19 +71,6 @@ export function unreadRange(
   return lag === undefined ? undefined : { start: end_offset! - lag, end: end_offset! };
 }
 
-/** A sum is left out unless every partition has its figure. */
-export function totalsOf(partitions: readonly Figures[]): Figures {
-  const problems = partitions.flatMap(({ problem }) => problem ?? []);
-  // A missing commit is no failure, so it must not hide one.
-  const problem = problems.find((one) => one !== NO_COMMIT) ?? problems[0];
-  const totals: Figures = problem === undefined ? {} : { problem };
-  for (const name of ['lag', 'estimated_matches_left'] as const) {
-    const total = partitions.reduce((sum, one) => sum + (one[name] ?? NaN), 0);
-    if (!Number.isNaN(total)) totals[name] = total;
-  }
-  return totals;
-}
-
 /** Leaves out the members that read only other topics, which the caller may have no right to know. */
 export function membershipOf(group: KafkaGroup | Refusal, topic: string): Membership {
   if (group instanceof Refusal) return { members_problem: problemFor(group).problem };
@@ -103,16 +83,6 @@ export function membershipOf(group: KafkaGroup | Refusal, topic: string): Member
   });
   // Kafka calls a group dead that has only never connected.
   return { members: inOrder(members), ...(group.state !== 'Dead' && { kafka_state: group.state }) };
-}
-
-export function inOrder(members: GroupMember[]): GroupMember[] {
-  for (const { partitions } of members) partitions?.sort((a, b) => a - b);
-  return members.toSorted((a, b) => (a.member_id < b.member_id ? -1 : 1));
-}
-
-export function problemFor(thrown: unknown): { readonly problem: LagProblem } {
-  if (!(thrown instanceof Refusal)) throw thrown;
-  return { problem: { code: thrown.code, detail: thrown.problem.detail } };
 }
 
 type Places = Pick<StoredGroupOffsets, 'commits' | 'floors'>;

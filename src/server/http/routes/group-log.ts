@@ -68,22 +68,16 @@ export async function lastPlaceOf(
 }
 
 export function lagMeasurementOf(
-  options: Pick<AppOptions, 'runner' | 'clock' | 'config' | 'kafka' | 'groupMonitor' | 'metrics'> & {
-    catalog(): Catalog;
-    trace?: RequestTrace;
-  },
-  more: Pick<LagOptions, 'disconnected' | 'groupMsMax' | 'isEstimating' | 'checkAccess' | 'kafkaGroups'>,
+  options: Pick<AppOptions, 'runner' | 'clock' | 'config' | 'groupMonitor' | 'metrics'> & { trace?: RequestTrace },
+  more: Pick<LagOptions, 'disconnected' | 'groupMsMax' | 'isEstimating' | 'checkAccess' | 'kafka'>,
 ): LagMeasurement {
-  const { runner, clock, config, kafka, groupMonitor, metrics } = options;
+  const { runner, clock, config, groupMonitor, metrics } = options;
   const defaultPlace: LagOptions['defaultPlace'] = (stream) =>
     defaultLogOf(stream, config) ??
     refuse('not_found', "The group's log is not known until it reads from a store or a broker.");
   return new LagMeasurement({
     runner: runner(),
     clock,
-    kafka: kafka && { cluster: kafka.cluster, stream: kafka.settings.stream, keepsPlace: kafka.settings.keep_place },
-    starts: () => options.catalog().starts,
-    withExpiry: (status, topic, group) => kafka?.ages.addTo(status, topic, group) ?? status,
     tallies: groupMonitor?.tallies,
     fetches: metrics.fetches,
     isInKafka: (progress) => isInKafka(progress, { config }),

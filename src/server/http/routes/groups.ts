@@ -23,7 +23,7 @@ import { ID_GAP_MIN } from '../../../core/limits/catalog-limits.js';
 import { OFFSET_MAX } from '../../../core/limits/limits.js';
 import { STATUS_LIST_MS } from '../../../core/limits/status-limits.js';
 import { type DefinePlace, type DefineRequest, entryOf, runnableEntryOf } from '../../run/definition.js';
-import { inOrder } from '../../../views/status/kafka-lag.js';
+import { inOrder } from '../../status/lag-figures.js';
 import { GroupObjectSchema, LIST_QUERY } from '../../../api/catalog.js';
 import { GroupListSchema, type GroupList, type GroupStatus, type Membership } from '../../../api/group-status.js';
 import * as wire from '../../../api/groups.js';
@@ -33,18 +33,17 @@ import { mayDo, permitUnnamed } from '../../../core/access/caller.js';
 import { viewKey } from '../../../core/view-key.js';
 import { warning } from '../../../api/findings.js';
 import { placesOf } from '../audit/places.js';
-import { missingTopicWarnings } from '../../../views/http/check/missing-topic.js';
+import { missingTopicWarnings } from './missing-topic.js';
 import { route, type RouteCall, type GroupCall, type Query, type RouteGroup } from '../route.js';
-import { ACCEPT_GROUP_DRIFT_ROUTE } from '../../../views/http/routes/accept-drift.js';
 import { appliedOutcome, applyChange, change, firstOutcome, ifThere, type WantedChange } from './catalog-change.js';
 import * as example from './catalog-examples.js';
 import { flagOf, GROUP, listQueryOf, numberOf, operationIdOf, topicOf } from './catalog-request.js';
+import { driftMembers } from './drift-members.js';
 import { READ_HEADERS, unlessCached } from './etag.js';
 import { explained, PREVIEW_REPLY, TEST_REPLY } from './filters.js';
 import { lagMeasurementOf, lastPlaceOf } from './group-log.js';
 import { DELETIONS, RECORD, SATELLITES, SEGMENTS } from './openapi-examples.js';
 import { withMoreWarnings, withoutSegments, withWarnings } from './warnings.js';
-import { driftMembers } from '../../../views/http/routes/view-status.js';
 
 /** A group is visible to its consumers, its administrators and its broker. */
 const SEE_GROUP: readonly Action[] = ['source:read', 'filter:read', 'filter:admin', 'broker'];
@@ -118,7 +117,6 @@ export const GROUPS: RouteGroup = {
         return unlessCached(call, group, group.changed_at);
       },
     }),
-    ACCEPT_GROUP_DRIFT_ROUTE,
     route({
       id: 'getGroupById',
       method: 'GET',
@@ -323,11 +321,12 @@ async function listGroups(
   const { page_size, before_id } = listQueryOf(query);
   const lags = lagMeasurementOf(call, {
     disconnected,
+    kafka: call.kafka?.createLag(disconnected),
     groupMsMax: STATUS_LIST_MS,
     isEstimating: flagOf('estimate', query.estimate ?? 'true'),
     checkAccess: (place, group) => scanAccess(trace, { ...place, filters: [{ group }] }),
   });
-  await Promise.all([groupMonitor?.saved(), call.kafka?.drift.stored.refresh()]);
+  await Promise.all([groupMonitor?.saved(), call.kafka?.refreshDrifts()]);
   const isOne = query.stream !== undefined && query.topic !== undefined && query.group !== undefined;
   const membersOf = async (status: GroupStatus): Promise<Membership> =>
     status.offsets_in_kafka

@@ -69,7 +69,7 @@ export async function findView(
 }
 
 export function mayReadView(call: ViewCall, view: StoredView): boolean {
-  const isPublished = view.private === true && call.kafka!.privateProblems.whyUnlisted(view.topic) === undefined;
+  const isPublished = view.private === true && call.kafka!.isPrivateBase(view.topic);
   return isPublished || mayReadBase(call, view);
 }
 

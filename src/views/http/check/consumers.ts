@@ -5,7 +5,7 @@ import type { Finding } from '../../../api/filter-request.js';
 import { note } from '../../../api/findings.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import type { Reading } from './filter-findings.js';
-import { type CheckedTopic, findLog } from './topic-findings.js';
+import { type CheckedTopic, findLog } from '../../../server/http/routes/find-log.js';
 
 export const PLANS_BINDING: readonly Action[] = ['filter:read', 'filter:admin'];
 const PLANS_REVISION: readonly Action[] = ['filter:read', 'filter:write'];

@@ -15,7 +15,8 @@ import type { WantedFilter } from '../routes/view-filter.js';
 import { validated } from '../../../server/http/routes/warnings.js';
 import { checkRecords } from './record-findings.js';
 import { checkAsTenant } from './tenant-findings.js';
-import { type CheckedTopic, compactionFindings, findLog, viewFinding } from './topic-findings.js';
+import { type CheckedTopic, findLog } from '../../../server/http/routes/find-log.js';
+import { compactionFindings, viewFinding } from './topic-findings.js';
 
 /**
  * The warnings of `validate` that mean a condition can't do what its author wants.

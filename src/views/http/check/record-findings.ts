@@ -25,7 +25,7 @@ import type { RouteCall } from '../../../server/http/route.js';
 import { explained } from '../../../server/http/routes/filters.js';
 import { PartitionCounts } from './idle-partitions.js';
 import { gapOf, RECORDS_MIN, trialGapOf } from './sample-gap.js';
-import type { FoundLog } from './topic-findings.js';
+import type { FoundLog } from '../../../server/http/routes/find-log.js';
 import { planTrial } from '../../tasks/plan-trial.js';
 
 /** As many fields as the hints of a preview follow. */

@@ -24,7 +24,7 @@ import { explained } from '../../../server/http/routes/filters.js';
 import { PartitionCounts } from './idle-partitions.js';
 import { gapOf } from './sample-gap.js';
 import { namesSample, oncePerSample } from './shared-sample.js';
-import type { FoundLog } from './topic-findings.js';
+import type { FoundLog } from '../../../server/http/routes/find-log.js';
 
 interface SampledTenants {
   readonly matches: TenantMatches;

@@ -11,7 +11,7 @@ import type { KafkaSide } from '../../../server/http/app-options.js';
 import { route, type RouteCall } from '../../../server/http/route.js';
 import { VIEW, VIEW_STATUS } from '../../../server/http/routes/catalog-examples.js';
 import { kafkaOf, livingView, permit, viewOf } from './view-call.js';
-import { driftMembers } from './view-status.js';
+import { driftMembers } from '../../../server/http/routes/drift-members.js';
 
 /** Each holds the commits of a whole cluster, and `apply` seldom runs several times at once. */
 const BATCHES_MAX = 4;

@@ -1,5 +1,5 @@
 /** Puts the status of views together, from the catalog, the broker and this replica. */
-import type { GroupKey, ViewProgress } from '../../../server/catalog/catalog.js';
+import type { ViewProgress } from '../../../server/catalog/catalog.js';
 import { inView, validationOf } from '../../../server/catalog/selection.js';
 import { notPrivateWarning } from '../../../server/catalog/views/hiding.js';
 import type { KnownGroup, StoredView, TopicHistory, ViewName } from '../../../server/catalog/views/view.js';
@@ -8,23 +8,24 @@ import type { Action } from '../../../core/access/permission.js';
 import { STATUS_LIST_MS } from '../../../core/limits/status-limits.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
 import { viewKey } from '../../../core/view-key.js';
-import type { LagOptions } from '../../../server/status/group-lag.js';
+import { KafkaGroupLag, type KafkaLagOptions } from '../../status/kafka-group-lag.js';
 import { unjudgedRowProblems } from '../../status/unjudged-rows.js';
 import type { AskedBases } from '../../topics/acls.js';
 import { fallOf } from '../../positions/falls.js';
 import { deletionWarning } from '../../topics/other-winnow.js';
-import type { DriftMembers, ViewFigures } from '../../../api/group-status.js';
+import type { ViewFigures } from '../../../api/group-status.js';
 import type { ViewStatus } from '../../../api/views.js';
 import type { Warning } from '../../../api/warnings.js';
 import type { KafkaSide } from '../../../server/http/app-options.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { fetchingOf, loginFactsOf } from './base-fetching.js';
+import { driftMembers } from '../../../server/http/routes/drift-members.js';
 import { lagMeasurementOf } from '../../../server/http/routes/group-log.js';
 import { accessInStatus } from './private-views.js';
 import { withSharedStops } from './view-stops.js';
 import { tenantWarnings } from './view-tenant.js';
 
-interface StatusOptions extends Pick<LagOptions, 'kafkaGroups'> {
+interface StatusOptions extends Pick<KafkaLagOptions, 'kafkaGroups'> {
   readonly hasMembers?: boolean;
   readonly hasMatchLag?: boolean;
   /** True if `kafkaGroups` has its answers from an earlier request. */
@@ -41,11 +42,9 @@ export async function statusesOf(
   const { admin, reconciler, address, settings } = kafka;
   const isAnyMeasured = hasMatchLag && views.some((view) => kafka.matchLag.whyOff(view) === undefined);
   if (isAnyMeasured) await call.groupGauges.refreshMatchLags(isReused);
-  const lags = lagMeasurementOf(call, {
-    disconnected: call.trace.disconnected,
-    groupMsMax: STATUS_LIST_MS,
-    kafkaGroups,
-  });
+  const { disconnected } = call.trace;
+  const kafkaLag = new KafkaGroupLag({ kafka, starts: call.catalog().starts, disconnected, kafkaGroups });
+  const lags = lagMeasurementOf(call, { disconnected, groupMsMax: STATUS_LIST_MS, kafka: kafkaLag });
   await call.groupMonitor?.saved();
   const measured = async (
     view: StoredView,
@@ -56,7 +55,7 @@ export async function statusesOf(
     const figures = await lags.ofView(progress, view);
     const names = hasMembers ? figures.groups.map(({ group }) => group) : [];
     const members = await lags.kafkaMembers(view.stream, view.name, names);
-    const unread = await lags.unreadOf(view.stream, view.topic, hasMatchLag ? figures.groups : [], view.name);
+    const unread = await kafkaLag.unreadOf(view.stream, view.topic, hasMatchLag ? figures.groups : [], view.name);
     const groups = figures.groups.map((reader, at) => {
       const ranges = unread.get(reader.group);
       return { ...reader, ...members[at], ...(ranges && kafka.matchLag.membersOf(view, reader.group, ranges)) };
@@ -92,7 +91,7 @@ export async function statusesOf(
     // Commits that are older than the notes must not be followed, because a rise from 0 would look like a fall.
     const known = await (isReused
       ? topicNotes.groupsOf(topicIds)
-      : kafka.watch.follow(views, () => lags.kafkaReaders(settings.stream)));
+      : kafka.watch.follow(views, () => kafkaLag.kafkaReaders(settings.stream)));
     const [byName, histories] = await Promise.all([
       progress.ofViews(settings.stream, names),
       topicNotes.historyOf(topicIds),
@@ -133,22 +132,6 @@ export async function statusesOf(
     };
   });
   return withSharedStops(call, whole);
-}
-
-/** Call `drift.stored.refresh` first. */
-export function driftMembers(
-  call: RouteCall,
-  key: GroupKey,
-  user: Pick<StoredView, 'topic' | 'binding'>,
-): DriftMembers {
-  return call.kafka?.drift.membersOf(key, user, maySeeDrift(call, key, user.topic)) ?? {};
-}
-
-/** A drift tells of the filter and of the records that it rejects, so its details take a permission on both. */
-function maySeeDrift({ trace: { caller } }: RouteCall, key: GroupKey, topic: string): boolean {
-  if (caller === undefined) return true;
-  const base = viewKey(key.stream, topic);
-  return mayDo(caller, 'filter:read', key) && SEE_VIEW.some((action) => mayDo(caller, action, base));
 }
 
 export function warningsInStatus(view: StoredView & Pick<ViewStatus, 'revision'>): Warning[] {

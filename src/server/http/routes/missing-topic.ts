@@ -1,10 +1,10 @@
 /** Warns whoever creates a group that its topic doesn't exist (docs/contract/catalog.md §2). */
 import { mayDo } from '../../../core/access/caller.js';
 import { Refusal } from '../../../core/error-codes.js';
-import { abortedBy } from '../../../server/run/abort.js';
+import { abortedBy } from '../../run/abort.js';
 import type { Warning } from '../../../api/warnings.js';
-import type { GroupCall } from '../../../server/http/route.js';
-import { findLog } from './topic-findings.js';
+import type { GroupCall } from '../route.js';
+import { findLog } from './find-log.js';
 
 /** Programs create their groups at each start, so a broker that is away must not hold them up for long. */
 const TOPIC_LOOKUP_MS_MAX = 2000;
