@@ -37,14 +37,14 @@ export class IggyNode {
   }
 
   async send<Answer>(command: Command<Answer>): Promise<Answer> {
-    const line = this.#hasLoggedIn ? this.#loads.indexOf(Math.min(...this.#loads)) : 0;
-    this.#loads[line]! += 1;
+    const index = this.#hasLoggedIn ? this.#loads.indexOf(Math.min(...this.#loads)) : 0;
+    this.#loads[index]! += 1;
     try {
-      return await this.#named(this.#connection(`${line}`).then((connection) => connection.send(command)));
+      return await this.#named(this.#connection(`${index}`).then((connection) => connection.send(command)));
     } catch (thrown) {
       if (!(thrown instanceof Unsent)) throw thrown;
     } finally {
-      this.#loads[line]! -= 1;
+      this.#loads[index]! -= 1;
     }
     // The server isn't at fault, so this doesn't count as a retry.
     return this.send(command);
@@ -83,8 +83,8 @@ export class IggyNode {
     return new BrokerFault(`(${addressText(this.address)}) ${message}`, isFinal);
   }
 
-  #connection(line: string, answerMsMax?: number): Promise<IggyConnection> {
-    return this.#connections.get(line, async (wantsThread) => {
+  #connection(name: string, answerMsMax?: number): Promise<IggyConnection> {
+    return this.#connections.get(name, async (wantsThread) => {
       this.#hasLoggedIn = false;
       const connection = await this.#connect(this.address, { wantsThread, ...(answerMsMax && { answerMsMax }) });
       this.#hasLoggedIn = true;

@@ -18,8 +18,8 @@ export const JOINT_FETCH_BYTES_MAX = MIB;
  * The connections for searches' fetches, to one distant broker and to its cluster. Each costs a login. A search has 32
  * fetches under way, and a connection needs two.
  */
-export const FETCH_LINES_MAX = 16;
-export const CLUSTER_FETCH_LINES_MAX = 32;
+export const FETCH_CONNECTIONS_MAX = 16;
+export const CLUSTER_FETCH_CONNECTIONS_MAX = 32;
 
 /** The most topics that share a request for metadata or offsets. The reply then stays short, and comes in time. */
 export const JOINT_TOPICS_MAX = 32;

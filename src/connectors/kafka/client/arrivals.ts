@@ -60,24 +60,29 @@ export class Arrivals {
   }
 
   private join(leader: BrokerAddress, isCommitted: boolean, waiter: Waiter): Set<Waiter> {
-    const line = `waiting ${isCommitted} ${leader.host}:${leader.port}`;
-    const known = this.waiters.get(line);
+    const connectionName = `waiting ${isCommitted} ${leader.host}:${leader.port}`;
+    const known = this.waiters.get(connectionName);
     if (known !== undefined) return known.add(waiter);
     const all = new Set([waiter]);
-    this.waiters.set(line, all);
+    this.waiters.set(connectionName, all);
     void (async () => {
       while (all.size > 0) {
         const asking = [...all];
-        const woken = await this.fetch(leader, isCommitted, line, asking).catch(() => asking);
+        const woken = await this.fetch(leader, isCommitted, connectionName, asking).catch(() => asking);
         for (const one of woken) if (all.delete(one)) one.wake();
       }
-      this.waiters.delete(line);
+      this.waiters.delete(connectionName);
     })();
     return all;
   }
 
   /** Returns those whose wait is over. */
-  private async fetch(leader: BrokerAddress, isCommitted: boolean, line: string, asking: Waiter[]): Promise<Waiter[]> {
+  private async fetch(
+    leader: BrokerAddress,
+    isCommitted: boolean,
+    connectionName: string,
+    asking: Waiter[],
+  ): Promise<Waiter[]> {
     const lowest = new Map<string, Map<number, number>>();
     for (const { topic, ends } of asking) {
       const offsets = lowest.get(topic) ?? new Map<number, number>();
@@ -91,7 +96,7 @@ export class Arrivals {
     const fields = { waitMs: FETCH_WAIT_MS, bytesMin: 1, bytesMax: 1, isCommitted, topics };
     const fullWait = pause(FETCH_WAIT_MS, undefined, { ref: false });
     const request = FETCH_BY_NAME.createRequest(fields, (reply) => reply);
-    const reply = await this.cluster.send(leader, request, line);
+    const reply = await this.cluster.send(leader, request, connectionName);
     const reached = new Map<string, number>();
     for (const { name, partitions } of reply.topics) {
       for (const one of partitions) {

@@ -2,8 +2,8 @@
  * Keeps connections to the brokers of a configured Kafka cluster, and retries temporary failures.
  *
  * Scans can share a connection, because brokers answer in order and scans never ask them to wait for records. A moved
- * leader, a restarting broker and a lost connection are temporary. What may take a broker long has a *line*, which is a
- * connection of its own.
+ * leader, a restarting broker and a lost connection are temporary. A request that may take the broker long, such as a
+ * fetch, names a separate connection, so that other requests don't queue behind it.
  */
 import { addressText, type BrokerAddress, type BrokerSettings } from '../../../config/broker-url.js';
 import { destinationOf, isSameAddress } from '../../../config/broker-url.js';
@@ -13,7 +13,11 @@ import type { Refusal } from '../../../core/error-codes.js';
 import { JointRequests } from '../../../core/joint-requests.js';
 import { BROKER_ANSWER_MS_MAX, NARROW_TOPIC_PARTITIONS_MAX } from '../../../core/limits/broker-limits.js';
 import { JOINT_TOPICS_MAX, RECENT_TOPIC_MS_MAX, RECENT_TOPICS_KEPT } from '../../../core/limits/broker-limits.js';
-import { CLUSTER_FETCH_LINES_MAX, FETCH_LINES_MAX, SPARE_BROKERS_MAX } from '../../../core/limits/broker-limits.js';
+import {
+  CLUSTER_FETCH_CONNECTIONS_MAX,
+  FETCH_CONNECTIONS_MAX,
+  SPARE_BROKERS_MAX,
+} from '../../../core/limits/broker-limits.js';
 import { isLoopback } from '../../../core/loopback.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import { faultOfAll, firstAnswer } from '../../remote/first-answer.js';
@@ -22,7 +26,7 @@ import { BrokerFault, ifTold, Retries } from '../../remote/retries.js';
 import { type RightsKind, rightsKindOf } from '../rights-kind.js';
 import { MissingRight, NeverReached } from './broker-fault.js';
 import { BrokerConnection, type BrokerConnectionOptions } from './connection.js';
-import { FetchLines } from './fetch-lines.js';
+import { FetchConnections } from './fetch-connections.js';
 import { JointFetches } from './joint-fetches.js';
 import { type BrokerRequest, OUTLINE, type TopicOutline, topicsNamed } from './requests.js';
 import { iamKeysFor } from './tokens.js';
@@ -41,10 +45,10 @@ export class Cluster extends Retries {
   private spare: readonly BrokerAddress[] = [];
   private readonly options: Omit<BrokerConnectionOptions, 'tls'>;
   private readonly tls: FollowedTls | undefined;
-  /** By `HOST:PORT` and line. */
+  /** By `HOST:PORT` and connection name. */
   private readonly connections = new ConnectionPool<BrokerConnection>();
   /** By `HOST:PORT`. */
-  private readonly fetchLines = new Map<string, FetchLines>();
+  private readonly fetchConnectionsByBroker = new Map<string, FetchConnections>();
   /** The last broker to answer a request that any of them can answer. */
   private preferred: BrokerAddress | undefined;
   /** How often it was closed. It can be used again after that. */
@@ -74,26 +78,27 @@ export class Cluster extends Retries {
 
   /** True if some broker is so far away that a search needs several connections to it. */
   get hasLongRoundTrip(): boolean {
-    for (const { isDistant } of this.fetchLines.values()) if (isDistant) return true;
+    for (const { isDistant } of this.fetchConnectionsByBroker.values()) if (isDistant) return true;
     return false;
   }
 
   /**
    * Sends a request to `address`. If that is undefined, several of the {@link addresses} may get it, so it must change
-   * nothing. One that the broker holds back names a `line`. Throws a {@link BrokerFault}.
+   * nothing. A request that the broker may delay needs its own connection: pass a `connectionName`.
+   * Throws a {@link BrokerFault}.
    */
   async send<Answer>(
     address: BrokerAddress | undefined,
     request: BrokerRequest<Answer>,
-    line?: string,
+    connectionName?: string,
   ): Promise<Answer> {
-    if (address === undefined) return this.sendToAny(this.addresses, request, line);
+    if (address === undefined) return this.sendToAny(this.addresses, request, connectionName);
     try {
-      return await this.sendToOne(address, request, line);
+      return await this.sendToOne(address, request, connectionName);
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault)) throw thrown;
       // The connections of searches may have used up the broker's limit.
-      if (line?.startsWith('fetch ') !== true) this.linesTo(address).giveWay();
+      if (connectionName?.startsWith('fetch ') !== true) this.fetchConnectionsTo(address).giveWay();
       const fault = faultOfAll([[this.textOf(address), this.inOwnTerms(thrown)]]);
       throw fault.isFinal || this.isKnown(address) ? fault : new NeverReached(fault, address);
     }
@@ -114,15 +119,15 @@ export class Cluster extends Retries {
     { isSlowed = false, isFor }: { readonly isSlowed?: boolean; readonly isFor?: readonly AbortSignal[] },
   ): Promise<Answer> {
     const { closes } = this;
-    const lines = this.linesTo(leader);
+    const fetchConnections = this.fetchConnectionsTo(leader);
     const read: typeof request.read = (body, ...rest) => {
       this.byteRate?.count(body.length);
-      lines.noteReply(body.length);
+      fetchConnections.noteReply(body.length);
       return request.read(body, ...rest);
     };
     const isWanted = (): boolean => this.closes === closes && isFor?.every(({ aborted }) => aborted) !== true;
-    if (!isSlowed) return lines.fetch({ ...request, read }, { isUrgent: isFor === undefined, isWanted });
-    lines.giveWay();
+    if (!isSlowed) return fetchConnections.fetch({ ...request, read }, { isUrgent: isFor === undefined, isWanted });
+    fetchConnections.giveWay();
     return this.sendFetch(leader, { ...request, read }, true);
   }
 
@@ -204,7 +209,11 @@ export class Cluster extends Retries {
   }
 
   /** Leaves the address out of its faults. */
-  private async sendToOne<Answer>(address: BrokerAddress, request: BrokerRequest<Answer>, line = ''): Promise<Answer> {
+  private async sendToOne<Answer>(
+    address: BrokerAddress,
+    request: BrokerRequest<Answer>,
+    connectionName = '',
+  ): Promise<Answer> {
     const open = async (wantsThread: boolean): Promise<BrokerConnection> => {
       const options = { ...this.options, wantsThread, tls: await currentTls(this.tls) };
       const opened = await BrokerConnection.open(destinationOf(address, this.settings), options);
@@ -215,28 +224,28 @@ export class Cluster extends Retries {
       this.reached.add(addressText(address));
       return opened;
     };
-    const connection = await this.connections.get(`${addressText(address)} ${line}`, open);
+    const connection = await this.connections.get(`${addressText(address)} ${connectionName}`, open);
     const noteId = (id: string): void => {
       if (this.isConfigured(address)) this.id = id;
     };
     const answer = await connection.send(request, (ms) => this.noteThrottle(ms), noteId);
-    const lines = this.linesTo(address);
-    lines.roundTripMs = Math.min(lines.roundTripMs, connection.roundTripMs);
+    const fetchConnections = this.fetchConnectionsTo(address);
+    fetchConnections.roundTripMs = Math.min(fetchConnections.roundTripMs, connection.roundTripMs);
     return answer;
   }
 
-  private linesTo(address: BrokerAddress): FetchLines {
-    const [all, name] = [this.fetchLines, addressText(address)];
+  private fetchConnectionsTo(address: BrokerAddress): FetchConnections {
+    const [all, name] = [this.fetchConnectionsByBroker, addressText(address)];
     const known = all.get(name);
     if (known !== undefined) return known;
     const brokers = (): number => [...all.values()].filter(({ hasFetched }) => hasFetched).length;
-    const lines = new FetchLines({
-      send: (request, line) => this.send(address, request, line),
-      retire: (line) => this.connections.retire(`${name} ${line}`),
-      linesMax: () => Math.min(FETCH_LINES_MAX, Math.floor(CLUSTER_FETCH_LINES_MAX / brokers())),
+    const fetchConnections = new FetchConnections({
+      send: (request, connectionName) => this.send(address, request, connectionName),
+      retire: (connectionName) => this.connections.retire(`${name} ${connectionName}`),
+      connectionsMax: () => Math.min(FETCH_CONNECTIONS_MAX, Math.floor(CLUSTER_FETCH_CONNECTIONS_MAX / brokers())),
     });
-    all.set(name, lines);
-    return lines;
+    all.set(name, fetchConnections);
+    return fetchConnections;
   }
 
   /**
@@ -258,13 +267,13 @@ export class Cluster extends Retries {
   private async sendToAny<Answer>(
     addresses: readonly BrokerAddress[],
     request: BrokerRequest<Answer>,
-    line?: string,
+    connectionName?: string,
   ): Promise<Answer> {
     const { closes } = this;
     const { address, answer } = await firstAnswer(addresses, this.textOf.bind(this), async (one) => {
       // A connection that is opened now would never be closed.
       if (this.closes > closes) throw new BrokerFault('was disconnected by Winnow');
-      return this.sendToOne(one, request, line);
+      return this.sendToOne(one, request, connectionName);
     });
     this.preferred = address;
     return answer;
@@ -296,7 +305,7 @@ export class Cluster extends Retries {
     const nowMs = PROCESS_CLOCK.nowMs();
     const addedMs = nowMs + ms - Math.max(nowMs, this.throttledUntilMs);
     if (addedMs <= 0) return;
-    for (const lines of this.fetchLines.values()) lines.giveWay();
+    for (const fetchConnections of this.fetchConnectionsByBroker.values()) fetchConnections.giveWay();
     this.throttledUntilMs = nowMs + ms;
     this.onThrottle?.(addedMs);
   }

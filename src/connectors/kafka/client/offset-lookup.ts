@@ -265,7 +265,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
     const query = async (some: readonly number[]): Promise<void> => {
       const offsetOf = await this.#offsetsAt(leader, name, some, timeMs).catch((thrown: unknown) => {
         if (!(thrown instanceof BrokerFault) || thrown.isFinal || this.#disconnected.aborted) throw thrown;
-        // Another topic in the request, or one before it on the line, may have been too slow.
+        // Another topic in the request, or an earlier request on the connection, may have been too slow.
         return this.#cluster.send(leader, offsetsAt(name, some, timeMs), `time ${name.topic}`);
       });
       for (const index of some) found.set(index, offsetOf(index));
@@ -369,13 +369,24 @@ export class KafkaOffsetLookup implements OffsetLookup {
     return new Map(Array.from(nodes.values(), (node) => [node, this.#send(node, GROUP_LIST)]));
   }
 
-  #send<Answer>(address: BrokerAddress | undefined, request: BrokerRequest<Answer>, line?: string): Promise<Answer> {
-    return this.#reach(address, () => this.#cluster.send(address, request, line), line);
+  #send<Answer>(
+    address: BrokerAddress | undefined,
+    request: BrokerRequest<Answer>,
+    connectionName?: string,
+  ): Promise<Answer> {
+    return this.#reach(address, () => this.#cluster.send(address, request, connectionName), connectionName);
   }
 
-  /** Retries only a broker that doesn't answer. A failure on a `line` of its own leaves the broker up for the others. */
-  async #reach<Answer>(address: BrokerAddress | undefined, send: () => Promise<Answer>, line = ''): Promise<Answer> {
-    const key = `${address === undefined ? '' : addressText(address)} ${line}`;
+  /**
+   * Retries only a broker that doesn't answer. After a failure on a named connection, the broker counts as down only
+   * for requests on that connection.
+   */
+  async #reach<Answer>(
+    address: BrokerAddress | undefined,
+    send: () => Promise<Answer>,
+    connectionName = '',
+  ): Promise<Answer> {
+    const key = `${address === undefined ? '' : addressText(address)} ${connectionName}`;
     if (this.#down.has(key)) throw this.#down.get(key)!;
     const tried = address === undefined ? this.#cluster.addresses : [address];
     let late: AbortSignal | undefined;

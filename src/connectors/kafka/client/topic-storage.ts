@@ -113,8 +113,11 @@ async function toldSizes(
   const byLeader = new Map<BrokerAddress | undefined, Map<string, number> | undefined>();
   const queryLeader = async (leader: BrokerAddress): Promise<void> => {
     // A slow disk must not hold up the requests for offsets, so this has a connection of its own.
-    const line = `sizes ${leader.host}:${leader.port}`;
-    byLeader.set(leader, await ifTold(until, () => cluster.send(leader, sizesAt(leader, names, outlines), line)));
+    const connectionName = `sizes ${leader.host}:${leader.port}`;
+    byLeader.set(
+      leader,
+      await ifTold(until, () => cluster.send(leader, sizesAt(leader, names, outlines), connectionName)),
+    );
   };
   const all = new Set(outlines.flatMap(({ leaders }) => leaders).filter((leader) => leader !== undefined));
   await Promise.all([...all].map(queryLeader));

@@ -29,7 +29,7 @@ export type FetchReply = ReturnType<typeof readFetchReply>;
 const FETCH_APIS: (typeof FETCH.api)[] = [];
 
 /** One connection. */
-interface Line {
+interface ConnectionState {
   throttledUntilMs: number;
   /** The most that a Fetch asks for. */
   bytesMax: number;
@@ -45,7 +45,7 @@ export class BrokerClient {
   readonly #stopped: AbortSignal;
   readonly #topics = new JointRequests<string, TopicOutline>((names) => names.length < JOINT_TOPICS_MAX);
   /** By name. Their number doesn't depend on readers or bases. */
-  readonly #lines = new Map<string, Line>();
+  readonly #states = new Map<string, ConnectionState>();
   #throttledUntilMs = -Infinity;
   #quotaDueAtMs = -Infinity;
   /** That of the backlog which came last. */
@@ -83,7 +83,7 @@ export class BrokerClient {
   /** Resolves when a connection may be used again. Throws a {@link BrokerFault} if the listener has stopped. */
   async ready(connection = ''): Promise<void> {
     const signal = this.#stopped;
-    const leftMs = this.#lineOf(connection).throttledUntilMs - this.#clock.nowMs();
+    const leftMs = this.#stateOf(connection).throttledUntilMs - this.#clock.nowMs();
     if (leftMs > 0) await pause(Math.ceil(leftMs), undefined, { signal }).catch(() => undefined);
     if (signal.aborted) throw new BrokerFault('was disconnected by Winnow');
   }
@@ -114,10 +114,10 @@ export class BrokerClient {
     isBacklog = false,
   ): Promise<FetchReply> {
     await this.ready(connection);
-    const line = this.#lineOf(connection);
+    const state = this.#stateOf(connection);
     const brokerRequest = {
       api: (FETCH_APIS[newest] ??= { ...FETCH.api, oldest: Math.min(newest, FETCH_TOPIC_IDS_FROM), newest }),
-      write: (version: number) => writeFetchRequest(request, version, line.bytesMax),
+      write: (version: number) => writeFetchRequest(request, version, state.bytesMax),
       read: (body: Buffer, version: number, onThrottle?: (ms: number) => void) => {
         const reply = readFetchReply(body, version);
         this.budget.noteReply(body.length, reply.throttleMs, isBacklog);
@@ -127,24 +127,24 @@ export class BrokerClient {
       memory,
     };
     const reply = await this.#cluster.send(this.#broker, brokerRequest, connection);
-    resize(line, reply);
+    resize(state, reply);
     this.#namesReplicas ||= reply.partitions.some(({ preferredReplica }) => preferredReplica >= 0);
-    if (reply.throttleMs > 0) this.#noteThrottle(line, reply.throttleMs);
+    if (reply.throttleMs > 0) this.#noteThrottle(state, reply.throttleMs);
     else if (reply.error !== KAFKA_ERRORS.none || reply.partitions.length !== request.partitions.length)
       throw new BrokerFault(`doesn't answer a Fetch for all its partitions (error ${reply.error})`);
     if (reply.partitions.length > 0 && reply.partitions.every(isBlank)) await pause(EMPTY_PAUSE_MS);
     return reply;
   }
 
-  #lineOf(connection: string): Line {
-    if (!this.#lines.has(connection))
-      this.#lines.set(connection, { throttledUntilMs: -Infinity, bytesMax: OWN_FETCH_BYTES });
-    return this.#lines.get(connection)!;
+  #stateOf(connection: string): ConnectionState {
+    if (!this.#states.has(connection))
+      this.#states.set(connection, { throttledUntilMs: -Infinity, bytesMax: OWN_FETCH_BYTES });
+    return this.#states.get(connection)!;
   }
 
-  #noteThrottle(line: Line, throttleMs: number): void {
-    line.throttledUntilMs = this.#clock.nowMs() + Math.min(throttleMs, BROKER_THROTTLE_MS_MAX);
-    this.#throttledUntilMs = Math.max(this.#throttledUntilMs, line.throttledUntilMs);
+  #noteThrottle(state: ConnectionState, throttleMs: number): void {
+    state.throttledUntilMs = this.#clock.nowMs() + Math.min(throttleMs, BROKER_THROTTLE_MS_MAX);
+    this.#throttledUntilMs = Math.max(this.#throttledUntilMs, state.throttledUntilMs);
     this.report.warn(throttleMs);
   }
 
@@ -181,8 +181,8 @@ export class BrokerClient {
  * A broker sends nothing of a reply that would exceed the quota. So a Fetch that stays too large would never be
  * answered.
  */
-function resize(line: Line, { throttleMs, partitions }: FetchReply): void {
-  if (throttleMs > 0) line.bytesMax = Math.max(line.bytesMax / 4, THROTTLED_BYTES_MIN);
+function resize(state: ConnectionState, { throttleMs, partitions }: FetchReply): void {
+  if (throttleMs > 0) state.bytesMax = Math.max(state.bytesMax / 4, THROTTLED_BYTES_MIN);
   else if (partitions.some(({ records }) => records.length > 0))
-    line.bytesMax = Math.min(2 * line.bytesMax, OWN_FETCH_BYTES);
+    state.bytesMax = Math.min(2 * state.bytesMax, OWN_FETCH_BYTES);
 }

@@ -83,17 +83,17 @@ export class PrivateBases {
     purpose: Purpose,
   ): Promise<Answer | undefined> {
     const waitMsMax = purpose === 'metadata' ? metadataMsMax : offsetsMsMax;
-    const line = `${addressText(broker)} ${purpose}`;
-    if (this.#isClosed || this.#clock.nowMs() < (this.#restsUntilMs.get(line) ?? -Infinity)) return undefined;
+    const connectionName = `${addressText(broker)} ${purpose}`;
+    if (this.#isClosed || this.#clock.nowMs() < (this.#restsUntilMs.get(connectionName) ?? -Infinity)) return undefined;
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<never>((_, reject) => {
       timer = setTimeout(() => reject(new BrokerFault(`(${addressText(broker)}) doesn't answer in time`)), waitMsMax);
     });
     try {
-      return await Promise.race([this.#cluster.send(broker, request, line), late]);
+      return await Promise.race([this.#cluster.send(broker, request, connectionName), late]);
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault)) throw thrown;
-      this.#restsUntilMs.set(line, this.#clock.nowMs() + restMs);
+      this.#restsUntilMs.set(connectionName, this.#clock.nowMs() + restMs);
       if (!this.#isClosed) this.#onFailure(`the broker of kafka.broker ${thrown.message}`);
       return undefined;
     } finally {

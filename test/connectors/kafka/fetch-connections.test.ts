@@ -1,7 +1,7 @@
 /** A search opens further connections to a distant broker only while they help. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
-import { FetchLines } from '../../../src/connectors/kafka/client/fetch-lines.js';
+import { FetchConnections } from '../../../src/connectors/kafka/client/fetch-connections.js';
 import { BrokerFault } from '../../../src/connectors/remote/retries.js';
 
 const FETCH_BYTES = 1e6;
@@ -16,35 +16,35 @@ afterEach(() => void (vi.useRealTimers(), vi.restoreAllMocks()));
 function brokerAt(roundTripMs: number, { linkMb = 1000, connectionsMax = Infinity } = {}) {
   const open = new Map<string, Promise<unknown>>();
   let [sending, peak] = [0, 0];
-  const lines: FetchLines = new FetchLines({
-    linesMax: () => 16,
-    retire: (line) => void open.delete(line),
-    send: async (_, line) => {
-      if (!open.has(line) && open.size >= connectionsMax) throw new BrokerFault('closed the connection');
-      const answered = Promise.resolve(open.get(line)).then(async () => {
+  const connections: FetchConnections = new FetchConnections({
+    connectionsMax: () => 16,
+    retire: (name) => void open.delete(name),
+    send: async (_, name) => {
+      if (!open.has(name) && open.size >= connectionsMax) throw new BrokerFault('closed the connection');
+      const answered = Promise.resolve(open.get(name)).then(async () => {
         sending += 1;
         await Promise.resolve();
         await new Promise((done) => setTimeout(done, FETCH_BYTES / 1000 / Math.min(8, linkMb / sending)));
         sending -= 1;
-        lines.noteReply(FETCH_BYTES);
+        connections.noteReply(FETCH_BYTES);
       });
-      peak = Math.max(peak, open.set(line, answered).size);
-      return answered.then(() => line);
+      peak = Math.max(peak, open.set(name, answered).size);
+      return answered.then(() => name);
     },
   });
-  lines.roundTripMs = roundTripMs;
+  connections.roundTripMs = roundTripMs;
   /** Has 32 fetches under way, as a search does. */
   async function search(fetches: number, isWanted = () => true) {
     const startedAtMs = Date.now();
     let [begun, answered] = [0, 0];
     const fetchOn = async () => {
       while (begun++ < fetches)
-        await lines.fetch({}, { isUrgent: false, isWanted }).then(() => (answered += 1), Boolean);
+        await connections.fetch({}, { isUrgent: false, isWanted }).then(() => (answered += 1), Boolean);
     };
     await Promise.all([...Array.from({ length: 32 }, fetchOn), vi.runAllTimersAsync()]);
     return { answered, peak, open: open.size, seconds: (Date.now() - startedAtMs) / 1000 };
   }
-  return { lines, search };
+  return { connections, search };
 }
 
 it('keeps to one connection nearby', async () => {
@@ -75,9 +75,9 @@ it.each([1, 2, 5, 9])('loses no fetch to a limit of %d connections, and leaves s
 });
 
 it('goes back to one under a quota, and tries again after a minute', async () => {
-  const { lines, search } = brokerAt(30);
+  const { connections, search } = brokerAt(30);
   await search(100);
-  lines.giveWay();
+  connections.giveWay();
   expect(await search(100)).toHaveProperty('open', 1);
   await vi.advanceTimersByTimeAsync(60_000);
   expect(await search(100)).toHaveProperty('open', 16);

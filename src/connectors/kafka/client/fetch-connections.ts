@@ -19,16 +19,16 @@ const DISTANT_MS = 2;
 const GAIN_MIN = 1.5;
 
 /** One fetch is answered while the next is on its way. More would wait there when another connection opens. */
-const FETCHES_PER_LINE = 2;
+const FETCHES_PER_CONNECTION = 2;
 
 /** After a refusal or a quota, the broker is left alone for this long. Kafka measures a quota over 11 s. */
 const GIVING_WAY_MS = 60_000;
 
-export interface FetchLinesDeps {
-  send<Answer>(request: BrokerRequest<Answer>, line: string): Promise<Answer>;
-  /** Closes a line's connection once it is idle. */
-  retire(line: string): void;
-  linesMax(): number;
+export interface FetchConnectionsDeps {
+  send<Answer>(request: BrokerRequest<Answer>, connectionName: string): Promise<Answer>;
+  /** Closes a connection once it is idle. */
+  retire(connectionName: string): void;
+  connectionsMax(): number;
 }
 
 export interface FetchTurn {
@@ -38,22 +38,22 @@ export interface FetchTurn {
   isWanted(): boolean;
 }
 
-export class FetchLines {
+export class FetchConnections {
   /** The shortest time that any reply has taken. */
   roundTripMs = Infinity;
   hasFetched = false;
-  readonly #deps: FetchLinesDeps;
-  #lines = 1;
-  /** The fetches under way, by line. */
+  readonly #deps: FetchConnectionsDeps;
+  #count = 1;
+  /** The fetches in flight, by connection index. */
   readonly #busy = [0];
-  readonly #queue: ((line: number) => void)[] = [];
-  /** What has arrived since the lines last had room, or were doubled. */
+  readonly #queue: ((index: number) => void)[] = [];
+  /** What has arrived since the connections last had spare capacity, or were doubled. */
   #measured = { sinceMs: 0, bytes: 0, fetches: 0 };
   /** In bytes per ms: the throughput before the last doubling. */
   #throughput = 0;
   #givesWayUntilMs = -Infinity;
 
-  constructor(deps: FetchLinesDeps) {
+  constructor(deps: FetchConnectionsDeps) {
     this.#deps = deps;
   }
 
@@ -65,7 +65,7 @@ export class FetchLines {
   async fetch<Answer>(request: BrokerRequest<Answer>, turn: FetchTurn): Promise<Answer> {
     this.hasFetched = true;
     if (this.#busy.every((fetches) => fetches === 0)) this.#measureAnew();
-    const line = await new Promise<number>((begin) => {
+    const index = await new Promise<number>((begin) => {
       if (turn.isUrgent) this.#queue.unshift(begin);
       else this.#queue.push(begin);
       this.#deal();
@@ -73,13 +73,13 @@ export class FetchLines {
     const isWanted = turn.isWanted();
     try {
       if (!isWanted) throw new BrokerFault('was disconnected by Winnow');
-      return await this.#deps.send(request, nameOf(line));
+      return await this.#deps.send(request, nameOf(index));
     } catch (thrown) {
-      if (line === 0 || !isWanted || !(thrown instanceof BrokerFault)) throw thrown;
+      if (index === 0 || !isWanted || !(thrown instanceof BrokerFault)) throw thrown;
       // A broker that limits connections must have some left for others at this address.
-      this.giveWay(Math.max(line >> 1, 1));
+      this.giveWay(Math.max(index >> 1, 1));
     } finally {
-      this.#busy[line]! -= 1;
+      this.#busy[index]! -= 1;
       this.#deal();
     }
     return this.fetch(request, { ...turn, isUrgent: true });
@@ -89,37 +89,39 @@ export class FetchLines {
   noteReply(bytes: number): void {
     const measured = this.#measured;
     measured.bytes += bytes;
-    if ((measured.fetches += 1) < FETCHES_PER_LINE * this.#lines) return;
+    if ((measured.fetches += 1) < FETCHES_PER_CONNECTION * this.#count) return;
     const throughput = measured.bytes / (PROCESS_CLOCK.nowMs() - measured.sinceMs);
     if (!this.#mayGrow || this.#queue.length === 0) return this.#measureAnew();
     // The measurement goes on. Among many short ones, some would seem a gain by chance.
     if (throughput < GAIN_MIN * this.#throughput) return;
     this.#measureAnew();
     this.#throughput = throughput;
-    this.#lines = Math.min(2 * this.#lines, this.#deps.linesMax());
+    this.#count = Math.min(2 * this.#count, this.#deps.connectionsMax());
   }
 
   /** Keeps to so many connections for a while. */
-  giveWay(lines = 1): void {
+  giveWay(countMax = 1): void {
     this.#givesWayUntilMs = PROCESS_CLOCK.nowMs() + GIVING_WAY_MS;
     this.#throughput = 0;
-    while (this.#lines > lines) this.#deps.retire(nameOf((this.#lines -= 1)));
+    while (this.#count > countMax) this.#deps.retire(nameOf((this.#count -= 1)));
   }
 
   get #mayGrow(): boolean {
-    return this.isDistant && this.#lines < this.#deps.linesMax() && PROCESS_CLOCK.nowMs() >= this.#givesWayUntilMs;
+    return (
+      this.isDistant && this.#count < this.#deps.connectionsMax() && PROCESS_CLOCK.nowMs() >= this.#givesWayUntilMs
+    );
   }
 
-  /** Gives the waiting fetches to the least busy lines. */
+  /** Gives the waiting fetches to the least busy connections. */
   #deal(): void {
     const busy = this.#busy;
-    while (busy.length < this.#lines) busy.push(0);
+    while (busy.length < this.#count) busy.push(0);
     while (this.#queue.length > 0) {
-      const least = busy.slice(0, this.#lines).reduce((a, b) => Math.min(a, b));
-      if (least >= FETCHES_PER_LINE && this.#mayGrow) return;
-      const line = busy.indexOf(least);
-      busy[line]! += 1;
-      this.#queue.shift()!(line);
+      const least = busy.slice(0, this.#count).reduce((a, b) => Math.min(a, b));
+      if (least >= FETCHES_PER_CONNECTION && this.#mayGrow) return;
+      const index = busy.indexOf(least);
+      busy[index]! += 1;
+      this.#queue.shift()!(index);
     }
   }
 
@@ -129,6 +131,6 @@ export class FetchLines {
 }
 
 /** Other readers of the cluster share the first. */
-function nameOf(line: number): string {
-  return line === 0 ? 'fetch' : `fetch ${line}`;
+function nameOf(index: number): string {
+  return index === 0 ? 'fetch' : `fetch ${index}`;
 }
