@@ -76,7 +76,7 @@ export class Arrivals {
     return all;
   }
 
-  /** Returns those whose wait is over. */
+  /** Sends one Fetch, and returns the waiters whose wait is over. */
   private async fetch(
     leader: BrokerAddress,
     isCommitted: boolean,

@@ -32,7 +32,7 @@ import { type BrokerRequest, OUTLINE, type TopicOutline, topicsNamed } from './r
 import { iamKeysFor } from './tokens.js';
 
 export class Cluster extends Retries {
-  /** Called with each stretch of such waiting. Waits that overlap count once. */
+  /** Called with the time for which a broker's quota throttles Winnow. Times that overlap count once. */
   onThrottle: ((ms: number) => void) | undefined;
   readonly jointFetches: JointFetches = new JointFetches(this);
   private readonly settings: BrokerSettings;
@@ -51,7 +51,7 @@ export class Cluster extends Retries {
   private readonly fetchConnectionsByBroker = new Map<string, FetchConnections>();
   /** The last broker to answer a request that any of them can answer. */
   private preferred: BrokerAddress | undefined;
-  /** How often it was closed. It can be used again after that. */
+  /** How often {@link close} was called. A closed cluster can be used again. */
   private closes = 0;
   private readonly jointTopics = new JointRequests<string, TopicOutline>((names) => names.length < JOINT_TOPICS_MAX);
   private readonly askedTopics = new Map<string, Promise<TopicOutline>>();
@@ -104,14 +104,14 @@ export class Cluster extends Retries {
     }
   }
 
-  /** A quota mutes the connection of a fetch, and remote storage holds it up. Other requests must not wait for that. */
+  /** Uses a separate connection, because a quota or remote storage can delay a fetch and all requests behind it. */
   sendFetch<Answer>(leader: BrokerAddress, request: BrokerRequest<Answer>, isSlowed = false): Promise<Answer> {
     return this.send(leader, request, isSlowed ? 'slow fetch' : 'fetch');
   }
 
   /**
-   * The same for a search, whose fetches count against `byteRate` and may use further connections. One that is begun
-   * ahead names the searches that it `isFor`, and is dropped if they have ended before its turn.
+   * Like {@link sendFetch}, but for a search, whose fetches count against `byteRate` and may use further connections.
+   * A prefetch passes the signals of its searches as `isFor`. It is dropped if they all abort before it is sent.
    */
   sendSearchFetch<Answer>(
     leader: BrokerAddress,
@@ -131,7 +131,7 @@ export class Cluster extends Retries {
     return this.sendFetch(leader, { ...request, read }, true);
   }
 
-  /** Remote storage can hold up a lookup by time, and other requests must not wait for that. */
+  /** A lookup by timestamp uses a separate connection, because remote storage can delay it. */
   sendListOffsets<Answer>(leader: BrokerAddress, request: BrokerRequest<Answer>): Promise<Answer> {
     return this.send(leader, request, request.answerMsMax === undefined ? undefined : 'time');
   }
@@ -208,7 +208,7 @@ export class Cluster extends Retries {
     return addressText(address) + (isSameAddress(address, destination) ? '' : ` via ${addressText(destination)}`);
   }
 
-  /** Leaves the address out of its faults. */
+  /** The faults that this throws don't name the address. The callers add it. */
   private async sendToOne<Answer>(
     address: BrokerAddress,
     request: BrokerRequest<Answer>,

@@ -27,7 +27,7 @@ export interface BrokerConnectionOptions extends SocketOptions {
   readonly advice?: TlsAdvice & LoginAdvice;
 }
 
-/** At that limit a broker accepts a connection, and closes it without a word. */
+/** At its limit of connections per address, a broker accepts a connection and closes it without an error. */
 export const ADDRESS_LIMIT = "Winnow's address may have reached the broker's max.connections.per.ip";
 
 export const BROKER_TLS_ADVICE: TlsAdvice = {

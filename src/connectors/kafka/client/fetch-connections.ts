@@ -6,7 +6,7 @@
  *
  * Invariants:
  * - A nearby broker gets one connection for fetches.
- * - A failure on a further connection fails no fetch. That is sent again on one that was there before.
+ * - A failure on a further connection fails no fetch. The fetch is sent again on an older connection.
  */
 import { PROCESS_CLOCK } from '../../../core/clock.js';
 import { BrokerFault } from '../../remote/retries.js';
@@ -18,7 +18,7 @@ const DISTANT_MS = 2;
 /** Where buffers are the limit, a doubling gains nearly 100%. Measurements differ by less than this. */
 const GAIN_MIN = 1.5;
 
-/** One fetch is answered while the next is on its way. More would wait there when another connection opens. */
+/** One fetch is answered while the next is in transit. Further fetches stay queued, so a new connection can take them. */
 const FETCHES_PER_CONNECTION = 2;
 
 /** After a refusal or a quota, the broker is left alone for this long. Kafka measures a quota over 11 s. */
@@ -32,9 +32,9 @@ export interface FetchConnectionsDeps {
 }
 
 export interface FetchTurn {
-  /** True if a worker waits for it. It then passes those that were begun ahead. */
+  /** True if a worker is waiting for this fetch. It then goes before the queued prefetches. */
   readonly isUrgent: boolean;
-  /** Is asked when its turn has come. */
+  /** Called just before the fetch is sent. If it returns false, the fetch is dropped. */
   isWanted(): boolean;
 }
 
@@ -92,14 +92,14 @@ export class FetchConnections {
     if ((measured.fetches += 1) < FETCHES_PER_CONNECTION * this.#count) return;
     const throughput = measured.bytes / (PROCESS_CLOCK.nowMs() - measured.sinceMs);
     if (!this.#mayGrow || this.#queue.length === 0) return this.#measureAnew();
-    // The measurement goes on. Among many short ones, some would seem a gain by chance.
+    // Keep measuring instead of starting again. Of many short measurements, some would show a gain by chance.
     if (throughput < GAIN_MIN * this.#throughput) return;
     this.#measureAnew();
     this.#throughput = throughput;
     this.#count = Math.min(2 * this.#count, this.#deps.connectionsMax());
   }
 
-  /** Keeps to so many connections for a while. */
+  /** Closes all but `countMax` connections, and opens no more for {@link GIVING_WAY_MS}. */
   giveWay(countMax = 1): void {
     this.#givesWayUntilMs = PROCESS_CLOCK.nowMs() + GIVING_WAY_MS;
     this.#throughput = 0;
@@ -130,7 +130,7 @@ export class FetchConnections {
   }
 }
 
-/** Other readers of the cluster share the first. */
+/** Connection 0 is the one that all other fetches to this broker use too. */
 function nameOf(index: number): string {
   return index === 0 ? 'fetch' : `fetch ${index}`;
 }

@@ -56,7 +56,7 @@ function hasRoomFor(
   return fetches.reduce((sum, other) => sum + other.bytesMax, bytesMax) <= sumMax && !fetches.some(clashes);
 }
 
-/** Copies each partition's records out of the reply. Otherwise one that waits for long would keep all in memory. */
+/** Copies each partition's records out of the reply. Otherwise one slow reader would keep the whole reply in memory. */
 function apart(answers: FetchAnswer[]): FetchAnswer[] {
   if (answers.length === 1) return answers;
   let inReply: Uint8Array | undefined;

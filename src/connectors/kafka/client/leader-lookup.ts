@@ -53,7 +53,7 @@ export class LeaderLookup {
         return offset;
       };
       const [start, stableEnd] = await Promise.all([offsetAt(LOG_START), offsetAt(LOG_END, true)]);
-      // Asked last, so that it isn't below the others.
+      // Requested last, so that `end` is never below `start` or `stableEnd`.
       const end = await offsetAt(LOG_END);
       // For an epoch that retention has deleted, a broker answers with the log's start, wherever it really ended.
       const isKnown = found?.epoch === epoch && found.end > start;

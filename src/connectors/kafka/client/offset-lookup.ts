@@ -5,7 +5,8 @@
  * Invariants:
  * - A broker that is down delays a lookup once. After that its part of each answer is missing at once, and the other
  *   brokers' parts are still there.
- * - A lookup by time gets the time that Kafka gives it. If it fails, its broker doesn't count as down.
+ * - A lookup by timestamp has a longer timeout, because Kafka may read remote storage for it. If such a lookup fails,
+ *   its broker doesn't count as down.
  */
 import { setMaxListeners } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -69,9 +70,9 @@ const HIDDEN = new BrokerFault(
 export interface TopicReaders {
   /** By topic, then by group. */
   readonly commits: Map<string, Map<string, () => Commits>>;
-  /** In the same way. */
+  /** By topic, then by group. */
   readonly floors: Map<string, Map<string, () => Floors>>;
-  /** In the same way: those of the commits that are a 0 with the mark of a reset (../floor.ts). */
+  /** By topic, then by group: the commits of offset 0 that are marked as a reset (../floor.ts). */
   readonly resets: Map<string, Map<string, () => Commits>>;
   /** By group: whether it has a floor of 0.6.0 on any topic. */
   readonly hasOldFloor: Map<string, () => boolean>;
@@ -122,11 +123,11 @@ export class KafkaOffsetLookup implements OffsetLookup {
     setMaxListeners(0, disconnected);
   }
 
-  /** With `wanted`, it asks again for a moment while a leader is missing or has moved. */
+  /** If `wanted` is given, retries briefly while a leader is missing or has moved. */
   async ranges(name: Topic, wanted?: WantedRanges): Promise<TopicRanges> {
     const startedAtMs = PROCESS_CLOCK.nowMs();
     const found = await this.#findRanges(name, wanted);
-    // A lookup by time has had its time.
+    // A lookup by timestamp has a longer timeout. If this attempt has outlasted the retry period, don't try again.
     if (PROCESS_CLOCK.nowMs() - startedAtMs > LOOKUP_ANSWER_MS_MAX + LOOKUP_RETRY_MS_MAX) return found;
     const ranges = wanted?.indexes?.map((index) => found.partitions[index]) ?? found.partitions;
     const mayPass = wanted && ranges.some((range) => range instanceof Refusal && range.problem.retryable !== false);
@@ -221,7 +222,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
           : this.#reach(leader, () => this.#offsetsAt(leader, name, indexes, timeMs));
       const listAtEach = (...times: (number | undefined)[]) =>
         Promise.all(times.map(async (time) => (time === undefined ? time : listAt(time))));
-      // In this order, a record that arrives between two answers neither seems hidden nor is skipped.
+      // Keep this order of requests. Otherwise a record that arrives between two replies could seem hidden, or be skipped.
       const listAll = async () => {
         const mayHide = isCommitted && wanted.wantsVisibleEnd === true;
         const written = mayHide ? await listAt(LOG_END, { topic, isCommitted: false }) : undefined;
@@ -251,8 +252,8 @@ export class KafkaOffsetLookup implements OffsetLookup {
   }
 
   /**
-   * Asks in parts, which the broker takes up one after the other. If its remote storage fails only some partitions, as
-   * when its queue is full, those are asked for again.
+   * Splits the partitions over several requests, which the broker handles in order. If remote storage fails only some
+   * partitions of a request, for example because its queue is full, those partitions are requested again.
    */
   async #offsetsByTime(
     leader: BrokerAddress,
@@ -327,7 +328,8 @@ export class KafkaOffsetLookup implements OffsetLookup {
   async #findAssignments(): Promise<Assignments> {
     const found: Assignments = { assigned: new Map(), running: new Set() };
     const query = async (node: BrokerAddress, names: readonly string[]): Promise<void> => {
-      // Clients choose the size of what is described. A reply that is too large must not cost the lag too.
+      // Clients control how large a group's description is. An oversized reply ends its connection, so these requests
+      // have their own, and the requests for lag go on.
       const send: SendRequest = (request) => this.#send(node, request, 'members');
       for (const { group, error, members, state } of await describeGroups(send, names)) {
         if (error !== KAFKA_ERRORS.none) found.refusal ??= this.#refusal(error);
@@ -392,7 +394,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
     let late: AbortSignal | undefined;
     try {
       const keys = this.#cluster.findKeys(this.#disconnected);
-      // Other logins don't wait at all, so that lookups of one event loop turn still share a request.
+      // Only an IAM login awaits here. An await for every login would keep simultaneous lookups from sharing a request.
       if (keys !== undefined) await keys;
       late = AbortSignal.timeout(LOOKUP_ANSWER_MS_MAX + (tried.length - 1) * BROKER_TURN_MS);
       return await unlessAborted(late, this.#cluster.settled(this.#disconnected, send, LOOKUP_RETRY_MS_MAX));

@@ -53,7 +53,7 @@ interface Leader {
   readonly address: BrokerAddress;
   /** −1 if the cluster doesn't tell. */
   readonly epoch: number;
-  /** Its answers, by earlier epoch. They can't change while it leads. */
+  /** Where each earlier epoch ends, as this leader has said. That can't change while it leads. */
   readonly ends: Map<number, EpochEnd | undefined>;
 }
 
@@ -105,7 +105,7 @@ export class PartitionLog implements RemotePartition {
     signal: AbortSignal,
   ): Promise<LogState> {
     const identities = [...stored.map((place) => place.log_identity), ...continued];
-    // That is so for the first window in each partition of a search.
+    // There is no earlier position to check, as in a search's first window of each partition.
     if (stored.length === 0 && continued.every((one) => markOfIdentity(one) === undefined)) return this.stateWith([]);
     const own = identityOfTopic(this.topicId);
     const runs = identities.flatMap((one) => (one && !areOfTwoLogs(one, own) && markOfIdentity(one)) || []);
@@ -188,7 +188,10 @@ export class PartitionLog implements RemotePartition {
     );
   }
 
-  /** It is tried once, and counts only while its leader does. Whatever goes wrong is left for `read` to meet. */
+  /**
+   * Fetches ahead, without retries. The result is dropped if the leader changes or the fetch fails. The caller then
+   * falls back to `read`, which reports any lasting failure.
+   */
   prefetch(fromOffset: number, bytesMax: number, ending: AbortSignal): Prefetch {
     const { cluster, name, topicId, leader } = this;
     if (leader === undefined || this.pace.isSlowed || this.insistsOnLeader)
@@ -206,12 +209,12 @@ export class PartitionLog implements RemotePartition {
         const chunk = await unlessAborted(signal, outcome);
         if (chunk === undefined || 'throttleMs' in chunk) return undefined;
         if (chunk.bytes.length === 0) {
-          // A fetch that shares its request may get nothing from any broker.
+          // Any broker may return no records for a fetch that shares its request, so that is no sign of slow storage.
           const isMissed = bytesMax > JOINT_FETCH_BYTES_MAX && fromOffset < chunk.end;
           if (isMissed && !this.pace.isSlowed) this.pace.noteEmpty(bytesMax);
           return undefined;
         }
-        // A leader can't have cut what it has written itself.
+        // A leader never truncates records of its own epoch, so only earlier epochs need the check.
         const isOfLeader = this.epochs.every(({ epoch }) => epoch === leader.epoch);
         if (!isOfLeader) await this.sendToLeader(signal, (now) => this.checkUncut(now));
         return this.leader === leader ? { ...chunk, epochs: this.remember(chunk.epochs ?? []) } : undefined;
@@ -261,7 +264,7 @@ export class PartitionLog implements RemotePartition {
       return this.fetchOnce(leader, fromOffset, bytesMax);
     }
     if (insistsOnLeader) this.checkSameTopic(printedId(await this.idAt(leader)));
-    // The next try gives the broker more time.
+    // After a blank reply, the retry gives the broker a longer wait.
     if ('records' in answer && isBlank(answer) && !isSlowed) this.pace.noteEmpty(bytesMax);
     return this.outcomeOf(answer, leader, fromOffset);
   }
@@ -278,7 +281,7 @@ export class PartitionLog implements RemotePartition {
     const isEmpty = !('records' in fetched) || (fetched.error === KAFKA_ERRORS.none && fetched.records.length === 0);
     if (fetched.throttleMs > 0 && isEmpty) return { throttleMs: fetched.throttleMs };
     if (fetched.error !== KAFKA_ERRORS.none || !('records' in fetched)) throw faultOf(fetched.error);
-    // Taken for an empty log, this answer would mean "no match".
+    // If this blank reply were treated as an empty log, the scan would wrongly report "no match".
     if (isBlank(fetched)) throw new BrokerFault(BLANK);
     const chunk = chunkOf(fetched, fromOffset, this.name.isCommitted);
     // Files that were copied from another cluster may have epochs that this leader has never reached.
@@ -308,7 +311,8 @@ export class PartitionLog implements RemotePartition {
     if (ends.has(epoch)) return ends.get(epoch);
     let found = await this.cluster.send(address, epochEnd(this.name, current, epoch));
     if (found !== undefined && found.epoch < epoch && found.end > first) {
-      // A replica that was made after compaction emptied an epoch lacks it too, but has no older records in its place.
+      // A missing epoch needn't mean truncation: a replica that was created after compaction emptied the epoch lacks it
+      // too. Only after a truncation are there records of an older epoch at those offsets.
       const there = await this.fetch(leader, first, 1);
       if (there !== undefined && 'throttleMs' in there) throw new BrokerFault("holds records back for Winnow's quota");
       if ((there?.epochs?.[0]?.epoch ?? epoch) >= epoch) found = { ...found, epoch };

@@ -20,11 +20,11 @@ export interface BrokerRequest<Answer> {
   write(version: number): Uint8Array;
   /** Calls `onThrottle` if the reply says that a quota is used up, and `onClusterId` if it names its cluster. */
   read(body: Buffer, version: number, onThrottle?: (ms: number) => void, onClusterId?: (id: string) => void): Answer;
-  /** Where the reply goes, if not into memory of its own. */
+  /** The memory that receives the reply. By default a new buffer is allocated. */
   readonly memory?: ReplyMemory | undefined;
   /** The timeout for the reply, if it isn't the connection's. */
   readonly answerMsMax?: number | undefined;
-  /** Finds the answer if the broker speaks none of those versions. Without it, that is a fault. */
+  /** The fallback for a broker that supports none of the versions in `api`. Without a fallback, the request fails. */
   readonly otherwise?: (send: SendRequest) => Answer | Promise<Answer>;
 }
 
@@ -176,7 +176,7 @@ export const LOCAL_START = -4;
 /** The record with the highest time. */
 export const NEWEST = -3;
 
-/** False for those that stand for a place. Only a real time can make a broker read its remote storage. */
+/** False for special values such as `LOG_END`. Only a real timestamp can make a broker read its remote storage. */
 export function isTime(timeMs: number): boolean {
   return timeMs >= 0;
 }
@@ -211,7 +211,7 @@ export function offsetsOfEach(
       const found = byIndexIn(reply.topics.filter(({ name }) => asked.length === 1 || name === topic));
       return (index) => {
         const listed = found.get(index) ?? { error: KAFKA_ERRORS.unknownTopic, offset: -1 };
-        // Every log has an end. Taken for one, −1 would mean "no match".
+        // Every log has an end. If −1 were accepted as the end, a scan would wrongly report "no match".
         const isUntold = timeMs === LOG_END && listed.error === KAFKA_ERRORS.none && listed.offset < 0;
         return isUntold ? { error: KAFKA_ERRORS.leaderNotAvailable, offset: -1 } : listed;
       };
@@ -268,7 +268,7 @@ export interface Fetched {
   readonly highWatermark: number;
   readonly lastStableOffset: number;
   readonly logStart: number;
-  /** The node that the leader would rather have asked, or −1. With one, there are no records. */
+  /** The node id of the preferred read replica, or −1. A reply that names a replica has no records. */
   readonly preferredReplica: number;
   /** Transactions that were aborted; the broker doesn't say where they end. */
   readonly aborted: readonly { readonly producerId: bigint; readonly firstOffset: number }[];
@@ -285,14 +285,14 @@ export interface PartitionFetch extends FetchedTopic {
   readonly partition: number;
   readonly fromOffset: number;
   readonly bytesMax: number;
-  /** A broker refuses unless it leads in this epoch, or it is −1. */
+  /** The broker rejects the fetch unless it is the leader in this epoch. −1 turns that check off. */
   readonly leaderEpoch: number;
 }
 
 export interface FetchManner {
   /** Waits longer for remote storage. */
   readonly isSlowed?: boolean;
-  /** Lets the leader name no preferred replica. The topic then goes by its name, so check its id afterwards. */
+  /** Keeps the leader from naming a preferred replica. The request then has no topic id, so check the id afterwards. */
   readonly insistsOnLeader?: boolean;
 }
 
