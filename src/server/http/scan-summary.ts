@@ -6,9 +6,8 @@
  */
 import { isStuckStop, type StopName } from '../../core/stop-names.js';
 import type { Metrics } from '../metrics/metrics.js';
-import type { PreparedScan } from '../run/run-request.js';
+import type { ScanObserver, SliceOutput } from '../run/scan-observer.js';
 import type { PageOut, SparseSlice } from '../run/sink.js';
-import type { PlannedScan } from '../run/slice-driver.js';
 import type { PageFault } from '../../api/page.js';
 import type { ScanRequest } from '../../api/scan-request.js';
 
@@ -27,14 +26,14 @@ interface LoggedScan {
   fault?: Omit<PageFault, 'detail' | 'cause'>;
 }
 
-export class ScanSummary {
+export class ScanSummary implements ScanObserver {
   readonly logged: LoggedScan;
   readonly #metrics: Metrics;
   readonly #shard: string;
   /** By the index of the filter. Groups have their own alerts. */
   readonly #isOfGroup: readonly boolean[];
 
-  /** It doesn't keep the request. */
+  /** Keeps no reference to the request's body. */
   constructor({ source, partition_id, filters }: ScanRequest, metrics: Metrics, shard: string) {
     this.logged = { stream: source.stream, topic: source.topic, partition: Number(partition_id) };
     this.#metrics = metrics;
@@ -42,16 +41,12 @@ export class ScanSummary {
     this.#isOfGroup = filters.map(({ group }) => group !== undefined);
   }
 
-  watched(prepared: PreparedScan): PreparedScan {
-    const onPage = (page: PageOut): void => {
-      prepared.planned.onPage?.(page);
-      this.#note(page);
-    };
-    const onSend: PlannedScan['onSend'] = (reply) => {
-      prepared.planned.onSend?.(reply);
-      if (reply.sparse !== undefined) this.#noteSparse(reply.sparse);
-    };
-    return { ...prepared, planned: { ...prepared.planned, onPage, onSend } };
+  beforeSliceSent({ sparse }: SliceOutput): void {
+    if (sparse !== undefined) this.#noteSparse(sparse);
+  }
+
+  beforePageSent(page: PageOut): void {
+    this.#note(page);
   }
 
   /** The filters that have ended without a page count as one page. */

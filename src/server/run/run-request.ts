@@ -1,7 +1,6 @@
 /** What callers hand to the runner, and what they hold between its steps: admit, prepare, scan. */
 import type { GroupKey } from '../catalog/catalog.js';
 import type { RegistryUsers } from '../../core/access/registry-access.js';
-import type { Problem } from '../../core/error-codes.js';
 import type { ReaderPlace } from '../../core/same-log.js';
 import type { PartitionPlace, ScanQuery } from '../../engine/scan/plan/query.js';
 import type { HintReader, ReplyEncoding, ScanSpec, SegmentSpec } from '../../engine/scan/plan/spec.js';
@@ -106,8 +105,6 @@ export interface RequestContext {
 /** A planned scan with its inline bytes in shared memory. */
 export interface PreparedScan {
   readonly planned: PlannedScan;
-  /** Called if the scan is refused before its first page. */
-  readonly onRefusal?: (problem: Problem) => void;
 }
 
 /** Says whose samples a scan may use, and about which groups it may give hints. */

@@ -11,7 +11,7 @@ import { setMaxListeners } from 'node:events';
 import type { FairSemaphore, Permit } from '../admission/fair-semaphore.js';
 import { SHED_RETRY_AFTER_S } from '../admission/loop-delay.js';
 import type { Definition } from '../catalog/catalog.js';
-import { type Problem, refuse } from '../../core/error-codes.js';
+import { type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT } from '../../core/limits/limits.js';
 import { SHORT_PARSE_BYTES_MAX } from '../../core/limits/service-limits.js';
 import { collectingHeapGrowth } from '../../core/shared-garbage.js';
@@ -62,6 +62,7 @@ import { resolveWithoutCatalog, listStoredOffsets } from './groups/policies.js';
 import { type RecordForm, RecordDescriber } from './record-describer.js';
 import type { Registries, Registry, RegistryChoice } from './registries.js';
 import type { RunnerOptions } from './runner-options.js';
+import type { ScanObserver } from './scan-observer.js';
 import { runScan, type ScanOutcome } from './scan-run.js';
 import { ScanWaits } from './scan-waits.js';
 import { checkNamedSchemas } from './schema-rights.js';
@@ -321,8 +322,20 @@ export class Runner {
    * Runs one scan to its last frame. Throws a `Refusal` if nothing has been sent yet; later faults become an error
    * frame and are returned as the outcome. `disconnected` aborts when the receiver disconnects. Doesn't release the slot.
    */
-  async scan({ planned }: PreparedScan, sink: ScanSink, disconnected: AbortSignal): Promise<ScanOutcome> {
-    return this.cancellable(disconnected, (deps, signals) => runScan(planned, deps, sink, signals));
+  async scan(
+    { planned }: PreparedScan,
+    sink: ScanSink,
+    disconnected: AbortSignal,
+    observers: readonly ScanObserver[] = [],
+  ): Promise<ScanOutcome> {
+    try {
+      return await this.cancellable(disconnected, (deps, signals) =>
+        runScan({ ...planned, observers }, deps, sink, signals),
+      );
+    } catch (thrown) {
+      if (thrown instanceof Refusal) for (const observer of observers) observer.onRefusal?.(thrown.problem);
+      throw thrown;
+    }
   }
 
   /** In place of {@link scan}: runs its filter over chunks that were fetched already. */

@@ -188,12 +188,13 @@ class ScanRun {
   private sendFrames(reply: SliceReply, isFirst: boolean): void {
     const { framed, requestId, budgets, isSparse } = this.scan.spec;
     const { begin = [], sparse } = reply;
-    this.scan.onSend?.(reply);
+    const { observers = [] } = this.scan;
+    for (const observer of observers) observer.beforeSliceSent?.(reply);
     if (framed && isFirst)
       this.sink.begin?.({ requestId, budgets, filters: isSparse ? begin.filter(({ warnings }) => warnings) : begin });
     if (sparse !== undefined) this.sendLeftOut(this.sparse!.takeSlice(sparse, reply.done));
     for (const page of reply.pages) {
-      this.scan.onPage?.(page);
+      for (const observer of observers) observer.beforePageSent?.(page);
       this.sendPage(page);
     }
     if (!framed || reply.done || !isFirst) return;

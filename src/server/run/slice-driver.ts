@@ -24,7 +24,6 @@ import {
   CONTROL_CELLS,
   type ExaminedTimes,
   hasLongSlices,
-  type PageOut,
   type SchemaName,
   type SliceBounds,
   type SliceReply,
@@ -43,6 +42,7 @@ import { acquire } from './acquire.js';
 import { metSchemas, type OwnSchemas } from './fetched-schemas.js';
 import type { Registries } from './registries.js';
 import type { RunMetrics } from './run-metrics.js';
+import type { ScanObserver } from './scan-observer.js';
 
 /** A scan that is ready for its first slice. */
 export interface PlannedScan {
@@ -63,10 +63,7 @@ export interface PlannedScan {
   readonly mayRead?: (() => boolean) | undefined;
   /** The schemas that its inline bytes may name, if not all. */
   readonly ownSchemas?: OwnSchemas | undefined;
-  /** Called for each page before it is sent. */
-  readonly onPage?: (page: PageOut) => void;
-  /** Called with what each slice has for the receiver, before that is sent. */
-  readonly onSend?: (reply: Pick<SliceReply, 'begin' | 'pages' | 'sparse' | 'sampledForHints'>) => void;
+  readonly observers?: readonly ScanObserver[];
   /** Called after each slice of a search's scan. */
   readonly onTimes?: (times: ExaminedTimes) => void;
   /** If false, the scan's records and pages stay out of the metrics. */

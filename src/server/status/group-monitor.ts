@@ -15,7 +15,9 @@ import { FAULT_CHECK_MS, NOTES_KEPT, NOTES_PER_WRITE, PLACE_REPEAT_MS } from '..
 import { isViewKey } from '../../core/view-key.js';
 import type { PageOut } from '../../engine/scan/task.js';
 import type { ScanQuery, TopicPlace } from '../../engine/scan/plan/query.js';
-import type { PreparedScan, Rights } from '../run/run-request.js';
+import type { ScanSpec } from '../../engine/scan/plan/spec.js';
+import type { Rights } from '../run/run-request.js';
+import type { ScanObserver } from '../run/scan-observer.js';
 import { GroupTallies, type Warn } from './group-tallies.js';
 import { SentIdentities } from './sent-identities.js';
 
@@ -29,8 +31,8 @@ export interface GroupMonitorOptions {
   onFault(fault: unknown): void;
 }
 
-/** Never rejects. */
-export type RefusalListener = (thrown: unknown) => Promise<void>;
+/** Takes the error with which a scan has failed. Never rejects. */
+export type StoredOffsetCheck = (thrown: unknown) => Promise<void>;
 
 /** Returns a text that is the same for equal readers. */
 export const keyOfReader = onceForEach((reader: NotedReader) => JSON.stringify(reader));
@@ -65,12 +67,11 @@ export class GroupMonitor {
     await this.#saving;
   }
 
-  /** Returns the scan with a listener for the pages of its groups. The listener doesn't keep the request alive. */
-  monitored(query: ScanQuery, prepared: PreparedScan, rights?: Rights): PreparedScan {
-    const { spec } = prepared.planned;
+  /** Returns an observer of the groups' pages, unless no group counts. The observer keeps no reference to `query`. */
+  createObserver(query: ScanQuery, spec: ScanSpec, rights?: Rights): ScanObserver | undefined {
     const { stream, topic, generation, partitionId, filters, diagnostic } = spec;
     const names = consumedGroups(query, rights);
-    if (diagnostic || names.every((group) => group === undefined)) return prepared;
+    if (diagnostic || names.every((group) => group === undefined)) return undefined;
     const place = placeOf(query.place);
     if (place === undefined)
       for (const group of names) this.#scanners.set(JSON.stringify([stream, topic, group]), true, 0);
@@ -93,11 +94,11 @@ export class GroupMonitor {
       const fault = { reason, ...(offset_before === undefined ? {} : { offset_before }) };
       for (const filter of names.keys()) note({ filter, fault, counts: { examined: 0 } });
     };
-    const onPage = (page: PageOut): void => {
+    const beforePageSent = (page: PageOut): void => {
       if (names[page.filter] !== undefined) this.sent.note(spec, page);
       note(page);
     };
-    return { ...prepared, onRefusal, planned: { ...prepared.planned, onPage } };
+    return { beforePageSent, onRefusal };
   }
 
   /** True if this replica has scanned segments that a request named for the group. That leaves no place in the catalog. */
@@ -106,16 +107,17 @@ export class GroupMonitor {
   }
 
   /**
-   * Returns what to call if the scan is refused. It takes note if a group's stored offset doesn't fit its log.
+   * Returns a check to run if the scan fails. The check reports a fault if a group's stored offset doesn't fit its log.
    *
-   * The refusal can't tell: a continuation is checked in place of the stored offset, and it may be stale while that is
-   * sound. So `prepare` gets a scan that starts at the stored offsets. The result doesn't keep the request alive.
+   * The error `source_changed` alone doesn't prove that, because the request's continuation may be stale while the
+   * stored offset is valid. So the check calls `prepare` with a second scan, which starts at the stored offsets. The
+   * check keeps no reference to the request's filters or records.
    */
-  refusalListener(
+  createStoredOffsetCheck(
     query: ScanQuery,
     rights: Rights | undefined,
     prepare: (query: ScanQuery) => Promise<void>,
-  ): RefusalListener | undefined {
+  ): StoredOffsetCheck | undefined {
     const { place, isDiagnostic } = query;
     if (isDiagnostic === true || place.segments !== undefined) return undefined;
     const groups = [...new Set(consumedGroups(query, rights))].filter((group) => group !== undefined);

@@ -1,6 +1,7 @@
-/** Notes the pages of a scan as they are sent, for each of its filters. */
-import type { PreparedScan, ScanQuery } from '../../run/run-request.js';
-import type { PlannedScan } from '../../run/slice-driver.js';
+/** Writes to the audit what each filter of a scan delivers, before the pages are sent. */
+import type { ScanSpec } from '../../../engine/scan/plan/spec.js';
+import type { ScanQuery } from '../../run/run-request.js';
+import type { ScanObserver, SliceOutput } from '../../run/scan-observer.js';
 import type { PagePolicy } from '../../../api/policy.js';
 import { type Place, type PlaceRequest, placesOf } from './places.js';
 import { digestOf, type RequestAudit, type Subject } from './request-audit.js';
@@ -16,7 +17,7 @@ export class ScanAudit {
    */
   readonly #isJoint: boolean;
 
-  /** Make it before the grants are checked. It doesn't keep the request. */
+  /** Create the audit before permissions are checked, so that a refusal is audited too. Keeps no reference to the body. */
   constructor(audit: RequestAudit, place: PlaceRequest, filters: ScanQuery['filters'], isSparse = false) {
     this.#audit = audit;
     this.#places = placesOf(place);
@@ -27,10 +28,9 @@ export class ScanAudit {
     audit.asks(this.#places.flatMap((one) => groups.map((group) => ({ ...one, group }))));
   }
 
-  watched(prepared: PreparedScan): PreparedScan {
-    const { framed, reply } = prepared.planned.spec;
+  createObserver({ framed, reply }: ScanSpec): ScanObserver {
     const hasRecords = reply === 'records' || reply === 'headers';
-    const onSend: PlannedScan['onSend'] = ({ begin, pages, sparse, sampledForHints = [] }) => {
+    const beforeSliceSent = ({ begin, pages, sparse, sampledForHints }: SliceOutput): void => {
       if (begin !== undefined)
         this.#filters = this.#filters.map((one, at) => ({ ...one, filter_digest: digestOf(begin[at]?.policy) }));
       // A stream tells of matches in its progress, before any page is full.
@@ -44,9 +44,9 @@ export class ScanAudit {
       for (const { filter, matched } of sparse?.others?.matches ?? []) add(filter, matched);
       for (const [at, count] of matches) this.#note(at, hasRecords ? count : 0, hasRecords ? 0 : count);
       // A hint can quote any record of its sample, also one that the filter rejects.
-      for (const [at, count] of sampledForHints) this.#note(at, 0, count);
+      for (const [at, count] of sampledForHints ?? []) this.#note(at, 0, count);
     };
-    return { ...prepared, planned: { ...prepared.planned, onSend } };
+    return { beforeSliceSent };
   }
 
   #note(filter: number, records: number, counted: number): void {

@@ -1,15 +1,18 @@
 /**
  * Handles `POST /v1/scan` and `POST /v1/scan/stream` (docs/contract/scan-protocol.md §1, §4).
  *
- * The order of the steps matters:
- * - The scan takes its admission slot before any of the body is read, so a refused scan costs little.
- * - The form of the reply is chosen next, because it depends on the number of filters and pages in the body.
- * - The status line is sent only after the first slice, so an early error still gets an error status.
+ * The functions below the routes are the steps of a request, in their order:
+ * 1. `admitScan` takes an admission slot before any of the body is read, so a refused scan costs little.
+ * 2. `prepareScan` chooses the form of the reply, which depends on the number of filters and pages in the body. Then it
+ *    plans the scan and lists the scan's observers.
+ * 3. `sendReply` runs the scan. The status line is sent only after the first slice, so an early error still gets an
+ *    error status.
  */
-import { Refusal, refuse } from '../../../core/error-codes.js';
+import { refuse } from '../../../core/error-codes.js';
 import { PAGES_DEFAULT } from '../../../core/limits/limits.js';
-import type { RefusalListener } from '../../status/group-monitor.js';
+import type { StoredOffsetCheck } from '../../status/group-monitor.js';
 import type { PreparedScan, RunRequest, ScanQuery, ScanSlot } from '../../run/run-request.js';
+import type { ScanObserver } from '../../run/scan-observer.js';
 import { ScanFrameSchema } from '../../../api/reply-frames.js';
 import { PageSchema } from '../../../api/page.js';
 import { ScanRequestSchema, type ScanRequest } from '../../../api/scan-request.js';
@@ -133,35 +136,33 @@ function scanRoute(formOf: FormChoice, own: Pick<Route, 'id' | 'url' | 'summary'
       { ...SCAN_EXAMPLE, filters: [...SCAN_EXAMPLE.filters, { id: 'deleted', ...DELETIONS, start: { offset: 1 } }] },
       { ...SCAN_EXAMPLE, filters: OTHER_LANGUAGES.map((entry) => ({ id: entry.dialect, ...entry })) },
     ],
-    before: (call) => takeSlot(call, formOf),
-    // Only `prepare` gets the body (up to 65 MiB), so that it can be freed while the scan runs.
+    before: (call) => admitScan(call, formOf),
+    // Only `prepareScan` gets the body (up to 65 MiB), so that the body can be freed while the scan runs. For the same
+    // reason this handler isn't async: an async function keeps its arguments until it ends.
     handle: ({ body, ...call }) => {
       const { slot } = call.trace;
       if (slot === null) return void call.reply.hijack();
       // Take over the slot. It must be released when the worker has stopped, not when the client disconnects.
       call.trace.slot = null;
-      const held: Held = { slot };
-      return prepare(call, dropUnset(body), held, formOf)
-        .then(({ form, prepared }) => (form.framed ? stream : sendPage)(call, form, prepared))
-        .catch(async (thrown: unknown) => {
-          await held.onRefusal?.(thrown);
-          throw thrown;
-        })
-        .finally(() => {
-          call.trace.bodyMemory.release();
-          held.slot.release();
-        });
+      const cleanup: Cleanup = { slot };
+      return sendReply(call, prepareScan(call, dropUnset(body), cleanup, formOf), cleanup);
     },
   });
 }
 
-/** What a scan keeps until its end. */
-interface Held {
+/** What `sendReply` needs at the end of a request, even if `prepareScan` has failed halfway. */
+interface Cleanup {
   slot: ScanSlot;
-  onRefusal?: RefusalListener | undefined;
+  checkStoredOffsets?: StoredOffsetCheck | undefined;
 }
 
-async function takeSlot({ request, reply, trace, runner }: RouteCall, formOf: FormChoice): Promise<void> {
+interface ReadyScan {
+  readonly form: ScanReplyForm;
+  readonly prepared: PreparedScan;
+  readonly observers: readonly ScanObserver[];
+}
+
+async function admitScan({ request, reply, trace, runner }: RouteCall, formOf: FormChoice): Promise<void> {
   const accept = new Accept(request.headers.accept);
   if (!acceptsAnyScanReply(accept, formOf)) refuseAccept(accept);
   trace.slot = await runner().admit(trace.shard, trace.arrivedAtMs, trace.disconnected, trace.callerId);
@@ -169,13 +170,12 @@ async function takeSlot({ request, reply, trace, runner }: RouteCall, formOf: Fo
   if (trace.slot === null) reply.hijack();
 }
 
-/** A scan that waits for records gives its slot back, and puts a new one into `held` afterwards. */
-async function prepare(
+async function prepareScan(
   call: RouteCall,
   body: ScanRequest,
-  held: Held,
+  cleanup: Cleanup,
   formOf: FormChoice,
-): Promise<{ form: ScanReplyForm; prepared: PreparedScan }> {
+): Promise<ReadyScan> {
   const { request, trace, runner, groupMonitor, config, metrics } = call;
   const summary = (trace.scan = new ScanSummary(body, metrics, trace.shard));
   const audit = new ScanAudit(trace.audit, body, body.filters, body.sparse);
@@ -186,7 +186,7 @@ async function prepare(
   const { encoding, framed } = form;
   const query = queryOf(body);
   const run: RunRequest = {
-    slot: held.slot,
+    slot: cleanup.slot,
     rights: trace.rights,
     baseOfView: trace.baseOfView,
     query,
@@ -201,45 +201,59 @@ async function prepare(
     // Running a saved filter on your own records reveals its content, so it requires `filter:read`.
     checkOwner: (owner) => permitUnnamed(trace.permit, ['filter:read'], owner),
   };
-  held.onRefusal = groupMonitor?.refusalListener(query, trace.rights, preparerFor(call, held));
+  cleanup.checkStoredOffsets = groupMonitor?.createStoredOffsetCheck(query, trace.rights, createDryRun(call, cleanup));
   const wait = waitOf(body, Number(request.headers['content-length'] ?? config.http.json_body_max));
-  if (wait !== undefined) held.slot = await runner().waits.wait(run, wait, trace.disconnected);
-  const prepared = audit.watched(await runner().prepare({ ...run, slot: held.slot }, trace.disconnected));
-  return { form, prepared: summary.watched(groupMonitor?.monitored(query, prepared, trace.rights) ?? prepared) };
+  // A scan that waits for new records gives its slot back, and gets another slot afterwards.
+  if (wait !== undefined) cleanup.slot = await runner().waits.wait(run, wait, trace.disconnected);
+  const prepared = await runner().prepare({ ...run, slot: cleanup.slot }, trace.disconnected);
+  const { spec } = prepared.planned;
+  // The audit comes first. If the audit throws, the page is neither sent nor counted by the other observers.
+  const observers = [audit.createObserver(spec), groupMonitor?.createObserver(query, spec, trace.rights), summary];
+  return { form, prepared, observers: observers.filter((observer) => observer !== undefined) };
 }
 
 /** Returns a function that prepares a scan as this caller, only to see whether it is refused. */
-function preparerFor({ trace, runner }: RouteCall, held: Held): (query: ScanQuery) => Promise<void> {
+function createDryRun({ trace, runner }: RouteCall, cleanup: Cleanup): (query: ScanQuery) => Promise<void> {
   return async (query) => {
     const { rights, baseOfView, requestId, disconnected } = trace;
-    const run = { slot: held.slot, rights, baseOfView, requestId, query, encoding: 'plain', framed: true } as const;
+    const run = { slot: cleanup.slot, rights, baseOfView, requestId, query, encoding: 'plain', framed: true } as const;
     await runner().prepare(run, disconnected);
   };
 }
 
-async function sendPage(
+async function sendReply(call: RouteCall, preparing: Promise<ReadyScan>, cleanup: Cleanup): Promise<void> {
+  try {
+    const scan = await preparing;
+    await (scan.form.framed ? sendStream(call, scan) : sendSinglePage(call, scan));
+  } catch (thrown) {
+    await cleanup.checkStoredOffsets?.(thrown);
+    throw thrown;
+  } finally {
+    call.trace.bodyMemory.release();
+    cleanup.slot.release();
+  }
+}
+
+async function sendSinglePage(
   { reply, trace, runner, config }: RouteCall,
-  { type }: ScanReplyForm,
-  prepared: PreparedScan,
+  { form, prepared, observers }: ReadyScan,
 ): Promise<void> {
   const sink = new SinglePageSink(reply.raw);
-  trace.outcome = await runner().scan(prepared, sink, trace.disconnected).catch(reported(prepared));
+  trace.outcome = await runner().scan(prepared, sink, trace.disconnected, observers);
   if (sink.body === undefined) return void reply.hijack();
   cutWhenNotTaken(reply.raw, config.http.reply_timeout, () => trace.cut());
   // Fastify doesn't recognize bytes in shared memory, and would encode them as a JSON object.
   reply.serializer((bytes) => bytes);
-  reply.type(type).send(Buffer.from(sink.body.buffer, sink.body.byteOffset, sink.body.byteLength));
+  reply.type(form.type).send(Buffer.from(sink.body.buffer, sink.body.byteOffset, sink.body.byteLength));
 }
 
-async function stream(
+async function sendStream(
   { reply, trace, runner, log, config }: RouteCall,
-  form: ScanReplyForm,
-  prepared: PreparedScan,
+  { form, prepared, observers }: ReadyScan,
 ): Promise<void> {
   try {
-    trace.outcome = await runner()
-      .scan(prepared, new ScanStream(reply.raw, form, trace.requestId), trace.disconnected)
-      .catch(reported(prepared));
+    const sink = new ScanStream(reply.raw, form, trace.requestId);
+    trace.outcome = await runner().scan(prepared, sink, trace.disconnected, observers);
     cutWhenNotTaken(reply.raw, config.http.reply_timeout, () => trace.cut());
   } catch (thrown) {
     if (!reply.raw.headersSent) throw thrown;
@@ -249,13 +263,6 @@ async function stream(
     reply.raw.destroy();
   }
   reply.hijack();
-}
-
-function reported({ onRefusal }: PreparedScan): (thrown: unknown) => never {
-  return (thrown) => {
-    if (thrown instanceof Refusal) onRefusal?.(thrown.problem);
-    throw thrown;
-  };
 }
 
 function refuseAccept(accept: Accept): never {
