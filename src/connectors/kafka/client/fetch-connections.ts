@@ -18,7 +18,7 @@ const DISTANT_MS = 2;
 /** Where buffers are the limit, a doubling gains nearly 100%. Measurements differ by less than this. */
 const GAIN_MIN = 1.5;
 
-/** One fetch is answered while the next is in transit. Further fetches stay queued, so a new connection can take them. */
+/** One fetch is answered while the next is in transit. The rest stay queued, so a new connection can take them. */
 const FETCHES_PER_CONNECTION = 2;
 
 /** After a refusal or a quota, the broker is left alone for this long. Kafka measures a quota over 11 s. */

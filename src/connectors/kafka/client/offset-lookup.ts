@@ -222,7 +222,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
           : this.#reach(leader, () => this.#offsetsAt(leader, name, indexes, timeMs));
       const listAtEach = (...times: (number | undefined)[]) =>
         Promise.all(times.map(async (time) => (time === undefined ? time : listAt(time))));
-      // Keep this order of requests. Otherwise a record that arrives between two replies could seem hidden, or be skipped.
+      // Keep this order. Otherwise a record that arrives between two replies could seem hidden, or be skipped.
       const listAll = async () => {
         const mayHide = isCommitted && wanted.wantsVisibleEnd === true;
         const written = mayHide ? await listAt(LOG_END, { topic, isCommitted: false }) : undefined;
