@@ -48,6 +48,7 @@ import { runFetchPass, runFetchPasses } from './tasks/run-tasks.js';
 
 declare module '../server/http/app-options.js' {
   interface KafkaSide {
+    readonly proxyState: ProxyState;
     readonly admin: TopicAdmin;
     readonly privateProblems: PrivateProblems;
     readonly knownAccess: KnownAccess;

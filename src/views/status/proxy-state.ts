@@ -12,12 +12,6 @@ import { Gaps, type GapsOptions } from './gaps.js';
 import { NamedReads } from './named-reads.js';
 import { WaitingClients } from './waiting-clients.js';
 
-declare module '../../server/http/app-options.js' {
-  interface KafkaSide {
-    readonly proxyState: ProxyState;
-  }
-}
-
 export class ProxyState {
   readonly namedReads = new NamedReads();
   readonly gaps: Gaps;
