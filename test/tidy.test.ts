@@ -107,51 +107,6 @@ function mayImport(path: string, target: string): boolean {
   return (LIBRARIES[part] ?? below).includes(targetPart);
 }
 
-/** Imports that still point the wrong way. */
-const NOT_CURED: readonly string[] = [
-  'src/api/record-list.ts → src/engine/segment/list/record-lists.ts',
-  'src/engine/scan/plan/query.ts → src/connectors/remote/remote-log.ts',
-  'src/engine/scan/task.ts → src/views/tasks/drift/drift-task.ts',
-  'src/engine/scan/task.ts → src/views/tasks/fetch/fetch-task.ts',
-  'src/engine/scan/task.ts → src/views/tasks/fetch/view-task.ts',
-  'src/engine/scan/task.ts → src/views/tasks/trial/trial-task.ts',
-  'src/search/topics.ts → src/views/status/kafka-lag.ts',
-  'src/server/http/app-options.ts → src/views/drift/drift-watch.ts',
-  'src/server/http/app-options.ts → src/views/positions/ages.ts',
-  'src/server/http/app-options.ts → src/views/positions/watch.ts',
-  'src/server/http/app-options.ts → src/views/status/match-lag.ts',
-  'src/server/http/app-options.ts → src/views/status/record-fate.ts',
-  'src/server/http/app-options.ts → src/views/topics/known-access.ts',
-  'src/server/http/app-options.ts → src/views/topics/private-problems.ts',
-  'src/server/http/app-options.ts → src/views/topics/topic-admin.ts',
-  'src/server/http/app-options.ts → src/views/topics/view-reconciler.ts',
-  'src/server/http/app.ts → src/app/group-gauges.ts',
-  'src/server/http/app.ts → src/app/resources.ts',
-  'src/server/http/routes/groups.ts → src/views/http/check/missing-topic.ts',
-  'src/server/http/routes/groups.ts → src/views/http/routes/accept-drift.ts',
-  'src/server/http/routes/groups.ts → src/views/http/routes/view-status.ts',
-  'src/server/http/routes/groups.ts → src/views/status/kafka-lag.ts',
-  'src/server/http/routes/scan.ts → src/search/http/search.ts',
-  'src/server/pool/carried.ts → src/views/tasks/fetch/fetch-task.ts',
-  'src/server/pool/carried.ts → src/views/tasks/fetch/view-task.ts',
-  'src/server/run/runner.ts → src/views/tasks/fetch/fetch-task.ts',
-  'src/server/run/runner.ts → src/views/tasks/plan-compare.ts',
-  'src/server/run/slice-driver.ts → src/views/tasks/plan-trial.ts',
-  'src/server/samples/newest-records.ts → src/views/tasks/plan-trial.ts',
-  'src/server/status/group-lag.ts → src/views/positions/position.ts',
-  'src/server/status/group-lag.ts → src/views/positions/risks.ts',
-  'src/server/status/group-lag.ts → src/views/status/kafka-lag.ts',
-  'src/server/status/group-lag.ts → src/views/status/known-starts.ts',
-  'src/server/status/group-monitor.ts → src/views/status/base-reads.ts',
-  'src/server/status/group-monitor.ts → src/views/status/byte-rates.ts',
-  'src/server/status/group-monitor.ts → src/views/status/gaps.ts',
-  'src/server/status/group-monitor.ts → src/views/status/named-reads.ts',
-  'src/server/status/group-monitor.ts → src/views/status/unjudged-rows.ts',
-  'src/server/status/group-monitor.ts → src/views/status/waiting-clients.ts',
-  'src/server/status/group-tallies.ts → src/views/status/unjudged-rows.ts',
-  'src/views/kafka-service.ts → src/app/runtime.ts',
-];
-
 /** A library lives in one folder, so that swapping it changes one folder. */
 const LIBRARY_HOME: Record<string, string> = {
   '@aws-sdk/credential-provider-node': 'aws',
@@ -298,7 +253,7 @@ describe('the imports', () => {
         }
       }
     }
-    expect(faults.filter((fault) => !NOT_CURED.includes(fault))).toEqual([]);
+    expect(faults).toEqual([]);
   });
 
   it('shows in examples only what is published', () => {

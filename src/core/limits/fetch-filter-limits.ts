@@ -91,7 +91,7 @@ export const RESULTS_STILL_MS = 250;
 export const SHARED_PASS_BYTES_MAX = 8 * MIB;
 export const SHARED_PASS_SHARE = 1 / 8;
 
-/** The share of `kafka.cache_max` for results that wait for their readers. The rest is for the batches of kept logs. */
+/** The share of `kafka.cache_max` for results that wait for their readers. The rest is for the batches of fetch caches. */
 export const CACHE_RESULTS_SHARE = 1 / 2;
 
 /** The size of the objects of a kept pass, and of those for each of its sharers. */

@@ -152,7 +152,7 @@ export class TopicAdmin {
     return topics.map((topic, at) => (doubted.has(at) ? { error: IN_DOUBT, id: '', replicas: 0, leaders: [] } : topic));
   }
 
-  /** Says why the login can't fetch from some broker that answers. Its kept logs name their topics by id. */
+  /** Says why the login can't fetch from some broker that answers. Its fetch caches name their topics by id. */
   async whyNoFetching(): Promise<string | undefined> {
     const { nodes } = await this.#send(OUTLINE);
     const asked = Array.from(nodes.values(), (node) =>
