@@ -1,4 +1,7 @@
-/** Learns from a search's chunks how many bytes to ask for: by the size of the records, and by the speed of the link. */
+/**
+ * Chooses how many bytes each fetch of a search asks for. It estimates the record size and the speed of the link from
+ * earlier chunks (a chunk is what one fetch returned for one partition). A window is the offset range of one scan.
+ */
 import type { Log } from '../../server/run/logs/log.js';
 import type { LogChunk } from '../../engine/source/log-chunk.js';
 import {
@@ -15,34 +18,38 @@ import {
 import type { UpcomingWindow } from '../windows/window.js';
 
 /**
- * A fetch asks for a little more than the estimate, because a batch that is cut off has to be fetched again. One for the
- * look-ahead gets no margin, because no later window would use the extra bytes.
+ * A fetch asks for 10% more than the estimate, because a truncated batch has to be fetched again. A fetch that only
+ * checks timestamps past `until` (kind `ahead`) gets no margin, because no later window would use the extra bytes.
  */
 const FETCH_MARGIN = 1.1;
 
-/** The share of its estimate that a fetch is trusted to reach. An overlap costs its bytes, but a gap a round trip. */
+/**
+ * A fetch is assumed to cover only this share of its estimated offsets, so the next prefetch starts a little early. An
+ * overlap between the two wastes some bytes, but a gap would cost another round trip.
+ */
 const SURE_SHARE = 0.95;
 
-/** A shorter time may be all latency, and says nothing about how many bytes the link carries. */
+/** A fetch that took no longer than this may have been all latency, so it says nothing about the bandwidth. */
 const ROUND_TRIP_MS_MAX = 250;
 
 /**
- * The least share of the largest fetch that a partition gets whose sizes are guesses. At first that is two batches of the
- * producers' default size. In a joint request, a partition that gets no whole batch costs a request of its own.
+ * While a partition's record size is unknown, its prefetch asks for at least this share of the largest fetch. At first
+ * that is two batches of the producers' default size. If a request for several partitions returns no whole batch for
+ * one of them, that partition needs an extra request.
  */
 const GUESSED_SHARE_MIN = 1 / 64;
 
-/** Under a byte rate, the fetches under way have at most this much of a second's worth. */
+/** Under a rate limit, the fetches in flight ask for at most the bytes that it allows in this many seconds. */
 const BURST_SECONDS = 0.5;
 
-/** What sizes depend on besides the records. It may change during a search. */
+/** The properties of the connection that affect fetch sizes. They may change during a search. */
 export type Link = Pick<Log, 'byteRate' | 'hasLongRoundTrip'>;
 
 export class FetchSizes {
   readonly #link: Link;
-  /** What one task may have under way. */
+  /** The bytes that each of the search's TASKS_AT_ONCE concurrent tasks may have in flight. */
   #taskBytes = FETCH_BYTES_FIRST;
-  /** By the key of a cursor, as in its last chunk. One that had none takes the last of any. */
+  /** By partition (`Cursor.key`), measured on its latest chunk. `#lastBytesPerOffset` is the fallback. */
   readonly #bytesPerOffset = new Map<string, number>();
   #lastBytesPerOffset = RECORD_BYTES_GUESS;
 
@@ -50,17 +57,17 @@ export class FetchSizes {
     this.#link = link;
   }
 
-  /** What the byte rate allows at once. */
+  /** The most bytes in flight that the rate limit allows. Infinity without a rate limit. */
   get burstBytes(): number {
     return Math.ceil((this.#link.byteRate?.bytesPerSecond ?? Infinity) * BURST_SECONDS);
   }
 
-  /** For all fetches under way. */
+  /** The most bytes that all fetches in flight may ask for together. */
   get sumMax(): number {
     return Math.min(TASKS_AT_ONCE * this.#taskBytes, this.burstBytes);
   }
 
-  /** For one fetch. */
+  /** The most bytes that one fetch may ask for. */
   get bytesMax(): number {
     const whole = Math.floor(this.sumMax / TASKS_AT_ONCE);
     const part = Math.min(Math.max(whole >> 2, DISTANT_FETCH_BYTES_MIN), DISTANT_FETCH_BYTES_MAX);
@@ -78,8 +85,8 @@ export class FetchSizes {
   }
 
   /**
-   * Like {@link bytesFor}, for a prefetch. That may share its request, so it gets at least GUESSED_SHARE_MIN while
-   * sizes are guesses.
+   * Like {@link bytesFor}, for a prefetch. A prefetch may share its request with other partitions, so it gets at least
+   * GUESSED_SHARE_MIN of `bytesMax` while the partition's record size is unknown.
    */
   bytesAheadFor(window: UpcomingWindow, offsets: number, roomBytes: number): number {
     const least = this.#bytesPerOffset.has(window.cursor.key) ? 0 : Math.ceil(this.bytesMax * GUESSED_SHARE_MIN);
@@ -91,7 +98,7 @@ export class FetchSizes {
     return Math.ceil((bytes * SURE_SHARE) / this.#sizeIn(partition));
   }
 
-  /** Takes a chunk that isn't empty. */
+  /** Updates the estimates from a fetched chunk, which must not be empty. */
   learn(partition: string, { bytes, firstOffset, nextOffset }: LogChunk, tookMs: number): void {
     this.#lastBytesPerOffset = bytes.length / Math.max(nextOffset - firstOffset, 1);
     this.#bytesPerOffset.set(partition, this.#lastBytesPerOffset);

@@ -1,10 +1,10 @@
 /**
- * Decides whether a search waits for a partition that a broker fails to give. When a leader dies, the cluster needs some
- * seconds to notice, and then a replica takes over.
+ * Retries a search's failed broker requests while a leader election may fix them. When a partition's leader dies, the
+ * cluster needs some seconds to notice, and then a replica takes over.
  *
  * Invariants:
- * - A search waits only while the cluster says that this can help. So a wrong address still fails soon.
- * - It waits at most LEADER_WAIT_MS_MAX, and not past its deadline.
+ * - A search waits only while the cluster says that a replica can take over. So a wrong address still fails soon.
+ * - A search waits at most LEADER_WAIT_MS_MAX, and not past its deadline.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { PROCESS_CLOCK } from '../../core/clock.js';
@@ -13,7 +13,7 @@ import { LEADER_WAIT_MS_MAX } from '../../core/limits/broker-limits.js';
 import { isTemporary } from '../problems.js';
 import type { SearchedTopic } from '../searched-topic.js';
 
-/** The pause before the next try. A consumer's is between 100 and 1,000 ms. */
+/** The backoff between two tries. A Kafka consumer's backoff is between 100 and 1,000 ms. */
 const PAUSE_MS = 250;
 
 export class LeaderWait {
@@ -32,7 +32,10 @@ export class LeaderWait {
     return PROCESS_CLOCK.nowMs() < this.#untilMs && (await log.mayElect?.(place, signal)) === true;
   }
 
-  /** Repeats `attempt` while the wait goes on, if it is refused for now, or if `problemsOf` finds that a part was. */
+  /**
+   * Repeats `attempt` after a temporary error, which it either throws or has in its result (`problemsOf` extracts
+   * those). Gives up once neither `goesOn` nor `isOutageOver` expects another try to succeed.
+   */
   async retried<Result>(
     signal: AbortSignal,
     attempt: () => Promise<Result>,
@@ -48,7 +51,7 @@ export class LeaderWait {
         if (!(thrown instanceof Refusal && isTemporary(thrown.problem))) throw thrown;
         if (!(await goesOn())) throw thrown;
       }
-      // If the signal has aborted, the next attempt says so in its own way.
+      // Ignore an abort here: the next attempt sees the signal and reports it.
       await pause(PAUSE_MS, undefined, { signal }).catch(() => undefined);
     }
   }

@@ -1,20 +1,20 @@
 /**
- * The fetches that a search has begun before its windows ask for them.
+ * Tracks the fetches that a search starts early, before the scan of a window (an offset range) needs their records.
  *
- * Only a reply tells where the next chunk begins. So further ranges of one partition begin at guessed offsets, a little
- * early. A window skips what two chunks both have, and fetches a gap between them itself.
+ * Only a fetch's response tells at which offset the next fetch should start. So further prefetches of the same
+ * partition start at estimated offsets, a little early. The window skips any overlap, and fetches any gap itself.
  *
- * Invariant: a prefetch that fails or doesn't fit is only dropped. The window then fetches as it would without it.
+ * Invariant: a prefetch that fails or lacks the wanted offset is just dropped. The window then fetches as usual.
  */
 import type { LogChunk } from '../../engine/source/log-chunk.js';
 import type { Prefetch } from '../../connectors/remote/remote-log.js';
 
 export interface PrefetchedRange {
   readonly from: number;
-  /** The offset that it is expected to reach. */
+  /** The offset that the fetch is expected to reach. */
   readonly to: number;
   readonly bytes: number;
-  /** Undefined if it couldn't begin. It never rejects. */
+  /** Resolves to undefined if the fetch couldn't be started. It never rejects. */
   readonly prefetch: Promise<Prefetch | undefined>;
 }
 
@@ -24,9 +24,9 @@ interface TimedChunk {
 }
 
 export class Prefetches {
-  /** Of all ranges, until their windows are done. */
+  /** The bytes requested by all ranges. A range counts until `settle` or `clear` drops it. */
   bytes = 0;
-  /** By the key of a cursor, ascending. */
+  /** By partition (`Cursor.key`), in ascending order of offsets. */
   readonly #ranges = new Map<string, PrefetchedRange[]>();
   readonly #taken = new WeakSet<PrefetchedRange>();
   readonly #arrived = new WeakSet<PrefetchedRange>();
@@ -59,7 +59,7 @@ export class Prefetches {
     return undefined;
   }
 
-  /** Call it when a window is done. It forgets the ranges that were taken, and with `areAllDone` the others too. */
+  /** Call it when a window is done. Drops the ranges that `take` has used or, with `areAllDone`, all ranges. */
   settle(partition: string, areAllDone: boolean): void {
     const left: PrefetchedRange[] = [];
     for (const range of this.of(partition)) {

@@ -1,8 +1,12 @@
 /**
- * Gets the windows of a search their chunks, if the log arrives in chunks. All topics share the same buffers.
+ * Fetches and buffers the records that a search reads from a remote log, such as Kafka. All topics share the buffers.
  *
- * A chunk comes from one of three places. It was *kept*, because the partition's last window ended inside it. It was
- * *prefetched*, while other windows were read. Or it is fetched now.
+ * A *window* is the offset range of one partition that one scan reads. A *chunk* is the record batches that one fetch
+ * returned for that partition. A *cursor* is the search's position in a partition. `roomBytes` is the search's current
+ * memory allowance (`../room.ts`). A window gets each chunk in one of three ways:
+ * - The chunk was *kept* in memory, because the partition's previous window ended in the middle of it.
+ * - The chunk was *prefetched* while other windows were being scanned.
+ * - The chunk is fetched when the scan asks for it.
  */
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
@@ -23,35 +27,36 @@ import { LeaderWait } from './leader-wait.js';
 import { type PrefetchedRange, Prefetches } from './prefetches.js';
 
 /**
- * How many rooms the prefetches may fill. They include the chunks of the running windows, at half a room for each task.
+ * Prefetched chunks may take this many times `roomBytes`. That includes the prefetched chunks that are being scanned,
+ * for which each concurrent task is allowed half of `roomBytes`.
  */
 const PREFETCH_ROOMS = TASKS_AT_ONCE / 2;
 
-/** The chunk that was kept for a window, and the one that it fetches. */
+/** The most chunks per window whose buffers are recycled: the kept chunk, and one that the window fetches. */
 const REUSED_CHUNKS_MAX = 2;
 
-/** It has the offsets from `first` on. */
+/** A chunk that covers the offsets from `first` up to, but not including, `nextOffset`. */
 type Chunk = LogChunk & { readonly first: number };
 
 export interface WindowLog extends FetchedLog {
-  /** Those of a view, in the chunks that were read so far. */
+  /** Only if the topic is a view: the records that the view failed to process, in the chunks read so far. */
   readonly faults: readonly RecordFault[];
 }
 
 export class WindowChunks {
   readonly link: Link;
   readonly #deadlineAtMs: number;
-  /** Partitions are known by the keys of their cursors. */
+  /** The opened partitions. This map and the ones below are keyed by `Cursor.key`: partition number and topic. */
   readonly #logs = new Map<string, Promise<RemotePartition>>();
   readonly #sizes: FetchSizes;
   readonly #prefetches = new Prefetches();
-  /** By partition. */
+  /** For each partition, a chunk that its next window may still need. */
   readonly #kept = new RecentlyUsed<Chunk>(PARTITIONS_MAX, ROOM_BYTES_MAX);
-  /** By partition: the chunks that its running window was given. */
+  /** For each partition, the chunks that its running window is scanning. `settle` recycles their buffers. */
   readonly #inUse = new Map<string, Set<Chunk>>();
   #canPrefetch = false;
 
-  /** The search waits for no new leader past `deadlineAtMs`. */
+  /** After `deadlineAtMs`, a failed fetch no longer waits for the election of a new partition leader. */
   constructor(link: Link = {}, deadlineAtMs = Infinity) {
     this.link = link;
     this.#sizes = new FetchSizes(link);
@@ -62,14 +67,17 @@ export class WindowChunks {
     return this.#kept.totalWeight + this.#prefetches.bytes;
   }
 
-  /** A window that goes backwards is fetched whole, so it must not be wider than the byte rate allows at once. */
+  /**
+   * The most offsets that the cursor's next window may span. A newest-first search can only use a window that was
+   * fetched completely, so the window must fit into one task's share of the burst that the rate limit allows.
+   */
   offsetsMax({ key, isNewest }: Cursor): number {
     return isNewest ? this.#sizes.offsetsIn(key, this.#sizes.burstBytes / TASKS_AT_ONCE) : Infinity;
   }
 
   /**
-   * Returns the log as the scan of a window sees it, or undefined if the log has no chunks. Forwards it ends with the first
-   * chunk, so no chunk is cut up.
+   * Returns the reader from which the window's scan pulls its chunks, or undefined if the log isn't read in chunks.
+   * Unless the window is read newest-first, the reader ends after one chunk, so no chunk is split between windows.
    */
   async logOf(window: Window, signal: AbortSignal): Promise<WindowLog | undefined> {
     const { cursor, kind, from, to, roomBytes } = window;
@@ -90,14 +98,14 @@ export class WindowChunks {
       const fits = kept && (kept.mayOverlap === true || offset === from ? kept.first <= offset : kept.first === offset);
       const fetch = (): Promise<Chunk> => this.#fetch(log, window, offset, kept, ending);
       const chunk = fits && offset < kept.nextOffset ? kept : await leaderWait().retried(ending, fetch);
-      // A window that goes backwards may cross any number of chunks, so only the first few are held for reuse.
+      // A newest-first window may span any number of chunks, so only the first few are held for buffer recycling.
       if (inUse.size < REUSED_CHUNKS_MAX) inUse.add(chunk);
       if (offset === from) this.#kept.set(key, chunk, memoryOf(chunk));
       this.#kept.trim(roomBytes);
       for (const fault of chunk.faults ?? []) if (fault.offset >= offset) faults.push(fault);
       if (chunk !== kept) work += chunk.work ?? 0;
       const goesOn = kind === 'newest' && faults.length < VIEW_FAULTS_MAX && work < WINDOW_WORK_MAX;
-      // Within a window, a batch that the chunk before had whole would count as damage.
+      // Prefetched chunks can overlap. Cut off the repeated batches, or the scan would report the log as corrupt.
       const overlaps = offset > from && chunk.first < offset && offset < chunk.nextOffset;
       const rest = (overlaps ? log.restOf?.(chunk, offset) : undefined) ?? chunk;
       return { ...rest, end: goesOn ? to : Math.min(to, chunk.nextOffset) };
@@ -105,19 +113,25 @@ export class WindowChunks {
     return { reading: { next }, faults, state };
   }
 
-  /** True if the cursor's next window can share a task: its chunk was kept or prefetched, or is on its way. */
+  /**
+   * True if the chunk for the cursor's next window is in memory or being prefetched. The window can then be scanned in
+   * one worker task together with other partitions' windows.
+   */
   readonly hasChunk = (cursor: Cursor): boolean => {
     const [ranges, isKept] = [this.#prefetches.of(cursor.key).length, this.#kept.has(cursor.key)];
     return this.#comesInParts(cursor) ? ranges === 1 && !isKept : ranges > 0 || (this.#canPrefetch && isKept);
   };
 
-  /** True if the cursor's next chunk has come from far away. Until it is read, it keeps another from being fetched. */
+  /**
+   * True if the link has high latency and the cursor's prefetched chunk has arrived. Such a chunk should be scanned
+   * first: until then it counts against the prefetch limit, and so delays the next fetch.
+   */
   readonly isInTheWay = ({ key }: Cursor): boolean =>
     this.link.hasLongRoundTrip === true && this.#prefetches.hasArrived(key);
 
   /**
-   * Returns the window's kept or prefetched chunk, or undefined if its fetch failed or it lacks the offsets. It
-   * never retries: the window is then read by itself, and that scan deals with the fault.
+   * Returns the window's kept or prefetched chunk, or undefined if the fetch failed or the chunk lacks the window's
+   * offsets. It never retries: the window then gets a scan of its own (`logOf`), which handles the error.
    */
   async fetchedFor(window: Window, signal: AbortSignal): Promise<{ chunk: LogChunk; state: LogState } | undefined> {
     const { cursor, kind, from, to, roomBytes } = window;
@@ -138,8 +152,8 @@ export class WindowChunks {
   }
 
   /**
-   * Begins the fetches of windows that will be read, the soonest first. If their partitions are too few to fill
-   * the link, it also fetches further ranges of each. Call it before those windows start.
+   * Starts fetching for the `upcoming` windows, which are ordered soonest first. If there are too few partitions to
+   * saturate the link, it also fetches later offset ranges of each partition. Call it before those windows start.
    */
   prefetch(upcoming: readonly UpcomingWindow[], roomBytes: number, signal: AbortSignal): void {
     if (!this.#canPrefetch) return;
@@ -171,8 +185,9 @@ export class WindowChunks {
     const partsOf = ({ cursor, kind }: UpcomingWindow): number =>
       kind === 'newest' && this.#comesInParts(cursor) ? Infinity : 1;
     for (const window of upcoming) goOn(window, partsOf(window));
-    // Fetches begin in bursts, so that many share a request: once a window in the sooner half of `upcoming` lacks its
-    // chunk. While over half of `bytesMax` is in use, only the first few windows count.
+    // Start many fetches at once, so that they can share one request to the broker. The trigger is that a window in the
+    // first half of `upcoming` has no chunk. While over half of `bytesMax` is in use, only the first few windows can
+    // trigger it.
     const urgent = Math.min(upcoming.length / 2, this.#prefetches.bytes > bytesMax / 2 ? 2 * atOnce : Infinity);
     if (upcoming.slice(0, Math.max(atOnce, urgent)).some(lacksChunk)) {
       for (const window of upcoming.filter(lacksChunk)) {
@@ -183,7 +198,7 @@ export class WindowChunks {
     for (const window of upcoming) if (window.kind === 'oldest') goOn(window, atOnce / upcoming.length);
   }
 
-  /** Call it when a window is done. It lets go of the partition's chunks, but for those that the cursor will need. */
+  /** Call it when a window is done. Releases the partition's chunks, except those that the cursor will still need. */
   settle({ key, wantedOffset, needsWindow, isNewest }: Cursor): void {
     const kept = this.#kept.get(key);
     if (kept && (wantedOffset < kept.first || wantedOffset >= kept.nextOffset)) this.#kept.delete(key);
@@ -198,7 +213,10 @@ export class WindowChunks {
     this.#prefetches.clear();
   }
 
-  /** True if a window may need several chunks at once. Backwards it can't end with its first. */
+  /**
+   * True if one window is prefetched as several chunks. A high-latency link uses small fetches, and a newest-first
+   * window has to be read completely, so it can't stop after its first chunk.
+   */
   #comesInParts({ isNewest }: Cursor): boolean {
     return isNewest && this.link.hasLongRoundTrip === true;
   }
@@ -212,7 +230,7 @@ export class WindowChunks {
     return { first: Math.min(chunk.firstOffset, offset), ...chunk };
   }
 
-  /** A failure isn't remembered, so the next window tries again. */
+  /** Opens the partition once and caches it. A failure isn't cached, so the next window tries again. */
   #open({ topic, partition, key }: Cursor, signal: AbortSignal): Promise<RemotePartition> {
     const opening =
       this.#logs.get(key) ??
@@ -224,7 +242,10 @@ export class WindowChunks {
     return opening;
   }
 
-  /** Fetches from `offset` to the end of the window, or to a chunk that is `kept` or prefetched. */
+  /**
+   * Returns the chunk at `offset`, prefetched if possible. A new fetch is sized to reach the end of the window, or the
+   * start of the next chunk that is already `kept` or prefetched.
+   */
   async #fetch(
     log: RemotePartition,
     window: Window,
@@ -249,7 +270,8 @@ export class WindowChunks {
     const prefetched = await this.#prefetches.take(key, offset, signal).catch(marked);
     const chunk = prefetched?.chunk ?? (await log.read(offset, bytesMax, signal).catch(marked));
     const { bytes, firstOffset, nextOffset, logStart } = chunk;
-    // A scan would count those offsets, but not say where they are. The next try finds them at the window's start.
+    // Retention has deleted records in the middle of the window. The scan would count the missing offsets, but could
+    // not report which they are. On the retry they lie at the window's start, where they can be reported.
     if (offset > from && logStart > offset) {
       this.#kept.delete(key);
       refuse('source_changed', 'The broker deletes records while they are read.');
@@ -260,7 +282,8 @@ export class WindowChunks {
     }
     if (bytes.length === 0) return { ...chunk, first: nextOffset };
     this.#sizes.learn(key, chunk, prefetched?.tookMs ?? PROCESS_CLOCK.nowMs() - startedAtMs);
-    // A broker sends nothing unless the whole reply fits the quota, so fetching early would only use that up.
+    // Don't prefetch while the broker throttles us. It sends nothing unless the whole response fits the quota, so
+    // fetching early would only use up the quota.
     this.#canPrefetch =
       log.prefetch !== undefined && topic.log.wasThrottledSince?.(startedAtMs - QUICK_FETCH_MS) !== true;
     return { ...chunk, first: Math.min(firstOffset, offset) };

@@ -1,10 +1,13 @@
 /**
- * Plans what a search reads next, within its budgets and its room.
+ * Plans what a search reads next, within the request's budgets and the search's memory allowance (its *room*). A
+ * *window* is an offset range of one partition, a *task* is one job that scans windows, a *cursor* is the position in a
+ * partition, and a *chunk* is the data of one fetch. *Findings* are matches and problems.
  *
  * A large window has a task of its own. Small ones share a task if their chunks were fetched ahead, because a task costs
  * more than a few hundred records do. So 2,000 partitions of 500 records take about 150 tasks.
  *
- * Invariant: until the search has moved, it reads only the next cursor's window, whatever the budgets.
+ * Invariant: until the search has made progress (`hasMoved`), it reads only the window of the cursor that is next in
+ * the merge order, and it reads that window even if the budgets are used up.
  */
 import type { WindowChunks } from '../chunks/window-chunks.js';
 import type { Cursor } from '../cursor/cursor.js';
@@ -18,16 +21,16 @@ import { sumOf } from '../totals.js';
 import type { UpcomingWindow, Window } from './window.js';
 import { WindowSizes } from './window-sizes.js';
 
-/** A window looks for at least so many findings, whatever the limit, and for more once broken records were many. */
+/** A window looks for at least this many findings, even if the limit is lower. Many broken records raise it. */
 const FINDINGS_MIN = 16;
 
 /** How many cursors may be read ahead, besides those that are being read. */
 const READ_AHEAD_CURSORS = 128;
 
-/** A window that is expected to have up to this many bytes may share a task. Above it, a task costs a few percent. */
+/** A window of up to this many expected bytes may share a task. Above it, a task's overhead is a few percent. */
 const SMALL_WINDOW_BYTES = 1024 * 1024;
 
-/** Such a window may examine this many times its expected bytes, so that it seldom ends early. */
+/** A window in a shared task may examine this many times its expected bytes, so that it seldom ends early. */
 const SMALL_WINDOW_SLACK = 4;
 
 /** What windows may still use up. */
@@ -38,7 +41,7 @@ interface Budget {
 
 export interface Task {
   readonly windows: readonly Window[];
-  /** True if their chunks were fetched ahead, so that they need no scans of their own. It is if there are several. */
+  /** True if the windows' chunks were prefetched, so they need no ordinary scan. Always true for several windows. */
   readonly hasChunks: boolean;
 }
 
@@ -50,15 +53,15 @@ export class Planner {
   readonly #room: Room;
   readonly #chunks: Chunks;
   readonly #sizes: WindowSizes;
-  /** Windows that are thrown away or read again use it up too. */
+  /** What is left of the request's budgets. Windows that are discarded or read again count too. */
   readonly #left: Budget;
   /** By their cursors: the windows that were planned, and aren't `done`. */
   readonly #running = new Map<Cursor, Window>();
-  /** The cursors of those that share a task. */
+  /** The cursors whose running windows share a task. */
   readonly #sharing = new Set<Cursor>();
   /** The cursors whose next window needs a task of its own. */
   readonly #alone = new Set<Cursor>();
-  /** Of the windows since the last finding. */
+  /** The bytes examined since the last window that had a finding. */
   #bytesInVain = 0;
 
   constructor(query: SearchQuery, merge: Merge, room: Room, chunks: Chunks) {
@@ -70,7 +73,7 @@ export class Planner {
     this.#left = { examined: query.budgets?.examined ?? Infinity, bytes: query.budgets?.bytes ?? Infinity };
   }
 
-  /** The most that the running windows may examine. */
+  /** The most bytes that the running windows may examine. */
   get runningBytes(): number {
     return sumOf([...this.#running.values()], 'bytes');
   }
@@ -87,7 +90,7 @@ export class Planner {
       return undefined;
     const isSmall = this.#shareOf(first, budget) !== undefined;
     const shared = isSmall && hasChunk(first) ? this.#share(cursors.filter(hasChunk), budget) : [];
-    // Many more chunks are fetched together as soon as the running tasks leave room for them.
+    // Don't spend a task on one small window: once the running tasks free memory, many chunks are fetched together.
     if (isSmall && shared.length <= 1 && this.#sharing.size > 0 && this.#isSure(first)) return undefined;
     const windows = shared.length > 1 ? shared : [this.#windowOf(first, this.#offsetsOf(first, budget), budget)];
     for (const window of windows) this.#running.set(window.cursor, window);
@@ -100,7 +103,8 @@ export class Planner {
   /** Returns the running windows and those that will follow, the soonest first, if the search is sure to read them. */
   upcoming(): UpcomingWindow[] {
     const readsOn = this.#readsAll && this.#query.order !== 'newest';
-    // Otherwise only one window of each is certain, and fetching it early pays only for many, or from far away.
+    // Unless the search reads everything oldest-first, only one window per partition is certain. Prefetching that
+    // window pays off only with many partitions, or on a high-latency link.
     if (!readsOn && this.#merge.partitions <= MANY_PARTITIONS && this.#chunks.link.hasLongRoundTrip !== true) return [];
     const budget = { examined: this.#examinedMax, bytes: this.#room.bytes };
     const waiting = this.#waiting(this.#horizon).filter((cursor) => this.#isSure(cursor));
@@ -129,11 +133,11 @@ export class Planner {
     this.#sharing.delete(cursor);
   }
 
-  /** Learns from a window. Returns false if it was read in vain, and a narrower one has to be read. */
+  /** Updates budgets and sizes. Returns false if a newest-first window was incomplete, and must be retried narrower. */
   learn(window: Window, read: WindowRead): boolean {
     const { cursor, kind, from, to } = window;
     const { reached, stop, pages } = read;
-    // No filter judges the records of a look-ahead, so only their bytes count.
+    // A look-ahead (kind `ahead`) only checks timestamps past `until`. It runs no filter, so only its bytes count.
     if (kind !== 'ahead') this.#left.examined -= sumOf(pages, 'examined');
     this.#left.bytes -= sumOf(pages, 'examined_bytes');
     this.#bytesInVain = read.findings.length > 0 ? 0 : this.#bytesInVain + sumOf(pages, 'examined_bytes');
@@ -148,7 +152,7 @@ export class Planner {
     return true;
   }
 
-  /** Tries the upper half next, for a window that goes backwards and has met damage. Returns false if it has no halves. */
+  /** Retries only the upper half of a newest-first window that hit corrupt data. False if it can't be halved. */
   halve({ cursor, kind, from, to }: Window): boolean {
     if (kind !== 'newest' || to - from <= 1) return false;
     this.#sizes.narrow(cursor, (to - from) >> 1);
@@ -160,7 +164,10 @@ export class Planner {
     this.#alone.add(cursor);
   }
 
-  /** From far away, a wrong guess costs less than waiting for each window. */
+  /**
+   * True if the search is expected to read its whole range. On a high-latency link that is also assumed of a search
+   * with a limit that has long found nothing: reading too much costs less than a round trip for each window.
+   */
   get #readsAll(): boolean {
     const isLikely = this.#bytesInVain > READ_IN_VAIN_BYTES && this.#chunks.link.hasLongRoundTrip === true;
     return (this.#query.limit === undefined || isLikely) && this.#query.follow !== true;
@@ -174,12 +181,12 @@ export class Planner {
     return this.#running.size + READ_AHEAD_CURSORS;
   }
 
-  /** Returns those of the `count` soonest cursors that want a window, and have none. */
+  /** Of the first `count` cursors in the merge order, returns those that need a window and have none running. */
   #waiting(count: number): Cursor[] {
     return this.#merge.soonest(count).filter((cursor) => !this.#running.has(cursor) && this.#wantsMore(cursor));
   }
 
-  /** With a limit, what is held may already be enough. Without one, reading ahead keeps the workers busy. */
+  /** With a limit, the buffered matches may already be enough. Without one, reading ahead keeps the workers busy. */
   #wantsMore(cursor: Cursor): boolean {
     if (!cursor.needsWindow) return false;
     if (this.#query.limit === undefined) return cursor.held.bytes < this.#merge.roomOf(cursor) / 2;
@@ -227,8 +234,8 @@ export class Planner {
   }
 
   /**
-   * A group's filter and its stored offsets are checked for each partition. A view's chunks bring faults and work of their
-   * own, which only a window's own scan takes in.
+   * True if the window needs an ordinary scan. A group's filter and stored offsets are checked for each partition. A
+   * view's chunks list its broken records and the work it did, which only an ordinary scan accounts for.
    */
   #needsOwnScan(cursor: Cursor, { isOpenEnded, seeksCut }: Span): boolean {
     const isOfGroupOrView = this.#query.filter.group !== undefined || cursor.topic.place.view !== undefined;
@@ -241,7 +248,7 @@ export class Planner {
       const wanted = cursor.wantedAhead;
       return Math.min(width, wanted.records, Math.ceil(Math.min(bytes, wanted.bytes) / bytesPerOffset));
     }
-    // Where the last window had no record, the budgets say nothing about offsets.
+    // If the last window had no records (a gap in the offsets), the budgets can't be converted into offsets.
     if (bytesPerOffset === 0) return width;
     return Math.min(width, examined, Math.ceil(bytes / 2 / bytesPerOffset), this.#chunks.offsetsMax(cursor));
   }
@@ -251,7 +258,7 @@ export class Planner {
    */
   #windowOf(cursor: Cursor, offsets: number, budget: Budget): Window {
     const { kind, from, to, isOpenEnded, start, seeksCut } = cursor.nextSpan(offsets);
-    // No filter judges the records of a look-ahead, so of the budgets only the bytes bound it.
+    // A look-ahead runs no filter, so the byte budget limits it but the record budget doesn't.
     const wanted = kind === 'ahead' ? cursor.wantedAhead : { records: budget.examined, bytes: budget.bytes };
     return {
       cursor,
@@ -262,7 +269,7 @@ export class Planner {
       start,
       seeksCut,
       offsets,
-      // Forwards, a broker's chunk may have more records than were expected.
+      // When reading oldest-first, allow extra records: a broker's chunk may have more than were expected.
       examined: Math.min(wanted.records, kind === 'newest' ? to - from : offsets * WINDOW_GROWTH),
       bytes: Math.min(wanted.bytes, budget.bytes),
       findings: kind === 'oldest' && replyOf(this.#query) !== 'count' ? this.#findingsWanted(cursor) : undefined,
@@ -271,9 +278,7 @@ export class Planner {
     };
   }
 
-  /**
-   * How many findings a window should bring. They fill only half of the cursor's room, because their sizes are a guess.
-   */
+  /** How many findings a window should return. Their size is a guess, so they fill only half the cursor's memory. */
   #findingsWanted(cursor: Cursor): number {
     const merge = this.#merge;
     const missing = Math.max(merge.missing, FINDINGS_MIN, merge.broken);

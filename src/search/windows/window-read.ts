@@ -1,4 +1,7 @@
-/** Turns the pages of a window's scan into its findings, and checks that they can be trusted. */
+/**
+ * Turns the result pages of one window's scan into findings: matches, problems, and runs of matches that were only
+ * counted. It also checks that the result is usable. A window is the offset range of a partition that one scan reads.
+ */
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import { type PlainPage, recordsOf, runBytes, timestampOf } from '../../engine/scan/pages/plain-page.js';
 import type { ExaminedTimes, FilterProgress } from '../../engine/scan/task.js';
@@ -11,14 +14,14 @@ import type { FoundRecord, SearchQuery } from '../query.js';
 import { sumOf } from '../totals.js';
 import type { Window } from './window.js';
 
-/** What the scan of a window has brought. */
+/** The result of a window's scan. */
 export interface Scanned {
   readonly pages: readonly PlainPage[];
   readonly times: readonly ExaminedTimes[];
   readonly progress: FilterProgress;
-  /** Set if it broke off after its pages. */
+  /** Set if the scan failed after it had produced `pages`. */
   readonly problem?: Problem | undefined;
-  /** Set if the window was read in chunks. A view's faults aren't in its pages. */
+  /** Set if the records were fetched from a remote log. `faults` are a view's broken records, which `pages` lack. */
   readonly chunks?: { readonly faults: readonly RecordFault[] } | undefined;
 }
 
@@ -36,7 +39,7 @@ export function windowReadOf(query: SearchQuery, window: Window, scanned: Scanne
   const { pages, times, progress, problem, chunks } = scanned;
   const { next_scan_offset: next = from } = progress;
   const stop = problem === undefined ? progress.stop : undefined;
-  // The end of a chunk isn't that of the window.
+  // With fetched chunks, `end_of_visible` may only mean that the chunk has ended, before the window's end.
   const isAtEnd = stop === 'end_of_visible' && chunks === undefined && !isOpenEnded;
   const reached = isAtEnd ? to : Math.min(to, stop === 'oversized_record' ? next + 1 : next);
   if (problem !== undefined && (kind === 'newest' || reached === from || !haveSameRecords(pages, times)))
@@ -51,7 +54,7 @@ export function windowReadOf(query: SearchQuery, window: Window, scanned: Scanne
   return { reached, stop, pages, times, resume, findings };
 }
 
-/** After a failure, the pages may lack records whose times were noted. */
+/** True if `pages` and `times` cover equally many records. After a failure, `times` may cover more. */
 function haveSameRecords(pages: readonly PlainPage[], times: readonly ExaminedTimes[]): boolean {
   const runs = times.flatMap((slice) => slice.runs);
   return sumOf(pages, 'examined') === sumOf(runs, 'records');
@@ -68,7 +71,7 @@ function findingsOf(
   const findings: Finding[] = [];
   const skipped = sumOf(pages, 'skipped_offsets');
   if (skipped > 0) {
-    // Retention takes the oldest records, so a search that goes backwards has lost all that is left.
+    // Retention deletes the oldest records first, so a newest-first search has lost the whole rest of its range.
     const gone = { from: isNewest ? cursor.range!.start : from, to: Math.min(from + skipped, to) };
     const problem = { kind: 'problem', ...label, partition, offset: gone.from, deleted: gone.to - gone.from } as const;
     findings.push({ ...gone, rank: AT_ONCE, bytes: RECORD_BYTES_GUESS, problem });
@@ -85,8 +88,8 @@ function findingsOf(
   };
   for (const page of pages) {
     const { frames, offsets, unevaluated, stop, fault } = page;
-    // The frame is copied, because a match may wait for long. A subarray would keep its whole page in memory, which no
-    // room accounts for.
+    // Copy the record's bytes, because a match may wait long for its delivery. A subarray would keep the whole page in
+    // memory, and the search's memory accounting wouldn't see that.
     for (const one of recordsOf(page))
       add(one.offset, one.fault, { partition, ...one, frame: new Uint8Array(one.frame), ...label });
     const reasons = new Map(unevaluated.map(({ offset, reason }) => [offset, reason]));

@@ -1,11 +1,12 @@
 /**
- * Reads the windows of a search, in one of two ways. Either takes one slot, like any other scan.
+ * Scans the windows of a search. A window is an offset range of one partition, and a chunk is the data of one fetch.
+ * There are two ways, and each occupies one of the service's scan slots, like any other scan.
  *
- * - `read` is an ordinary scan of one partition. Only it knows about fetching, retries, new schemas and damage.
- * - `readTogether` runs the search's compiled filter over chunks that were fetched ahead: one large window, or several small
- *   ones. A window that meets anything unusual there comes back unread, and then gets an ordinary scan.
+ * - `read` is an ordinary scan of one partition. Only `read` handles fetching, retries, new schemas and corrupt data.
+ * - `readTogether` runs the search's compiled filter over prefetched chunks: one large window, or several small ones.
+ *   If anything unusual happens there, the window is left unread, and gets an ordinary scan later.
  *
- * Invariant: a scan changes no cursor. Its result can be thrown away.
+ * Invariant: a scan changes no cursor (the search's position in a partition), so its result can be thrown away.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Bounds } from '../../core/bounds.js';
@@ -46,12 +47,12 @@ interface Frames {
   last?: { readonly filters: readonly FilterProgress[]; readonly problem?: Problem };
 }
 
-/** What a scan of nothing tells. */
+/** The result of a dry run, which compiles the filter but reads no records. */
 interface Checked {
   readonly begin: Omit<FilterPolicy, 'id'> & Pick<SearchBegin, 'spec'>;
   /** The filter's policy at the start, as JSON. */
   readonly policy: string;
-  /** It is bound to the filter and the source. */
+  /** The dry run's continuation token, which is valid only for the same filter and source. */
   readonly token: string;
   readonly bounds: Bounds | undefined;
 }
@@ -63,14 +64,14 @@ export class WindowScans {
   readonly #query: SearchQuery;
   readonly #asker: RequestContext;
   #checked!: Checked;
-  /** By name, for those of several topics that bring their own schemas. */
+  /** In a search of several topics: the dry runs of the topics that have their own schemas, by topic name. */
   readonly #checkedTopics = new Map<string, Checked>();
-  /** Set while workers count the matches. */
+  /** How to group the matches into rows, if the workers count them instead of returning them. */
   #countBy: RowSpec | undefined;
-  /** That of the first task with chunks. Later ones name it too, so a worker finds it compiled. */
+  /** The key and spec from the first `readTogether`. Later calls reuse them, so workers needn't compile again. */
   #program: Pick<PlannedScan, 'scanKey' | 'spec'> | undefined;
 
-  /** Those of the first window that had any. */
+  /** The hints about the filter from the first window that produced any. */
   #hints: ExaminedTimes['hints'];
 
   constructor(runner: Runner, log: Log, chunks: WindowChunks, query: SearchQuery, asker: RequestContext) {
@@ -78,7 +79,10 @@ export class WindowScans {
     if (query.limit === undefined) this.#countBy = query.countBy?.rows;
   }
 
-  /** Scans nothing, so that a bad filter is refused before any partition is blamed. An `earlier` token has to fit. */
+  /**
+   * Does a dry run, so that a bad filter fails the request instead of showing up as an error of some partition.
+   * `earlier` is the token from a continuation. It is refused unless it belongs to the same filter and source.
+   */
   async check(earlier: string | undefined, signal: AbortSignal): Promise<Checked> {
     const { log, topics } = this.#query;
     const source = topics === undefined ? log.source : { ...log.source, topic: '*' };
@@ -87,18 +91,18 @@ export class WindowScans {
     return this.#checked;
   }
 
-  /** Call it for each of several topics, before that is read. */
+  /** In a search of several topics, call it before reading each topic. It checks the filter against its schemas. */
   async checkTopic({ name, place: { source } }: SearchedTopic, signal: AbortSignal): Promise<void> {
     const schemas = (await this.#log.schemasOf?.(source)) ?? [];
     if (schemas.length > 0) this.#checkedTopics.set(name, await this.#check(source, schemas, 'first', signal));
   }
 
-  /** Where the matches can be. Undefined if the filter doesn't narrow this search. */
+  /** The partitions and offsets that the filter doesn't rule out. Undefined if it doesn't narrow this search. */
   get bounds(): Bounds | undefined {
     return this.#checked.bounds;
   }
 
-  /** What the first records say about the filter. Later records make some of these hints void. */
+  /** Returns the hints about the filter that the first records gave, except those that later records have voided. */
   hintsAfter(
     { matched, examined }: { matched: number; examined: number },
     isAtEnd: boolean,
@@ -113,7 +117,7 @@ export class WindowScans {
     return this.#checkedTopics.get(topic) ?? this.#checked;
   }
 
-  /** Throws a `Refusal` if nothing was read. It waits for a busy service until `busyUntilMs`. */
+  /** Throws a `Refusal` if nothing was read. While the service is at capacity, it retries until `busyUntilMs`. */
   async read(window: Window, busyUntilMs: number, signal: AbortSignal): Promise<WindowRead> {
     for (let retries = 0; ;) {
       const startedAtMs = PROCESS_CLOCK.nowMs();
@@ -122,14 +126,15 @@ export class WindowScans {
         return await whenFree(busyUntilMs, signal, () => this.#read(window, signal));
       } catch (thrown) {
         if (counts && thrown instanceof Refusal && !isOfPartition(thrown.problem) && !signal.aborted) {
-          // The registry may be down, and only the rows may need it. That must not hold back the matches.
+          // The schema registry may be down, and perhaps only the grouping needs it. Retry without grouping in the
+          // workers, so that the matches are still delivered.
           this.#countBy = undefined;
           continue;
         }
         if (retries === FILE_RETRIES || !(thrown instanceof Refusal)) throw thrown;
         const isLate = thrown instanceof LateScan;
         if (isLate && this.#log.wasThrottledSince?.(startedAtMs) === true) continue;
-        // A late scan gets one more try, because the process may have been stopped meanwhile, as by Ctrl-Z.
+        // A scan that timed out gets one more try, because the process may have been suspended, as by Ctrl-Z.
         const mayRetry = isLate ? retries === 0 : mayPass(thrown.problem);
         if (!mayRetry) throw thrown;
         retries += 1;
@@ -138,7 +143,7 @@ export class WindowScans {
     }
   }
 
-  /** Reads windows whose chunks were fetched ahead. One that isn't in the result has to be read by itself. */
+  /** Scans windows whose chunks were prefetched. A window that is missing from the result needs a `read`. */
   async readTogether(windows: readonly Window[], signal: AbortSignal): Promise<Map<Window, WindowRead>> {
     const fetched = await Promise.all(windows.map((window) => this.#wantedChunkOf(window, signal)));
     const ready = windows.filter((_, at) => fetched[at] !== undefined);
@@ -222,8 +227,8 @@ export class WindowScans {
   }
 
   /**
-   * Adapts a planned scan to a search: it gets the first window's spec and larger slices, and checks the grants of
-   * every window's topic.
+   * Adapts a planned scan to a search: the scan gets the first window's spec and larger slices (the units of work that
+   * a worker runs), and checks that the caller may still read every window's topic.
    */
   #planFor(planned: PlannedScan, windows: readonly Window[]): PlannedScan {
     return {
@@ -249,7 +254,7 @@ export class WindowScans {
       place: { ...place, partition_id: cursor.partition },
       start,
       untilUs: seeksCut ? this.#query.untilUs : undefined,
-      // Chunks end with the window anyway.
+      // A remote log needs no `end`: its chunk reader already stops at the end of the window.
       end: isOpenEnded || log.openChunks !== undefined ? undefined : to,
       reply: replyOf(this.#query),
       countBy: place.view === undefined ? this.#countBy : undefined,
@@ -260,7 +265,7 @@ export class WindowScans {
   /** Adds what all scans of the search have in common. */
   #queryOf(own: Omit<ScanQuery, 'filters'>): ScanQuery {
     const { filter, schemas, isInverted } = this.#query;
-    // An inverted search delivers what the filter rejects, and a broken record must not pass for that.
+    // An inverted search delivers what the filter rejects. Validate fully, so a broken record isn't taken for that.
     const filters = [{ ...filter, ...(isInverted === true && { validate: 'all' as const }), id: 'search' }];
     return { ...own, filters, schemas, largeRecords: true };
   }
@@ -291,18 +296,18 @@ export class WindowScans {
   }
 }
 
-/** For shared tasks. Only a view's chunks have faults, and a view's windows never share a task. */
+/** For `readTogether`. Only the chunks of a view list broken records, and a view always goes through `read`. */
 const NO_FAULTS = { faults: [] };
 
-/** The search itself sees to its memory and its deadline. */
+/** Lifts a scan's limits on reply size and time, because the search enforces its own memory limit and deadline. */
 const UNLIMITED = { max_reply_bytes: OFFSET_MAX, deadline_ms: DEADLINE_MS_MAX };
 
 function narrowedTo({ filter, latest, takeKeys, isInverted }: SearchQuery, log: Log): ScanSpec['boundsOf'] {
-  // The ranges would show a group's filter to its readers.
+  // The narrowed offset ranges are reported, and would reveal a group's stored filter to the group's readers.
   if (filter.group !== undefined) return undefined;
-  // A record that can't match still replaces the earlier ones of its key.
+  // Every key must be read: a record that can't match still supersedes the earlier records with its key.
   if (latest === true || takeKeys !== undefined) return undefined;
-  // Finding an offset would take a pass of its own.
+  // Without an index, seeking to an offset would take an extra pass over the log.
   if (log.lacksIndex === true) return undefined;
   return isInverted === true ? 'rejected' : 'selected';
 }
@@ -313,7 +318,7 @@ function budgetsOf({ findings, examined, bytes }: Window): NonNullable<ScanQuery
   return { count, pages, max_examined: examined, max_examined_bytes: bytes, ...UNLIMITED };
 }
 
-/** A live search gives what arrives, also if its time is from before `since`. */
+/** With `follow`, `since` isn't applied to each record: a new record is delivered even if its timestamp is older. */
 function searchSpecOf(query: SearchQuery, { cursor, kind, from, examined, bucketUs }: Window): SearchSpec {
   const { isInverted = false, follow, sinceUs, untilUs, takeKeys, key } = query;
   return {
@@ -330,9 +335,10 @@ function searchSpecOf(query: SearchQuery, { cursor, kind, from, examined, bucket
   };
 }
 
-/** Returns a problem if the log no longer reaches an offset that it is known to have had: it was cut or replaced. */
+/** Returns a problem if the log no longer reaches an offset that it once had: it was truncated or replaced. */
 function changeAt({ cursor, kind, from, to, isOpenEnded }: Window, log: LogState): Problem | undefined {
-  // A backward search began at the measured end. A scan of files sees them only up to the end of its window.
+  // A newest-first search began at the partition's measured end, so a remote log must still reach that end. A scan of
+  // files sees them only up to the end of its window.
   const seesTop = kind === 'newest' && cursor.topic.log.openChunks !== undefined;
   const knownEnd = seesTop ? limitOf(cursor.range!.end) : isOpenEnded ? from : to;
   return changeProblem(log, { offset: knownEnd - 1, log_identity: cursor.identity ?? null });

@@ -1,9 +1,9 @@
 /**
- * Learns how many offsets a partition's next window should have.
+ * Chooses how many offsets a partition's next window should span. A window is the offset range that one scan reads.
  *
- * A search with a limit may be done after a few records, so its windows start small and grow: 256 offsets, 1,024, 4,096,
- * and so on. One that reads everything grows by up to 64 times a step: 256, then 16,384. Where matches are dense, a
- * window is kept small enough for them to fit the room.
+ * A search with a limit may be done after a few records, so its windows start small and grow: 256 offsets, 1,024,
+ * 4,096, and so on. In a search that reads everything they grow by up to 64 times a step: 256, then 16,384. Where
+ * matches are dense, a window stays small enough for its matches to fit the search's memory allowance (`roomBytes`).
  */
 import type { Cursor } from '../cursor/cursor.js';
 import type { WindowRead } from '../cursor/span.js';
@@ -19,17 +19,17 @@ export interface WindowSize {
   /** The offsets to read at a time. */
   readonly width: number;
   /**
-   * Of unpacked records, or their work if that is more: a payload of 60 bytes that unpacks to 1 MiB weighs 4 MiB. It is 0
-   * if the last window had none.
+   * The decompressed bytes per offset, or the work of evaluating them (measured in bytes) if that is more: a payload of
+   * 60 bytes that decompresses to 1 MiB counts as 4 MiB. It is 0 if the last window had no records.
    */
   readonly bytesPerOffset: number;
 }
 
 interface PartitionSizes extends WindowSize {
   readonly bytesPerFinding: number;
-  /** The `width` of the look-ahead. */
+  /** The `width` for the look-ahead, which checks the timestamps of the records past `until`. */
   readonly aheadWidth: number;
-  /** False until a window of its range was read. */
+  /** False while `width` is a default, because no window of this partition's range has been read yet. */
   readonly isOwn: boolean;
 }
 
@@ -40,7 +40,7 @@ export interface Allowance {
   /** What is left of the budgets. */
   readonly examined: number;
   readonly bytes: number;
-  /** How many findings the partition's next window should bring. */
+  /** How many findings (matches and problems) the partition's next window should return. */
   findings(): number;
 }
 
@@ -55,7 +55,7 @@ const GUESSED: PartitionSizes = {
 export class WindowSizes {
   readonly #readsAll: boolean;
   readonly #sizes = new Map<Cursor, PartitionSizes>();
-  /** For a partition's first window, as the others suggest. */
+  /** The size of a partition's first window, estimated from the partitions that were already read. */
   #first: WindowSize | undefined;
 
   constructor(readsAll: boolean) {
@@ -65,7 +65,7 @@ export class WindowSizes {
   of(cursor: Cursor): WindowSize {
     const sizes = this.#sizesOf(cursor);
     if (cursor.state === 'looking ahead') {
-      // It will need a whole stretch. But while the size of records is a guess, that many might be far too much to fetch.
+      // The look-ahead needs STRETCH_RECORDS records, but while their size is unknown that could be a huge fetch.
       const width = sizes === GUESSED ? FIRST_WINDOW_OFFSETS : sizes.aheadWidth;
       return { width, bytesPerOffset: sizes.bytesPerOffset };
     }
@@ -76,7 +76,7 @@ export class WindowSizes {
     return this.#sizesOf(cursor).bytesPerFinding;
   }
 
-  /** Call it if a window was too wide to be of use. */
+  /** Call it if a window couldn't be read completely, and has to be retried with fewer offsets. */
   narrow(cursor: Cursor, width: number): void {
     this.#change(cursor, { width, isOwn: true });
   }
@@ -94,7 +94,7 @@ export class WindowSizes {
     const foundBytes = sumOf(findings, 'bytes');
     if (findings.length > 0) this.#change(cursor, { bytesPerFinding: foundBytes / findings.length });
     const last = Math.max(offsets, Math.min(width, span));
-    // No match is delivered until all partitions have had their turn, so each leaves the others a share of the budgets.
+    // No match is delivered until every partition was read once, so one partition must not use up the budgets.
     const share = Math.floor(Math.min(examined, bytes / bytesPerOffset) / 2 / partitions);
     const leap = this.#readsAll && bytesPerOffset > 0 ? Math.min(last * WINDOW_GROWTH_WITHOUT_LIMIT, share) : 0;
     const filling = Math.ceil((span * allowed.findings()) / findings.length);
@@ -102,11 +102,12 @@ export class WindowSizes {
     this.#change(cursor, { width: Math.min(grown, filling, WIDTH_MAX), bytesPerOffset, isOwn: true });
 
     if (leap > 0) {
-      // After a stretch, the matches of others no longer wait for a partition. So a first window needs no more.
+      // A first window needs at most STRETCH_RECORDS: after that many, the partition's timestamps are known well enough
+      // for other partitions' matches to be delivered.
       const fitting = Math.floor((span * roomBytes) / partitions / 2 / foundBytes);
       this.#first = { width: Math.max(Math.min(leap, fitting, STRETCH_RECORDS), FIRST_WINDOW_OFFSETS), bytesPerOffset };
     } else if (!this.#readsAll && partitions > MANY_PARTITIONS && bytesPerOffset > 0) {
-      // Where matches are rare, each of many partitions is spared its smallest window.
+      // With many partitions and rare matches, skip the smallest window size, which saves a scan per partition.
       const wider = FIRST_WINDOW_OFFSETS * WINDOW_GROWTH;
       this.#first = { width: findings.length === 0 && share >= wider ? wider : FIRST_WINDOW_OFFSETS, bytesPerOffset };
     }
