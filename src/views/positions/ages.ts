@@ -1,8 +1,10 @@
 /**
- * Warns before Kafka expires a filtered group's place, and logs places that vanish (docs/contract/views.md "Offsets that
- * expire"). Kafka doesn't tell when an offset was committed, so the catalog keeps since when each has been the same.
+ * Warns before Kafka expires the offsets of a group that reads through a filter, and logs offsets that vanish
+ * (docs/contract/views.md "Offsets that expire"). A group's *place* in a partition is its commit, or else its floor
+ * (the offset at which it began). Kafka doesn't report commit times, so the catalog stores since when each place has
+ * been unchanged: its *age*.
  *
- * Invariant: an age starts again only on evidence of a commit. A member that is gone may have crashed, and is none.
+ * Invariant: an age is reset only on evidence of a commit. A member's leaving is no evidence, as it may have crashed.
  */
 import type { Catalog } from '../../server/catalog/catalog.js';
 import type { AgeChange, PlaceAge } from '../../server/catalog/views/view.js';
@@ -22,10 +24,10 @@ const MINUTE_MS = 60_000;
 /** Kafka's default for `offsets.retention.minutes`. */
 const DEFAULT_MINUTES = 7 * 24 * 60;
 
-/** The share of the retention after which the warning comes. By default that leaves more than a weekend. */
+/** Warn after this share of the offset retention. With the default of 7 days, that leaves more than a weekend. */
 const WARNING_SHARE = 0.6;
 
-/** An age is then too low by at most 5% of the retention. */
+/** Checking 20 times per retention period underestimates an age by at most 5% of that period. */
 const ROUNDS_PER_RETENTION = 20;
 
 export interface AgeOptions {
@@ -43,7 +45,7 @@ interface KnownAges {
 }
 
 export class OffsetAges {
-  /** How long the next look can wait. It is 0 during a warning, so that a cure shows soon. */
+  /** How long the next check can wait. 0 while a warning is active, so that the warning clears soon after a fix. */
   restMs = 0;
   readonly #options: AgeOptions;
   #filters: (Filters & { readonly position: number }) | undefined;
@@ -53,7 +55,7 @@ export class OffsetAges {
     this.#options = options;
   }
 
-  /** Adds what the last round found to a group's other risks. */
+  /** Adds the expiry warning from the last check, if there is one, to the group's `may_miss` list. */
   addTo<Status extends PlaceRisks>(status: Status, topic: string, group: string): Status {
     const risk = this.#risks.get(placeKey({ topic, group }));
     return risk === undefined ? status : { ...status, may_miss: [...(status.may_miss ?? []), risk] };
@@ -70,7 +72,7 @@ export class OffsetAges {
     return { filters, ages: await catalog.topicNotes.agesOf(settings.stream) };
   }
 
-  /** A group that the broker doesn't tell about keeps its ages and its warning. */
+  /** Updates all ages and warnings. A group for which the broker doesn't answer keeps its ages and its warning. */
   async follow({ filters, ages: known }: KnownAges, lookup: KafkaOffsetLookup): Promise<void> {
     const { admin, catalog, settings, unixMs } = this.#options;
     const [readers, minutes] = await Promise.all([lookup.readers(), admin.offsetRetentionMinutes()]);
@@ -91,7 +93,7 @@ export class OffsetAges {
       const ends = log.partitions.map((range) => (range instanceof Refusal ? undefined : range.end));
       const now = this.#aged(before, target, group, ends);
       ages.set(key, now);
-      // If the log stands still, the offset would expire without a filter too.
+      // Warn only if the log has grown. On an idle partition, the offset would expire without a filter too.
       const old = now.filter(
         ({ partition, end, sinceMs }) =>
           unixMs() - sinceMs > WARNING_SHARE * retentionMs && (ends[partition] ?? Infinity) > end,
@@ -123,7 +125,7 @@ export class OffsetAges {
     const emptyEpoch = this.#isRenewed(group) && group.members.length === 0 ? group.epoch : undefined;
     return places.map(([partition, offset]) => {
       const [age, member] = [last.get(partition), owners.get(partition)];
-      // A short job can come and go between two rounds.
+      // A short job can join and leave between two checks. Only the higher group epoch then shows that it ran.
       const hasRun = (emptyEpoch ?? -1) > (age?.emptyEpoch ?? Infinity);
       const isNewMember = member !== undefined && member !== age?.member;
       if (age?.offset === offset && !isNewMember && !hasRun) return { ...age, emptyEpoch };
@@ -131,7 +133,9 @@ export class OffsetAges {
     });
   }
 
-  /** True if the listener commits a partition's place again when a member of this group is assigned it. */
+  /**
+   * True if Winnow's Kafka proxy commits a partition's place again whenever it is assigned to a member of the group.
+   */
   #isRenewed({ protocol }: KafkaGroup): boolean {
     return protocol === 'consumer' && this.#options.settings.keep_place;
   }
@@ -154,7 +158,7 @@ export class OffsetAges {
 
   #logVanished({ key, before, ages }: AgeChange, readers: TopicReaders): void {
     const [topic, group] = JSON.parse(key) as [string, string];
-    // A group whose filter was released has no ages, but still its commits.
+    // A group that no longer has a filter loses its ages but keeps its commits, so those offsets haven't vanished.
     const commits = readers.commits.get(topic)?.get(group)?.().keys() ?? [];
     const left = new Set([...commits, ...ages.map(({ partition }) => partition)]);
     const partitions = before.flatMap(({ partition: id, offset }) =>
@@ -169,7 +173,7 @@ export class OffsetAges {
   }
 }
 
-/** A classic group's retention begins only when its last member leaves. */
+/** True if retention counts from the last commit. For a classic group, it counts from when the last member leaves. */
 function expiresByCommit({ protocol }: KafkaGroup): boolean {
   return protocol !== 'classic';
 }

@@ -1,11 +1,14 @@
 /**
- * Copies a Kafka group's offsets between a base and its view, with Winnow's own login (docs/contract/views.md "Copying
- * a group's offsets"). `plans/copy-plan.ts` chooses the offsets.
+ * Copies a Kafka group's offsets between a view (a filtered virtual topic) and its base (the source topic), with
+ * Winnow's own login (docs/contract/views.md "Copying a group's offsets"). `plans/copy-plan.ts` chooses the offsets.
+ *
+ * A commit *falls* to 0 when a consumer bypasses Winnow's Kafka proxy (the listener), because at the broker a view is
+ * an empty topic. A group's *trail* is the catalog's record of its earlier commits (`trail.ts`).
  *
  * Invariants:
  * - Everything that can be checked is checked before the one request that writes.
- * - The source never changes, and a partition that is right already isn't written. So the same request finishes what a
- *   failure has left.
+ * - The source offsets never change, and a partition that already has the right offset isn't written. So repeating a
+ *   failed request finishes the copy.
  */
 import type { StoredView } from '../../server/catalog/views/view.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
@@ -33,7 +36,7 @@ type Sides = Pick<OffsetCopy, 'from' | 'to'>;
 type Planned = PlannedOffset & Pick<CopiedPartition, 'partition_id'> & { readonly fellFrom?: number | undefined };
 
 export interface CopiedView extends Pick<StoredView, 'name' | 'topic'>, Partial<Pick<StoredView, 'topic_id'>> {
-  /** Without a catalog: commits that the group is known to have reached on the view. */
+  /** Used without a catalog: offsets that the group is known to have reached, to restore commits that fell to 0. */
   readonly reached?: Commits;
 }
 
@@ -44,8 +47,8 @@ export function sidesOf(view: Pick<StoredView, 'name' | 'topic'>, request: CopyO
 }
 
 /**
- * The caller has checked the two topics. `onWritten` hears of the partitions that have changed, even if others then
- * fail.
+ * The caller must have checked both topics, as {@link checkTopics} does. `onWritten` is called with the partitions
+ * whose offsets were written, even if other partitions failed.
  */
 export async function copyOffsets(
   sources: Sources,
@@ -68,7 +71,7 @@ export async function copyOffsets(
   if (obstacles.length > 0) refuse('conflict', `Nothing was copied. ${obstacles.join(' ')}`);
   const { partitions, failure, notNoted } = await moveGroup(sources, {
     from: destination,
-    // A commit keeps what its consumer stored with it. Kafka Streams has its stream time there.
+    // Copy the commit's metadata too: Kafka Streams, for example, stores its stream time there.
     commits: changes.map(({ partition_id: index, offset, basis }) => ({
       index,
       offset: BigInt(offset!),
@@ -87,7 +90,7 @@ export async function copyOffsets(
   return refuse('conflict', `${outcome} ${failure.cause}`);
 }
 
-/** An offset counts the records of one log, so both topics must be those that the view was created with. */
+/** Refuses unless both topics are those that the view was created with: offsets don't fit a re-created topic. */
 export async function checkTopics(admin: TopicAdmin, view: StoredView, to: Side): Promise<void> {
   const [own, base] = await admin.topics([view.name, view.topic], [view.topic_id, view.base_id]);
   const advice = `Allow it ${admin.right('Describe')} there.`;
@@ -119,7 +122,7 @@ async function planOf(
     refuse('not_found', `The group ${group} has no offsets on ${topic}. Check its name and the direction.`, {
       field: '/group',
     });
-  // The last stable offset is the end that no consumer is past, whatever its isolation level.
+  // Use the last stable offset as the log end, so that no consumer skips records, whatever its isolation level.
   const { partitions } = await admin.offsetLookup().ranges({ topic: view.topic, isCommitted: true }, {});
   return partitions.map((range, partition_id) => {
     if (range instanceof Refusal) throw range;
@@ -129,7 +132,10 @@ async function planOf(
   });
 }
 
-/** Returns the commit before a fall to 0. A reset through the listener is none, unless the user says so. */
+/**
+ * If the partition's commit fell to 0, returns the earlier commit. A deliberate reset to 0 through the listener counts
+ * as a fall only if the request has `if_fallen: 'restore'`.
+ */
 function fallIn(
   source: GroupPositions,
   partition: number,
@@ -143,7 +149,10 @@ function fallIn(
   return earlier > 0 && (hasFallen || if_fallen === 'restore') ? earlier : undefined;
 }
 
-/** A reset at the broker looks like a fall, and its records must not be skipped. So the user chooses. */
+/**
+ * Asks the user to choose `if_fallen` if a commit fell to 0. A deliberate reset at the broker looks the same as a fall,
+ * and restoring the earlier commit would then skip records that the user wants to read again.
+ */
 function fallTexts(plan: readonly Planned[], from: Side, request: CopyOffsetsRequest): string[] {
   const fallen = plan.filter(({ fellFrom }) => fellFrom !== undefined);
   const [first] = fallen;
@@ -155,7 +164,7 @@ function fallTexts(plan: readonly Planned[], from: Side, request: CopyOffsetsReq
   ];
 }
 
-/** The advice on rights comes last, because it ends in a command. */
+/** Lists what prevents the copy. Missing permissions come last, because their message ends in a shell command. */
 async function obstaclesTo(
   admin: TopicAdmin,
   { from, to }: Sides,
@@ -175,7 +184,7 @@ async function obstaclesTo(
   return [...obstacles, ...ofRights];
 }
 
-/** Says that a copy would move the group back, if it would. Mostly its direction is then wrong. */
+/** Warns if the copy would move the group backwards, which usually means that the user chose the wrong direction. */
 function rewindTexts(plan: readonly Planned[], { from, to }: Sides, request: CopyOffsetsRequest): string[] {
   const rewound = plan.filter(isRewound);
   if (rewound.length === 0) return [];
@@ -189,7 +198,10 @@ function isRewound({ offset, before }: Planned): boolean {
   return offset !== undefined && before !== undefined && offset < before;
 }
 
-/** Says how the group can start at the log start. Once a copy has committed an offset, a second one keeps it. */
+/**
+ * Says how to start the group at the log start. After a real copy that takes a reset with Kafka's own tool, because a
+ * second copy would keep the offset that the first copy committed.
+ */
 function earliestAdvice(partitions: readonly Planned[], to: Side, request: CopyOffsetsRequest): string {
   if (request.dry_run === true) return 'copy with --auto-offset-reset earliest.';
   const where = `${to.topic}:${partitions.map(({ partition_id }) => partition_id).join()}`;

@@ -1,13 +1,16 @@
-/** Finds the Kafka groups that have a place on a view, or on a topic that they read through a filter. */
+/**
+ * Finds the Kafka groups that have a commit or a floor on a view, or on a topic that they read through a filter. A
+ * *floor* is the offset at which a group without a commit began a partition.
+ */
 import type { Catalog } from '../../server/catalog/catalog.js';
 import type { StoredView } from '../../server/catalog/views/view.js';
 import type { StoredGroupOffsets, TopicReaders } from '../../connectors/kafka/client/offset-lookup.js';
 
 export interface FilteredGroup extends StoredGroupOffsets {
   readonly group: string;
-  /** Where the group commits. */
+  /** The topic or view under whose name the group commits. */
   readonly topic: string;
-  /** The view of that name, which may be deleted. */
+  /** The view named `topic`, if there is one. It may be a deleted view. */
   readonly view: StoredView | undefined;
   /** False if the catalog has neither that view nor a filter for the group. Another Winnow may serve it. */
   readonly isInCatalog: boolean;
@@ -26,7 +29,7 @@ export async function filtersOf(catalog: Pick<Catalog, 'views' | 'progress'>, st
   return { views: await catalog.views(stream), bound };
 }
 
-/** A floor counts on any topic, because it outlasts its view or filter. */
+/** Includes groups with a floor on any topic, because a floor remains after its view or filter is deleted. */
 export function filteredGroupsIn(readers: TopicReaders, { views, bound }: Filters): FilteredGroup[] {
   const byName = new Map(views.map((view) => [view.name, view]));
   const found: FilteredGroup[] = [];
@@ -43,7 +46,7 @@ export function filteredGroupsIn(readers: TopicReaders, { views, bound }: Filter
   return found;
 }
 
-/** It is JSON, because Kafka allows characters in a group's name that the databases can't store. */
+/** The key is JSON, which escapes the characters that Kafka allows in a group id but the databases can't store. */
 export function placeKey({ topic, group }: Pick<FilteredGroup, 'topic' | 'group'>): string {
   return JSON.stringify([topic, group]);
 }

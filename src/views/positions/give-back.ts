@@ -1,11 +1,12 @@
 /**
- * Makes the empty topic of a deleted view an ordinary topic again (docs/contract/views.md).
+ * *Gives back* a deleted view's topic (docs/contract/views.md). At the broker, a view is an empty topic that is locked
+ * against writes. Giving it back makes it an ordinary topic again.
  *
  * Invariants:
- * - No group keeps an offset above 0. Such an offset counts the base's records, so the group would skip the topic's
- *   own.
+ * - No group keeps an offset above 0. Such an offset refers to the view's source topic, so the group would skip the
+ *   first records written to the unlocked topic.
  * - Offsets are moved only if the user asks for that.
- * - Each step can be repeated, and the view is forgotten last. So the same request finishes what a failure has left.
+ * - Each step is idempotent, and the view leaves the catalog last. So repeating a failed request finishes the job.
  */
 import type { TopicNotes, StoredView } from '../../server/catalog/views/view.js';
 import { asRefusal, refuse } from '../../core/error-codes.js';
@@ -26,13 +27,13 @@ import { readPositions } from './read.js';
 export interface Giving {
   readonly admin: TopicAdmin;
   readonly notes: TopicNotes;
-  /** Forgets the deleted view. Returns false if it has been created again meanwhile. */
+  /** Removes the deleted view from the catalog. Returns false if the view has been created again meanwhile. */
   forget(view: StoredView): Promise<boolean>;
-  /** Hears of each group that was moved to 0, with the offsets that it had. */
+  /** Called for each group that was moved to 0, with its previous offsets. */
   onMoved(group: string, before: Commits): void;
 }
 
-/** Refuses what {@link giveBack} would, as far as that shows without changing the broker. */
+/** Throws if {@link giveBack} would fail, as far as that can be checked without changing anything at the broker. */
 export async function checkGivable(giving: Giving, view: StoredView): Promise<void> {
   if (!(await isThere(giving.admin, view))) return;
   await unlock(giving, view, { isTrial: true });
@@ -59,8 +60,8 @@ export async function giveBack(giving: Giving, view: StoredView): Promise<Warnin
 }
 
 /**
- * Gives back a topic that the view took over, unless groups have offsets there. It never refuses, because the view is
- * deleted already: a warning says why the topic stays locked.
+ * Gives back a topic that existed before the view, unless groups have offsets there. A failure isn't thrown, because
+ * the view is already deleted: a warning says why the topic stays locked.
  */
 export async function giveBackIfUnused(giving: Giving, view: StoredView): Promise<Warning[]> {
   const { admin, notes } = giving;
@@ -99,7 +100,7 @@ export function givenBack(name: string, moved: readonly string[] = []): Warning 
   return warning('topic_given_back', hint);
 }
 
-/** Returns the groups that have an offset above 0 on the view, with those offsets. Refuses if some may be missing. */
+/** Returns the groups with an offset above 0 on the view, and those offsets. Throws if the list may be incomplete. */
 async function groupsPastZero(lookup: KafkaOffsetLookup, { name }: StoredView): Promise<Map<string, Commits>> {
   const readers = await lookup.readers();
   if (readers.refusal !== undefined) throw readers.refusal;
@@ -137,7 +138,7 @@ async function release(giving: Giving, view: StoredView): Promise<void> {
   refuse('conflict', `The view ${view.name} was created again meanwhile, and keeps its topic.`);
 }
 
-/** Without a note of its former limit, the topic gets the broker's default. */
+/** Restores the topic's former message size limit, or the broker's default if the catalog recorded none. */
 async function unlock(
   { admin, notes }: Giving,
   { name, topic_id }: StoredView,

@@ -1,7 +1,9 @@
 /**
- * The only place where Winnow's own principal commits for a Kafka group. It also says why it can't, and what to do.
+ * Commits offsets for a Kafka group with Winnow's own principal, which no other module does. If Winnow can't commit,
+ * the result says why and what to do.
  *
- * Invariant: a view's trails have each move before the request ends, so the watch takes none for an accident.
+ * Invariant: a move on a view is recorded in the group's trail (its commit history, `trail.ts`) before the request
+ * ends, so the background check in `watch.ts` doesn't take the move for an accident.
  */
 import type { KnownOffset } from '../../server/catalog/views/view.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
@@ -17,26 +19,30 @@ import type { TopicAdmin } from '../topics/topic-admin.js';
 import type { GroupOnTopic, GroupPositions, Sources } from './read.js';
 import { extended, isParked, replaceTrails } from './trail.js';
 
-/** What a tool's commit gets from a group with members: ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS. */
+/**
+ * Errors for a non-member's commit to a running group: ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS.
+ */
 const MEMBER_ERRORS: readonly number[] = [22, 25, 27];
 
 export interface Move {
-  /** As read just before. */
+  /** The group's positions, read just before the move. */
   readonly from: GroupPositions;
   readonly commits: readonly StoredOffset[];
-  /** True if the group has passed the offsets up to its new commits somewhere else. */
+  /** True if the offsets are copied: the records before them were read on another topic or by another group. */
   readonly isCopy?: boolean;
-  /** Goes on from "Stop its consumers". */
+  /** Appended to the advice "Stop its consumers", such as ", or copy to a new group id". */
   readonly otherWay?: string;
-  /** Hears of the partitions that have moved, even if others then fail. A refusal from it only gives `notNoted`. */
+  /**
+   * Called with the partitions that moved, even if others failed. If it throws a refusal, that only sets `notNoted`.
+   */
   onMoved?(partitions: ReadonlySet<number>): unknown;
 }
 
 export interface Moved {
   readonly partitions: ReadonlySet<number>;
-  /** `where` lists the partitions that haven't moved. The same move finishes them. */
+  /** `where` lists the partitions that haven't moved. Repeating the move finishes them. */
   readonly failure?: { readonly where: string; readonly cause: string; readonly error: number };
-  /** Says that the catalog may lack the move. */
+  /** A warning that the offsets were committed, but the catalog may not have recorded the move. */
   readonly notNoted?: string;
 }
 
@@ -59,7 +65,10 @@ export async function moveGroup(sources: Sources, move: Move): Promise<Moved> {
   };
 }
 
-/** Only a 0 that replaces a higher commit can be taken for a fall. */
+/**
+ * Marks a commit of 0 on a view as deliberate, if it replaces a higher commit. Unmarked, it would look like a *fall*:
+ * the 0 that a consumer commits when it bypasses Winnow and finds the view empty at the broker.
+ */
 function marked(commit: StoredOffset, { viewId, at }: GroupPositions): StoredOffset {
   const looksFallen = commitOf(commit) === 0 && !commit.metadata && (at(commit.index).commit ?? 0) > 0;
   return looksFallen && viewId !== undefined ? { ...commit, metadata: RESET_MARK } : commit;
@@ -84,11 +93,11 @@ function trailAfter(written: StoredOffset, { from, isCopy }: Move): KnownOffset 
   if (isCopy && trail === undefined && commit === undefined && offset > 0)
     return { partition, offset, began: offset, isCopied: true };
   const after = extended(trail, partition, { commit: offset, isReset: true, isUnwatched: isCopy });
-  // Nothing may restore the commit that a move to 0 has replaced.
+  // After a deliberate move to 0, forget the previous commit, so that nothing restores it later.
   return after && isParked(after) ? { ...after, offset: 0 } : after;
 }
 
-/** Finds what shows without a commit. `otherWay` goes on from "Stop its consumers". */
+/** Checks for running members and missing permissions, without committing. `otherWay` is as in {@link Move}. */
 export async function obstaclesToCommit(
   admin: TopicAdmin,
   to: GroupOnTopic,
@@ -119,7 +128,7 @@ function membersText({ group }: GroupOnTopic, otherWay: string): string {
   return `The group ${group} has members. Stop its consumers${otherWay}. A consumer that was killed stays a member until its session times out.`;
 }
 
-/** Names only what is missing: on a cluster that is open by default, a first ACL would lock the consumers out. */
+/** Names only the missing permissions: on a cluster that is open by default, a first ACL locks the consumers out. */
 async function rightsText(
   admin: TopicAdmin,
   { topic, group }: GroupOnTopic,

@@ -1,6 +1,7 @@
 /**
- * Says where a Kafka group stands in a partition, and where it goes on. The match lag, `why`, and every command that
- * moves a group ask here, so they can't disagree.
+ * Says where a Kafka group stands in a partition, and where it will resume. The match lag, `why`, and every command
+ * that moves a group use this module, so they can't disagree. A *floor* is the offset at which a group without a commit
+ * began a partition.
  */
 import type { StartNote } from '../../server/catalog/groups/start-note.js';
 import { beginsAtFloor, startsEarlier } from '../../server/catalog/groups/start-rules.js';
@@ -16,7 +17,7 @@ export interface Evidence {
   readonly commits?: StoredGroupOffsets['commits'] | undefined;
   readonly floors?: StoredGroupOffsets['floors'] | undefined;
   readonly notes?: Iterable<StartNote> | undefined;
-  /** Only views have these. */
+  /** The group's commit history per partition (`trail.ts`). Kept only for views. */
   readonly known?: readonly KnownOffset[] | undefined;
 }
 
@@ -24,16 +25,19 @@ export interface Evidence {
 export interface Position {
   readonly commit?: number | undefined;
   readonly floor?: number | undefined;
-  /** As the listener saw it. Kafka doesn't know it. */
+  /** Inferred by Winnow's Kafka proxy from where the consumers started. The broker doesn't know this setting. */
   readonly policy?: ResetPolicy | undefined;
-  /** Where a `latest` group began. It outlasts the floor, until the next assignment. */
+  /** Where a `latest` group began. Unlike `floor`, it remains after the first commit, until the next assignment. */
   readonly firstFloor?: number | undefined;
   readonly trail?: KnownOffset | undefined;
 }
 
 export type Positions = (partition: number) => Position;
 
-/** One partition's start below its floor counts for all, since an empty partition can't show a policy. */
+/**
+ * If the group started below its floor in any partition, it counts as `earliest` in all partitions, because an empty
+ * partition can't show the difference.
+ */
 export function positionsOf({ commits, floors, notes = [], known = [] }: Evidence): Positions {
   const all = [...notes];
   const isEarliest = startsEarlier(all);
@@ -53,8 +57,8 @@ export function placeOf({ commit, floor }: Position): number | undefined {
 }
 
 /**
- * Returns the offset from which the group has yet to read, or undefined if that is the log's start, wherever it lies. A
- * floor holds only a `latest` group. A policy that the user gives wins over the one that was seen.
+ * Returns the offset at which the group will resume, or undefined for the log start. Only a `latest` group resumes at
+ * its floor. Pass `policy` to override the observed policy with the user's.
  */
 export function nextOffsetOf(position: Position, policy = position.policy): number | undefined {
   return position.commit ?? (policy === 'latest' ? position.floor : undefined);

@@ -1,4 +1,7 @@
-/** Reads the positions of a Kafka group from the broker and the catalog. */
+/**
+ * Reads a Kafka group's positions from the broker and the catalog: in each partition its commit, or else its *floor*
+ * (the offset at which it began), and what Winnow has recorded of its past.
+ */
 import type { Catalog } from '../../server/catalog/catalog.js';
 import { noteDigest } from '../../server/catalog/groups/start-note.js';
 import { mayBeMirrored } from '../../server/catalog/groups/start-rules.js';
@@ -14,18 +17,18 @@ export type Notes = Pick<Catalog, 'starts' | 'topicNotes'>;
 
 export interface Sources {
   readonly admin: TopicAdmin;
-  /** Absent for a command that has only the broker. */
+  /** Absent for a command that connects only to the broker. */
   readonly catalog?: Notes | undefined;
   readonly stream: string;
 }
 
 export interface GroupOnTopic {
   readonly group: string;
-  /** Where the group commits. */
+  /** The topic or view under whose name the group commits. */
   readonly topic: string;
-  /** The id of that topic, if it is a view's. */
+  /** The Kafka topic id of `topic`, if it is a view. */
   readonly viewId?: string | undefined;
-  /** True if it is no view's. MirrorMaker may have copied a floor there. */
+  /** True for an ordinary topic. A floor there may be another cluster's, copied by MirrorMaker. */
   readonly isPlain?: boolean;
 }
 
@@ -42,7 +45,7 @@ export async function readPositions({ admin, catalog, stream }: Sources, on: Gro
   const isWatched = catalog !== undefined && viewId !== undefined;
   const known = isWatched ? await knownOffsetsOf(catalog.topicNotes, viewId, group) : [];
   const isUnwatched = isWatched && (await catalog.topicNotes.unwatchedEpoch(stream)) !== undefined;
-  // Kafka has no conditional commit, so the offsets are read last.
+  // Read the offsets last, to keep them fresh: Kafka has no compare-and-set for the commit that may follow.
   const all = await admin.offsetsOf(group).read(topic);
   const [commits, floors] = [numbersIn(all, commitOf), numbersIn(all, floorOf)];
   if (on.isPlain && notes !== undefined) {
@@ -56,14 +59,14 @@ export async function readPositions({ admin, catalog, stream }: Sources, on: Gro
   }
   const stored = new Map([...all].filter(([partition]) => commits.has(partition) || floors.has(partition)));
   const resets = new Set([...stored.values()].filter(isReset).map(({ index }) => index));
-  // The watch may not have seen these commits yet.
+  // Bring the recorded history up to date, because the background check (`watch.ts`) may not have seen these commits.
   const seen = positionsOf({ notes });
   const beganIn = (partition: number): number | undefined => seen(partition).firstFloor;
   const now = followed(known, { commits, resets, isUnwatched, beganIn });
   return { group, topic, viewId, at: positionsOf({ commits, floors, notes, known: isWatched ? now : [] }), stored };
 }
 
-/** Returns the positions of some of a view's groups, in their order. `readers` has the offsets of all groups. */
+/** Returns the positions of `groups` on a view, in the same order. `readers` has the offsets of all groups. */
 export async function positionsOnView(
   { starts, topicNotes }: Notes,
   { stream, name, topic_id }: StoredView,

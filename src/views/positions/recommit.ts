@@ -1,10 +1,11 @@
 /**
- * Commits a stopped group's own places again, with Winnow's login (docs/contract/views.md "Committing for a stopped
- * group"): floors as plain commits, floors in the current format, or all unchanged so that they don't expire.
+ * Commits a stopped group's own offsets again, with Winnow's login (docs/contract/views.md "Committing for a stopped
+ * group"). A *floor* is the offset at which a group without a commit began, and is stored in commit metadata. A request
+ * turns floors into plain commits, converts floors to the current format, or renews all offsets so they don't expire.
  *
  * Invariants:
- * - A real commit moves only past records that no longer exist, and a partition without a place gets none.
- * - The same request finishes what a failure has left.
+ * - A real commit moves only past records that no longer exist. A partition with no commit and no floor gets neither.
+ * - Repeating a failed request finishes the job.
  */
 import { asRefusal, Refusal, refuse } from '../../core/error-codes.js';
 import { shellWord } from '../../core/shell-word.js';
@@ -26,7 +27,7 @@ export interface Recommitting extends RecommitRequest {
 
 type Change = Omit<RecommittedGroup['partitions'][number], 'partition_id'> & { readonly commit: StoredOffset };
 
-/** A refusal becomes the `obstacle`, so that other groups are still done. */
+/** Returns a refusal as `obstacle` instead of throwing it, so that the caller can go on with other groups. */
 export async function recommit(
   sources: Sources,
   target: FilteredGroup,
@@ -65,7 +66,7 @@ async function changesOf(
   { stored, at }: GroupPositions,
   request: Recommitting,
 ): Promise<Change[]> {
-  // The ranges are asked for second, so that no floor is newer than they are.
+  // Read the log ranges after the offsets, so that no valid floor lies beyond the log end that was read.
   const ranges = await rangesOf(admin, target);
   const changes: Change[] = [];
   for (const source of [...stored.values()].toSorted((a, b) => a.index - b.index)) {
@@ -98,7 +99,7 @@ async function changesOf(
   return changes;
 }
 
-/** Returns none if the log that the group's offsets count is gone. */
+/** Returns no ranges if the topic that the offsets refer to was deleted, or if a view's source was re-created. */
 async function rangesOf(admin: TopicAdmin, { topic, view }: FilteredGroup): Promise<readonly (Range | Refusal)[]> {
   const log = { topic: view?.topic ?? topic, isCommitted: false };
   const found = await admin.offsetLookup().ranges(log, {}).catch(asRefusal);

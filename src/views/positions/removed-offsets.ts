@@ -1,14 +1,17 @@
-/** Tells the offsets that go with a view's topic, so that a group can still be given its place on the base. */
+/**
+ * Reports the group offsets that are lost when a view's topic is deleted or given back as an ordinary topic, so that an
+ * operator can still set them on the view's source topic.
+ */
 import type { StoredView, TopicNotes } from '../../server/catalog/views/view.js';
 import { warning } from '../../api/findings.js';
 import type { Warning } from '../../api/warnings.js';
 import { isThere } from '../topics/empty-topic.js';
 import type { TopicAdmin } from '../topics/topic-admin.js';
 
-/** About a screen of them. The log has all. */
+/** The reply lists about a screenful of groups. The service's log has all of them. */
 const GROUPS_TOLD_MAX = 50;
 
-/** Call it before they go. `log` gets each group's offsets at once, because the reply may never arrive. */
+/** Call before the offsets are removed. `log` gets each group's offsets at once, as the reply may never arrive. */
 export async function removedOffsets(
   { admin, notes }: { readonly admin: TopicAdmin; readonly notes: TopicNotes },
   view: StoredView,

@@ -1,11 +1,11 @@
 /**
- * Takes stopped Kafka groups back to where they stood at a change of their view, or to a time, with Winnow's own
- * login. `plans/rewind-plan.ts` chooses the offsets.
+ * Moves stopped Kafka groups back to where they stood when their view's filter was changed, or to a timestamp, with
+ * Winnow's own login. `plans/rewind-plan.ts` chooses the offsets.
  *
  * Invariants:
  * - All groups are checked before the first one moves.
- * - Kafka has no conditional commit, so a group's commits are read last, just before they are replaced.
- * - The same request finishes what a failure has left.
+ * - Kafka has no compare-and-set for commits, so a group's commits are read last, just before they are replaced.
+ * - Repeating a failed request finishes the rewind.
  */
 import type { Catalog } from '../../server/catalog/catalog.js';
 import type { StoredView } from '../../server/catalog/views/view.js';
@@ -37,7 +37,7 @@ export interface Rewinding extends Sources {
 export interface GroupPlan {
   readonly group: string;
   readonly from: GroupPositions;
-  /** These two are by partition. A place is the present commit or floor. */
+  /** Indexed by partition, like `places`. A place is the current commit, or else the offset where the group began. */
   readonly partitions: readonly PlannedRewind[];
   readonly places: (number | null)[];
 }

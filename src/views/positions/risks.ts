@@ -1,7 +1,8 @@
 /**
  * Says where a Kafka group that reads through a filter could miss matches at its next start or rebalance
- * (docs/operating/monitoring.md). Kafka doesn't know a group's `auto.offset.reset`, so each warning says whom it
- * concerns.
+ * (docs/operating/monitoring.md). Kafka doesn't know a group's `auto.offset.reset`, so each warning names the setting
+ * that it applies to. A *floor* is the offset at which a group without a commit began a partition, the *listener* is
+ * Winnow's Kafka proxy, and the *base* is a view's source topic.
  */
 import type { StartNote } from '../../server/catalog/groups/start-note.js';
 import { becomesCommit, unreadOf } from '../../server/catalog/groups/start-rules.js';
@@ -52,7 +53,7 @@ export function risksOf(places: readonly PlaceFacts[], keepsPlace: boolean, name
     ),
     ...riskIn(
       'no_commit_unassigned',
-      // A group that has no place at all may never have run. And a reader of the base has no commit in an empty log.
+      // A group with no offsets at all may never have run. And even without a filter, an empty log gets no commit.
       bare.length === places.length ? [] : bare.filter((place) => !place.isAssigned && hasRecords(place)),
       (where) =>
         `It has ${lacks} on ${where}, and no member is known to read there. ${LATEST} its next start skips the ` +
@@ -76,7 +77,7 @@ export function risksOf(places: readonly PlaceFacts[], keepsPlace: boolean, name
   };
 }
 
-/** Each text ends in its command. */
+/** The risks that remain with `kafka.keep_place` on. Each message ends in the command that fixes it. */
 function risksWithoutEvidence(
   places: readonly PlaceFacts[],
   stranded: readonly PlaceFacts[],
@@ -130,13 +131,16 @@ export function lacksPlace({ commit, floor }: PlaceFacts): boolean {
   return commit === undefined && floor === undefined;
 }
 
-/** A floor holds only a client that resets to the end, and that the listener knows again on its next connection. */
+/**
+ * True if the group has a floor, but wasn't seen to start at the log's start or end. A floor protects only a client
+ * that resets to the end, and that the listener recognizes on its next connection.
+ */
 export function lacksEvidence({ floor, range, note }: PlaceFacts): boolean {
   if (floor === undefined || (range !== undefined && becomesCommit(note, floor, range.start))) return false;
   return note?.evidence !== 'end' && note?.evidence !== 'log start';
 }
 
-/** A group that reads the base too gets those records there. */
+/** True if the group may have skipped records when it switched to the view, and hasn't read them on the base since. */
 function mayHaveSkipped({ note, commit, baseCommit = Infinity, range }: PlaceFacts): boolean {
   return Math.max(baseCommit, range?.start ?? 0) < (unreadOf(note, commit)?.to ?? 0);
 }

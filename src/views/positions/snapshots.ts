@@ -1,10 +1,10 @@
 /**
- * Reads where a view's groups stand, for its history. Kafka tells the commits of all groups or none, so many changes
- * can share one reading.
+ * Takes the snapshot of group offsets that a view's history stores with each change. Listing offsets means reading all
+ * groups of the cluster, so a batch of changes can share one `OffsetReading`.
  *
  * Invariants:
  * - A snapshot is read before its change, so going back to it can repeat records, but miss none.
- * - It takes at most SNAPSHOT_WAIT_MS_MAX, and says what the brokers haven't told by then.
+ * - A snapshot takes at most SNAPSHOT_WAIT_MS_MAX, and `incomplete` says what the brokers haven't answered by then.
  */
 import type { StoredView } from '../../server/catalog/views/view.js';
 import { type Clock, WALL_CLOCK } from '../../core/clock.js';
@@ -14,7 +14,7 @@ import type { Cluster } from '../../connectors/kafka/client/cluster.js';
 import { type Assignments, KafkaOffsetLookup, type TopicReaders } from '../../connectors/kafka/client/offset-lookup.js';
 import type { GroupSnapshot, OffsetSnapshot } from '../../api/view-history.js';
 
-/** A reading is shared for this many times as long as it took. So readings add at most a twentieth to a run of changes. */
+/** A reading is reused for this many times as long as it took, so readings add at most 5% to a batch of changes. */
 const SHARED_TIMES = 20;
 
 type SnapshotView = Pick<StoredView, 'name' | 'topic' | 'base_id'>;
@@ -25,7 +25,7 @@ export class OffsetReading {
   readonly #clock: Clock;
   readonly #atMicros = WALL_CLOCK.unixMs() * 1000;
   #groups: Promise<AllGroups | Refusal> | undefined;
-  /** By the id of the base. */
+  /** Log end offsets, by the id of the view's source topic. */
   readonly #ends = new Map<string, OffsetSnapshot['end_offsets']>();
   #staleAtMs: number | undefined;
 
@@ -44,7 +44,7 @@ export class OffsetReading {
     const ask = (): KafkaOffsetLookup =>
       (lookup ??= new KafkaOffsetLookup(this.#cluster, AbortSignal.timeout(SNAPSHOT_WAIT_MS_MAX)));
     const all = await (this.#groups ??= Promise.all([ask().readers(), ask().assignments()]).catch(asRefusal));
-    // The ends come second, so that no commit is beyond them.
+    // Read the log ends after the commits, so that no commit is beyond its log end.
     if (!(all instanceof Refusal) && !this.#ends.has(view.base_id))
       this.#ends.set(view.base_id, await endsOf(ask(), view));
     const nowMs = this.#clock.nowMs();
@@ -67,7 +67,8 @@ async function endsOf(lookup: KafkaOffsetLookup, { topic, base_id }: SnapshotVie
 
 function groupsOn(name: string, [readers, { assigned, running }]: AllGroups): GroupSnapshot[] {
   const [commits, floors, reading] = [readers.commits.get(name), readers.floors.get(name), assigned.get(name)];
-  // If a group's commits weren't told, it must not seem to have none.
+  // List groups that only have members, unless some commits couldn't be read: such a group might have commits after
+  // all.
   const withoutCommits = readers.refusal === undefined ? (reading?.keys() ?? []) : [];
   return [...new Set([...(commits?.keys() ?? []), ...withoutCommits])].toSorted().flatMap((group) => {
     const floored = [...(floors?.get(group)?.() ?? [])];
@@ -83,7 +84,10 @@ function groupsOn(name: string, [readers, { assigned, running }]: AllGroups): Gr
   });
 }
 
-/** Keeps whole groups, and running ones first, because a wrong filter reaches those. The ends get the room that is left. */
+/**
+ * Trims a snapshot to its size limits by dropping whole groups. Running groups are kept first, because a wrong filter
+ * affects them. The log end offsets are kept only if there is room left.
+ */
 export function withinLimits(snapshot: OffsetSnapshot): OffsetSnapshot {
   let room = SNAPSHOT_BYTES_MAX;
   const take = (part: object): boolean => {

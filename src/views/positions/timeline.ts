@@ -1,14 +1,18 @@
 /**
- * Tells one group's past in one partition of a view, from the view's history and the group's trail.
+ * Builds the timeline of one group in one partition of a view, from the view's history of filter changes and rewinds,
+ * and from the *jumps* of the group's commit (such as offset resets) that `trail.ts` records.
  *
- * Each change, rewind and jump is a *sighting* of the group. Between two sightings one filter ran, on the offsets from
- * the first one's commit to the second one's. `candidates.ts` asks which filters may have run on a record, and
- * `plans/rewind-plan.ts` how far back the group has been.
+ * Each change, rewind and jump is a *sighting*: a moment at which the group's position was recorded. Between two
+ * sightings one filter ran, on the offsets from the first one's commit to the second one's. `candidates.ts` asks which
+ * filters may have run on a record, and `plans/rewind-plan.ts` how far back the group has been.
  */
 import type { Jump } from '../../server/catalog/views/view.js';
 import type { HistoryEntry } from '../../api/view-history.js';
 
-/** The writer notes a rewind's jump at once. 0.7.0 left that to its watch, which mostly looks every 3 s. */
+/**
+ * A jump this soon after a rewind may be that rewind. `move.ts` records the jump at once, but catalogs written by 0.7.0
+ * have the time of the next background check, which usually runs every 3 s.
+ */
 const ECHO_MICROS_MAX = 10_000_000;
 
 /** Null stands for filters that the history doesn't have. */
@@ -16,7 +20,7 @@ export type Candidate = HistoryEntry | null;
 
 interface Seen {
   readonly atMicros: number;
-  /** What ran up to here. */
+  /** The filters that may have run between the previous sighting and this one. */
   readonly ran: readonly Candidate[];
 }
 
@@ -74,7 +78,7 @@ export function sightingsOf(
     ];
   });
   const sightings: Sighting[] = [...ofHistory];
-  // The history keeps its own order, since the clocks of replicas may differ.
+  // Insert the jumps by time, but don't sort the history's entries by time: the clocks of replicas may differ.
   for (const jump of withoutEchoes(jumps, ofHistory)) {
     const { atMicros } = jump;
     const at = sightings.findIndex((one) => one.atMicros > atMicros);
@@ -85,8 +89,8 @@ export function sightingsOf(
 }
 
 /**
- * A rewind is in the trail too, which matters once the history has dropped its entry. Until then the entry is the better
- * witness, because it knows how far the group had come.
+ * Drops the jumps that duplicate a rewind in the history. A rewind is recorded both ways, and the jump matters once the
+ * history has dropped the entry. Until then the entry is better, because it says how far the group had come.
  */
 function withoutEchoes(jumps: readonly Jump[], entries: readonly EntrySighting[]): Jump[] {
   const left = new Set(jumps);

@@ -1,9 +1,11 @@
 /**
- * A group's *trail* in a partition of a view is what Kafka forgets: its last commit above 0, where it began, and where
- * it jumped. The watch and the writer both extend it with {@link extended}. A jump between two looks is missed.
+ * A group's *trail* in a partition of a view is the commit history that Kafka doesn't keep: its last commit above 0,
+ * where it began, and its *jumps*, such as offset resets. `watch.ts` (which polls) and `move.ts` both update trails
+ * with {@link extended}. A jump that is undone between two polls is missed.
  *
- * Earlier releases take any trail in a partition at 0 for a fall. So the trail of a partition that was reset to 0, or
- * that has lost its commit, is *parked* under the number −1 − partition. They drop that, and never misread it.
+ * A *fall* is an accidental commit of 0. Earlier releases report one for any partition that has a trail and is at 0. So
+ * if a partition was reset to 0 on purpose, or has lost its commit, its trail is *parked*: stored under the partition
+ * number −1 − partition (partition 2 as −3). Earlier releases drop such a trail, and never misread it.
  *
  * Invariant: a trail's offset was committed by the group. So a group that is moved back to it misses no record.
  */
@@ -11,10 +13,10 @@ import type { Jump, KnownOffset, TopicNotes } from '../../server/catalog/views/v
 import { WALL_CLOCK } from '../../core/clock.js';
 import type { Commits } from '../../connectors/kafka/client/requests.js';
 
-/** For each partition. An incident takes a few tries, and the row is written again with each new commit. */
+/** Per partition. Enough for the few resets of one incident, but small, as each new commit rewrites the catalog row. */
 const JUMPS_KEPT_MAX = 8;
 
-/** What a look at one partition has shown. */
+/** One observation of a group's commit in one partition. */
 interface Look {
   readonly commit: number | undefined;
   /** True if a commit of 0 was made on purpose. */
@@ -45,7 +47,7 @@ interface GroupLook extends Pick<Look, 'isUnwatched'> {
   beganIn(partition: number): number | undefined;
 }
 
-/** Returns a group's trails after a look at all its commits. */
+/** Returns a group's trails, updated with one observation of all its commits. */
 export function followed(known: readonly KnownOffset[], look: GroupLook): KnownOffset[] {
   const { commits, resets, isUnwatched } = look;
   const trails = trailsOf(known);
@@ -82,7 +84,7 @@ function jumpsOf(trail: KnownOffset | undefined, { commit, isUnwatched, began = 
   if (commit === undefined) return wasDeleted ? [] : [{ to: 0, atMicros, isDeletion: true }];
   if (commit < last) return [{ to: commit, atMicros }];
   if (commit > last && isUnwatched) return [{ to: commit, atMicros, skippedFrom: last }];
-  // A `latest` group that starts afresh passes what came meanwhile.
+  // A `latest` group that restarts after its offsets were deleted skips the records that arrived in between.
   return wasDeleted && began > trail.offset ? [{ to: began, atMicros, skippedFrom: trail.offset }] : [];
 }
 
@@ -103,7 +105,10 @@ export async function knownOffsetsOf(
   return (await notes.groupsOf([topicId])).find((one) => one.group === group)?.offsets ?? [];
 }
 
-/** For a stopped group. A try fails only if a watch has noted new commits meanwhile, and such a group makes none. */
+/**
+ * Replaces a stopped group's trails in the given partitions. The write fails only if `watch.ts` has recorded new
+ * commits meanwhile. A stopped group makes no more commits, so a few tries are enough.
+ */
 export async function replaceTrails(
   notes: TopicNotes,
   topicId: string,

@@ -1,8 +1,8 @@
 /**
- * The one loop that looks at the commits of all Kafka groups. Each look extends the trails of the views' groups
- * (`trail.ts`), and some also check the ages of offsets (`ages.ts`).
+ * The one background loop that polls the commits of all Kafka groups. Each round updates the *trails* (the commit
+ * history, `trail.ts`) of the groups that read views. Some rounds also check for offsets about to expire (`ages.ts`).
  *
- * Invariant: the catalog is read before the broker, so that an answer is never older than the note that it replaces.
+ * Invariant: the catalog is read before the broker, so a stored trail is never overwritten with older commits.
  */
 import { noteDigest, type StartNote } from '../../server/catalog/groups/start-note.js';
 import type { GroupChange, KnownGroup, KnownOffset, StoredView } from '../../server/catalog/views/view.js';
@@ -21,14 +21,17 @@ import type { Notes } from './read.js';
 import { followed, isDeleted, isParked } from './trail.js';
 
 /**
- * Kafka tells the commits of all groups or none, which takes long on a large cluster. So the watch rests 19 times as
- * long as it has worked, and asks at most 5% of the time. After a broker's failure it still goes on within 5 minutes.
+ * Each round reads the commits of all groups, which is slow on a large cluster. So the loop sleeps 19 times as long as
+ * the round took, and polls at most 5% of the time. The cap makes it resume within 5 minutes after a broker failure.
  */
 const REST_FACTOR = 19;
 const REST_MS_MIN = 3000;
 const REST_MS_MAX = 300_000;
 
-/** For each view. Tools make a new group for each run, and only those that a history can name matter later. */
+/**
+ * How many deleted groups are remembered per view. Tools create a new group for each run, and only the groups that a
+ * snapshot in the view's history can list matter later.
+ */
 const DELETED_GROUPS_MAX = SNAPSHOT_GROUPS_MAX;
 
 const NONE: Commits = new Map();
@@ -41,7 +44,7 @@ export interface WatchOptions {
   /** Must be cheap while the catalog doesn't change. */
   views(): Promise<readonly StoredView[]>;
   warn(fields: object, message: string): void;
-  /** Gets what only a mistake in Winnow can throw. */
+  /** Called with unexpected exceptions, which mean a bug in Winnow. */
   onFault(fault: unknown): void;
 }
 
@@ -82,14 +85,15 @@ export class OffsetWatch {
   }
 
   /**
-   * Extends the trails on these views, and logs each new fall. Returns all their groups, or none if the broker doesn't
-   * answer. Deleted views are left as they are, because giving a topic back moves its groups to 0.
+   * Updates the trails on these views, and logs each commit that has newly fallen to 0. Returns all groups of the
+   * views, or none if the broker doesn't answer. Skips deleted views, whose groups are moved to 0 on purpose by
+   * `give-back.ts`.
    */
   async follow(asked: readonly StoredView[], askReaders: () => Promise<TopicReaders>): Promise<readonly KnownGroup[]> {
     const { catalog, stream, views, warn } = this.#options;
     if (asked.length === 0) return [];
     const notes = catalog.topicNotes;
-    // A new epoch may have lost changes of any view, and the trails that went with them.
+    // In a new catalog epoch, as after a restore, any view may have lost changes and trails. So check all views.
     const epoch = await notes.unwatchedEpoch(stream);
     const living = (epoch === undefined ? asked : await views()).filter(({ state }) => state !== 'deleted');
     if (living.length === 0) return [];
@@ -102,7 +106,7 @@ export class OffsetWatch {
     const changed = all.filter(({ before, offsets }) => JSON.stringify(before) !== JSON.stringify(offsets));
     for (let at = 0; at < changed.length; at += NOTES_PER_WRITE) {
       const saved = await notes.noteGroups(changed.slice(at, at + NOTES_PER_WRITE)).catch(asRefusal);
-      // A status needs no write, and the next round tries again.
+      // If the write fails, the result is still good for a status request. The next round tries the write again.
       if (saved instanceof Refusal) return all;
       for (const one of saved) if (isNewFall(one)) warn(fallFields(one.view, one), "a group's offset fell to 0");
     }
@@ -128,7 +132,7 @@ export class OffsetWatch {
         return { view, topicId: view.topic_id, group, before: trails.get(group) ?? [], commits };
       });
     });
-    // The note of a start lasts only until the first assignment after the first commit.
+    // Look up where groups with a first commit started. This can't wait: their next assignment drops the `StartNote`.
     const starters = byView.flat().filter(({ before, commits }) => hasNewCommit(before, commits));
     const owners = new Set(starters.map(({ group }) => noteDigest(stream, group)));
     const notes = new Map<string, StartNote[]>();
@@ -162,7 +166,7 @@ function hasNewCommit(known: readonly KnownOffset[], commits: Commits): boolean 
   return [...commits.values()].filter((offset) => offset > 0).length > known.filter((one) => !isParked(one)).length;
 }
 
-/** Forgets the groups that were deleted longest ago. */
+/** Keeps the trails of at most DELETED_GROUPS_MAX deleted groups, and clears those that were deleted longest ago. */
 function withFewDeleted(groups: readonly Followed[]): Followed[] {
   const deletedAt = ({ offsets }: Followed): number => offsets[0]!.resets!.at(-1)!.atMicros;
   const deleted = groups.filter(({ offsets }) => offsets.length > 0 && offsets.every(isDeleted));

@@ -1,7 +1,8 @@
 /**
- * Reads one record of a view's base, and tries revisions on it.
+ * Reads one record of a view's base (its source topic), and runs filter revisions on that record.
  *
- * Invariant: a verdict comes from the pass that filters the consumers' fetches. A preview only names the condition.
+ * Invariant: a verdict comes from the same code that filters the consumers' fetches. The preview API only supplies the
+ * explanation, such as the condition that failed.
  */
 import type { Revision } from '../../../server/catalog/catalog.js';
 import { inView } from '../../../server/catalog/selection.js';
@@ -35,11 +36,11 @@ export interface StoredRecord extends AskedRecord {
 
 interface TrialTerms {
   readonly isSkipped: boolean;
-  /** False if the answer must have no value of the record. */
+  /** False if the answer must not quote any field value of the record. */
   readonly mayQuote: boolean;
 }
 
-/** The reasons for leaving out a record that its fields explain. */
+/** The reasons for leaving out a record for which the answer also shows the fields that the filter tested. */
 const NEEDS_FIELDS: readonly string[] = ['type_mismatch', 'column_changed', 'older_row'];
 
 type Previewed = PreviewReply & SaysWhy;
@@ -75,7 +76,11 @@ export async function findRecord(asked: AskedRecord): Promise<Found> {
   return { record: 'stored', detail: 'It is in the log.', stored };
 }
 
-/** The `detail` lacks its subject. For a view of faults, `revision` is that of the view that it follows. */
+/**
+ * Returns one revision's verdict on the record. `detail` starts with a verb ("lets it through."), and the caller adds
+ * the subject. A view of faults delivers the records that another view's filter can't evaluate: for such a view, pass
+ * the other view's `revision`.
+ */
 export async function tryRevision(
   record: StoredRecord,
   revision: Revision,
@@ -139,7 +144,7 @@ async function preview(
   return reply;
 }
 
-/** A batch that can't be read may well have the record. */
+/** True if the log has no record at `offset`. False if the batch can't be read, since it may contain the record. */
 function isAbsent({ records: [first], fault }: PreviewReply, offset: number): boolean {
   return first === undefined ? fault === undefined : first.offset !== offset;
 }

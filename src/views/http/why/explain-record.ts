@@ -1,7 +1,7 @@
 /**
- * Says what became of one record for each group of a view (docs/guides/on-call.md).
+ * Explains, for each consumer group of a view, what became of one record (docs/guides/on-call.md).
  *
- * Invariant: nothing is read unless the caller may search the base.
+ * Invariant: nothing is read unless the caller may search the view's base (its source topic).
  */
 import type { Revision } from '../../../server/catalog/catalog.js';
 import type { StoredView } from '../../../server/catalog/views/view.js';
@@ -26,7 +26,7 @@ import { answerOf, answerWithoutRecord, type GroupFacts } from './group-answer.j
 
 const LOST: WhyVerdict = { verdict: 'unknown', detail: "The history doesn't tell which filter ran, if any." };
 
-/** A revision that fails with one of these would fail again, as after a new hash secret or a deleted schema. */
+/** Errors that a retry wouldn't fix, as when a revision's hash secret was changed or its schema deleted. */
 const LASTING_CODES: ReadonlySet<string> = new Set(['conflict', 'unsupported', 'invalid_request', 'not_found']);
 
 export async function explainRecord(call: RouteCall, { partition_id, offset, group }: WhyRequest): Promise<WhyReply> {
@@ -34,7 +34,7 @@ export async function explainRecord(call: RouteCall, { partition_id, offset, gro
   const { stream, topic, name } = view;
   const subject = { stream, topic, broker: stream, view: name, filter_digest: view.binding?.digest };
   call.trace.audit.asks([subject]);
-  // The refusal names the base, which `filter:read` on the view shows anyway.
+  // A denial reveals the base's name. That is no leak, because `filter:read` on the view shows the name anyway.
   topicAccess(call.trace, { source: { stream, topic }, broker: stream });
   const asked = { call, view, partition: partition_id, offset };
   const { stored, ...found } = await findRecord(asked);
@@ -100,7 +100,10 @@ function refuseGroup({ name, groups, groups_problem }: ViewStatus, group: string
   refuse('not_found', detail + others, { field: '/group' });
 }
 
-/** A view of faults runs the filter of another view, whose changes leave no trace in its own history. */
+/**
+ * Returns the view's history. A view of faults (`faults_of`) runs another view's filter, whose changes aren't in its
+ * own history. So its result starts at the last filter change of either view, and uses the other view's current filter.
+ */
 async function historyOf(call: RouteCall, view: StoredView): Promise<readonly HistoryEntry[]> {
   const { history } = call.catalog();
   const own = await history.of(view);
@@ -118,7 +121,7 @@ async function historyOf(call: RouteCall, view: StoredView): Promise<readonly Hi
   return [first, ...since].map((entry) => ({ ...entry, definition: definition! }));
 }
 
-/** Tries each change once, and only if a group can have met it. */
+/** Returns a function that gives the verdicts of history entries. Each filter runs on demand, and at most once. */
 async function verdictLookup(
   record: StoredRecord,
   history: readonly HistoryEntry[],
@@ -126,7 +129,8 @@ async function verdictLookup(
   const { call, view, partition, offset } = record;
   const { skips } = await call.catalog().progress.listenerStops(viewKey(view.stream, view.name));
   const isSkipped = skips.get(partition)?.includes(offset) === true;
-  // SAFETY: the caller may read these values in the base. But answers are passed on to the view's readers.
+  // SAFETY: the caller may read hidden fields in the base, but may forward the answer to the view's readers, who may
+  // not.
   const mayQuote = !hidesFields(history.at(-1)?.definition?.beside ?? {});
   const known = new Map<number, WhyVerdict>();
   const verdictOf = async (entry: HistoryEntry): Promise<WhyVerdict> => {
@@ -147,7 +151,10 @@ async function verdictLookup(
   };
 }
 
-/** A rewind leaves the filter as it was, and so does a change of only the tenant or the byte rate. */
+/**
+ * Returns the number of the change that introduced this entry's filter. That can be an earlier entry, because a rewind,
+ * or a change of only the tenant or the byte rate, keeps the filter.
+ */
 function changeThatSet({ number, filter_id, revision }: HistoryEntry, history: readonly HistoryEntry[]): number {
   const isOther = (entry: HistoryEntry): boolean => entry.filter_id !== filter_id || entry.revision !== revision;
   const upTo = history.filter((entry) => entry.number <= number);
@@ -160,7 +167,10 @@ function unknownIfLasting(thrown: unknown): WhyVerdict {
   return { verdict: 'unknown', detail: `can't run now. ${problem.detail}` };
 }
 
-/** As in the view's policy, a revision is as old as the first that had its filter. */
+/**
+ * Gives a revision the creation time of the first revision with the same filter, as is done for the view's consumers.
+ * The time matters because records older than the filter may be judged differently.
+ */
 function aged(revision: Revision, history: readonly HistoryEntry[]): Revision {
   const { filter_id, digest } = revision;
   const first = history.find(({ definition }) => definition?.filter_id === filter_id && definition.digest === digest);

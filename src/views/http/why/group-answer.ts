@@ -1,7 +1,9 @@
 /**
- * Turns a group's place and its filters' verdicts into one answer.
+ * Answers "why did this consumer group get, or not get, this record?" for one group of a view (a filtered topic). The
+ * inputs are the group's committed offset and the verdict of each filter that may have evaluated the record.
  *
- * Invariant: no sentence says that a consumer has got a record. Winnow knows only commits, and can miss a reset.
+ * Invariant: no answer claims that a consumer received a record. Winnow sees only commits, and can miss an offset
+ * reset.
  */
 import { commandText } from '../../../core/shell-word.js';
 import type { WhyGroup, WhyReply, WhyVerdict } from '../../../api/view-why.js';
@@ -14,9 +16,12 @@ export interface RecordFacts extends Pick<WhyReply, 'partition_id' | 'offset' | 
 
 export interface GroupFacts {
   readonly commit: number | undefined;
-  /** Where the group was seen to start, unless that was the log's start. */
+  /** The offset at which the group was seen to start reading. Undefined if unknown, or if it was the log start. */
   readonly began: number | undefined;
-  /** These four are as in `Candidates`. */
+  /**
+   * The verdicts of all filters that may have evaluated the record, oldest first. This field and the next three come
+   * from `Candidates` in `positions/candidates.ts`, which explains them.
+   */
   readonly all: readonly WhyVerdict[];
   readonly latest: readonly WhyVerdict[];
   readonly wentBack: boolean;
@@ -50,7 +55,8 @@ function answerIfVisible(record: RecordFacts, group: GroupFacts): Answer {
     return { answer: 'uncertain', detail, verdicts: [...group.all] };
   }
   if (!isPast && now.verdict === 'stops') return { ...pending(record, group), verdicts: [now] };
-  // No consumer gets past a record while the filter stops at it.
+  // Ignore `stops` verdicts: a filter that stops at the record blocks the consumer, so it can't have let the group
+  // pass.
   const [all, latest] = [group.all.filter(goesOn), group.latest.filter(goesOn)];
   if (all.every(({ verdict }) => verdict === 'rejected' || verdict === 'left_out')) return withheld(all, now, group);
   const isSelected = ({ verdict, as_delete }: WhyVerdict): boolean =>

@@ -1,9 +1,10 @@
 /**
- * Works out where a group goes on after it moves between a base and its view. An offset means the same record in both.
+ * Chooses the offset at which a group resumes when it moves between a view and its base (the source topic). An offset
+ * means the same record in both. A *floor* is the offset at which a group without a commit began a partition.
  *
  * Invariants:
  * - No planned offset lies below the log start, where a `latest` consumer would jump to the end.
- * - The end is planned only where nothing is known of the group, so a second copy never moves it past records.
+ * - The log end is chosen only if the group has no commit or floor, so a second copy never moves it past records.
  */
 import type { Range } from '../../../connectors/remote/remote-log.js';
 import type { CopiedPartition } from '../../../api/offset-copy.js';
@@ -13,16 +14,16 @@ export interface PartitionFacts {
   readonly source: Position;
   readonly destination: Position;
   readonly range: Pick<Range, 'start' | 'end'>;
-  /** The commit to take in place of the source's, which has fallen to 0. */
+  /** Set if the source's commit accidentally fell to 0: the earlier commit, which is copied instead. */
   readonly fellFrom?: number | undefined;
 }
 
 export interface PlannedOffset extends Omit<CopiedPartition, 'partition_id'> {
-  /** True if retention has passed the group's place, so that `offset` is the log start instead. */
+  /** True if retention has deleted the offset at which the group would resume, so `offset` is the log start instead. */
   readonly isRaised?: true;
 }
 
-/** `given` is the policy that the user names. */
+/** `given` is the `auto.offset.reset` that the user passed, if any. */
 export function planOffset(facts: PartitionFacts, given: ResetPolicy | undefined): PlannedOffset {
   const { commit: before } = facts.destination;
   const place = placeOf(facts, given);
@@ -36,7 +37,7 @@ export function planOffset(facts: PartitionFacts, given: ResetPolicy | undefined
 
 function placeOf({ source, destination, range, fellFrom }: PartitionFacts, given?: ResetPolicy): PlannedOffset {
   if (fellFrom !== undefined) return { offset: fellFrom, basis: 'before_fall' };
-  // A floor is copied unless the group is known to start below it, because most clients default to `latest`.
+  // Most clients default to `latest`, so copy a floor unless the group is known to use `earliest`.
   const policy = given ?? (source.floor === undefined ? undefined : (source.policy ?? 'latest'));
   const next = nextOffsetOf(source, policy);
   if (next !== undefined) return { offset: next, basis: source.commit === undefined ? 'floor' : 'commit' };

@@ -1,9 +1,11 @@
 /**
- * Works out from a view's history where a group goes back to, and which filter has judged each offset since.
+ * Plans a rewind of one group in one partition. Works out from the view's history which offset the group goes back to,
+ * and which filter evaluated each offset since. A *floor* is the offset at which a group without a commit began, a
+ * *policy* is its `auto.offset.reset`, and a *sighting* is its position at one moment (`../timeline.ts`).
  *
  * Invariants:
  * - No commit moves forwards, and a partition without a commit gets none. The present filter applies from its floor.
- * - Whatever is unknown leads further back, so it can only repeat records.
+ * - Missing information moves the target further back, so it can only cause records to be read again.
  */
 import { refuse } from '../../../core/error-codes.js';
 import { haveSameFilter } from '../../../api/view-undo.js';
@@ -13,12 +15,12 @@ import type { RewoundPartition } from '../../../api/view-rewind.js';
 import type { Position } from '../position.js';
 import { type EntrySighting, type Sighting, sightingsOf } from '../timeline.js';
 
-/** Its `policy` may also be the one that the user gives. */
+/** `policy` is the one that the user passed, or else the one that Winnow observed. */
 export interface RewindFacts extends Position {
   readonly group: string;
   readonly partition: number;
   readonly logStart: number;
-  /** A group that has switched from the base began at its commit or floor there. */
+  /** The group's commit or floor on the view's source topic. A group that switched to the view began there. */
   readonly placeOnBase?: number | undefined;
 }
 
@@ -28,10 +30,10 @@ export interface JudgedRange extends Pick<Range, 'start' | 'end'> {
 }
 
 export interface PlannedRewind extends RewoundPartition {
-  /** They cover the offsets from `offset` to `before`, each once. */
+  /** The ranges cover the offsets from `offset` to `before`, without gaps or overlaps. */
   readonly ranges: readonly JudgedRange[];
   readonly isEstimate: boolean;
-  /** True if it goes to the log start only because its policy is unknown. */
+  /** True if the group goes back to the log start only because its `auto.offset.reset` is unknown. */
   readonly lacksPolicy: boolean;
 }
 
@@ -94,7 +96,10 @@ function isEntry(sighting: Sighting): sighting is EntrySighting {
   return 'entry' in sighting;
 }
 
-/** Follows the group from `first` on. It may have been reset in between, so its first place needn't be the lowest. */
+/**
+ * Follows the group from the sighting `first` on, and returns its lowest offset and the ranges that it passed. The
+ * group may have been reset in between, so its first offset needn't be the lowest.
+ */
 function retrace(
   sightings: readonly Sighting[],
   first: Sighting,
@@ -115,8 +120,8 @@ function retrace(
       continue;
     }
     const found = placeAt(sighting, facts);
-    // A running consumer is ahead of its commit, which some libraries don't move over rejected records. It may have
-    // passed all that the log had, and a count that is too low would advise against the rewind.
+    // A running consumer is ahead of its commit, and some libraries don't commit past filtered-out records. So assume
+    // that it reached the log end: too low a count of missed records would advise against the rewind.
     const reached = Math.max(found.offset, (hadMembers && sighting.end) || 0);
     passed.push({ start, end: reached, entry: running });
     isEstimate ||= hadMembers || found.offset < start;
@@ -124,7 +129,8 @@ function retrace(
     const offset = rewoundTo ?? found.offset;
     if (offset < lowest.offset) lowest = { ...found, offset };
   }
-  // A replay under a wrong filter has missed matches too, and may have caught up before the next entry.
+  // A group that was reset while a wrong filter ran missed matches in the replayed range too. It may have caught up
+  // before the next history entry, so only the recorded jumps of its commit show the reset.
   const since = entries[0]!.snapshot?.at_micros ?? 0;
   const until = entries.findLast(({ kind }) => kind !== 'rewind')?.at_micros ?? 0;
   for (const sighting of sightings) {
@@ -147,22 +153,25 @@ function placeAt({ isKnown, isListed, commit, floor, end }: EntrySighting, facts
   const placeOnBase = Math.min(facts.placeOnBase ?? Infinity, trail?.began ?? Infinity);
   if (!isKnown) return { offset: logStart, basis: 'log_start' };
   if (commit !== undefined) return { offset: commit, basis: 'commit' };
-  // A copy has put the group there, whatever its policy.
+  // A copy of offsets set the group's start, so even an `earliest` group began there.
   if (trail?.isCopied && policy !== 'latest') return { offset: trail.began!, basis: 'floor' };
-  // An `earliest` group begins below its floor.
+  // Only a `latest` group begins at its floor. An `earliest` group begins at the log start.
   if ((policy ?? (trail?.began === undefined ? undefined : 'latest')) === 'latest') {
     if (floor !== undefined) return { offset: Math.min(floor, trail?.began ?? floor), basis: 'floor' };
     const began = firstFloor ?? trail?.began;
     if (began !== undefined) return { offset: Math.min(began, placeOnBase), basis: 'floor' };
-    // Only a group that came later can't have begun before this end.
+    // The snapshot doesn't list the group, so it joined later, and began on the view no earlier than that log end.
     if (!isListed && end !== undefined)
       return placeOnBase < end ? { offset: placeOnBase, basis: 'floor' } : { offset: end, basis: 'log_end' };
   }
-  // The log began no later than this, which shows the least that retention has taken since.
+  // The log start then was at most `floor` or `end`, so this gives a lower bound for what retention has deleted since.
   return { offset: Math.min(logStart, floor ?? end ?? logStart), basis: 'log_start' };
 }
 
-/** A rewind or a reset makes ranges overlap. Where one of them had the present filter, the group has missed nothing. */
+/**
+ * Splits the offsets from `from` to `to` into ranges with one filter each. After a rewind or reset, the `passed` ranges
+ * overlap. The present filter wins an overlap, because the group has missed nothing that it read under that filter.
+ */
 function splitByFilter(
   passed: readonly JudgedRange[],
   from: number,
