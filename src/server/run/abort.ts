@@ -1,6 +1,6 @@
 /**
- * Joins abort signals and a time limit. Don't use `AbortSignal.any` for that: on Node 20 it leaks on a signal that lives
- * long, and the garbage collector may take an `AbortSignal.timeout` from it, which then never fires.
+ * Combines abort signals and a timeout. Don't use `AbortSignal.any` for this: on Node 20 it leaks memory on a
+ * long-lived signal, and an `AbortSignal.timeout` passed to it may be garbage-collected and then never fires.
  */
 import { setMaxListeners } from 'node:events';
 import { refuseClientGone, refuseShutdown } from './acquire.js';

@@ -5,8 +5,8 @@
  * waiting request costs no memory. For example, with the default of 256 MiB, three bodies of 59 MiB are read at once.
  *
  * A chunked body has no announced size, so its share doubles as it arrives. Several such bodies could use up the budget
- * and then wait for each other. To avoid that deadlock, one of them at a time may grow beyond the budget, and one
- * more of another shard.
+ * and then wait for each other. To avoid that deadlock, one body at a time may grow beyond the budget (an "overdraft").
+ * A second body may too, if it belongs to another shard (the name under which a caller sends requests).
  */
 import type { FairSemaphore, Permit } from '../admission/fair-semaphore.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
@@ -81,7 +81,7 @@ export class BodyBudget {
     this.#isReleased = true;
     const { clock, pool } = this.#deps;
     this.#overdraft?.release(clock.nowMs());
-    // Memory of this size isn't reused. The next body gets its share now, so the memory must really be freed.
+    // A body this large isn't pooled. Its share of the budget goes to the next body now, so force a garbage collection.
     if (this.#permit?.release(clock.nowMs()) && this.#countedBytes > POOLED_BODY_BYTES_MAX)
       setImmediate(() => pool.collectGarbage?.());
   }

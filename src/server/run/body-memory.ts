@@ -1,10 +1,11 @@
 /**
- * The memory that one request's body borrows from the pool. With new memory for each body, half of an inline scan's CPU
- * time would go to collecting garbage.
+ * The memory that one request's body borrows from a buffer pool. If each body got new memory, garbage collection would
+ * take half the CPU time of a scan whose records are sent in the request.
  *
  * Invariants:
- * - The memory has other callers' bytes. Only views of what this request has written may be read.
- * - It goes back only when nothing can read or write it. In any doubt, it is left to the garbage collector.
+ * - Borrowed memory still holds other callers' bytes. Only the ranges that this request has written may be read.
+ * - Memory returns to the pool only when nothing can read or write it. If in doubt, it is left to the garbage
+ *   collector.
  * - Nothing that outlives a scan points into it: pages and planned schemas are copies.
  * - `body-budget.ts` counts the memory, whether it is borrowed or new.
  */
@@ -12,10 +13,10 @@ import { POOLED_BODY_BYTES_MAX } from '../../core/limits/service-limits.js';
 import { newMemory, replyMemory, REUSED_BYTES_MIN, reuseReplyMemory } from '../../connectors/remote/reply-memory.js';
 
 export class BodyMemory {
-  /** Once the body is read, at most one is left, which has all the segments. */
+  /** Once the body is read, at most one buffer is left here, and it holds all the request's segments. */
   readonly #borrowed = new Set<ArrayBufferLike>();
 
-  /** Returns memory that isn't cleared. Workers can see it, unless it is small. */
+  /** Returns memory that isn't zeroed. It is shared with the workers, unless it is small. */
   take(bytes: number): Buffer {
     if (bytes < REUSED_BYTES_MIN) return Buffer.allocUnsafe(bytes);
     if (bytes > POOLED_BODY_BYTES_MAX) return Buffer.from(newMemory(bytes));
@@ -24,12 +25,12 @@ export class BodyMemory {
     return memory;
   }
 
-  /** Gives back the whole of what these bytes lie in. */
+  /** Returns the whole buffer that contains `bytes` to the pool. */
   giveBack(bytes: Uint8Array): void {
     if (this.#borrowed.delete(bytes.buffer)) reuseReplyMemory(bytes);
   }
 
-  /** Sees to it that nobody else ever gets the memory, because something may still use it. */
+  /** Keeps the borrowed memory from ever returning to the pool, because something may still use it. */
   abandon(): void {
     this.#borrowed.clear();
   }

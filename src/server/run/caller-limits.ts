@@ -1,5 +1,6 @@
 /**
- * Lets a request wait for a place in one of its caller's counts (`admission/callers.ts`), and words the refusal.
+ * Enforces the per-caller concurrency limits of `admission/callers.ts`: a request takes a permit, waits for one, or is
+ * refused with a message that names the limit.
  *
  * Invariant: without `admission.scans_per_caller`, and for the service's own work, nothing is counted.
  */
@@ -9,10 +10,10 @@ import { refuse } from '../../core/error-codes.js';
 import { acquire, refusePermit } from './acquire.js';
 import type { RunMetrics } from './run-metrics.js';
 
-/** Gives a place back. From the second call on it does nothing. */
+/** Releases the permit. A second call does nothing. */
 export type Leave = () => void;
 
-/** Only the caller's own work frees a place, so the pace of the service says nothing about when that will be. */
+/** A constant, because only the caller's own requests free its permits. The service's load doesn't predict when. */
 const RETRY_AFTER_S = 1;
 
 const COUNTED: Readonly<Record<CallerCount, string>> = {
@@ -57,14 +58,14 @@ export class CallerLimits {
   }
 
   /**
-   * False while others with the same key are refused. Consumers that wait for records again and again would keep every
-   * place, and one more consumer would never read.
+   * Whether a scan may long-poll for records. False while other scans of the same caller are being refused: consumers
+   * that long-poll in a loop would otherwise hold every permit, and an additional consumer could never read.
    */
   mayWait(callerId: string | undefined): boolean {
     return callerId === undefined || this.#callers?.isCrowded(callerId, this.#clock.nowMs()) !== true;
   }
 
-  /** Refuses those who wait, and all who come later. */
+  /** Refuses the waiting requests and all later ones. */
   drain(): void {
     for (const count of Object.values(this.#callers?.counts ?? {})) count.drain(this.#clock.nowMs());
   }

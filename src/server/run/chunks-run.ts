@@ -1,6 +1,7 @@
 /**
- * Runs the filter of one scan over chunks of several partitions, with one task for as many as fit into a turn. A search
- * reads its small windows that way, and spares each a plan, a slot and a trip to a worker.
+ * Runs one scan's filter over chunks (fetched bytes of a log) from several partitions. One worker task handles as many
+ * chunks as fit into its time slice. A search reads its small offset ranges ("windows") this way, so that each range
+ * doesn't need its own scan plan, admission slot and round trip to a worker.
  *
  * Invariant: nothing is fetched here. A chunk that needs more, such as a schema, gets no result.
  */
@@ -26,8 +27,9 @@ export interface ScannedChunk {
 }
 
 /**
- * Answers in the order of `wanted`, and leaves out the rest once they have taken the work of one window. Throws a `Refusal`
- * if a whole task fails.
+ * Returns the results in the order of `wanted`, with undefined for a chunk that needs a scan of its own. Once the
+ * chunks have cost `WINDOW_WORK_MAX` in total, no further chunk is started, so the list may be shorter than `wanted`.
+ * Throws a `Refusal` if a whole task fails.
  */
 export function runChunks(
   scan: PlannedScan,
@@ -39,7 +41,7 @@ export function runChunks(
   return driveSlices(scan, deps, signals, async (driver) => {
     const jobs = wanted.map((one): ChunkJob => ({ state: null, ...one, budgets: capBudgets(one.budgets, caps) }));
     const results: (ScannedChunk | undefined)[] = [];
-    /** Those of the chunk that is being read. */
+    /** The replies so far for the current chunk, which may take several tasks to read. */
     let slices: SliceReply[] = [];
     let work = 0;
     while (results.length < jobs.length && (work < WINDOW_WORK_MAX || slices.length > 0)) {
@@ -71,7 +73,7 @@ function scannedOf({ spec }: PlannedScan, slices: readonly SliceReply[], { metri
       metrics.recordPage(stop);
       pages.push(plain!);
     }
-    // The table of an earlier slice has gone on to the next, so only the last one's is read.
+    // Each slice hands its table of progress counters on to the next slice, so only the last slice's table is read.
     progress.apply({ changes: slice.state.changes, table: slices.at(-1)!.state.table });
   }
   return { pages, times: slices.map(({ times }) => times!), progress: progress.all()[0]! };

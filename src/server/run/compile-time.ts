@@ -5,10 +5,10 @@ import type { SchemaAnswers, ValidateTask, WorkerTask } from '../../engine/scan/
 
 const MIB = 1024 * 1024;
 
-/** A body of nothing but tiny values is the slowest to parse, and takes about a quarter of this. */
+/** The time allowed to parse a request body. The slowest kind, all tiny values, takes about a quarter of this. */
 const BODY_MS_PER_MIB = 1000;
 
-/** The tasks about one filter, which bring its schemas, and the other tasks of the service that take a single turn. */
+/** The worker tasks that run in one step: those about one filter, listings of a store, and the parsing of a body. */
 export type OneTask = Extract<WorkerTask, { schemas: unknown } | { kind: 'list' | 'topic' | 'body' }>;
 
 /** Returns the time allowed for what such a task compiles or parses, in ms. */

@@ -22,7 +22,7 @@ export {
 } from '../../engine/scan/plan/expression-entry.js';
 export type { DefineRequest };
 
-/** Where a filter is to run. */
+/** Where a filter will run: the fields that select its schema registry, and whether it is private. */
 export type DefinePlace = RegistryChoice & Pick<DefineTask, 'isPrivate'>;
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Runs a preview or diff from its first slice to its answer (docs/contract/scan-protocol.md §2). It sends no frames,
- * but takes turns like any scan, so it never occupies a worker for longer than a slice.
+ * Runs a filter preview or diff to its answer (docs/contract/scan-protocol.md §2). Nothing is streamed, but the work is
+ * cut into short slices like any scan's, so it never occupies a worker for longer than one slice.
  *
  * If the receiver disconnects, it ends after the current slice. On shutdown it answers with `stop: cancelled` and its
  * results so far, and after its deadline with `stop: deadline`.
@@ -10,13 +10,15 @@ import type { ExplainJob, ExplainReply, ExplainTask, ScanState, SliceCounters } 
 import { refusePermit, refuseClientGone } from './acquire.js';
 import { driveSlices, type PlannedScan, type ScanDeps, type ScanSignals } from './slice-driver.js';
 
-/** The answer, and what a run over further records would carry on from. */
+/** The answer, and in `found` the accumulated state from which a run over further records can continue. */
 export interface Explained<Answer> {
   readonly answer: Answer;
   readonly found: ExplainJob['found'];
 }
 
-/** Runs all slices. Throws a `Refusal` if the request is bad, a turn, chunk or schema doesn't come, or a worker is lost. */
+/**
+ * Throws a `Refusal` if the request is invalid, a worker is lost, or no worker, log chunk or schema can be obtained.
+ */
 export function runExplain<Answer>(
   scan: PlannedScan,
   deps: ScanDeps,
@@ -45,7 +47,7 @@ export function runExplain<Answer>(
   });
 }
 
-/** Keeps only the counters of the reading itself. A preview has no consumer, so it neither returns nor avoids bytes. */
+/** Zeroes the counters of filtering and delivery. A preview has no consumer, so no bytes count as returned or saved. */
 function passOnly(counters: SliceCounters): SliceCounters {
   const none = {
     matched: 0,

@@ -1,11 +1,11 @@
 /**
- * Gets the workers the schemas that only the schema registry has (docs/guides/schema-registry.md).
+ * Fetches schemas from the schema registry for the worker threads (docs/guides/schema-registry.md).
  *
- * The ids that a filter lists are fetched before any record is read, and reach the workers like the request's own. Any
- * other schema is fetched when a worker meets a record that names it.
+ * The schemas whose ids a filter lists are fetched before any record is read, and reach the workers like schemas sent
+ * in the request. Any other schema is fetched when a worker meets a record that refers to it.
  *
- * Invariant: no worker waits for the registry. A registry that is down refuses the request, and never decides a
- * verdict.
+ * Invariant: no worker waits for the registry. If the registry is down, the request fails; an outage never decides
+ * whether a record matches.
  */
 import type { Clock } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
@@ -36,8 +36,9 @@ const TOO_SLOW = {
 } as const;
 
 /**
- * The most answers, and bytes of schemas, that go with a task. They are copied for every task, which takes under a
- * millisecond at these sizes. A worker that lacks an older one asks again, and the registry's client still has it.
+ * The most registry answers, and bytes of schemas, that are sent with a worker task. They are copied for every task,
+ * which takes under a millisecond at these sizes. A worker that needs an older answer asks again, and gets it from the
+ * registry client's cache.
  */
 const ANSWERS_MAX = 256;
 const ANSWERS_BYTES_MAX = 1024 * 1024;
@@ -47,10 +48,10 @@ const ANSWERS_BYTES_MAX = 1024 * 1024;
  */
 const ANSWERS_MIN = 2;
 
-/** How long a request waits for a schema that only serves its warnings. That is enough for a first TLS connection. */
+/** The timeout for a schema that is only needed for warnings. It is long enough to open a first TLS connection. */
 const LATEST_WAIT_MS = 2000;
 
-/** The check of a view waits longer, because it may refuse the view without them. */
+/** The timeout for a subject's versions. It is longer, because the check of a view may reject the view without them. */
 const VERSIONS_WAIT_MS = 8000;
 
 type Registry = Pick<SchemaRegistry, 'lookUp' | 'answer' | 'latest' | 'earlier' | 'isOwn' | 'whyUnknown'>;
@@ -66,7 +67,10 @@ export class FetchedSchemas {
     this.clock = clock;
   }
 
-  /** Returns `own`, then what else the filters list. An id that nobody has is left for the worker to refuse. */
+  /**
+   * Returns `own` (the request's schemas), followed by the other schemas that the filters list, except those in the
+   * local schema folder. An unknown id is skipped here, and the worker reports it.
+   */
   async complete(
     own: readonly SchemaSpec[],
     filters: readonly FilterTextSpec[],
@@ -97,8 +101,10 @@ export class FetchedSchemas {
   }
 
   /**
-   * Returns the scan's own `schemas`. If they can't be trusted, the registry's take their place. Only those stay that a
-   * filter lists and the registry lacks, because the saved filter has their hashes.
+   * Returns those of the request's `schemas` that the scan keeps. Normally that is all of them. But a caller who may
+   * read only through its groups could widen a filter with a forged schema, so the registry's schemas are used instead.
+   * A sent schema is then kept only if a filter lists it and the registry has no identical copy. That is safe, because
+   * the saved filter has the schema's hash.
    */
   async trustedSchemas(
     spec: ScanSpec,
@@ -109,22 +115,22 @@ export class FetchedSchemas {
     const listed = new Set(filters.flatMap(namedSchemaIds));
     const own: SchemaSpec[] = [];
     for (const schema of spec.schemas.filter(({ id }) => listed.has(id) && !this.inFolder.has(id))) {
-      // The registry's copy of the same text also tells which fields are encrypted.
+      // If the text is the same, prefer the registry's copy, which also says which fields are encrypted.
       const registered = await this.inTime(this.registry.lookUp(schema.id), patience);
       if (!isSameSchema(schema, registered)) own.push(schema);
     }
     return own;
   }
 
-  /** Starts an empty set of answers for the tasks that read one topic or input, which `asker` names. */
+  /** Creates the schema cache for the tasks that read one topic or input. Unknown ids count against `asker`'s quota. */
   metIn(asker: string, own?: OwnSchemas): MetSchemas {
-    // A limited caller's misses are its own, so it can't use up a topic's share.
+    // A restricted caller has its own quota of unknown ids, so it can't use up the quota of a topic.
     const ask: Ask = (names, patience) =>
       this.inTime(this.registry.answer(names, own?.key ?? asker, own?.owns), patience);
     return new MetSchemas(ask, own);
   }
 
-  /** True if the subjects of the registry's schema pass `owns`. Throws `unavailable` if it is down or too slow. */
+  /** True if `owns` accepts the subjects of this schema. Throws `unavailable` if the registry is down or too slow. */
   isOwn(id: number, owns: SubjectTest, patience: WaitLimits): Promise<boolean> {
     return this.inTime(this.registry.isOwn(id, owns), patience);
   }
@@ -143,7 +149,10 @@ export class FetchedSchemas {
     }
   }
 
-  /** Returns the latest and the earlier schemas of a subject. JSON Schema can't say that a field has a new name. */
+  /**
+   * Returns a subject's latest and earlier schemas. Earlier ones are skipped for JSON Schema, which can't rename
+   * fields.
+   */
   async versions(subject: string, signals: WaitLimits['signals']): Promise<SubjectSchemas> {
     const patience = { deadlineAtMs: this.clock.nowMs() + VERSIONS_WAIT_MS, signals };
     let schema: RegistrySchema | undefined;
@@ -185,7 +194,7 @@ export class FetchedSchemas {
 
 type Ask = (names: readonly SchemaName[], patience: WaitLimits) => Promise<SchemaAnswers>;
 
-/** Like `metIn`, also without a registry: workers then want nothing, but must still be told of a limit. */
+/** Like `metIn`, but also works without a registry, where workers fetch nothing but must still get the limit `own`. */
 export function metSchemas(
   fetched: FetchedSchemas | undefined,
   asker: string,
@@ -211,9 +220,10 @@ export class MetSchemas {
   }
 
   /**
-   * Call it with the `wanted` of every reply. Throws `unavailable` if the registry is down or too slow.
+   * Fetches the schemas that a worker asked for. Call it after every reply, even if `wanted` is undefined. Throws
+   * `unavailable` if the registry is down or too slow.
    *
-   * A reply that wants nothing ends what was said about unknown names, because they may be registered at any time.
+   * If `wanted` is undefined, the "not found" answers are dropped, because a schema may be registered at any time.
    */
   async fetch(wanted: readonly SchemaName[] | undefined, patience: WaitLimits): Promise<void> {
     const limit = this.answers?.limit;
@@ -232,13 +242,17 @@ export class MetSchemas {
       bytes += schema?.bytes ?? 0;
       return index < Math.max(answers.length, ANSWERS_MIN) || (index < ANSWERS_MAX && bytes <= ANSWERS_BYTES_MAX);
     });
-    // Another reader's flood doesn't concern tasks that got all they wanted.
+    // `isFlooded` means that lookups are suspended after too many unknown ids. Another reader may have caused that, so
+    // it is ignored if all wanted schemas were found.
     const foundCount = answers.filter(({ schema }) => schema !== null).length;
     this.answers = { answers: kept, isFlooded: isFlooded && foundCount < wanted.length, stillAnswered, limit };
   }
 }
 
-/** Only the codec `auto` can list a JSON Schema, and not as its reader. */
+/**
+ * True if the filter needs this schema to be Avro or Protobuf. Only the codec `auto` may list a JSON Schema, and not as
+ * its reader schema.
+ */
 function needsSourceOf(filter: FilterTextSpec, id: number): boolean {
   const { codec, readerSchema } = filter.filterOptions ?? {};
   return codec === 'auto' ? id === readerSchema : namedSchemaIds(filter).includes(id);

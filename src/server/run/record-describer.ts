@@ -1,11 +1,11 @@
 /**
- * Has workers write the reply frames of the records that one search finds, or count them
+ * Uses worker threads to decode the records that one search has found into reply frames, or to count those records
  * (docs/contract/search.md §3).
  *
  * Invariants:
  * - Every record gets a frame. If the registry is down, the record comes undecoded. If a worker fails on it, a
  *   `problem` frame names it.
- * - No worker is held between two tasks, so none waits for the registry or for the reader.
+ * - No worker is held between two tasks, so a worker never waits for the schema registry or for the client.
  */
 import type { Clock } from '../../core/clock.js';
 import { asRefusal, type Problem, Refusal } from '../../core/error-codes.js';
@@ -15,11 +15,13 @@ import type { RowSpec } from '../../engine/scan/plan/spec.js';
 import type { FoundRecord, DescribeReply, DescribeTask, WorkerTask } from '../../engine/scan/task.js';
 import type { MetSchemas } from './fetched-schemas.js';
 
-/** A task's records are copied to the worker, and again if its time runs out. This is about what fits in that time. */
+/**
+ * About as much as a worker handles in one task's time. Any more would be copied to a worker again with the next task.
+ */
 const TASK_RECORDS_MAX = 256;
 const TASK_BYTES_MAX = 1024 * 1024;
 
-/** How long a registry that has failed isn't asked. Otherwise every task would wait for all its retries. */
+/** How long the registry is left alone after a failure. Otherwise every task would wait for all the retries. */
 const REGISTRY_PAUSE_MS = 30_000;
 
 export type RecordForm = Omit<
@@ -35,7 +37,7 @@ export type Described =
 
 type Met = Record<keyof DescribeTask['told'], MetSchemas> | undefined;
 
-/** What becomes of the records: counts, or else frames. */
+/** The output: the records are added to `counts` if that is set, and otherwise become reply frames. */
 interface Target {
   readonly countBy?: RowSpec;
   readonly counts?: Counts;
@@ -43,7 +45,7 @@ interface Target {
 }
 
 interface Deps {
-  /** Of the records that don't name their own. */
+  /** The topic of records that have no `topic` of their own. */
   readonly topic: string;
   readonly run: (task: DescribeTask & WorkerTask) => Promise<{ readonly ok: DescribeReply }>;
   readonly metIn: (topic: string) => Met;
@@ -56,7 +58,7 @@ interface Deps {
 export class RecordDescriber {
   private readonly form: RecordForm;
   private readonly deps: Deps;
-  /** By topic, because each has its own share of requests to the registry. */
+  /** The schemas fetched so far, by topic, because each topic has its own quota of requests to the registry. */
   private readonly met = new Map<string, Met>();
   private registryPausedUntilMs = -Infinity;
 
@@ -65,7 +67,7 @@ export class RecordDescriber {
     this.deps = deps;
   }
 
-  /** `onFrames` gets some of the records right before their frames are yielded. */
+  /** Yields the records' reply frames. `onFrames` gets each batch of records right before its frames are yielded. */
   of(records: readonly FoundRecord[], onFrames?: Target['onFrames']): AsyncGenerator<Described, void, void> {
     return this.inTasks(records, { onFrames });
   }
@@ -85,7 +87,8 @@ export class RecordDescriber {
       const isRegistryDown = clock.nowMs() < this.registryPausedUntilMs;
       const met = this.metFor(records[at]!);
       const told = { keys: met?.keys.answers, payloads: met?.payloads.answers };
-      // A flood of unknown schemas in one topic must not leave the records of another undecoded.
+      // After too many unknown schemas in a topic (a "flood"), new ones aren't looked up. The task then gets only that
+      // topic's records, so that the records of other topics are still decoded.
       const isFlooded = told.keys?.isFlooded === true || told.payloads?.isFlooded === true;
       const next = withinSize(records.slice(at, at + countMax));
       const some = isFlooded ? ofFirstTopic(next) : next;
@@ -99,7 +102,7 @@ export class RecordDescriber {
         const { wanted } = reply.ok;
         yield* this.fetch(wanted, wanted === undefined ? met : this.metFor(records[at]!));
       } else if (some.length > 1) {
-        // Find the record that the worker fails on, so that it costs only itself.
+        // Retry one record at a time, so that only the record that the worker fails on goes undecoded.
         countMax = 1;
       } else {
         at += 1;

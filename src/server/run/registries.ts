@@ -2,7 +2,8 @@
  * Chooses the schema registry of a request (docs/guides/schema-registry.md "Which registry").
  *
  * Invariants:
- * - A request has one registry. Ids collide between registries, so a miss never tries another.
+ * - A request uses one registry. The same id means different schemas in different registries, so an id that isn't found
+ *   is never looked up in another registry.
  * - Stored records are read with the registry of their broker or store, whatever else the request says.
  */
 import type { RegistryUser, RegistryUsers } from '../../core/access/registry-access.js';
@@ -12,22 +13,24 @@ import type { FilterSpec } from '../../engine/scan/plan/spec.js';
 import type { FetchedSchemas } from './fetched-schemas.js';
 
 export interface Registry extends RegistryUsers {
-  /** For tasks: the name of its first user. Absent for the default. */
+  /**
+   * Identifies the registry in worker tasks: the name of the first broker or store using it. Absent for the default.
+   */
   readonly name?: string;
-  /** Absent if this is the default, and none is configured. */
+  /** Fetches schemas from the registry. Absent for the default registry if no server is configured for it. */
   readonly fetched?: FetchedSchemas | undefined;
 }
 
-/** The members of a request that can tell its registry. */
+/** The request fields that decide which registry is used. */
 export interface RegistryChoice {
   readonly broker?: string | undefined;
   readonly store?: string | undefined;
   readonly segments?: readonly { readonly store?: string }[] | undefined;
-  /** The name of a broker or store. */
+  /** Selects a registry by the name of a broker or store that uses it. */
   readonly registry?: string | undefined;
-  /** Where a filter is going to read. It counts only without any of the others. */
+  /** The stream that a filter will read. Used only if none of the fields above names a broker or store. */
   readonly stream?: string | undefined;
-  /** It never chooses. */
+  /** Never selects the registry. A filter's `schema_stream` that equals this stream skips the check for a mismatch. */
   readonly source?: { readonly stream: string } | undefined;
 }
 
@@ -36,7 +39,7 @@ export interface RegistryRights {
 }
 
 export class Registries<One extends Registry = Registry> {
-  /** The default is the first. */
+  /** The first entry is the default registry. */
   readonly all: readonly [One, ...One[]];
   readonly #users: readonly RegistryUser[];
   readonly #byUser: ReadonlyMap<string | undefined, One>;
@@ -52,7 +55,7 @@ export class Registries<One extends Registry = Registry> {
     return this.#byUser.get(name) ?? this.all[0];
   }
 
-  /** Throws if `registry` isn't one that the caller may name, or if the request leads to several. */
+  /** Returns the request's registry. Throws if the caller may not use `registry`, or if the request implies several. */
   choose(choice: RegistryChoice, rights?: RegistryRights, filters: readonly FilterSpec[] = []): One {
     const { broker, store, segments = [], registry, stream, source } = choice;
     if (registry !== undefined) this.#checkName(registry, rights);
@@ -68,7 +71,7 @@ export class Registries<One extends Registry = Registry> {
     return refuse('invalid_request', `${names[0]} and ${other} have different schema registries. ${advice}`, { field });
   }
 
-  /** A caller with grants can't tell a closed registry from a name that doesn't exist. */
+  /** A caller with limited rights gets the same error for a forbidden registry as for a name that doesn't exist. */
   #checkName(name: string, rights: RegistryRights | undefined): void {
     const registry = this.#byUser.get(name);
     if (registry !== undefined && rights?.mayUseRegistry(registry) !== false) return;
@@ -83,7 +86,10 @@ export class Registries<One extends Registry = Registry> {
     );
   }
 
-  /** A filter's `schema_stream` takes the same rights as `registry`, unless it leads to the default anyway. */
+  /**
+   * Returns the broker or store that the first `schema_stream` in the filters refers to. The caller needs permission
+   * for its registry, as with the `registry` field, unless that is the default registry.
+   */
   #logNamedIn(filters: readonly FilterSpec[], rights: RegistryRights | undefined): string | undefined {
     const log = this.#logOf(filters.map(namedSchemaStream).find((name) => name !== undefined));
     if (this.of(log) === this.all[0] || rights?.mayUseRegistry(this.of(log)) !== false) return log;
@@ -94,7 +100,10 @@ export class Registries<One extends Registry = Registry> {
     );
   }
 
-  /** A saved filter needs no check, because it runs only with schemas that have the saved hashes. */
+  /**
+   * Throws if the filter's `schema_stream` belongs to another registry than `chosen`. A saved filter needs no check,
+   * because it runs only with schemas whose hashes were saved with it.
+   */
   #checkSchemaStream(filter: FilterSpec, chosen: One, ownStream: string | undefined): void {
     const name = filter.resolved === undefined ? namedSchemaStream(filter) : undefined;
     const log = name === ownStream ? undefined : this.#logOf(name);
@@ -106,7 +115,10 @@ export class Registries<One extends Registry = Registry> {
     );
   }
 
-  /** As for a group: the broker or store that is named like the stream, or else the only one that has streams. */
+  /**
+   * Returns the broker or store that holds a stream, by the same rule as for a consumer group: the one with the
+   * stream's name, or else the only one that has streams (a Kafka cluster has none).
+   */
   #logOf(stream: string | undefined): string | undefined {
     if (stream === undefined || this.#byUser.has(stream)) return stream;
     const [only, ...others] = this.#users.filter(({ hasStreams }) => hasStreams);

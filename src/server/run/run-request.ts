@@ -1,4 +1,4 @@
-/** What callers hand to the runner, and what they hold between its steps: admit, prepare, scan. */
+/** The types that callers pass to the `Runner`, and hold between the three steps of a scan: admit, prepare, scan. */
 import type { GroupKey } from '../catalog/catalog.js';
 import type { RegistryUsers } from '../../core/access/registry-access.js';
 import type { ReaderPlace } from '../../core/same-log.js';
@@ -23,11 +23,11 @@ export interface ScanSlot {
   release(): void;
 }
 
-/** What a caller with a key or token may do, where that can't be told from its request. */
+/** The permission checks of a caller with an API key or token that can't be made up front from the request alone. */
 export interface Rights extends RegistryRights {
-  /** Where the links in a store may lead. */
+  /** The caller's grants on stores (folders of files), which limit where a symbolic link in a store may point. */
   readonly stores: StoreGrants;
-  /** True if the caller may store the group's offsets. Anybody else's reads leave no mark on the group. */
+  /** True if the caller may commit the group's offsets. Reads by other callers don't change the group's state. */
   readonly consumes: (group: GroupKey) => boolean;
   /** True if the caller may read the records of this partition only through its groups. */
   readonly isRestricted: (place: PartitionPlace) => boolean;
@@ -35,7 +35,7 @@ export interface Rights extends RegistryRights {
   readonly readsFilterOf: (group: GroupKey) => boolean;
   /** Equal only for requests of one caller with the same grants. */
   readonly callerKey: () => string;
-  /** Finds the schemas that the caller may name, or undefined if it may name all. */
+  /** Returns the schemas that the caller may refer to, or undefined if it may refer to any. */
   readonly ownSchemas: (registry: RegistryUsers) => Promise<OwnSchemas | undefined>;
 }
 
@@ -43,11 +43,11 @@ export interface RunRequest extends Pick<RequestContext, 'baseOfView' | 'bodyBud
   readonly slot: ScanSlot;
   readonly rights: Rights | undefined;
   readonly query: ScanQuery;
-  /** Has the query's inline segments. The caller releases it after the scan. */
+  /** The memory that holds the query's inline segments. The caller releases it after the scan. */
   readonly bodyMemory?: BodyMemory | undefined;
   readonly requestId: string;
   readonly encoding: ReplyEncoding;
-  /** Frames instead of a single page. */
+  /** True if the reply is a stream of frames, false if it is a single page. */
   readonly framed: boolean;
   /** If true, a stream never flushes a page before it is full. */
   readonly wantsWholePages?: boolean;
@@ -62,20 +62,23 @@ export interface RunRequest extends Pick<RequestContext, 'baseOfView' | 'bodyBud
   readonly mayRead?: () => boolean;
   /** Called with the owner of each revision that the request names. Throws to refuse. */
   readonly checkOwner?: CheckOwner;
-  /** The broker's partition, if the caller has connected to it. */
+  /** The open connection to the broker's partition, if the caller already has one. */
   readonly fetching?: FetchedLog | undefined;
-  /** A record that identifies a store's log to the caller. The scan's `spec.log` then has its current stamp. */
+  /**
+   * A record of a store's log that the caller has read before. The scan's `spec.log` then has that record's current
+   * stamp, by which the caller can tell whether the log was replaced.
+   */
   readonly known?: ReaderPlace | undefined;
   /** If false, the scan's records and pages stay out of the metrics. */
   readonly isCounted?: boolean;
   /**
-   * The bytes of the request's only file to read. The record at `start` has the file's `base_offset`. The wire has no
-   * such member, because a service couldn't trust the positions.
+   * The byte range to read of the request's only file. The record at `start` has the file's `base_offset`. The HTTP API
+   * has no such field, because the service couldn't trust byte positions from a client.
    */
   readonly span?:
     | ({ readonly start: number; readonly end: number; readonly identity: string } & Pick<SegmentSpec, 'numbersLines'>)
     | undefined;
-  /** Lets a command invert the verdicts. */
+  /** Lets a command invert the filter, so that it selects the records that don't match. */
   readonly search?: ScanSpec['search'];
 }
 
@@ -88,7 +91,7 @@ export type ReadRequest = Omit<UnadmittedRequest, 'encoding' | 'framed'>;
 /** The shard, arrival time and id of a request. */
 export interface RequestContext {
   readonly shard: string;
-  /** Whose limit its scans count for. Absent for the service's own work, and in a command. */
+  /** The caller whose concurrency limit applies. Absent for the service's own work, and on the command line. */
   readonly callerId?: string | undefined;
   readonly arrivedAtMs: number;
   readonly requestId: string;
@@ -96,9 +99,12 @@ export interface RequestContext {
   readonly rights?: Rights | undefined;
   /** Set if the request has a large body (`body-budget.ts`). */
   readonly bodyBudget?: { checkDeadline(deadlineAtMs: number): void } | undefined;
-  /** True if a message may name topics that weren't asked for. */
+  /** True if an error message may name topics other than the requested one. */
   readonly mayList?: () => boolean;
-  /** Returns the base of the view whose empty topic has this id, or null if the caller may not see that view. */
+  /**
+   * A view has an empty placeholder topic at the broker. Given that topic's id, returns the view's source topic, or
+   * null if the caller may not see the view.
+   */
   readonly baseOfView?: ((topicId: string) => Promise<string | null | undefined>) | undefined;
 }
 
@@ -107,7 +113,7 @@ export interface PreparedScan {
   readonly planned: PlannedScan;
 }
 
-/** Says whose samples a scan may use, and about which groups it may give hints. */
+/** Returns the key under which a scan shares sampled records, and the indexes of the groups it may give hints about. */
 export function hintReaderOf({ wantsHints, rights, query }: RunRequest): HintReader | undefined {
   if (wantsHints === undefined) return undefined;
   const { stream, topic } = query.place.source;

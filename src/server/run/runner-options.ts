@@ -1,4 +1,4 @@
-/** What a runner is made of. */
+/** The dependencies and settings of a `Runner`, which runs scans on the worker threads. */
 import type { Admission } from '../admission/admission.js';
 import type { LoopDelayGuard } from '../admission/loop-delay.js';
 import type { Clock } from '../../core/clock.js';
@@ -19,15 +19,15 @@ export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> 
   readonly metrics: RunMetrics;
   readonly clock: Clock;
   readonly bounds: SliceBounds;
-  /** Caps of the request's budgets. A command has no cap on `deadline_ms`, and then waits for stores and turns. */
+  /** Upper limits for a request's budgets. The command line has none for `deadline_ms`, so its waits never time out. */
   readonly caps: Budgets;
   readonly inlineBytesMax: number;
   readonly scansPerShard: number;
   /** Newest first. The first key signs, all of them verify. */
   readonly continuationKeys: readonly Uint8Array[];
-  /** By their configured names; default none. */
+  /** The broker clients by their configured names. The default is none. */
   readonly brokers?: ReadonlyMap<string, RemoteLog>;
-  /** Resolves groups and revisions. Absent without a catalog; they are then refused. */
+  /** Looks up groups and saved filter revisions. Absent without a catalog; requests that name them are then refused. */
   readonly policies?: Policies;
   readonly registries: Registries;
   /** Detects an overloaded event loop. If absent, no load is shed. */
@@ -38,6 +38,6 @@ export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> 
 
 export interface CommandInputs {
   readonly asLog: InPlaceOfStores;
-  /** Returns the schemas of the files that were read last, for a tested record that doesn't say where it is from. */
+  /** Returns the schemas of the files that were read last. They are used to test a record whose source isn't given. */
   recentSchemas(): SchemaInput[];
 }

@@ -1,6 +1,7 @@
 /**
- * Everything between a request and the workers: slots, turns, cancellation and draining
- * (docs/internals/architecture.md). Both HTTP and the command line run their scans through it.
+ * Runs the scans of HTTP and the command line on worker threads (docs/internals/architecture.md). A scan needs a slot
+ * to be admitted, and a turn on a worker for each slice (a short piece of its work). Both are shared fairly between
+ * shards, the names under which callers send requests. This class also cancels scans and drains them at shutdown.
  *
  * Invariants:
  * - The owner of a `ScanSlot` releases it exactly once, on every path.
@@ -71,12 +72,10 @@ import { inSharedMemory, type ScanDeps, type ScanSignals } from './slice-driver.
 import { fetchSchemasByEntry, refuseOtherRegistries } from './sparse-schemas.js';
 import { type Explained, runExplain } from './explain-run.js';
 
-/**
- * Who asks the registry on behalf of `test`. No topic has this name, so made-up records can't use up a topic's share.
- */
+/** The name under which `test` queries the registry. No topic has it, so test records can't use up a topic's quota. */
 const TESTED_RECORDS = '';
 
-/** Who asks about one filter. */
+/** The caller of a task about one filter, such as `validate` or `test`. */
 type TaskContext = Pick<RequestContext, 'shard' | 'arrivedAtMs' | 'rights'>;
 
 type Success<T> = Extract<WorkerReply<T>, { ok: unknown }>;
@@ -125,16 +124,15 @@ export class Runner {
   }
 
   /**
-   * Runs a scan from its admission to its end, and hands `sink` its counts and records as values. It throws what each
-   * of the steps below throws. The HTTP route takes those one by one, because it admits a scan before it reads the
-   * body.
+   * Runs a whole scan, and passes its counts and records to `sink` unencoded. Throws what `admit`, `prepare` and `scan`
+   * throw. The HTTP route calls those three itself, because it admits a scan before it reads the body.
    */
   read(request: ReadRequest, asker: RequestContext, sink: PlainSink, disconnected: AbortSignal): Promise<ScanOutcome> {
     const plain = { ...request, encoding: 'plain', framed: true } as const;
     return this.withPrepared(plain, asker, disconnected, (prepared) => this.scan(prepared, sink, disconnected));
   }
 
-  /** Like {@link read}, for a query of one filter and one page. Damage after its first record is the page's `stop`. */
+  /** Like {@link read}, for one filter and one page. Corruption after the first record shows in the page's `stop`. */
   async readPage(request: ReadRequest, asker: RequestContext, disconnected: AbortSignal): Promise<PlainPage> {
     const pages: PlainPage[] = [];
     const sink: PlainSink = { page: (page) => void pages.push(page) };
@@ -212,7 +210,7 @@ export class Runner {
     );
   }
 
-  /** Waits for a slot for a large body. It isn't a scan's, because the request may go on to run scans. */
+  /** Waits for a slot to upload a large body. Uploads have their own slots, as the request may then need scan slots. */
   async admitUpload({ shard, arrivedAtMs }: RequestContext, disconnected: AbortSignal): Promise<ScanSlot> {
     const { admission, clock } = this.options;
     const deadlineAtMs = this.waitEndsAtMs({ arrivedAtMs });
@@ -221,8 +219,8 @@ export class Runner {
   }
 
   /**
-   * Has a worker parse a JSON body, which may leave its bytes empty. The caller holds a slot. Like a slice, it waits for
-   * its turn without a limit: the request's deadline is in the body.
+   * Parses a JSON body on a worker, which may leave `task.bytes` empty. The caller holds a slot. The wait for a worker
+   * has no timeout, because the request's deadline is inside the body.
    */
   async parseBody(task: BodyTask, shard: string, disconnected: AbortSignal): Promise<unknown> {
     const { admission, clock } = this.options;
@@ -238,12 +236,12 @@ export class Runner {
     }
   }
 
-  /** Returns what counts one request's body against `admission.inline_bytes_max`. Its owner must release it. */
+  /** Creates the counter of one request's body against `admission.inline_bytes_max`. The caller must release it. */
   newBodyBudget(shard: string, waitEndsAtMs: number, disconnected: AbortSignal): BodyBudget {
     return new BodyBudget(this.options, shard, waitEndsAtMs, disconnected);
   }
 
-  /** Returns what writes the frames of one search's records. */
+  /** Creates the object that turns the records found by one search into reply frames. */
   recordDescriber(form: RecordForm, topic: string, shard: string, disconnected: AbortSignal): RecordDescriber {
     const { clock, bounds } = this.options;
     const { fetched } = this.registries.of(form.registry);
@@ -275,7 +273,7 @@ export class Runner {
       baseOfView,
       signal: disconnected,
     };
-    // Only a whole partition is opened at its filters' starts, and a sparse scan never reads one.
+    // `starts` is only for opening a whole partition. A sparse scan (see `ScanSpec.isSparse`) never reads one.
     const starts = query.isSparse ? [] : plannedStarts(query, resolved);
     const partition = await log.open({ place, starts, stored }, call);
     const plan = planScan({
@@ -349,8 +347,9 @@ export class Runner {
   }
 
   /**
-   * `POST /v1/filters/validate` (docs/contract/scan-protocol.md §2). Throws the filter's refusal. The schema of the
-   * request's topic is used only if the caller `mayReadTopic`. If that is a view, pass the `base` that has its schema.
+   * `POST /v1/filters/validate` (docs/contract/scan-protocol.md §2). Throws if the filter is invalid. The topic's
+   * schema is used only if `mayReadTopic`. If the topic is a view, pass its source topic, which has the schema, as
+   * `base`.
    */
   async validate(
     request: ValidateRequest & RegistryChoice,
@@ -369,14 +368,14 @@ export class Runner {
       ? await fetched.latest(base ?? topic, [signal, this.stopped])
       : { failure: 'Your API key or token does not allow reading this topic from Kafka.' };
     const reply = await this.task<ValidateReply>({ ...task, latest }, registry, asker, signal);
-    // The registry's own words can name the base.
+    // The registry's error message could reveal the name of the view's source topic.
     const told = failure && base !== undefined ? "The schema registry didn't give it." : failure;
     const why = latest?.source === null ? 'It is a JSON Schema, and only Avro and Protobuf are checked.' : told;
     if (why !== undefined && reply.reads_payload) reply.warnings.push(notChecked("against the topic's schema", why));
     return reply;
   }
 
-  /** Returns a topic's latest schema, or why that isn't known. With the `part` that it is for, also its earlier versions. */
+  /** Returns a topic's latest schema, or why it is unknown. With `part` (`key` or `value`), also earlier versions. */
   async latestSchema(
     log: RegistryChoice,
     topic: string,
@@ -413,7 +412,7 @@ export class Runner {
     const { scan, job } = plan({ ...asker, caps: this.options.caps });
     const more = 'other' in job ? [job.other] : [];
     const registry = this.registries.choose(choice, asker.rights, [...scan.spec.filters, ...more]);
-    // This function doesn't wait, because that would keep the request's body alive.
+    // No `await` here: a suspended async function would keep the request's body in memory.
     return this.place(scan, registry, asker, disconnected, ...more).then((prepared) => ({ prepared, job }));
   }
 
@@ -447,7 +446,7 @@ export class Runner {
     await Promise.allSettled(this.running.values());
   }
 
-  /** Fetches a plan's schemas and those of `more`, and puts its inline bytes in shared memory. */
+  /** Fetches the schemas of a plan and of the filters in `more`, and puts the inline segments in shared memory. */
   private async place(
     plan: ScanPlan,
     registry: Registry,
@@ -510,9 +509,9 @@ export class Runner {
   }
 
   /**
-   * Refuses new work while the event loop is overloaded, so that running scans can finish. With none running it refuses
-   * nothing, or a slow machine, whose loop is always late, would never scan. Nor does it refuse a shard that has
-   * nothing running, since others cause the load.
+   * Refuses new work while the event loop is overloaded, so that running scans can finish. Nothing is refused if no
+   * scan is running; otherwise a slow machine, whose event loop always lags, would never scan. A shard with nothing
+   * running isn't refused either, since other shards cause the load.
    */
   private shed(shard: string): void {
     const { admission, clock, metrics, loopDelay } = this.options;
@@ -522,7 +521,7 @@ export class Runner {
     refusePermit({ reason: 'event_loop', retryAfterS: SHED_RETRY_AFTER_S });
   }
 
-  /** Runs a task about one filter. If its record names a schema that the worker lacks, it runs again with that. */
+  /** Runs a task about one filter. If its record needs a schema that the worker lacks, fetches it and runs again. */
   async task<T>(
     task: Exclude<Extract<OneTask, { filter: unknown }>, { kind: 'describe' }>,
     registry: Registry,
@@ -551,7 +550,7 @@ export class Runner {
     }
   }
 
-  /** True in a command. It keeps nobody else waiting, and a second try would start from nothing. */
+  /** True on the command line, where waits have no timeout: nobody else is delayed, and a retry would lose progress. */
   private get isPatient(): boolean {
     return this.options.caps.deadline_ms === Infinity;
   }

@@ -1,11 +1,12 @@
 /**
- * The main thread's loop for one scan: run a slice, send its frames, then do all the waiting that must not occupy a
- * worker (docs/contract/scan-protocol.md §1, §4).
+ * The main thread's loop for one scan: run a slice (a short piece of the scan) on a worker, send its reply frames, then
+ * do all the waiting that must not occupy a worker (docs/contract/scan-protocol.md §1, §4).
  *
  * Invariants:
  * - Nothing is sent before the first slice has answered, so its refusals can be HTTP statuses. A reply that isn't
  *   streamed is sent whole.
- * - Between slices the scan waits for its receiver and for its turn. Shards take turns in rotation.
+ * - Between slices the scan waits for its receiver to catch up, and for its turn on a worker. Turns go round-robin to
+ *   the shards, the names under which callers send requests.
  * - After the first frame a timer sends progress frames, so waits and long slices don't silence the stream. A receiver
  *   that isn't reading gets none.
  * - The next chunk is fetched from a broker once the previous one is used up and the receiver is ready, never during a
@@ -68,7 +69,7 @@ class ScanRun {
   private readonly scanned = { recordsScanned: 0, bytesScanned: 0 };
   /** The filters' progress as of the last successful slice. */
   private readonly filters: ScanProgress;
-  /** Only in a sparse scan. */
+  /** Only in a sparse scan, whose reply sums up the filters that have nothing unusual to report. */
   private readonly sparse: SparseFrames | undefined;
   private hasExamined = false;
   /** Why the scan can't go on. The next slice is its last. */
@@ -152,7 +153,7 @@ class ScanRun {
     const { chunk } = driver;
     const epochs = (this.epochs = chunk?.epochs ?? this.epochs);
     const isBrokenOff = this.brokenOffBy !== undefined;
-    // A chunk that isn't exclusive may be a search's, and a search sets its own bounds.
+    // A chunk that wasn't fetched for this scan alone may belong to a search, which sets its own bounds.
     const bounds = chunk?.isExclusive ? widened(this.scan.bounds, CHUNK_SLICE_FACTOR) : this.scan.bounds;
     const task = { ...driver.first, state, chunk, bounds, epochs, pageHolder, isBrokenOff };
     const reply = await driver.run<SliceReply>(task);

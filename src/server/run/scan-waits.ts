@@ -1,10 +1,11 @@
 /**
- * Holds a scan with `wait_ms` back until its log has a record to examine (docs/contract/scan-protocol.md §1).
+ * Long polling: delays a scan with `wait_ms` until its partition has a record to examine
+ * (docs/contract/scan-protocol.md §1).
  *
- * A scan that counts at most one record looks first. The real scan runs after the wait, so it gets the group's filter
- * and the caller's grants of that moment.
+ * A probe scan, which examines at most one record, checks whether there is anything to read. The real scan runs after
+ * the wait, so it uses the group's filter and the caller's permissions as they are then.
  *
- * Invariant: a waiting scan holds no slot and no worker.
+ * Invariant: a waiting scan holds no admission slot and no worker.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { FairSemaphore } from '../admission/fair-semaphore.js';
@@ -16,7 +17,7 @@ import type { Logs } from './logs/logs.js';
 import type { PreparedScan, RunRequest, ScanSlot } from './run-request.js';
 import type { FilterEnd, ScanEnd, ScanSink } from './sink.js';
 
-/** What a wait needs of the runner. */
+/** The part of the `Runner` class that this file uses. */
 interface Runner {
   readonly logs: Logs;
   readonly callers: Pick<CallerLimits, 'mayWait'>;
@@ -28,16 +29,19 @@ interface Runner {
 
 export interface Wait {
   readonly waitMs: number;
-  /** Other partitions of the topic. The wait also ends once one of them has a record at its offset here. */
+  /** Offsets by partition, for other partitions of the topic. A record at one of these offsets also ends the wait. */
   readonly others: ReadonlyMap<number, number>;
-  /** The memory that the scan holds meanwhile. */
+  /** The memory that the scan holds while it waits. */
   readonly heldBytes: number;
 }
 
-/** A log that can't wait for its records, such as a store, is looked at this often. */
+/** The polling interval for a log that can't signal new records, such as a store (a folder of files). */
 const POLL_MS = 250;
 
-/** A waiting scan also holds a socket. At this size 2,048 may wait, and 512 more of quiet shards. */
+/**
+ * The least memory charged for a waiting scan, because it also holds a socket. At this size the budget lets 2,048 scans
+ * wait, plus 512 in a reserve for quiet shards (a shard is a name under which requests share capacity).
+ */
 const WAITING_BYTES_MIN = 32 * 2 ** 10;
 
 export class ScanWaits {
@@ -51,7 +55,7 @@ export class ScanWaits {
     this.#waitingBytes = waitingBytes;
   }
 
-  /** Returns the slot with which to run the scan. If it throws what a scan throws, it has released `run.slot`. */
+  /** Waits, and returns the slot for the real scan. Throws the same errors as a scan, after releasing `run.slot`. */
   async wait(run: RunRequest, { waitMs, others, heldBytes }: Wait, disconnected: AbortSignal): Promise<ScanSlot> {
     const [runner, clock] = [this.#runner, this.#clock];
     const { place } = run.query;
@@ -89,7 +93,7 @@ export class ScanWaits {
   }
 }
 
-/** Returns the log's end if every filter is there already, and so has nothing to examine or report. */
+/** Runs the probe scan. Returns the end offset if no filter has anything to examine or report, else undefined. */
 async function idleEnd(runner: Runner, run: RunRequest, disconnected: AbortSignal): Promise<number | undefined> {
   const query = { ...run.query, reply: 'count', budgets: { ...run.query.budgets, max_examined: 1, pages: 1 } } as const;
   const prepared = await runner.prepare(

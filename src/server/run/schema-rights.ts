@@ -1,10 +1,10 @@
 /**
- * Keeps a caller to the schemas of its own topics (docs/operating/access-control.md "Schemas").
+ * Restricts a caller to the schemas of its own topics (docs/operating/access-control.md "Schemas").
  *
- * A caller can name a schema in two ways: in a filter that it sends, and in bytes that it sends. The runner brings
- * both here. Stored records and saved filters name their own schemas, and nothing limits them.
+ * A caller can refer to a schema in two ways: in a filter that it sends, and in records that it sends. The runner calls
+ * this file for both. Stored records and saved filters may refer to any schema.
  *
- * Invariant: the answer for another topic's schema doesn't depend on what that schema holds.
+ * Invariant: the reply to a request that refers to another topic's schema reveals nothing about that schema's content.
  */
 import { refuse } from '../../core/error-codes.js';
 import { namedSchemaIds } from '../../engine/scan/plan/plan-filter.js';
@@ -19,15 +19,15 @@ const CLOSED_REGISTRY =
 
 interface Naming {
   readonly filters: readonly FilterSpec[];
-  /** Those that came with the request. */
+  /** The schemas that were sent in the request. */
   readonly schemas: readonly SchemaSpec[];
-  /** False if workers get only stored records. */
+  /** True if the caller supplied the data. False if the workers read only stored records. */
   readonly isAllSent: boolean;
 }
 
 /**
- * Throws `forbidden` if a filter of the caller lists a schema that isn't its own. Returns what workers may use for
- * what the caller has sent, or undefined if they may use all.
+ * Throws `forbidden` if a filter sent by the caller lists a schema that the caller may not use. Returns the schemas
+ * with which workers may decode the data that the caller sent, or undefined if there is no restriction.
  */
 export async function checkNamedSchemas(
   { filters, schemas, isAllSent }: Naming,

@@ -1,9 +1,10 @@
 /**
- * Receives what a scan finds. Everything is a value, except the pages of a scan that asked its workers to encode them.
+ * The interface that receives a scan's results. They are plain objects, except that a scan can ask its workers to
+ * encode the pages as bytes.
  *
- * A stream calls `begin`, then sends pages and `progress` in any order, then exactly one of `end` and `error`. A
- * single-page reply sends only its page. Until the first call, a refusal is thrown instead. A sink leaves out what it
- * has no use for.
+ * A streamed scan calls `begin`, then sends pages and `progress` in any order, then exactly one of `end` and `error`. A
+ * single-page reply sends only its page. Before the first call, a scan reports an error by throwing. A sink may omit
+ * the optional methods that it doesn't need.
  */
 import type { Bounds } from '../../core/bounds.js';
 import type { Problem } from '../../core/error-codes.js';
@@ -19,7 +20,7 @@ export type { FilterProgress, PageOut, SparseSlice };
 export interface ScanBegin {
   readonly requestId: string;
   readonly budgets: Budgets;
-  /** They have `bounds` only if the spec has `boundsOf`. */
+  /** A filter has `bounds` only if the scan's spec sets `boundsOf`. */
   readonly filters: readonly (FilterPolicy & { readonly bounds?: Bounds | undefined })[];
 }
 
@@ -37,12 +38,12 @@ export interface FilterEnd extends FilterProgress {
 
 export interface ScanEnd {
   readonly filters: readonly FilterEnd[];
-  /** Only in a sparse scan, like `refused`. */
+  /** Like `refused`, only set in a sparse scan, whose reply sums up the filters that have nothing unusual to report. */
   readonly others?: OtherFilters;
   readonly refused?: readonly { readonly id: string; readonly problem: Problem }[];
 }
 
-/** The end of a scan that met damage or lost its worker. */
+/** The end of a failed scan, for example one that met corrupt data or lost its worker. */
 export interface ScanFailure {
   readonly problem: Problem;
   /** As of the last successful slice. Each filter can go on from there. */
@@ -56,7 +57,7 @@ interface ScanEvents {
   leftOut?(records: LeftOutFrame['records']): void;
   end?(end: ScanEnd): void;
   error?(failure: ScanFailure): void;
-  /** False while the receiver is behind. It then gets no progress. */
+  /** False while the receiver's buffer is full (backpressure). `progress` isn't called meanwhile. */
   readonly isDrained?: boolean;
   /**
    * Resolves as soon as the receiver is ready for more, or has disconnected. It is awaited between slices, so a slow

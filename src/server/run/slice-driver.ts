@@ -1,11 +1,13 @@
 /**
- * Hands the slices of one run to the workers. Scans, previews and diffs all go through it, and the warm-up scan builds
- * its task here. They differ only in what they do with a slice's reply.
+ * Sends the slices of one run to the worker threads. A run is a scan, preview or diff, and a slice is a short, bounded
+ * piece of its work. The kinds of run differ only in what they do with a slice's reply. The warm-up scan also builds
+ * its task here.
  *
  * Invariants:
- * - Each slice waits for a turn and gives it back when the worker answers. A run has no worker between slices.
+ * - Each slice waits for a turn (a permit to use a worker), and releases it when the worker replies. A run holds no
+ *   worker between slices.
  * - Permission is checked after that wait, right before the slice starts.
- * - Schemas are fetched between slices, and every later slice carries the answers.
+ * - Schemas are fetched between slices, and are sent along with every later slice.
  * - A busy worker reads no messages, so a run is cancelled through a flag in shared memory.
  */
 import type { FairSemaphore, SemaphoreRefusal } from '../admission/fair-semaphore.js';
@@ -50,7 +52,7 @@ export interface PlannedScan {
   /** Unique in the process. Workers cache the compiled scan under this key. */
   readonly scanKey: string;
   readonly inline: readonly InlineBytes[];
-  /** It is abandoned if a worker is lost, whose thread may go on reading `inline`. */
+  /** The pooled memory behind `inline`. It isn't reused if a worker is lost, as that thread may still be reading it. */
   readonly bodyMemory?: BodyMemory | undefined;
   /** Fetches chunks of the log, if the scan reads from a broker. */
   readonly log?: Pick<LogReading, 'next'> | undefined;
@@ -61,7 +63,7 @@ export interface PlannedScan {
   readonly shard: string;
   /** Returns false once the caller has lost permission. If absent, permission isn't checked. */
   readonly mayRead?: (() => boolean) | undefined;
-  /** The schemas that its inline bytes may name, if not all. */
+  /** The schemas that records sent in the request may refer to. Absent if they may refer to any. */
   readonly ownSchemas?: OwnSchemas | undefined;
   readonly observers?: readonly ScanObserver[];
   /** Called after each slice of a search's scan. */
@@ -78,7 +80,7 @@ export interface ScanDeps {
   readonly clock: Clock;
   readonly pageMemory?: PageMemory | undefined;
   readonly registries?: Registries;
-  /** Called after each slice of a scan, with what the slice did with columns. */
+  /** Called after each slice of a scan, with the worker's report on its use of columns. */
   readonly onSlice?: ((scan: PlannedScan, task: SliceTask, report: SliceReply['columns']) => void) | undefined;
 }
 
@@ -95,7 +97,7 @@ export interface SliceDriver {
   readonly first: SliceTask;
   /** The chunk of a broker's log for the next slice. */
   chunk: LogChunk | undefined;
-  /** True if the last slice has sent a page. */
+  /** True if the previous slice sent a page of results. */
   hasSentPages?: boolean;
   /** Set if a slice lost its worker. Resolves when that thread has really stopped. */
   lostWorker?: Promise<void>;
@@ -108,8 +110,9 @@ export interface SliceDriver {
     waitEndsAtMs?: number,
   ): Promise<WorkerReply<T> | { readonly refusal: SemaphoreRefusal } | null>;
   /**
-   * Call it with the `wanted` of every reply. Returns a problem if the registry is down or hasn't answered by the
-   * deadline. After a stop it returns none, because the next slice only closes the pages.
+   * Fetches the schemas that a slice asked for. Call it after every reply, even if `wanted` is undefined. Returns a
+   * problem if the registry is down or hasn't answered by the deadline. Once `signals.stop` has aborted, a failed fetch
+   * is ignored, because the next slice only closes the pages.
    */
   fetchSchemas(wanted: readonly SchemaName[] | undefined): Promise<Problem | undefined>;
   /**
@@ -125,13 +128,13 @@ export const REVOKED: Problem = {
   detail: 'Your API key or token no longer allows reading this source. It may have expired or been revoked.',
 };
 
-/** Without a reason, each abort would build an exception with its stack. */
+/** A shared abort reason. Without one, each `abort()` would create an exception and capture a stack trace. */
 const FETCH_OVER = new Error('The fetch is over.');
 
-/** The tasks of a search share one spec. */
+/** Caches each spec in serialized form, because all tasks of a search share one spec. */
 const PACKED_SPECS = new WeakMap<ScanSpec, SharedArrayBuffer>();
 
-/** All scans with a remembered list of filters share its plan, and so what follows from the plan. */
+/** Serializes a list of filters once. Scans that use the same cached list (`filtersKey`) share one `filters` array. */
 const packedFiltersOf = onceForEach((filters: ScanSpec['filters']) => sharedCopyOf(packedForThread(filters)));
 
 const compileMsOfFilters = onceForEach((filters: ScanSpec['filters']) => ({
@@ -153,16 +156,18 @@ export async function driveSlices<Result>(
   const compileMs = compileMsOfFilters(scan.spec.filters).ms + schemaCompileMs(scan.spec.schemas);
   const { topic, segments, registry, isRestricted = false } = scan.spec;
   const fetched = registries?.of(registry).fetched;
-  // In a flood of unknown ids, the policy `pass` delivers records unjudged. A group's reader must not cause one.
+  // After too many unknown schema ids in a topic (a "flood"), new ids aren't looked up, and the fault policy `pass`
+  // delivers their records unfiltered. A caller who may read only through a group must not be able to cause that, so
+  // the ids in records that it sends inline are counted under a separate name.
   const mayFlood = isRestricted && segments.some(({ place }) => 'inline' in place);
   const met = metSchemas(fetched, mayFlood ? `bytes sent for ${topic}` : topic, scan.ownSchemas);
   const driver: SliceDriver = {
     first: firstSliceTask(scan),
     chunk: scan.chunk,
     async run<T>(task: SliceTask | ChunksTask | ExplainTask | BlockTask, waitEndsAtMs = Infinity) {
-      // A first slice is always urgent. A short scan may share its shard with long ones, and on an overloaded machine a
-      // quiet shard's turns take so long that it can look busy.
-      // A scan that sends pages has short slices, and would fall behind if it waited for the long slices of others.
+      // A deferrable slice lets urgent ones go first. A first slice is never deferred: a short scan may share its shard
+      // with long ones, and on an overloaded machine a quiet shard's turns take so long that the shard can look busy.
+      // Nor is a scan that is sending pages: its slices are short, so it would fall behind the long slices of others.
       const isDeferrable =
         task.kind === 'slice' && task.state !== null && !driver.hasSentPages && hasLongSlices(scan.spec);
       const ask = { shard: scan.shard, units: 1, deadlineAtMs: waitEndsAtMs, isDeferrable };

@@ -1,7 +1,9 @@
 /**
- * Joins what the slices of a sparse scan report (`scan/sparse-reply.ts`) into the contents of its frames.
+ * Merges the workers' reports on the slices of a sparse scan (`scan/sparse-reply.ts`) into its `left_out` and `end`
+ * frames. A sparse scan runs many filters, and its reply sums up those that have nothing unusual to report.
  *
- * Invariant: a record appears once for each reason, even if a slice has ended between two filters of that record.
+ * Invariant: `left_out` lists a record once per reason, even if one slice ran some of the filters on that record and
+ * the next slice ran the rest.
  */
 import { LEFT_OUT_IDS_MAX } from '../../core/limits/page-limits.js';
 import type { ScanSpec } from '../../engine/scan/plan/spec.js';
@@ -39,7 +41,7 @@ export class SparseFrames {
     return records.filter(({ offset }) => offset !== newestOffset);
   }
 
-  /** Returns the records that no frame has yet. Call it before an `error` frame. */
+  /** Returns the held-back records, which no frame has reported yet. Call it before an `error` frame. */
   takeHeldBack(): LeftOutRecords {
     return this.#heldBack.splice(0);
   }

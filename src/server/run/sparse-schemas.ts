@@ -1,6 +1,7 @@
 /**
- * Keeps the schemas that one entry of a sparse scan names from harming the other entries. Each entry may belong to
- * another subscriber, so it must neither choose the scan's schema registry nor fail the whole request.
+ * Isolates schema errors in a sparse scan, which runs many filters ("entries") at once. Each entry may belong to a
+ * different subscriber, so an entry's schemas must neither choose the scan's schema registry nor fail the whole
+ * request.
  */
 import { type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import { SCHEMAS_PER_SCAN_MAX } from '../../core/limits/limits.js';
@@ -64,7 +65,7 @@ export async function fetchSchemasByEntry(
   return { ...withRefusedEntries(spec, refusals), schemas };
 }
 
-/** Throws again what concerns the whole request, such as a missing permission or a registry that is down. */
+/** Returns the error as the entry's problem. Rethrows errors of the whole request, such as a registry that is down. */
 function problemOfEntry(thrown: unknown, { pointer }: FilterEntrySpec): Problem {
   if (!(thrown instanceof Refusal) || !['invalid_request', 'too_large'].includes(thrown.code)) throw thrown;
   return { ...thrown.problem, field: pointer };

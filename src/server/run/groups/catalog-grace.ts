@@ -1,10 +1,12 @@
 /**
- * Lets ordinary views go on for `catalog.grace` while the catalog can't be reached
- * (docs/contract/kafka-progress.md "Without the catalog"). It keeps a copy of their filters, whether they have readers
- * or not.
+ * Keeps serving ordinary views (not private, no hidden fields) for the time `catalog.grace` while the catalog database
+ * is unreachable (docs/contract/kafka-progress.md "Without the catalog"). For that, it keeps a copy of their filters,
+ * whether the views have readers or not. The copy is "confirmed" by reading the catalog's position, a counter that
+ * every change advances.
  *
  * Invariants:
- * - The copy is used only after the catalog has failed to answer, and only for the grace since it last confirmed it.
+ * - The copy is used only after the catalog has failed to answer, and for at most `catalog.grace` since the last
+ *   successful confirmation.
  * - A copy that this process knows to be out of date is never used. Only a change that it hasn't seen can be missed.
  * - The copy has no view that is private or hides fields: there, a missed change would show what must stay hidden.
  * - While the copy is used, no reader waits for the catalog. This class asks it in the background.
@@ -20,13 +22,13 @@ import { LoopShare } from '../../../core/loop-share.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
 import type { Confirmation, KafkaGroup, Policies } from './policies.js';
 
-/** Why all other readers wait meanwhile. */
+/** The error during an outage for all readers that the copy doesn't cover. */
 export const CATALOG_AWAY: Problem = {
   code: 'catalog_unavailable',
   detail: "The catalog can't be reached, and catalog.grace covers only views that aren't private and hide no fields.",
 };
 
-/** They share their round trips. On SQLite, so many hold the main thread for a few milliseconds. */
+/** Concurrent lookups share round trips. On SQLite, this many block the main thread for a few milliseconds. */
 const LOOKUPS_AT_ONCE = 32;
 
 export interface GraceOptions {
@@ -36,11 +38,11 @@ export interface GraceOptions {
   readonly policies: Policies;
   readonly clock: Clock;
   readonly log: Record<'info' | 'warn', (fields: object, message: string) => void>;
-  /** Gets what only a mistake in Winnow can throw. */
+  /** Called with unexpected exceptions, which mean a bug in Winnow. */
   onFault(fault: unknown): void;
 }
 
-/** The views that may go on, as they were at one position of the catalog. */
+/** The views that may be served during an outage, as they were at one position of the catalog. */
 export class GraceViews {
   readonly position: number;
   readonly #topics: KafkaTopics;
@@ -56,7 +58,7 @@ export class GraceViews {
     return this.#filters.has(name) ? this.#topics.viewNamed(name) : undefined;
   }
 
-  /** Returns undefined for a view that must wait. That includes an older view of the same name. */
+  /** Returns the view's filter, or undefined if the copy lacks the view or has another version of that name. */
   filterOf({ name, changed_at }: StoredView): KafkaGroup | undefined {
     return this.#topics.viewNamed(name)?.changed_at === changed_at ? this.#filters.get(name) : undefined;
   }
@@ -74,16 +76,16 @@ type Outage = keyof typeof MESSAGES;
 export class CatalogGrace {
   readonly #options: GraceOptions;
   #views: GraceViews | undefined;
-  /** When the last question that the catalog answered was asked, and the last that it didn't answer. */
+  /** The start times of the last confirmation that succeeded, and of the last one that failed. */
   #confirmedAtMs: number;
   #failedAtMs = -Infinity;
   #isAway = false;
   #timer: NodeJS.Timeout | undefined;
   #renewal: Promise<void> | undefined;
   #renewedAtMs = -Infinity;
-  /** The position that the last load was for. If that has failed, only the next regular one tries again. */
+  /** The catalog position of the last attempt to load. A failed load is retried only by the next periodic renewal. */
   #triedPosition = -1;
-  /** What the log has said of the present outage, and when it last told of a new one. */
+  /** The last logged state of the current outage, and when the start of an outage was last logged. */
   #logged: Outage | undefined;
   #loggedAtMs = -Infinity;
 
@@ -92,7 +94,7 @@ export class CatalogGrace {
     this.#confirmedAtMs = options.clock.nowMs();
   }
 
-  /** True from a question that the catalog didn't answer until one that it did. */
+  /** True from a failed confirmation until the next successful one. */
   get isAway(): boolean {
     return this.#isAway;
   }
@@ -105,7 +107,7 @@ export class CatalogGrace {
     return this.#outage === 'over';
   }
 
-  /** How long views can still go on without the catalog. It is the whole grace while that answers. */
+  /** How much longer views can be served without the catalog. While the catalog answers, this is all of `graceMs`. */
   get leftMs(): number {
     if (!this.#isAway) return this.#options.graceMs;
     return this.isServing ? this.#options.graceMs - this.#awayMs : 0;
@@ -133,7 +135,7 @@ export class CatalogGrace {
     this.#timer = undefined;
   }
 
-  /** Returns the views that stand in for the catalog, or undefined if the caller must go by the catalog itself. */
+  /** Returns the copy if it is to be used instead of the catalog, or undefined if the caller must use the catalog. */
   async standIn(confirmed: Confirmation): Promise<GraceViews | undefined> {
     if (!this.isServing) {
       const position = await this.#confirm(confirmed);
@@ -170,7 +172,7 @@ export class CatalogGrace {
     this.#logChange();
   }
 
-  /** Answers can overtake each other, so the question that was asked last decides. */
+  /** Replies can arrive out of order, so the confirmation that started last decides whether the catalog is away. */
   async #confirm(ask: Confirmation): Promise<number | null> {
     const askedAtMs = this.#options.clock.nowMs();
     const position = await ask();
@@ -191,7 +193,7 @@ export class CatalogGrace {
       if (position !== this.#views?.position) this.#views = await this.#viewsAt(position);
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) onFault(thrown);
-      // This is an answer: for example, a later release has taken the catalog over.
+      // A permanent error is no outage, so drop the copy. For example, a later release has taken the catalog over.
       else if (thrown.problem.retryable === false) this.#views = undefined;
     }
   }
@@ -217,7 +219,7 @@ export class CatalogGrace {
     return new GraceViews(position, topics, filters);
   }
 
-  /** Of the outages that are over within seconds, only one a minute is logged. */
+  /** Logs a change of the outage's state. Outages that last only seconds are logged at most once a minute. */
   #logChange(): void {
     const { clock, log, graceMs } = this.#options;
     const outage = this.#outage;
@@ -232,7 +234,7 @@ export class CatalogGrace {
   }
 }
 
-/** A view whose filter is refused, for example because it is paused, has nothing to go on with. */
+/** Rethrows an outage. A view that is refused for another reason, such as being paused, is left out of the copy. */
 function unlessUnavailable(thrown: unknown): undefined {
   if (!(thrown instanceof Refusal)) throw thrown;
   if (thrown.code === 'catalog_unavailable' && thrown.problem.retryable !== false) throw thrown;

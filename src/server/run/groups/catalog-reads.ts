@@ -2,7 +2,9 @@
  * Wraps the catalog calls that a scan makes (docs/contract/catalog.md §3). Each call has a timeout, is counted, and
  * turns any unexpected error into `catalog_unavailable`.
  *
- * Confirmations are counted separately from lookups, because they are the cost of using the policy cache.
+ * The catalog is the database of groups and saved filters. Its position is a counter that every change advances. A
+ * "confirmation" reads only that position, to check that cached answers are still valid; any other call is a "lookup".
+ * Confirmations are counted separately, because they are the cost of using the policy cache.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Catalog } from '../../catalog/catalog.js';
@@ -23,10 +25,13 @@ export interface CatalogReadsOptions {
 /** Seconds after which a catalog that did not answer is worth asking again. */
 const RETRY_AFTER_S = 1;
 
-/** Each holds a connection to PostgreSQL for two round trips, so this leaves one of the seven to lookups. */
+/**
+ * The most confirmations that run at once. Each holds a connection to PostgreSQL for two round trips, so this leaves
+ * one of the seven connections for lookups.
+ */
 const CONFIRMATIONS_MAX = 3;
 
-/** How long a confirmation waits for those that run. A catalog that answers sooner gets only one at a time. */
+/** How long a new confirmation waits for a running one to end. A catalog that answers sooner gets one at a time. */
 const CONFIRMATION_GAP_MS = 10;
 
 export class CatalogReads {
@@ -40,9 +45,9 @@ export class CatalogReads {
   }
 
   /**
-   * Returns the catalog's current position, or null if it doesn't answer in time. Few confirmations run at a time, and
-   * all who come meanwhile share the next, so they can't crowd out other reads. None joins one that has begun, which
-   * could miss a change that the caller knows of.
+   * Returns the catalog's current position, or null if the catalog doesn't answer in time. Only a few confirmations run
+   * at once, and all callers that arrive meanwhile share the next one, so confirmations can't crowd out other reads. A
+   * caller never joins a running confirmation, whose result could predate a change that the caller knows of.
    */
   confirm(): Promise<number | null> {
     return (this.next ??= this.confirmInTurn());
@@ -60,8 +65,8 @@ export class CatalogReads {
   }
 
   /**
-   * Refuses if the change at `position` was lost. Call this before a group is read unfiltered, because that change, or
-   * one before it, may have given the group its filter.
+   * Throws if the catalog lost the change at `position` in a restore or failover. Call this before a group is read
+   * unfiltered, because that change, or one before it, may have given the group its filter.
    */
   async checkKept(position: number, group: string): Promise<void> {
     const field = '/min_catalog_position';

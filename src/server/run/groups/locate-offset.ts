@@ -42,7 +42,8 @@ export async function locateOffset(
   };
   const page = await runner.readPage({ query }, asker, disconnected);
   const stored = storedBefore(to, page);
-  // A time after the last record has read none, so its page can't identify the log up to there.
+  // For a time after the last record, the scan read no record, so its page lacks the log's identity at that offset.
+  // Scan again by offset to get the identity.
   const isAfterEnd = stored !== null && to !== 'latest' && 'timestamp' in to && page.examined === 0;
   return isAfterEnd
     ? locateOffset(runner, { ...wanted, to: { offset: stored.offset + 1 } }, asker, disconnected)
@@ -64,7 +65,7 @@ function storedBefore(to: WantedPlace['to'], page: PlainPage): StoredOffset | nu
     );
   }
   if (to !== 'latest' && 'offset' in to) return { offset: to.offset - 1, log_identity: identityOfPage(page) ?? null };
-  // The record that was found at a time is the group's next one. The log's last record is done.
+  // After a reset to a time, the record found is the next to read. After a reset to `latest`, it counts as consumed.
   const notDone = to === 'latest' ? 0 : examined;
   const last = next === undefined ? frontier : next - notDone - 1;
   return last < 0 ? null : { offset: last, log_identity: identityOfPage(page) ?? null };

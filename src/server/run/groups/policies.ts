@@ -1,6 +1,8 @@
 /**
- * Looks up the filters of entries that name a group or a revision (docs/contract/catalog.md §3). This happens once,
- * when the request starts; the filters are then planned as if they had been sent.
+ * Looks up the filter for each entry of a request's `filters` that names a consumer group or a revision of a saved
+ * filter (docs/contract/catalog.md §3). Both are stored in the catalog database, and a group's "policy" says which
+ * filter it runs, if any. The lookup happens once, when the request starts; the filters are then planned as if they had
+ * been sent.
  *
  * Answers are cached, because groups are read far more often than they change. A cached answer is used only after
  * confirming that the catalog's position, which every change advances, hasn't moved. One confirmation serves a whole
@@ -294,8 +296,8 @@ export class Policies {
   }
 
   /**
-   * Looks up where the listener has stopped a group or a view. Lookups for views are batched, because thousands of
-   * readers that started together also ask at the same time.
+   * Looks up where the Kafka listener has stopped a group or a view. Lookups for views are batched, because thousands
+   * of readers that started together also ask at the same time.
    */
   listenerStops(key: GroupKey): Promise<ListenerStops> {
     if (!isViewKey(key)) return this.reads.lookUp('', ({ progress }) => progress.listenerStops(key));

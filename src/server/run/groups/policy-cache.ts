@@ -1,8 +1,9 @@
 /**
- * Caches the catalog's answers about groups and revisions (docs/contract/catalog.md §3), each with the catalog position
- * at which it was true and the time it was asked for.
+ * Caches the catalog's answers about groups and filter revisions (docs/contract/catalog.md §3). Each answer is kept
+ * with the time it was asked for, and with the catalog's position: a counter that every change to the catalog advances.
  *
- * The cache never contacts the catalog. To get an answer, the caller must pass the position that it has just confirmed.
+ * The cache never contacts the catalog. The caller reads ("confirms") the current position and passes it in, and gets
+ * only an answer that was given at that position.
  */
 import type { NotedReader } from '../../catalog/catalog.js';
 import type { Clock } from '../../../core/clock.js';

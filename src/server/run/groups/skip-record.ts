@@ -1,9 +1,10 @@
 /**
  * Moves a group past one record (docs/contract/catalog.md §4).
  *
- * Invariant: a skip loses only the record that it names. A scan first shows that the group has nothing to receive before
- * it. For a group that reads `segments`, which can't be found again, the stored offset must show that. The skip is
- * then an acknowledgment, not a reset, so the readers of other partitions aren't disturbed.
+ * Invariant: a skip loses only the record that it names. A scan first proves that the group has nothing to receive
+ * before that record. If the group's consumer sends its records as `segments`, the service can't scan them again, so
+ * the stored offset must be the one right before the record. The skip is then stored as an acknowledgment, not a reset,
+ * so the readers of other partitions aren't disturbed.
  */
 import type { Catalog } from '../../catalog/catalog.js';
 import { Refusal, refuse } from '../../../core/error-codes.js';
@@ -18,7 +19,7 @@ export interface Skip extends Omit<WantedPlace, 'to' | 'log'> {
   /** Throws if it isn't clear which log is meant. */
   log(this: void): WantedPlace['log'];
   readonly offset: number;
-  /** That of the group's consumers. It decides whether an aborted record can be the next one. */
+  /** The isolation level of the group's consumers. It decides whether an aborted record can be the next one. */
   readonly isolation: NonNullable<TopicPlace['isolation']>;
 }
 
@@ -35,7 +36,8 @@ export async function skipRecord(
   const { source_generation: generation, group_id } = identity;
   const progress = await catalog.progress.of(group);
   const met = progress?.faults.get(partition_id);
-  // Damage isn't one record, and a skip doesn't fix an offset of another log.
+  // True if the group reads `segments` and is stuck at this very record. Faults of the log itself don't count:
+  // corruption isn't limited to one record, and a skip doesn't fix an offset that belongs to another log.
   const isInSegments =
     progress?.place === undefined && met?.isStuck === true && met.fault.offset === offset && !isDamage(met.fault);
   const findInLog = async (): Promise<PlainPage> => {

@@ -76,7 +76,7 @@ export class BrokerLog implements Log {
     };
   }
 
-  /** A broker tells the ranges of all partitions at once. */
+  /** One lookup at the broker returns the offset ranges of all partitions of a topic. */
   measure({ signal, baseOfView }: LogCall): MeasureTopic {
     const { remote } = this;
     const lookup = remote.offsetLookup(signal);

@@ -1,8 +1,9 @@
 /**
- * Refuses to read a view's name at the broker itself. There it is an empty topic, which must not pass for "no match"
- * (docs/contract/logs.md §7).
+ * Refuses to read a view directly from the broker (docs/contract/logs.md §7). A view is a filtered topic that Winnow's
+ * Kafka listener serves from a source topic (its "base"). The broker has only an empty placeholder topic of that name,
+ * and reading it would look like "no record matched".
  *
- * Invariant: nothing is asked unless a read or a measurement has found no record at all.
+ * Invariant: the broker and the catalog are asked only after a read or an offset lookup has found no record at all.
  */
 import type { Clock } from '../../../core/clock.js';
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
@@ -12,9 +13,7 @@ import type { FetchedLog } from '../../../connectors/remote/log-reading.js';
 import type { RemoteLog, TopicRanges } from '../../../connectors/remote/remote-log.js';
 import type { RequestContext } from '../run-request.js';
 
-/**
- * How long the broker's word holds that an empty topic is no view's. A reader asks for each partition 4 times a second.
- */
+/** How long to cache that an empty topic isn't a view's. A reader polls each partition 4 times a second. */
 const ORDINARY_MS = 5000;
 
 interface EmptyTopic extends Pick<RequestContext, 'baseOfView'> {
@@ -25,30 +24,32 @@ interface EmptyTopic extends Pick<RequestContext, 'baseOfView'> {
 
 export class EmptyViewTopic extends Refusal {}
 
-/** The same for a view that this process has in no catalog. */
+/** The refusal for a view's empty topic if the view isn't in this process's catalog. */
 export class OtherViewTopic extends EmptyViewTopic {}
 
 export class EmptyTopics {
   readonly #clock: Clock;
-  /** By topic id: until when the broker isn't asked. A topic that has held a record never becomes a view's. */
+  /**
+   * By topic id: until when the topic counts as ordinary. Forever once it has held a record, as it can't be a view's.
+   */
   readonly #ordinaryUntilMs = new RecentlyUsed<number>(TOPICS_LISTED, Infinity);
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Refuses if these are the ranges of a view's topic. */
+  /** Throws if these offset ranges belong to a view's empty topic. */
   async checkRanges(ranges: TopicRanges, asked: EmptyTopic): Promise<void> {
     const isEmpty = !ranges.partitions.some((range) => 'end' in range && range.end > 0);
     if (isEmpty && ranges.log?.topicId !== undefined) await this.#refuseView(ranges.log.topicId, asked);
   }
 
-  /** Returns the reading of a partition, which refuses if its topic turns out to be a view's. */
+  /** Wraps a partition's reader, so that it throws if the topic turns out to be a view's empty topic. */
   readingOf({ reading, state: { topicId } }: FetchedLog, asked: Omit<EmptyTopic, 'signal'>): FetchedLog['reading'] {
     if (topicId === undefined || asked.remote.isViewTopic === undefined) return reading;
     const next: FetchedLog['reading']['next'] = async (wanted, signal) => {
       const chunk = await reading.next(wanted, signal).catch(async (thrown: unknown) => {
-        // An offset of the base lies beyond the end of the empty topic.
+        // A view's reader uses the source topic's offsets, which are out of range in the empty topic.
         if (asRefusal(thrown).code === 'source_changed') await this.#refuseView(topicId, { ...asked, signal });
         throw thrown;
       });
@@ -59,7 +60,7 @@ export class EmptyTopics {
     return { next };
   }
 
-  /** `topicId` is as Kafka prints it. */
+  /** Throws if the topic is a view's empty topic. `topicId` is in base64url, as Kafka prints it. */
   async #refuseView(topicId: string, { remote, topic, baseOfView, signal }: EmptyTopic): Promise<void> {
     const untilMs = this.#ordinaryUntilMs.get(topicId) ?? -Infinity;
     if (untilMs === Infinity || remote.isViewTopic === undefined) return;
@@ -73,7 +74,7 @@ export class EmptyTopics {
   }
 }
 
-/** `base` is null if it isn't known, or not to be told. */
+/** `base` is the view's source topic, or null if that is unknown or the caller may not see it. */
 function refuseView(topic: string, base: string | null, Kind: typeof EmptyViewTopic): never {
   const advice =
     base === null

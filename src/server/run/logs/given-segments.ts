@@ -1,4 +1,4 @@
-/** The segments that a request brings or names, as a {@link Log}. They stand for whichever partition the caller says. */
+/** Presents the segments (log files) that a request sends or names as a {@link Log} with the given partition id. */
 import { planSegments } from '../../../engine/scan/plan/plan-segments.js';
 import type { SegmentInput } from '../../../api/scan-request.js';
 import type { Log } from './log.js';

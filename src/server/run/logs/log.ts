@@ -1,16 +1,17 @@
 /**
- * The one way to records: a broker, a store, the segments that a request brings, or a command's files. Scans, searches,
- * samples, lists and lag know only this.
+ * The interface to every source of records: a broker, a store (a folder of log files), the segments sent in a request,
+ * or a command's files. Scans, searches, samples, topic lists and lag use only this interface.
  *
- * A log needs three methods: `topics`, `partitions` and `open`. The other members say what more it can do, and callers
- * ask for those, not for its kind. For example, one that can't measure itself is measured with scans
- * (`scanned-ranges.ts`), and one that can't wait is polled.
+ * A log needs three methods: `topics`, `partitions` and `open`. The other members are optional capabilities, and
+ * callers test for those, not for the kind of log. For example, without `measure` the offset ranges are found with
+ * scans (`scanned-ranges.ts`), and without `wait` the log is polled.
  *
  * Invariant: a method throws a `Refusal`, or the reason of its caller's signal.
  *
- * A new log answers in place of all stores if `startRuntime` or `startService` gets it in `inputs`, as in
- * `test/server/run/own-log.test.ts`. To serve it beside them, add it to `Logs.of`. The list in `src/search/http/topics.ts`,
- * `defaultLogOf` and `findLog` take their names from the configuration.
+ * To add a kind of log, pass it to `startRuntime` or `startService` in `inputs`, as in
+ * `test/server/run/own-log.test.ts`. It then replaces all stores. To serve it beside the stores, add it to `Logs.of`.
+ * Note that the list in `src/search/http/topics.ts`, `defaultLogOf` and `findLog` take the names of logs from the
+ * configuration.
  */
 import { Refusal } from '../../../core/error-codes.js';
 import type { LogState, ReaderPlace } from '../../../core/same-log.js';
@@ -26,17 +27,17 @@ import type { RequestContext } from '../run-request.js';
 export interface Log extends Pick<RemoteLog, 'byteRate' | 'hasLongRoundTrip'> {
   /** Such as `Store data`, to begin a message with. */
   readonly title: string;
-  /** True if its answers take a round trip, but no worker. Callers then ask several things at once. */
+  /** True if a call needs a network round trip, but no worker. Callers then make several calls concurrently. */
   readonly isDistant?: boolean;
-  /** True if all its topics are in one stream, as in Kafka. Those whose names begin with `__` are then its own. */
+  /** True if all topics are in one stream, as in Kafka. Topics whose names begin with `__` are then internal. */
   readonly hasOneStream?: boolean;
-  /** True if only reading finds an offset or the end, as in a single file. */
+  /** True if an offset or the end can only be found by reading the records, as in a single file. */
   readonly lacksIndex?: boolean;
-  /** True if it never says that an open transaction hides records. */
+  /** True if the log never reports that an open transaction hides records. */
   readonly neverHoldsBack?: boolean;
-  /** True if it lists a topic that has a fault, without partitions. Measuring that topic tells the fault. */
+  /** True if `topics` lists a topic that has an error, without partitions. `measure` then reports the error. */
   readonly listsFaultyTopics?: boolean;
-  /** Lists the topics in any order. The names in `wanted` may save work: other topics may still be listed. */
+  /** Lists the topics in any order. `wanted` is only a hint to save work, so other topics may be listed too. */
   topics(wanted: WantedTopics, call: LogCall): Promise<FoundTopic[]>;
   /** Returns the ids of a topic's partitions, ascending. A topic that isn't there yet has none. */
   partitions(topic: TopicName, call: LogCall): Promise<readonly number[]>;
@@ -44,11 +45,11 @@ export interface Log extends Pick<RemoteLog, 'byteRate' | 'hasLongRoundTrip'> {
   open(wanted: WantedPartition, call: LogCall): Promise<OpenPartition>;
   /** Returns the writer schemas that come with a topic's records, as in an Avro file. */
   schemasOf?(topic: TopicName): Promise<readonly SchemaInput[]>;
-  /** Returns what measures the topics for one list, scrape or search. */
+  /** Returns a function that finds the offset ranges of topics, for one topic list, metrics scrape or search. */
   measure?(call: LogCall): MeasureTopic;
-  /** Resolves once a partition has a record at its offset in `ends`, or `signal` aborts. It may end without one. */
+  /** Resolves once a partition has a record at its offset in `ends`, or `signal` aborts. It may also resolve early. */
   wait?(topic: TopicPlace, ends: ReadonlyMap<number, number>, signal: AbortSignal): Promise<void>;
-  /** Returns what tells a live search cheaply where partitions end. Without it, they are scanned to find out. */
+  /** Returns a cheap lookup of end offsets for a live search. Without it, the search scans the partitions. */
   ends?(call: LogCall): FindEnds;
   /** Opens a partition whose bytes arrive in chunks, so that several scans can share it and fetch ahead. */
   openChunks?(
@@ -59,18 +60,21 @@ export interface Log extends Pick<RemoteLog, 'byteRate' | 'hasLongRoundTrip'> {
   ): Promise<RemotePartition>;
   /** True if a replica can take over from a leader of the topic that has died. */
   mayElect?(topic: TopicPlace, signal: AbortSignal): Promise<boolean>;
-  /** True if a quota has held Winnow back since that time on the process clock. */
+  /** True if the broker's quota has throttled Winnow since `atMs` on the process clock. */
   wasThrottledSince?(atMs: number): boolean;
   /** Returns those of the topics that are views, if this is the address of Winnow's Kafka listener. */
   servedViews?(topics: readonly string[], signal: AbortSignal): Promise<string[]>;
-  /** Tells sizes and settings in the order of `topics`, as far as they are known when `until` aborts. */
+  /** Returns the topics' sizes and settings in the order of `topics`, as far as they are known when `until` aborts. */
   storage?(topics: readonly TopicName[], until: AbortSignal): Promise<Storage[]>;
 }
 
-/** An end that isn't told at once is undefined, and so are all if the topic no longer has that `identity`. */
+/**
+ * Returns the end offsets by partition. An entry is undefined if it isn't available at once. All are undefined if the
+ * topic no longer has that `identity`, for example because it was recreated.
+ */
 export type FindEnds = (topic: TopicPlace, identity: string | undefined) => Promise<(number | undefined)[]>;
 
-/** Who asks a log, and the signal that aborts when that caller is gone. */
+/** The caller of a log's method, and the signal that aborts when that caller disconnects. */
 export interface LogCall extends RequestContext {
   readonly signal: AbortSignal;
 }
@@ -82,9 +86,9 @@ export interface WantedTopics {
 
 export interface WantedPartition {
   readonly place: PartitionPlace;
-  /** Where the scan's filters start. None is `next`. */
+  /** Where the scan's filters start. Never `next`, which has been resolved to a position by now. */
   readonly starts: readonly StartInput[];
-  /** The offsets that its groups have stored, or that its caller has read. The log's state must tell if they fit. */
+  /** The offsets that the scan's groups have stored or its caller has read, to be checked against the log's state. */
   readonly stored: readonly ReaderPlace[];
 }
 
@@ -97,17 +101,17 @@ export interface OpenPartition extends PlannedPartition {
 }
 
 /**
- * Throws {@link MissingTopic} for a topic that isn't there. With `wanted` it takes time over a partition that is slow
- * or has failed. Without it, it gives up early, as a scrape must.
+ * Finds a topic's offset ranges. Throws {@link MissingTopic} if the topic doesn't exist. With `wanted`, it keeps trying
+ * for a partition that is slow or has failed. Without `wanted`, it gives up early, as a metrics scrape must.
  */
 export type MeasureTopic = (topic: TopicPlace, wanted?: WantedRanges) => Promise<MeasuredTopic>;
 
 export interface MeasuredTopic {
   /** Ascending. */
   readonly ids: readonly number[];
-  /** What the offsets of all partitions must fit. Absent if only a scan can tell. */
+  /** The log's identity, against which stored offsets of all partitions are checked. Absent if only a scan can tell. */
   readonly state?: LogState | undefined;
-  /** May do its work only now, and again at each call. Throws why the partition can't be measured. */
+  /** Returns a partition's offset range, or throws why it is unknown. The lookup may be lazy, and repeated per call. */
   rangeOf(this: void, partition: number): Promise<Range>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Finds the {@link Log} that a name stands for, and adds what is the same for all logs. This is the only place that asks
- * "store or broker?" in order to read.
+ * Resolves the `broker`, `store` or `segments` of a request to a {@link Log}, and adds the operations that all logs
+ * share. No other code that reads records needs to tell a store (a folder of log files) from a broker.
  */
 import type { Clock } from '../../../core/clock.js';
 import { refuse } from '../../../core/error-codes.js';
@@ -21,15 +21,15 @@ import { StoreLog, type StoreLogDeps } from './store-log.js';
 
 export type { FoundTopic, RemoteView };
 
-// The engine plans without this member, and knows no connector.
+// Declared here because the engine doesn't use this member, and must not import a connector's types.
 declare module '../../../engine/scan/plan/query.js' {
   interface LogName {
-    /** With `broker`: the view that the topic's name stands for. It is read in place of its empty topic. */
+    /** With `broker`: set if the topic is a view. The view is then read, not the broker's empty topic of that name. */
     readonly view?: RemoteView | undefined;
   }
 }
 
-/** Lets a command show its own log in place of the stores. It can still read those, with `storeOf`. */
+/** Lets a command replace all stores with its own log. That log can still read the real stores through `storeOf`. */
 export type InPlaceOfStores = (storeOf: (name: string) => Log) => Log;
 
 export interface LogsOptions extends Omit<StoreLogDeps, 'partitionList'> {
@@ -40,7 +40,7 @@ export interface LogsOptions extends Omit<StoreLogDeps, 'partitionList'> {
   readonly continuationKeys: readonly Uint8Array[];
   /** Aborts when the service begins to shut down. */
   readonly stopped: AbortSignal;
-  /** True if measuring a partition may take any time. */
+  /** True if finding a partition's offset range has no timeout. */
   readonly isPatient: boolean;
   /** Runs a scan that stays out of the metrics. */
   readPage(query: ScanQuery, asker: RequestContext, disconnected: AbortSignal): Promise<PlainPage>;
@@ -65,7 +65,7 @@ export class Logs {
     this.#storeOf = (name) => own ?? storeOf(name);
   }
 
-  /** Throws unless the name is that of exactly one log, which may be read under the stream of `source`. */
+  /** Returns the log. Throws unless `name` names exactly one log, and `source.stream` is valid for that log. */
   of(name: LogName & { readonly source?: TopicName; readonly partitions?: readonly number[] | undefined }): Log {
     checkLogName(name);
     const { store, broker, segments, view, source, partitions } = name;
@@ -74,7 +74,7 @@ export class Logs {
     return store === undefined ? this.broker(broker!, source?.stream) : this.#storeOf(store);
   }
 
-  /** False also for a broker that isn't configured. */
+  /** True if the broker has streams, as Iggy does. False for Kafka, and for a broker that isn't configured. */
   hasStreams(broker: string): boolean {
     return this.#brokers.get(broker)?.hasOneStream === false;
   }
@@ -83,7 +83,7 @@ export class Logs {
     return [...this.#brokers.keys()].filter((name) => !this.hasStreams(name));
   }
 
-  /** Returns the topics in the order of {@link pathOf}. Kafka's own are left out, unless they are asked for. */
+  /** Returns the topics sorted by {@link pathOf}. Kafka's internal topics are left out, unless they are asked for. */
   async topics(name: LogName, wanted: WantedTopics & { withInternal?: boolean }, call: LogCall): Promise<FoundTopic[]> {
     const log = this.of(name);
     const isWanted = ({ stream, topic }: FoundTopic): boolean => {
@@ -95,9 +95,9 @@ export class Logs {
     return found.filter(isWanted).toSorted((a, b) => (pathOf(a) < pathOf(b) ? -1 : 1));
   }
 
-  /** Returns the ids of a topic's partitions, ascending, as they were at most a moment ago. */
+  /** Returns the ids of a topic's partitions, ascending. They may come from a short-lived cache. */
   partitions(topic: TopicPlace, asker: RequestContext): Promise<readonly number[]> {
-    // Segments have no name under which their listing could be shared.
+    // Segments given in a request have no name to use as a cache key.
     if (topic.segments !== undefined) return this.#list(topic, asker);
     return this.#listing(topic, asker).ids;
   }
@@ -107,7 +107,7 @@ export class Logs {
     return this.#listing(topic, asker).known;
   }
 
-  /** Returns what measures the topics of `log` for one list, scrape or search. */
+  /** Returns a function that finds the offset ranges of topics, for one topic list, metrics scrape or search. */
   measure(log: Log, call: LogCall): MeasureTopic {
     if (log.measure !== undefined) return log.measure(call);
     const { clock, readPage, isPatient } = this.#options;
@@ -121,7 +121,7 @@ export class Logs {
     };
   }
 
-  /** Throws unless the broker is configured, and may be read under that stream. */
+  /** Throws unless the broker is configured. For Kafka, which has no streams, `stream` must be the broker's name. */
   broker(name: string, stream = name): BrokerLog {
     const log = this.#brokers.get(name);
     if (log === undefined) {
@@ -140,7 +140,7 @@ export class Logs {
     return this.#partitionIds.listing(key, () => this.#list(topic, asker));
   }
 
-  /** Callers share a listing, so it doesn't end when one of them is gone. */
+  /** Several callers share one listing, so only shutdown aborts it, not the disconnect of one caller. */
   async #list(topic: TopicPlace, asker: RequestContext): Promise<readonly number[]> {
     const { clock, stopped } = this.#options;
     try {
@@ -164,7 +164,7 @@ export function checkLogName({ store, broker, segments }: LogName): void {
   });
 }
 
-/** No two topics have the same, even with a slash in their names. */
+/** Returns `stream/topic`. The stream is escaped, so the path is unique even if a name contains a slash. */
 export function pathOf({ stream, topic }: TopicName): string {
   return `${stream.replaceAll(/[%/]/g, encodeURIComponent)}/${topic}`;
 }

@@ -1,4 +1,4 @@
-/** Shares one listing of a topic's partitions for a short time, because every member of every group asks with each heartbeat. */
+/** Briefly caches a topic's partition ids, because every member of every group needs them with each heartbeat. */
 import type { Clock } from '../../../core/clock.js';
 import { TOPIC_LISTING_MS, TOPICS_LISTED } from '../../../core/limits/catalog-limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
@@ -19,7 +19,7 @@ export class PartitionIds {
     this.#clock = clock;
   }
 
-  /** Returns the latest listing under `key`, and starts a new one with `list` if that is old. */
+  /** Returns the cached listing for `key`. If it is missing or stale, starts a new one with `list` and returns that. */
   listing(key: string, list: () => Promise<readonly number[]>): IdListing {
     const last = this.#listings.get(key);
     if (last !== undefined && this.#clock.nowMs() < last.staleAtMs) return last;

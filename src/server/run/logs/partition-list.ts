@@ -1,7 +1,7 @@
 /**
- * Has workers list a partition in a store, one turn at a time. Only workers open stores.
+ * Lists a partition of a store (a folder of log files) through short worker tasks. Only workers open stores.
  *
- * One turn is enough, except for the first listing of a large Kafka log. What a listing learns about transactions is
+ * One task is enough, except for the first listing of a large Kafka log. What a listing learns about transactions is
  * cached, so polling the end of a partition reads only the newest batches.
  */
 import type { Clock } from '../../../core/clock.js';
@@ -14,7 +14,7 @@ type ListedPartition = NonNullable<ListReply['partition']>;
 
 export class PartitionList {
   readonly #clock: Clock;
-  /** By store and partition. */
+  /** What earlier listings have learned, by store and partition. */
   readonly #seen = new RecentlyUsed<ListTask['seen']>(PARTITIONS_SEEN, Infinity);
 
   constructor(clock: Clock) {
@@ -22,7 +22,7 @@ export class PartitionList {
   }
 
   /**
-   * Returns the partition's current state. `ask` runs one turn on a worker. Throws `unavailable` if the listing isn't
+   * Returns the partition's current state. `ask` runs one task on a worker. Throws `unavailable` if the listing isn't
    * done by `endsAtMs`; the next call continues from there.
    */
   async list(

@@ -1,6 +1,6 @@
 /**
- * Measures a log that can't measure itself, with unfiltered scans of at most one record. That works for every layout,
- * and gives what a scan would see.
+ * Finds a partition's start and end offsets in a log that has no `measure` method, using unfiltered scans of at most
+ * one record. That works for every file layout, and gives the offsets that a scan would see.
  */
 import { asRefusal, Refusal, refuse } from '../../../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT, DEADLINE_MS_MAX, OFFSET_MAX } from '../../../core/limits/limits.js';
@@ -9,7 +9,7 @@ import { EVERY_RECORD, type PartitionPlace, type ScanQuery } from '../../../engi
 import type { Range, WantedRanges } from '../../../connectors/remote/remote-log.js';
 import type { StartInput } from '../../../api/scan-request.js';
 
-/** Scans from `start` up to one record, which the page lists. Throws if time runs out. */
+/** Scans from `start` and returns a page with at most one record. Throws if time runs out. */
 type ReadOne = (start: StartInput, reply?: 'headers') => Promise<PlainPage>;
 
 export async function scannedRange(
@@ -36,7 +36,10 @@ export async function scannedRange(
   return { start, end, ...(newestUs !== undefined && { newestUs }), ...visible, ...loss };
 }
 
-/** The first record may also be above 0 after compaction or an aborted transaction, which a scan doesn't count as skipped. */
+/**
+ * Finds out whether records were deleted from the start of the log, and before which time. A first offset above 0
+ * doesn't prove that: compaction or an aborted transaction also causes it, but a scan doesn't count those as skipped.
+ */
 async function lossOf(readOne: ReadOne): Promise<Pick<Range, 'lostBeforeUs'>> {
   const first = await readOne({ offset: 0 }, 'headers').catch(asRefusal);
   if (first instanceof Refusal || !first.skipped_offsets) return {};
@@ -68,7 +71,7 @@ async function offsetAt(readOne: ReadOne, timeUs: number, end: number): Promise<
   return Math.min(offset ?? Infinity, end);
 }
 
-/** Returns undefined if the last record can't be read. The range is right all the same. */
+/** Returns the last record's timestamp, or undefined if it can't be read. The offset range is still valid then. */
 async function timeOfLast(readOne: ReadOne): Promise<bigint | undefined> {
   const last = await readOne('last', 'headers').catch(asRefusal);
   const [record] = last instanceof Refusal ? [] : recordsOf(last);

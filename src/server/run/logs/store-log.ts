@@ -1,4 +1,4 @@
-/** A configured folder as a {@link Log}. Only workers open stores, so each answer takes a turn on one. */
+/** A store (a configured folder of log files) as a {@link Log}. Only workers open stores, so each call is a task. */
 import { logStateOf, planPartition, topicName } from '../../../engine/scan/plan/plan-partition.js';
 import type { ListReply, ListTask, TopicTask } from '../../../engine/scan/task.js';
 import type { FoundTopic, TopicName } from '../../../engine/source/files/listed-partition.js';
@@ -7,7 +7,7 @@ import type { PartitionList } from './partition-list.js';
 
 export interface StoreLogDeps {
   readonly partitionList: PartitionList;
-  /** The longest turn, in milliseconds. */
+  /** How long one task may occupy a worker, in milliseconds. */
   readonly timeMaxMs: number;
   /** Returns when a caller stops waiting for an answer, on the process clock. */
   waitEndsAtMs(call: LogCall): number;
