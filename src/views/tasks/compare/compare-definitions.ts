@@ -1,11 +1,13 @@
 /**
- * The one question for every change of a view: does it show more? (docs/contract/views.md "Showing more")
+ * Compares two definitions of a view (a filtered Kafka topic), and reports whether the new one lets readers see more
+ * (docs/contract/views.md "Showing more"). Each way in which they see more, such as a wider filter, is a "gain".
  *
- * Invariant: without a gain, the new definition delivers no record, field or value that the earlier one kept from its
- * readers. Whatever can't be proven is a gain.
+ * Invariant: if no gain is reported, the new definition delivers no record, field or value that the earlier definition
+ * withheld. Where that can't be proven, a gain is reported.
  *
- * A fault keeps nothing from them: if the earlier filter selects a record, it doesn't count that its lists didn't fit
- * that record, or that another branch of the filter ran into a limit. Otherwise no stalled view could be repaired.
+ * Exception: a record doesn't count as withheld if the earlier filter selected it and only an error (a "fault") stopped
+ * its delivery, because `keep`, `hide` or `hash` didn't fit the record or another branch of the filter hit a limit.
+ * Otherwise every repair of a view that is stalled at such a record would count as a gain.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { takesSchemas } from '../../../core/codecs.js';
@@ -24,7 +26,7 @@ import { fieldGains } from './field-gains.js';
 
 export interface CompareDeps {
   readonly regex: RegexEngine;
-  /** False if no Avro or Protobuf can be read. Only there can a field or an enum's value have several names. */
+  /** False if no Avro or Protobuf can be read. Only those formats let a field or enum value have several names. */
   readonly hasSchemas: boolean;
 }
 
@@ -65,7 +67,10 @@ export function compareDefinitions(task: CompareTask, deps: CompareDeps): Gain[]
   ];
 }
 
-/** It needs no schema and no secret. Returns undefined if this release reads the text otherwise than it was saved. */
+/**
+ * Compiles a definition, without schemas or the hash secret. Returns undefined if this release of Winnow refuses the
+ * saved filter text, or compiles it to another digest than the saved one.
+ */
 function compiled(definition: ComparedDefinition, regex: RegexEngine): Compiled | undefined {
   const { filter } = definition;
   const { dialect, text, filterOptions, expectDigest } = filter;
@@ -90,7 +95,7 @@ function recordGains(before: Compiled, after: Compiled, { regex, hasSchemas }: C
     return [plainGain('records', 'The view no longer has a filter, so readers get every record.', 'filter')];
   if (readingOf(before) !== readingOf(after)) return [otherReading];
   const isSame = isDeepStrictEqual(earlier.root, next.root);
-  // What a `pass` policy delivers depends on every part of the filter.
+  // A `pass` policy delivers the records that the filter can't evaluate. Any edit of the filter can add such records.
   const passing = POLICIES.find(([policy]) => next[policy] === 'pass' && !(isSame && earlier[policy] === 'pass'));
   if (passing !== undefined)
     return [plainGain('records', `With the ${passing[1]} "pass", readers get records that the filter can't evaluate.`)];
@@ -112,15 +117,16 @@ function tableGains(before: Compiled, after: Compiled, { regex, hasSchemas }: Co
   return [plainGain('records', 'The conditions on the key may be wider, so readers get tombstones with more keys.')];
 }
 
-/** Returns all that decides which values a filter sees in a record, and which records it can read. */
+/** Serializes the settings that decide which records a filter can decode, and which values it sees in them. */
 function readingOf({ lowered, listedSchemas }: Compiled): string {
   const { codec, findsSchemas, isLenient, heedsHeaders, payloadBytesMax, depthMax } = lowered;
   return JSON.stringify([codec, listedSchemas, findsSchemas, isLenient, heedsHeaders, payloadBytesMax, depthMax]);
 }
 
 /**
- * A filter such as `tags.exists(t, t.key == "a")` sees the Protobuf map `tags` as a list, in all its conditions. Returns
- * true if it makes no difference to one of the filters which of the two decides that.
+ * Returns true if the two filters can be compared although they may read Protobuf maps differently. A condition such as
+ * `tags.exists(t, t.key == "a")` makes the whole filter read the map `tags` as a list of entries. That is harmless if
+ * both filters do so for the same maps, or if one filter reads none of the maps on which they differ.
  */
 function seesMapsAlike(one: LoweredFilter, other: LoweredFilter): boolean {
   const [ofOne, ofOther] = [one.entryLists ?? [], other.entryLists ?? []];
@@ -137,7 +143,7 @@ function seesMapsAlike(one: LoweredFilter, other: LoweredFilter): boolean {
   return differing.length === 0 || !isTouched(one) || !isTouched(other);
 }
 
-/** True if the paths of `before` name the same fields in every payload that `after` can read. */
+/** True if the earlier `keep`, `hide` and `hash` paths name the same fields in every payload that `after` decodes. */
 function rewritesAlike(before: Compiled, after: Compiled): boolean {
   if (rulesOf(before.paths).payload.action === 'keep' || readingOf(before) === readingOf(after)) return true;
   const { codec, schemaRefs } = before.lowered;

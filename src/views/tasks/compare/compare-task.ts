@@ -7,16 +7,19 @@ declare module '../../../engine/scan/task.js' {
   }
 }
 
-/** A saved definition of a view, as it is compared with another. */
+/** The parts of a view's saved definition that the comparison needs. */
 export interface ComparedDefinition {
   readonly filter: FilterTextSpec;
-  /** Equal if the schemas that two filters list are the same. */
+  /** Identifies the schemas that the filter lists. Two definitions with the same schemas have the same value. */
   readonly listedSchemas: string;
-  /** Equal if two views hash with the same secret. */
+  /** Identifies the secret that `hash` uses. Two definitions with the same secret have the same value. */
   readonly secretMark: string | undefined;
 }
 
-/** Asks what a view's readers gain by `after`. A definition is absent if it isn't known, or is of a later release. */
+/**
+ * Asks what a view's readers can newly see if `after` replaces `before`. A definition is undefined if it is unknown, or
+ * was saved by a later release of Winnow.
+ */
 export interface CompareTask {
   readonly kind: 'compare';
   readonly before: ComparedDefinition | undefined;

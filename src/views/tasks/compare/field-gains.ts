@@ -1,12 +1,14 @@
 /**
- * Finds what the new `keep`, `hide` and `hash` of a view deliver that the earlier ones didn't.
+ * Finds the "gains" of a change to a view's `keep`, `hide` and `hash` lists: the fields and values that the new lists
+ * deliver and the earlier lists didn't.
  *
- * It walks both rules side by side, and asks them about one member of each kind that they can tell apart: each listed
- * name, another spelling of it, each flattened name, and a name that no path has. So a path means here what it means to
- * the rewriters.
+ * It walks the earlier and the new rules side by side. At each level, it asks both what they do with one example of
+ * each kind of field name that they can tell apart: each listed name, another spelling of that name, each flattened
+ * name (one key with dots, such as "user.email"), and a name in no path. The code that rewrites records uses the same
+ * rules, so a path means the same here.
  *
- * It doesn't ask about a member that two different listed names both match, such as a field `a` with the alias `b`. If
- * that is a text with JSON, a new hash of `b` covers all of it, although `a.x` was hidden. No value shows by that.
+ * It doesn't try a field that matches two different listed names, such as `a` with the alias `b`. If that field is a
+ * string with JSON, a new hash of `b` covers the whole string, although `a.x` was hidden. That reveals no value.
  */
 import { type Gain, type GainKind, plainGain } from '../../../api/view-gain.js';
 import { WorkBudget } from '../../../core/work-budget.js';
@@ -16,31 +18,33 @@ import { EVERY_KEY, isName, type ListName, type Step } from '../../../engine/rew
 import { endsHere, keyOf, namesAfter } from '../../../engine/rewrite/path-tree.js';
 import { listedText, type RecordPath, rulesOf } from '../../../engine/scan/plan/field-lists.js';
 
-/** The members that one comparison asks about, at about 25 µs each. A list of 1,024 plain names needs 9,000. */
+/** The most field names that one comparison tries, at about 25 µs each. A list of 1,024 plain names needs 9,000. */
 const MEMBERS_MAX = 25_000;
 
 /** Under `**`, a walk can pass through every pair of rules before it returns. The stack has room for five times this. */
 const DEPTH_MAX = 256;
 
-/** A message stays readable with so many. */
+/** The most paths that one message names, so that it stays readable. */
 const PATHS_NAMED_MAX = 10;
 
 const PARTS = ['payload', 'key', 'headers'] as const;
 
 /**
- * Why the earlier lists didn't deliver a value: by a list, because `keep` had only another `spelling` of its name, or
- * because it has no fields, and so is `unfit` for a path that goes on below it.
+ * Why the earlier lists didn't deliver a value:
+ * - `keep`, `hide` or `hash`: that list withheld the value.
+ * - `spelling`: `keep` listed the name only in another spelling, such as `email` for `Email`.
+ * - `unfit`: a path expected fields below the value, but the value has none, as a number has none.
  */
 type Cause = ListName | 'spelling' | 'unfit';
 
 interface Place {
   readonly part: RecordPart;
   readonly steps: readonly Step[];
-  /** False if the way here took another spelling or a flattened name. */
+  /** False if any step is a flattened name, or another spelling of a listed name. */
   readonly isAsListed: boolean;
 }
 
-/** Stands for all flattened names that bring the earlier and the new paths equally far. */
+/** One example for all flattened names that match the same steps of the earlier paths, and of the new paths. */
 interface FlattenedName {
   readonly parts: readonly string[];
   readonly earlier: NameState;
@@ -70,7 +74,8 @@ export function fieldGains(
   if (budget.isUsedUp)
     return [plainGain('unknown', "Winnow can't tell whether readers get more, because the lists are too complex.")];
   const losesKeep = keep.length > 0 && lacking('keep') !== undefined;
-  // `keep` also hid the flattened names of a hashed path. To name that path here would say that its hash goes.
+  // The removed `keep` also hid the flattened names of a hashed path. Don't report that path as no longer hidden: the
+  // message would suggest that the field is no longer hashed.
   const unhidden = hide.filter(
     (path) => !losesKeep || before.some(({ list, text }) => list === 'hide' && text === path),
   );
@@ -134,7 +139,7 @@ class RuleWalk {
   private readonly unlistedName: string;
   private readonly budget: WorkBudget;
   private readonly found: { readonly cause: Cause; readonly path: string }[] = [];
-  /** Whether each pair of rules has a gain. Many ways lead to one pair. */
+  /** Caches whether each pair of an earlier and a new rule has a gain, because many paths lead to the same pair. */
   private readonly seen = new Map<FieldRule, Map<FieldRule, boolean>>();
 
   constructor(before: readonly RecordPath[], after: readonly RecordPath[], budget: WorkBudget) {
@@ -177,7 +182,8 @@ class RuleWalk {
       this.members(before, after, place)
     )
       return true;
-    // A hash of the whole tells something about each part, and an object without its members still shows that it is there.
+    // This is a gain too: a hash of a whole value tells something about each part, and an object whose members are all
+    // removed still shows that the object exists.
     if (before.keepsUnlisted) return this.note('hide', before.path);
     const path = after.action === 'keep' ? listedText(place.part, place.steps) : after.path;
     return this.note(place.isAsListed ? 'keep' : 'spelling', path);
@@ -199,7 +205,7 @@ class RuleWalk {
     const names = [...new Set([...before.names, ...after.names])];
     for (const name of names) ask(name, true, (rule) => rule.member(name));
     ask(EVERY_KEY, true, (rule) => rule.unnamed);
-    // `keep` takes no alias, so an alias stands for every spelling of a name that `keep` lacks.
+    // `keep` ignores aliases. So an unlisted field with the alias `name` stands for every spelling that `keep` lacks.
     for (const name of names) ask(name, false, (rule) => rule.member(this.unlistedName, [name]));
     for (const { parts, earlier, next } of this.flattenedNames(before, after))
       ask(parts.join('.'), false, (rule) => rule.memberFor(rule === before ? earlier : next));
@@ -208,7 +214,10 @@ class RuleWalk {
     return hasGain;
   }
 
-  /** Returns names of two parts or more, such as "user.email" and "items.0". Only the first of a kind is made longer. */
+  /**
+   * Returns example flattened names of two or more parts, such as "user.email" and "items.0". Of the names that leave
+   * the rules in the same state (`kindOf`), only the first is extended by further parts.
+   */
   private flattenedNames(before: FieldRule, after: FieldRule): FlattenedName[] {
     const names: FlattenedName[] = [{ parts: [], earlier: before.beforeParts, next: after.beforeParts }];
     const kinds = new Set<string>();
@@ -235,14 +244,14 @@ class RuleWalk {
   }
 }
 
-/** Of a path that has ended, only its list matters to the rest of the name. */
+/** Returns a key for the state of a partly matched name. Of a fully matched path, only its list matters. */
 function kindOf({ nodes }: NameState): string {
   const ended = nodes.filter(endsHere);
   if (ended.some(({ list }) => list === 'hide')) return 'hidden';
   return `${ended.length > 0 ? 'hashed' : 'open'}:${keyOf(nodes.filter(({ next }) => next.size > 0))}`;
 }
 
-/** True if both rules enter a value, and only the new one delivers some number or text there. */
+/** True if both rules expect fields inside a value, but only the new rule delivers some number or string there. */
 function passesUnfit(before: FieldRule, after: FieldRule): boolean {
   if (before.action !== 'enter' || after.action !== 'enter' || after.ifUnfit(false).action !== 'keep') return false;
   if (before.ifUnfit(false).action !== 'keep') return true;

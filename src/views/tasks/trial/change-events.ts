@@ -1,14 +1,18 @@
 /**
- * Knows the events of a change feed, such as Debezium's: `{"before": …, "after": …, "op": "u"}`. Both images are the
- * same row, but an insert has no old row and a delete may have no new one. So a sample can lack one of them altogether.
+ * Recognizes change data capture (CDC) events, such as Debezium's `{"before": …, "after": …, "op": "u"}`, for the check
+ * of a view's `keep`, `hide` and `hash` lists. `before` and `after` are the two "images" of one database row.
+ *
+ * An insert has no old row and a delete may have no new row, so the sampled records may never show one image. That
+ * image is then given the other image's fields, marked as "implied". So a view that hides only `after.email` is found
+ * to deliver `before.email`, even if the sample has only inserts.
  */
 import { type ChangeFeed, DEBEZIUM, feedOf, GOLDENGATE_DELETE } from '../../../core/record/change-feeds.js';
 import type { Content, Image, Member } from './field-tree.js';
 
-/** Beside one of these, Debezium's images may be left out instead of being null. */
+/** The operation fields, `op` and `op_type`. An object with one is a change event even if it omits an image. */
 const OPERATIONS: readonly string[] = [DEBEZIUM.updateMark, GOLDENGATE_DELETE].flatMap(({ path }) => path);
 
-/** What MongoDB's `updateDescription` has where it isn't null. */
+/** The fields of MongoDB's `updateDescription`, assumed for events in which it is null. */
 const UPDATE_DESCRIPTION: Content = {
   isImplied: true,
   members: () =>
@@ -19,7 +23,10 @@ const UPDATE_DESCRIPTION: Content = {
     })),
 };
 
-/** Only for a record's members. A schema's would never end if a type contains itself. */
+/**
+ * Returns the CDC format (Debezium, Canal, …) of an object with these members, if any. Pass only the members of a
+ * record: with those of a recursive schema, the search would never end.
+ */
 export function feedIn(members: readonly Member[]): ChangeFeed | undefined {
   const has = (among: readonly Member[], [first, ...rest]: readonly string[]): boolean => {
     const member = among.find(({ name }) => name === first);
@@ -29,8 +36,9 @@ export function feedIn(members: readonly Member[]): ChangeFeed | undefined {
 }
 
 /**
- * Takes the members of one object or type. If they are a change event, this marks its images, and an image that is null
- * or incomplete gets the fields of the other as implied ones. It also marks the feed's metadata.
+ * Takes the members of one object or schema type, and returns them unchanged unless they form a change event. In an
+ * event, it marks the two images and the connector's metadata, such as the fields of `source`. An image that is null or
+ * incomplete gets the other image's fields as implied fields.
  */
 export function withImages(members: readonly Member[], feed: ChangeFeed = DEBEZIUM): readonly Member[] {
   if (feed.row === undefined || feed.oldRow === undefined) return withImages(members);
@@ -39,7 +47,7 @@ export function withImages(members: readonly Member[], feed: ChangeFeed = DEBEZI
   const [before, after] = [named(names.before), named(names.after)];
   const row = [after, before].find(isRow);
   if (row === undefined || (feed === DEBEZIUM && !(before && after) && !OPERATIONS.some(named))) return members;
-  // The rows of a list have the same columns.
+  // Canal's images are lists of rows. All rows have the same columns, so the first row is enough.
   const shown = feed.hasRowLists ? row.contents.slice(0, 1) : row.contents;
   const implied = shown.map((content) => ({ ...content, isImplied: true }));
   const extent = feed.oldRows?.extent;
@@ -59,7 +67,7 @@ export function withImages(members: readonly Member[], feed: ChangeFeed = DEBEZI
   return [imageOf('before', before), imageOf('after', after), ...others.map(marked)];
 }
 
-/** An update of MongoDB repeats each changed field in `updatedFields`, so any field of the row may come there. */
+/** A MongoDB update repeats each changed field in `updatedFields`, so any field of the row may appear there. */
 function asChanges(description: Member, row: readonly Content[]): Member {
   const contents = description.contents.map((content) => (content.isEmpty ? UPDATE_DESCRIPTION : content));
   return withEachMember({ ...description, contents, image: 'changes' }, (member) =>
@@ -67,9 +75,12 @@ function asChanges(description: Member, row: readonly Content[]): Member {
   );
 }
 
-/** A statement has the row's values in it. An event with Debezium's images is Debezium's only if it names a connector. */
+/**
+ * Marks the members of a block such as `source` as metadata, except an SQL statement, which contains row values. Other
+ * tools write `before` and `after` too, so Debezium's blocks are only marked if `source.connector` exists.
+ */
 function asMetadata(block: Member, feed: ChangeFeed, source: Member | undefined): Member {
-  // Not asked before it is needed, because `source` may have the event's own type.
+  // Look into `source` lazily: in a schema it may have the event's own type, which would recurse without end.
   let isKnown = feed === DEBEZIUM ? undefined : true;
   return withEachMember(block, (member) => {
     isKnown ??= source?.contents.some(({ members }) => members?.().some(({ name }) => name === 'connector'));

@@ -1,8 +1,10 @@
 /**
- * Says whether a table's filter can judge the rows of a trial (docs/guides/copy-part-of-a-table.md). If it can't judge
- * the newest, the copy freezes. If it can't judge older ones, a rebuild is wrong until there is a new snapshot.
+ * Checks that the filter of an `as_table` view can evaluate the rows sampled by a trial, a dry run of the view
+ * (docs/guides/copy-part-of-a-table.md). A filter can't if a tested column was added, renamed or given another type. If
+ * that affects the newest rows, the readers' copy of the table freezes. If it affects older rows, a copy that is
+ * rebuilt from the topic is wrong until the connector takes a new snapshot.
  *
- * A trial meets its records in no order, so it notes only the latest of each sort. It keeps no value of a row.
+ * Records arrive in no order, so only the position of the latest row of each `Sort` is kept, and no value of a row.
  */
 import type { AvroType } from '../../../engine/codec/avro/schema.js';
 import type { WriterSchema } from '../../../engine/codec/codecs.js';
@@ -28,15 +30,17 @@ import { listedText } from '../../../engine/scan/plan/field-lists.js';
 import { NOTED_MAX } from './effects.js';
 
 /**
- * - `changed`: the filter can't judge the row.
- * - `passed`: it matches, and lacks a column that the filter tests with `!has()`.
- * - `unsure`: its old row may be one of two.
- * - `whole`: it gives no doubt. A `snapshot` is such a row too.
- * - `unmarked`: it has tested columns, but nothing shows that it is a row. A `document` lacks some of them.
+ * The categories of sampled rows:
+ * - `changed`: the filter can't evaluate the row, because a tested column is missing or has another type.
+ * - `passed`: the row matches, and lacks a column that the filter tests with `!has()`.
+ * - `unsure`: the old row has NULL in a tested column, and the view can't tell whether that is the real value.
+ * - `whole`: the filter evaluates the row without doubt. A `snapshot` row is a whole row with `op` "r".
+ * - `unmarked`: the record has tested columns, but nothing shows that it is a database row.
+ * - `document`: like `unmarked`, but the record lacks a tested column.
  */
 type Sort = 'changed' | 'passed' | 'unsure' | 'whole' | 'snapshot' | 'unmarked' | 'document';
 
-/** The place in time of the latest row of each sort, and the columns that made rows so. */
+/** For each category: the latest row's position (timestamp, then offset), and the columns that put rows there. */
 type TableSample = Partial<Record<Sort, { latest: bigint; readonly columns: Set<string> }>>;
 
 export interface ColumnSample {
@@ -59,10 +63,10 @@ export interface JudgedRow {
 
 const NEW_SNAPSHOT = 'So a rebuild needs a new snapshot ("Rebuild the copy" in docs/guides/copy-part-of-a-table.md).';
 
-/** A default is a part of a schema, which has been read already. */
+/** Decoding a column's default needs no size limit: it is part of a schema that has already been read. */
 const NO_LIMITS = { maxPayloadBytes: Infinity, maxDepth: 64 };
 
-/** Returns the function that notes each record of a trial. */
+/** Returns a function that adds one sampled record to a `ColumnSample`. */
 export function columnNoter(
   { root, asTable }: LoweredFilter,
   schemas: SchemaFinder<WriterSchema>,
@@ -120,7 +124,7 @@ export function columnFindings({ tables, defaults, infiniteDates }: ColumnSample
   const hasWhole = [...tables.values()].some(({ whole }) => whole);
   for (const { changed, passed, unsure, whole, snapshot, unmarked, document } of tables.values()) {
     const usual = [...(unmarked?.columns ?? [])].filter((column) => document?.columns.has(column) !== true);
-    // Once the newest record is marked, the advice has been followed.
+    // No note if a newer record is marked as a database row: the producer has then followed the note's advice.
     if (usual.length > 0 && unmarked!.latest >= (whole?.latest ?? -1n))
       findings.push(unmarkedNote(listed({ columns: new Set(usual) })));
     const isAfter = (one: TableSample[Sort], other: TableSample[Sort]): boolean => one!.latest > (other?.latest ?? -1n);
@@ -149,7 +153,7 @@ export function columnFindings({ tables, defaults, infiniteDates }: ColumnSample
   return [...new Map(findings.map((one) => [one.hint, one])).values()];
 }
 
-/** It is only a note, because a column of integers may have the same number. */
+/** A note and not a mistake, because the column may be a plain integer that happens to have this value. */
 function infiniteDateNote(column: string): Finding {
   const hint =
     `A row has a negative number in \`${column}\` that Debezium writes for PostgreSQL's date \`infinity\`. A ` +
@@ -167,7 +171,7 @@ function unmarkedNote(columns: string): Finding {
   return note('unmarked_rows', hint);
 }
 
-/** They are only notes, because a snapshot may lie between these rows and the newest. */
+/** For a sample of the topic's oldest rows. These are only notes, because a snapshot may have followed the rows. */
 export function oldestRowNotes({ tables }: ColumnSample, isPrivate: boolean): Finding[] {
   const columns = [...tables.values()].flatMap(({ changed, passed }) => [
     ...(changed?.columns ?? []),
@@ -187,7 +191,7 @@ function listed({ columns }: { readonly columns: ReadonlySet<string> }): string 
   return [...columns].map((name) => `\`${name}\``).join(' or ');
 }
 
-/** The filter names only the new row. */
+/** Returns the column's name alone, because the filter names only the new row but is also run on the old row. */
 function nameOf(column: Path): string {
   return listedText('payload', column.slice(-1).map(String));
 }
@@ -203,7 +207,7 @@ function mayMeet({ test }: Condition, value: Value, regex: RegexEngine): boolean
   return typeof judgement === 'object' && judgement.truth === (leaf === test ? MATCH : NO_MATCH);
 }
 
-/** From the schema in the envelope of Connect's JSON. */
+/** Returns the column's default from the `schema` of a Kafka Connect JSON envelope. */
 function connectDefault(value: Value, column: Path): Value | undefined {
   const field = column.slice(1).reduce<Value | undefined>(
     (struct, name) => {

@@ -11,7 +11,7 @@ import { note } from '../../../api/findings.js';
 import { type Field, pathText } from './field-tree.js';
 import { type Needs, needsBy } from './schema-needs.js';
 
-/** The fields that one finding names. Its advice is the same for the others. */
+/** The most fields that one finding names. It only counts the rest, for which the advice is the same. */
 const NAMED_MAX = 16;
 
 const NO_VALIDATION =
@@ -66,7 +66,7 @@ export function consumerFindings(schema: RegistrySchema, fields: readonly Field[
 
 function findingsOf(all: readonly NeedingField[], isAvro: boolean, { onRule, onLostRef }: Advice): Finding[] {
   const findings: Finding[] = [];
-  /** `why` returns nothing for a field that isn't meant, and else true or the words for behind its path. */
+  /** `why` is falsy for an unaffected field. Otherwise it returns true, or a detail to print after the path. */
   const add = (
     reason: CodeOf<'note'>,
     why: (one: Needs) => string | boolean | undefined,

@@ -1,7 +1,9 @@
 /**
- * Compares the fields of a record before and after it is rewritten. A schema stands for both.
+ * Compares a record's fields before and after a view applies `keep`, `hide` and `hash`, to find hidden data that still
+ * shows in another field. For a schema, the same fields are passed as both `before` and `after`.
  *
- * Invariant: what is noted has no value. It names nothing inside a hidden field, because a map's keys are data too.
+ * Invariant: the results contain no value of a record. They name nothing inside a hidden field, because a map's keys
+ * are data too.
  */
 import { LISTED_PATH_LENGTH_MAX } from '../../../core/limits/rewrite-limits.js';
 import type { NamedFault } from '../../../core/record/fault-advice.js';
@@ -10,15 +12,15 @@ import { listedText, type RecordPath } from '../../../engine/scan/plan/field-lis
 import { isKeyHeader } from './feed-sample.js';
 import { type Field, type FieldPlace, hidesEveryMember, isAt, isHidden, lastNameOf, pathText } from './field-tree.js';
 
-/** A delivered field that gives a hidden or hashed one away. */
+/** A delivered field that gives a hidden or hashed field away, by having the same name or containing its text. */
 export interface Twin {
   readonly hidden: string;
   readonly by: 'name' | 'text';
-  /** False if it may well be meant, as when `keep` lists it. */
+  /** False if delivering the field may well be intended, as when `keep` lists it. */
   readonly isLikelyLeak: boolean;
-  /** True if the record only implies the field, as one with a null `before` does. */
+  /** True if the field is only inferred, as `before.email` is from `after.email` when `before` is null. */
   readonly isImplied: boolean;
-  /** The list that would suit it. */
+  /** The list to which the view's owner should add the field. */
   readonly list: 'hide' | 'hash';
 }
 
@@ -26,24 +28,24 @@ export interface Twin {
 export interface Effects {
   records: number;
   hasKeys: boolean;
-  /** The strings that `**` has emptied. */
+  /** How many strings were replaced by "" because they aren't JSON but may hold a field that a `**` path names. */
   emptied: number;
   /** By the path of the delivered field. */
   readonly twins: Map<string, Twin>;
-  /** The hidden fields that aren't null. */
+  /** The hidden fields that can't be null, and so are delivered with a value such as 0 or "". */
   readonly filled: Set<string>;
   /** The records that can't be rewritten, by reason, with the first of them. */
   readonly faults: Map<string, { readonly first: NamedFault; readonly stops: boolean; records: number }>;
 }
 
-/** The paths of each kind that are noted. They travel with every slice, and nobody reads more. */
+/** The most paths kept of each kind. They are copied between threads for every time slice, and nobody reads more. */
 export const NOTED_MAX = 64;
 
-/** Shorter texts are equal, or part of another, by chance. */
+/** Shorter strings aren't compared, because they often equal another string, or occur inside one, by chance. */
 const EQUAL_LENGTH_MIN = 3;
 const CONTAINED_LENGTH_MIN = 6;
 
-/** So many texts of a record are sought inside others, each with a pass over all that is delivered. */
+/** The most hidden strings to search for in one record. Each search scans all of the delivered text. */
 const SOUGHT_TEXTS_MAX = 128;
 
 export function noEffects(): Effects {
@@ -59,7 +61,7 @@ export function noteEffects(
   const hidden = before.filter(isHidden);
   const delivered = [...after, ...before.filter((field) => field.isImplied && !isHidden(field))];
   const texts = new HiddenTexts(hidden, delivered);
-  // What is hidden can make the values of a map unlike each other, so only the stored record tells its keys.
+  // Find map keys in the stored record. A JSON map is recognized by its similar values, and hiding can change those.
   const keyed = new Map(
     before.flatMap((field) => (field.keySteps.length > 0 ? [[placeKey(field), field.keySteps]] : [])),
   );
@@ -74,7 +76,7 @@ export function noteEffects(
   };
   const note = (field: Field, source: Field | RecordPath, by: Twin['by'], isLikelyLeak: boolean): void => {
     const list = 'list' in source && source.list === 'hash' && mayBeHashed(field) ? 'hash' : 'hide';
-    // `source.name` is no copy of the column `name`.
+    // A match between connector metadata and a column is chance: `source.name` is no copy of the column `name`.
     const isChance = field.isMetadata === true && ('list' in source || !source.isMetadata);
     noteTwin(effects.twins, written(field), {
       hidden: 'list' in source ? listedText(source.part, source.steps) : written(source),
@@ -116,7 +118,7 @@ export function noteEffects(
   }
 }
 
-/** A likely leak takes the place of another twin, and has room of its own. */
+/** Adds a twin. A likely leak replaces a harmless twin at the same path, and has NOTED_MAX extra places. */
 export function noteTwin(twins: Effects['twins'], path: string, twin: Twin): void {
   const known = twins.get(path);
   const hasRoom = twins.size < (twin.isLikelyLeak ? 2 * NOTED_MAX : NOTED_MAX);
@@ -126,7 +128,7 @@ export function noteTwin(twins: Effects['twins'], path: string, twin: Twin): voi
 /** The hidden texts of one record. Each method returns the hidden field that has such a text. */
 class HiddenTexts {
   private readonly sources = new Map<string, Field>();
-  /** Those that are somewhere in what is delivered. Mostly there are none. */
+  /** The hidden texts that occur somewhere in the delivered names or values. Usually there are none. */
   private readonly contained: readonly string[];
 
   constructor(all: readonly Field[], after: readonly Field[]) {
@@ -158,9 +160,10 @@ class HiddenTexts {
 }
 
 /**
- * Who hides all of `before` or of an update's changes hides no column, so `after` and the key rightly repeat them. And
- * all of `source` has texts such as "public" or "false", which a row has by chance. A row's other key shares
- * columns with its present one.
+ * True for a hidden field whose text may appear elsewhere in the record without being a leak:
+ * - Hiding all of `before`, or of an update's changes, hides no column, so `after` and the key rightly repeat them.
+ * - A `source` that is hidden whole has strings such as "public" or "false", which a row can have by chance.
+ * - When a row's key changes, a header has its other key, which shares columns with the record's key.
  */
 function mayBeRepeated(field: Field): boolean {
   if (isKeyHeader(field) || isInEmptiedRow(field.within ?? field)) return true;
@@ -168,7 +171,7 @@ function mayBeRepeated(field: Field): boolean {
   return image === 'before' || image === 'changes' || (field.isMetadata === true && field.within !== undefined);
 }
 
-/** True for a column of `before` under `before.*`. */
+/** True for a column of `before` if `hide` lists `before.*`. */
 function isInEmptiedRow({ outer }: Field): boolean {
   return outer?.image === 'before' && hidesEveryMember(outer.rule);
 }

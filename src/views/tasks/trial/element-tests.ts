@@ -1,9 +1,10 @@
 /**
- * Finds a private view that tests some elements of a list of objects, as `rows.exists(r, r.org == "acme")` and
- * `rows[0].org == "acme"` do (docs/contract/filter-check.md "Lists"). Its readers get the other elements too.
+ * Warns of a private view whose filter tests only some elements of a list of objects, as
+ * `rows.exists(r, r.org == "acme")` and `rows[0].org == "acme"` do (docs/contract/filter-check.md "Lists"). A matching
+ * record is delivered with the whole list, so readers get the other elements too.
  *
- * That is right for an order with its items, or a trade with its parties. So it is a mistake only if the elements are a
- * change feed's rows, and no other condition can name their owner.
+ * That is right for an order with its items, or a trade with its parties. So the finding is a mistake only if the
+ * elements are database rows in a change event, and no other condition could limit the record to one owner.
  */
 import { pathKey } from '../../../core/record/path.js';
 import { MATCH, NO_MATCH } from '../../../core/record/truth.js';
@@ -28,10 +29,10 @@ interface ElementTest extends Test {
 
 const { fieldText } = EXPRESSIONS.writing!;
 
-/** Beside Canal's rows, these tell which kind of change a record has, and not whose. A `table` may be one tenant's. */
+/** Canal's fields that tell the kind of change, not its owner. `table` isn't one: a table may belong to one tenant. */
 const OF_KIND: readonly unknown[] = ['type', 'isDdl'];
 
-/** `rule` is that of the payload, and `rows` is where a change feed has a list of rows. */
+/** `rule` is the payload's keep/hide/hash rule. `rows` is the path of a change event's list of rows, if it has one. */
 export function elementFindings(root: Predicate, rule: FieldRule, rows: Steps | undefined): Finding[] {
   const partial = partialTests(root);
   return Array.from(new Map(partial.map(({ list }) => [pathKey(list), list]))).flatMap(([key, list]) => {
@@ -53,7 +54,7 @@ export function elementFindings(root: Predicate, rule: FieldRule, rows: Steps | 
   });
 }
 
-/** Leaves out the fields that the filter also requires something of in every element. */
+/** Returns the tests of only some elements, unless a required `all(…)` tests the same field in every element. */
 function partialTests(root: Predicate): ElementTest[] {
   const tests = testsOf(root).flatMap(elementTestsIn);
   const placeOf = ({ list, member }: ElementTest): string => JSON.stringify([list, member]);
@@ -97,7 +98,10 @@ function agreementOf(list: Steps, tests: readonly ElementTest[]): string {
   return `${fieldText(list)}.all(${variable}, ${[...new Set(equalities)].join(' && ')})`;
 }
 
-/** True for `a == 1` and `a in [1, 2]`, and for `a >= ""`, which stands for any tenant (`ofAnyTenant`). */
+/**
+ * True for `a == 1` and `a in [1, 2]`. Also true for `a >= ""`, which replaces `a == "acme"` when one tenant's filter
+ * is checked for all tenants (`ofAnyTenant`).
+ */
 function namesValue({ leaf, wanted }: Test): boolean {
   const names = (op: string, operand: object | undefined): boolean =>
     op === 'eq' ||

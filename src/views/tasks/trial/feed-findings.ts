@@ -1,7 +1,9 @@
 /**
- * Says what a view means for readers that keep a table (docs/guides/copy-part-of-a-table.md).
+ * Gives advice for consumers that maintain a table from a view of a change feed or a topic with tombstones
+ * (docs/guides/copy-part-of-a-table.md). For example, a plain filter drops the update that makes a row stop matching,
+ * so the consumer keeps a stale row.
  *
- * Invariant: a view without `as_table` gets only notes here, because its readers may want events and keep no table.
+ * Invariant: a view without `as_table` gets only notes here, never mistakes, because its readers may keep no table.
  */
 import type { TableForm } from '../../../core/options/filter-options.js';
 import { type Connector, CONNECTORS, DEBEZIUM } from '../../../core/record/change-feeds.js';
@@ -24,7 +26,7 @@ export interface FeedView {
   readonly filter: LoweredFilter;
   readonly rules: RecordRules;
   readonly isPrivate: boolean;
-  /** True if the feed's deletes have their row, and the filter doesn't rule them out. */
+  /** True if the feed's deletes carry the row where other events do, and the filter doesn't exclude deletes. */
   readonly mayMatchDelete: boolean;
   /** True if a hint says to read the payload with `json(payload)`, as for an outbox. */
   readonly needsWholePayload: boolean;
@@ -64,7 +66,7 @@ function oldRowNote({ connector }: FeedSample): Finding {
   return note('replica_identity', sentences.filter(Boolean).join(' '));
 }
 
-/** Says what makes old rows whole. Without a connector, it does so for each database with tables. */
+/** Names the setting that makes the database log whole old rows. With no known connector, covers each SQL database. */
 function settingsOf(connector: Connector | undefined): string {
   const meant = connector ? [connector] : [...CONNECTORS.values()].filter(({ hasDocuments }) => !hasDocuments);
   return meant.flatMap(({ name, oldRows: { setting } }) => (setting ? `${name} needs ${setting}.` : [])).join(' ');
@@ -94,7 +96,7 @@ function offerFor(feed: FeedSample, { filter, isPrivate, mayMatchDelete, needsWh
   return `${offer('debezium')}, and test only \`${listedText('payload', [...event, DEBEZIUM.row])}\` and the key.`;
 }
 
-/** Returns where the events are, if the form `debezium` takes them. */
+/** Returns the event's path in the payload, or undefined if `as_table = "debezium"` can't handle these events. */
 function envelopeOf({ kind, event, connector }: FeedSample): FeedSample['event'] {
   return kind?.name === DEBEZIUM.name && !connector?.hasDocuments ? event : undefined;
 }
@@ -103,7 +105,10 @@ function noDeletes({ deleteMarks: [mark] }: FeedSample): string {
   return `add \`&& ${EXPRESSIONS.writing!.fieldText(mark!.path)} != ${JSON.stringify(mark!.value)}\` to the whole filter`;
 }
 
-/** A row never changes its key, its partition or its table, and a test such as `op == "d"` chooses events. */
+/**
+ * True if the filter tests something that an update of a row can change. A row's key, partition and table never change,
+ * and a test such as `op == "d"` selects events, not rows.
+ */
 function choosesRows(root: Predicate, { kind, event = [], deleteMarks }: FeedSample): boolean {
   const isBesideRows = (name: unknown): boolean =>
     kind?.row !== undefined && name !== undefined && name !== kind.row && name !== kind.oldRow;
@@ -117,7 +122,7 @@ function choosesRows(root: Predicate, { kind, event = [], deleteMarks }: FeedSam
   );
 }
 
-/** Any statement in the sample will do, because the next may have a value that readers must not see. */
+/** Warns whatever the sampled SQL statement contains, because the next may have a value that readers must not see. */
 function statementNotes({ statement }: FeedSample, { rules, isPrivate }: FeedView): Finding[] {
   if (statement === undefined || !(isPrivate || rules.payload.action === 'enter')) return [];
   if (['hide', 'hash'].includes(statement.reduce(ruleBelow, rules.payload).action)) return [];
@@ -145,7 +150,7 @@ function incompleteEventNotes(feed: FeedSample, rule: FieldRule): Finding[] {
   });
 }
 
-/** A key change is rare, so the sample needs none. */
+/** Warns even if no sampled record changes a row's key, because such changes are rare. */
 function keyHeaderNotes({ isDebezium }: FeedSample, headers: FieldRule): Finding[] {
   if (!isDebezium || KEY_HEADERS.every((name) => ruleBelow(headers, name).action === 'hide')) return [];
   const paths = KEY_HEADERS.map((name) => `\`${listedText('headers', [name])}\``).join(' and ');
@@ -196,7 +201,7 @@ function upsertFindings(feed: FeedSample, { mayMatchDelete }: FeedView): Finding
   return findings;
 }
 
-/** Other producers may write keys later, or for other records than the sampled ones, so their view may be right. */
+/** A mistake only for a format that never has keys. Other producers may write keys later, or outside the sample. */
 function missingKeysFinding({ keyless, hasKeys, kind }: FeedSample): Finding {
   const fact = `\`upsert\` leaves out records without a key, such as ${keyless} recent ones.`;
   if (hasKeys) return note('keys_missing', fact);

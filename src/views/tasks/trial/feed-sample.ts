@@ -1,4 +1,7 @@
-/** Notes what a trial's records and schema say about their topic as a change feed. It keeps no value of a row. */
+/**
+ * Collects what sampled records and the schema show about a topic as a change data capture feed: its format, its
+ * connector, and how it writes deletes. `feed-findings.ts` turns that into advice. No value of a row is kept.
+ */
 import {
   type ChangeFeed,
   type Connector,
@@ -22,23 +25,23 @@ import {
 } from '../../../core/record/verdict.js';
 import type { Field } from './field-tree.js';
 
-/** A delete's mark, with its path in the payload. */
+/** A field and value that mark an event as a delete, such as `__deleted` = "true". The path starts at the payload. */
 export interface PlacedMark {
   readonly path: readonly string[];
   readonly value: Mark['values'][number];
 }
 
 export interface FeedSample {
-  /** A copy of the feed's row in the table, since it travels between threads. Unset if no event was seen. */
+  /** A copy of an entry of CHANGE_FEEDS, as it is sent between threads. Unset if no change event was seen. */
   kind?: ChangeFeed;
-  /** Where its event is in the payload: at its top, or in Connect's envelope. */
+  /** The path of the event in the payload: empty, or `payload` in Kafka Connect's envelope. */
   event?: readonly string[];
-  /** The marks that its events have, if its deletes have their row. */
+  /** The delete marks seen. Only for formats whose deletes carry the row where other events do. */
   deleteMarks: readonly PlacedMark[];
   /** Also true for flattened rows, which keep Debezium's headers. */
   isDebezium: boolean;
   connector?: Connector | undefined;
-  /** True if a record names a connector that isn't in the table. */
+  /** True if a record names a connector that isn't in CONNECTORS. */
   isUnverified?: boolean;
   /** Where a record has an SQL statement. */
   statement?: readonly string[] | undefined;
@@ -73,7 +76,7 @@ export function emptyFeedSample(): FeedSample {
   };
 }
 
-/** Other reasons are the filter's own, which the preview before the trial reports. */
+/** Counts only the faults of `as_table`. The filter's own faults are reported by the preview that runs earlier. */
 export function noteTableFault({ faults }: FeedSample, reason: Reason): void {
   if (reason !== NO_OLD_ROW && reason !== NOT_CHANGE_EVENT && reason !== UNAVAILABLE_VALUE) return;
   faults.set(REASON_NAMES[reason], (faults.get(REASON_NAMES[reason]) ?? 0) + 1);
@@ -111,14 +114,14 @@ export function noteFeed(feed: FeedSample, fields: readonly Field[], isMatch = f
   if ((isDelete || has(DEBEZIUM.updateMark)) && !at([DEBEZIUM.oldRow])?.isFilled) feed.withoutOldRow += 1;
 }
 
-/** A mark may be a text or a boolean. */
+/** Picks the form of the mark's value that fits the field's type: the string "true" or the boolean true. */
 function placed({ values }: Mark, field: Field | undefined): PlacedMark[] {
   if (field === undefined) return [];
   const isText = field.contents.some(({ text, mayBeText }) => text !== undefined || mayBeText);
   return [{ path: field.steps, value: values.at(isText ? 0 : -1)! }];
 }
 
-/** A delete's new row is implied by its old one. */
+/** Implied fields count too, because a delete's null `after` is given the fields of its `before`. */
 function isOfOldRow({ image, isImplied, outer }: Field): boolean {
   return image === 'before' || isImplied || (outer !== undefined && isOfOldRow(outer));
 }

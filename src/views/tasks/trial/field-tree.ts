@@ -1,6 +1,7 @@
 /**
- * Shows a record and a schema in one form, as the paths of `keep`, `hide` and `hash` see them: a list stands for its
- * elements, and a union for its branches. So each check of a trial is written once.
+ * One tree form for the fields of a record and of a schema, so that each check of a trial (a dry run of a view) is
+ * written once. The tree follows the paths of `keep`, `hide` and `hash`, in which lists and unions add no step:
+ * `items.note` is the `note` of every element of `items`.
  */
 import type { EncryptedFields } from '../../../engine/codec/schema-source.js';
 import type { FieldRule, RecordPart, RecordRules } from '../../../engine/rewrite/field-rule.js';
@@ -8,7 +9,7 @@ import { EVERY_KEY, inLowerCase, isName, type Step, stretched } from '../../../e
 import { withinWork } from '../../../engine/rewrite/work.js';
 import { listedText } from '../../../engine/scan/plan/field-lists.js';
 
-/** Of bytes: `fixedUuid` is Avro's, and `uuidSized` are any other 16 bytes or a type that calls its bytes a UUID. */
+/** `fixedUuid` is Avro's `fixed` UUID. `uuidSized` is any other 16 bytes, or bytes that their type calls a UUID. */
 export type BinaryForm = 'fixedUuid' | 'uuidSized' | 'otherBytes';
 
 /** The encrypted fields of each part that has some. */
@@ -17,7 +18,7 @@ export type EncryptedParts = { readonly [Part in RecordPart]?: EncryptedFields |
 /** The row of a change event before the change or after it, or the fields that an update changed. */
 export type Image = 'before' | 'after' | 'changes';
 
-/** A value or a type. */
+/** What a field holds: a value if the tree is built from a record, or a type if it is built from a schema. */
 export interface Content {
   readonly members?: () => readonly Member[];
   /** Of a value: a text, bytes or an integer, as a text. */
@@ -26,9 +27,9 @@ export interface Content {
   readonly isEmpty?: boolean;
   /** True if the record has null here, but shows what belongs there, as `after` does for `before`. */
   readonly isImplied?: boolean;
-  /** Of bytes. */
+  /** Set only for bytes. */
   readonly binary?: BinaryForm | undefined;
-  /** Of a type that may contain itself. */
+  /** Identifies a schema type, so that a walk can detect recursion. */
   readonly identity?: unknown;
   /** Of a type: true if its values can have members that it doesn't name, as maps and JSON texts do. */
   readonly isOpen?: boolean;
@@ -42,18 +43,18 @@ export interface Member {
   readonly name: string;
   readonly aliases?: readonly string[];
   readonly contents: readonly Content[];
-  /** True if it isn't null: in a record as it stands, and in a schema even when it is hidden. */
+  /** In a record: true if the value isn't null. In a schema: true if the field can't be null, even when hidden. */
   readonly isFilled: boolean;
   /** In a schema: whether a filter can see null here, if that isn't the opposite of `isFilled`. */
   readonly isNullable?: boolean | undefined;
   /** True if its name is a map's key, and so is data. In a schema, one member with the empty name stands for all. */
   readonly isKey?: boolean;
-  /** Of Protobuf: its number and type, which stay when it gets a new name. */
+  /** A Protobuf field's number and type, which stay the same when the field is renamed. */
   readonly slot?: string;
   readonly image?: Image | undefined;
-  /** True for an implied old row, and for its fields, if the feed has none by default. */
+  /** True for an inferred old row and its fields, if the change feed sends no old rows by default. */
   readonly mayNeverCome?: boolean | undefined;
-  /** True if a connector wrote it about a change event, as it does `source.name`. It holds nothing of the row. */
+  /** True for a connector's metadata in a change event, such as `source.name`, which holds no data of the row. */
   readonly isMetadata?: boolean | undefined;
 }
 
@@ -77,7 +78,7 @@ export interface Field
   readonly rule: FieldRule;
   /** The field that it is a member of. A whole part has none. */
   readonly outer?: Field;
-  /** Set if it only shares the fate of a field around it, which is kept, hidden or hashed whole. */
+  /** The enclosing field that is kept, hidden or hashed as a whole, if any. This field then has that field's rule. */
   readonly within?: Field | undefined;
   /** The identities of the types around it. */
   readonly above: readonly unknown[];
@@ -89,13 +90,13 @@ export interface FoundFields {
   readonly isCut: boolean;
 }
 
-/** The fields of one record or schema that are looked at. That takes a few ms. */
+/** The most fields that are examined in one record or schema. That many take a few ms. */
 export const FIELDS_MAX = 10_000;
 
-/** JSON in a text in JSON has no limit of its own, and each level copies the path. */
+/** Limits the depth, because JSON can nest without end inside JSON strings, and each level copies the path. */
 export const ENTERED_DEPTH_MAX = 128;
 
-/** Each field below a name repeats it in its path. With FIELDS_MAX of them, this many characters make 40 MB. */
+/** The longest path to descend into, in characters. Each field below repeats it: FIELDS_MAX of them make 40 MB. */
 export const ENTERED_PATH_LENGTH_MAX = 4096;
 
 const PARTS: readonly RecordPart[] = ['key', 'headers', 'payload'];
@@ -116,7 +117,7 @@ export function fieldsOf(tree: FieldTree, rules: RecordRules, withImplied: boole
   return { fields, isCut: isWhole !== true };
 }
 
-/** Returns false if it has left some out. */
+/** Appends all nested fields to `fields`. Returns false if a limit left some out. */
 function addMembers(fields: Field[], withImplied: boolean): boolean {
   let isWhole = true;
   for (const field of fields) {
@@ -170,7 +171,7 @@ export function isHidden({ rule: { action } }: Field): boolean {
   return action === 'hide' || action === 'hash';
 }
 
-/** True for a value that is hidden whole, or of which `hide` lists `*`. */
+/** True for a value that is hidden whole, or whose members are all hidden by a path such as `before.*`. */
 export function hidesEveryMember(rule: FieldRule): boolean {
   if (rule.action !== 'enter') return rule.action === 'hide';
   return rule.unnamed.action === 'hide' && rule.unnamed.path !== '';

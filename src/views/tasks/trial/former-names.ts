@@ -1,8 +1,10 @@
 /**
- * Finds the listed fields that have another name in another version of the schema. Paths name the writer's fields, so
- * records of that version would deliver them. Avro tells a new name by an alias, and Protobuf by the field's number.
+ * Finds fields in a view's `keep`, `hide` and `hash` lists that have another name in another version of the schema. A
+ * path matches the names in the schema that a record was written with. So if `mail` was renamed to `email`, hiding only
+ * `email` may still deliver `mail` from old records. A rename shows as an alias in Avro, and as the same field number
+ * in Protobuf.
  *
- * All versions are merged into one outline, which is about as large as one of them, and only as deep as the paths go.
+ * All versions are merged into one tree (`Outline`), about as large as one version and only as deep as the paths go.
  */
 import { compileSchema, messagesOf, type WriterSchema } from '../../../engine/codec/codecs.js';
 import { Refusal } from '../../../core/error-codes.js';
@@ -14,7 +16,7 @@ import type { SubjectSchemas } from '../../../engine/scan/plan/subject-schemas.j
 import { type Content, FIELDS_MAX } from './field-tree.js';
 import { schemaContents } from './schema-tree.js';
 
-/** A field as some versions declare it. */
+/** A field in the merged tree, as one or more schema versions declare it. */
 interface Outline {
   readonly name: string;
   readonly aliases: readonly string[];
@@ -22,22 +24,22 @@ interface Outline {
   readonly isKey: boolean;
   /** True if it may hold JSON in a text. */
   isText: boolean;
-  /** Has a bit for each version. */
+  /** A bit set of the schema versions that declare the field. */
   versions: bigint;
   readonly members: Map<string, Outline>;
 }
 
-/** What the versions say about a listed path that one of them has. */
+/** What the schema versions show about a listed path that at least one version has. */
 export interface PathHistory {
-  /** True if they have several names for it. */
+  /** True if the versions have different names for the field. */
   isRenamed: boolean;
-  /** Its other names that the lists let through. */
+  /** The field's other paths, which the view's lists neither hide nor hash. */
   readonly delivered: Set<string>;
 }
 
-/** It is plain data, because it travels with the slices of a trial. */
+/** The schema versions merged so far. Plain data, because it is copied between threads. */
 export interface Versions {
-  /** By the part, and for Protobuf by the message, because only within one does a number mean one field. */
+  /** One tree for each record part and Protobuf message, because field numbers are unique only within a message. */
   readonly roots: Map<string, Outline & { readonly part: RecordPart }>;
   /** The part, id and type of each schema that records have named. */
   readonly seen: Set<string>;
@@ -45,11 +47,14 @@ export interface Versions {
   fields: number;
   /** True if some versions or fields were left out. */
   isCut: boolean;
-  /** By the indexes of the paths. */
+  /** Keyed by the index of the listed path. */
   readonly histories: Map<number, PathHistory>;
 }
 
-/** Each message compiles the earlier versions again, and each schema compares all paths. Few samples have more. */
+/**
+ * Limits for cost: each root recompiles the earlier versions, and each schema seen compares all paths again. Few
+ * samples reach them.
+ */
 const ROOTS_MAX = 16;
 const SEEN_MAX = 128;
 
@@ -69,8 +74,8 @@ export class VersionComparer {
   }
 
   /**
-   * Takes a schema of the topic, which `name` tells from others. `find` is called only if it is new, and for Protobuf
-   * returns the message that is in use. The first of each message brings the versions of the `subject` with it.
+   * Merges in one schema of the topic, identified by `name`. `find` is called only for a new `name`, and for Protobuf
+   * must return the message in use. The first schema of each message also merges in all versions of `subject`.
    */
   add(part: RecordPart, name: string, find: () => WriterSchema | undefined, subject: SubjectSchemas): void {
     const { versions } = this;
@@ -100,7 +105,7 @@ export class VersionComparer {
     for (const { outline, contents: own, depth, above: outer } of queue) {
       outline.versions |= version;
       outline.isText ||= own.some(({ mayBeText, isOpen }) => mayBeText && isOpen);
-      // Where only `**` leads, a type inside itself has no new names.
+      // At depths that only `**` reaches, don't enter a recursive type again: it has no new names.
       const entered = own.filter(({ identity }) => depth < stepsMax || !outer.includes(identity));
       const above = [...outer, ...entered.flatMap(({ identity }) => identity ?? [])];
       for (const member of depth < depthMax ? entered.flatMap(({ members }) => members?.() ?? []) : []) {
@@ -129,7 +134,7 @@ export class VersionComparer {
         for (const { spellings } of steps.reduce(stepDown, [top])) {
           const texts = spellings.map((spelling) => listedText(part, spelling.steps));
           const isRenamed = new Set(texts).size > 1;
-          // Only records can tell what is inside a map or a text.
+          // A schema doesn't show whether a path exists inside a map or a JSON string. Only records do.
           if (!isRenamed && spellings.every(({ isGuessed }) => isGuessed)) continue;
           const history = histories.get(index) ?? { isRenamed, delivered: new Set() };
           histories.set(index, history);
@@ -142,9 +147,9 @@ export class VersionComparer {
   }
 }
 
-/** One way to a field. */
+/** One path to a field, with the names that some schema version uses. */
 interface Spelling {
-  /** Undefined inside a text. */
+  /** Undefined for a field inside a JSON string. */
   readonly outline: Outline | undefined;
   readonly steps: readonly Step[];
   readonly rule: FieldRule;
@@ -157,7 +162,7 @@ interface Candidate {
   readonly member: Outline;
 }
 
-/** One field in all its spellings. Paths share it, so a wide schema is gone through once, and not once for each. */
+/** One field with all its names. Listed paths share instances, so a wide schema is walked once, not once per path. */
 class SameField {
   readonly spellings: readonly Spelling[];
   private readonly known = new Map<string, SameField[]>();
@@ -165,7 +170,7 @@ class SameField {
   /** The groups by their names and aliases, in lower case. A map's values have the empty name. */
   private readonly byName = new Map<string, Set<Candidate[]>>();
 
-  /** `groups` are its members, if those aren't the ones that its spellings declare. */
+  /** Pass `groups` if the field's members aren't those that its spellings declare, as for `**`. */
   constructor(spellings: readonly Spelling[], groups?: Candidate[][]) {
     this.spellings = spellings;
     this.groups = groups && this.indexed(groups);
@@ -189,7 +194,7 @@ class SameField {
     return [...declared, inTexts].filter(({ length }) => length > 0).map((spellings) => new SameField(spellings));
   }
 
-  /** Returns one field that has the members of all levels. Each is spelt with `**`, and so is the advice for it. */
+  /** Returns one field with the members of all levels below. Their paths contain `**`, and so does the advice. */
   private atAnyDepth(): SameField {
     const spellings = this.spellings.map((one): Spelling => ({ ...one, steps: [...one.steps, ANY_DEPTH] }));
     const groups = groupsIn(spellings);
@@ -200,7 +205,7 @@ class SameField {
       }));
       groups.push(...groupsIn(inner));
     }
-    // A text may come at any level.
+    // A JSON string may occur at any level.
     return new SameField(
       spellings.map((one) => ({ ...one, outline: undefined })),
       groups,
@@ -217,8 +222,9 @@ class SameField {
 }
 
 /**
- * Returns the members that are one field, directly or through others. In Protobuf, two names that one version has side
- * by side are never that, because Connect's converter numbers all fields anew when a column is dropped.
+ * Groups the members that are the same field: linked, directly or through others, by a name, alias or field number. Two
+ * Protobuf names that occur together in one version are never grouped, because Connect's converter renumbers all fields
+ * when a column is dropped.
  */
 function groupsIn(spellings: readonly Spelling[]): Candidate[][] {
   const candidates = spellings.flatMap((outer) =>
@@ -246,7 +252,7 @@ function groupsIn(spellings: readonly Spelling[]): Candidate[][] {
   });
 }
 
-/** Without a `member`, the step leads into a text. */
+/** Without a `member`, the step leads into a JSON string. */
 function spellingBelow(outer: Spelling, step: Step, member: Outline | undefined): Spelling {
   const isDeclared = member !== undefined && !member.isKey;
   const name = isDeclared ? member.name : step;
@@ -268,12 +274,12 @@ function outlineOf(member: Pick<Outline, 'name'> & Partial<Pick<Outline, 'aliase
   return { name, aliases, slot, isKey, isText: false, versions: 0n, members: new Map() };
 }
 
-/** Without its package, which may change too. Avro's aliases don't depend on the record's name, so it has none. */
+/** The Protobuf message's name without its package, which may change. Empty for Avro, whose aliases don't need it. */
 function messageName(schema: WriterSchema): string {
   return schema.family === 'avro' ? '' : schema.root.name.split('.').at(-1)!;
 }
 
-/** Returns the subject's versions of this type. In files with one message, that may have been renamed as well. */
+/** Returns the subject's versions of this type. If both files have only one message, its name may differ. */
 function versionsLike(schema: WriterSchema, { schema: latest, earlier }: SubjectSchemas): WriterSchema[] {
   const isAlone = (one: WriterSchema): boolean => one.family === 'avro' || one.messages.length === 1;
   return [latest, ...(earlier?.schemas ?? [])].flatMap((version) => {

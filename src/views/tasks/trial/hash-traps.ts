@@ -1,8 +1,10 @@
 /**
- * Finds the hashes that no join would match, and the encrypted fields that a consumer couldn't decrypt
- * (docs/contract/filter-check.md "Hidden fields"). The check and `winnow grep` share it.
+ * Finds two kinds of pitfalls ("traps") in a view's `hash` and `hide` lists
+ * (docs/contract/filter-check.md "Hidden fields"): hashes that no join would match, such as that of a UUID stored as
+ * bytes and not as a string, and encrypted fields that a consumer could no longer decrypt. The filter check and
+ * `winnow grep` both use this file.
  *
- * Invariant: what is noted is a listed path or a name in a schema, and never a part of a record.
+ * Invariant: the results contain only listed paths and names from a schema, never a part of a record.
  */
 import type { CodeOf } from '../../../api/warning-codes.js';
 import type { AvroType } from '../../../engine/codec/avro/schema.js';
@@ -18,13 +20,13 @@ import { type BinaryForm, type Content, type EncryptedParts, type Field, FIELDS_
 
 type Trap = BinaryForm | 'quotedHeader' | 'hashedCipher' | 'emptiedCipher';
 
-/** The paths at which each was seen. It is plain data, because it travels with the slices of a trial. */
+/** The paths at which each trap was seen. Plain data, because it is copied between threads. */
 export type HashTraps = Map<Trap, Set<string>>;
 
-/** A message names so many paths. */
+/** The most paths that one message names. */
 const NAMED_MAX = 8;
 
-/** The characters of the paths whose answers are kept for one schema: 100 for each field that a trial looks at. */
+/** Limits one schema's cache in `answersOf`, in characters of its keys: 100 for each field that is examined. */
 const ANSWERS_LENGTH_MAX = 100 * FIELDS_MAX;
 
 /** Empty bytes aren't hashed, so they have no form. */
@@ -62,7 +64,7 @@ export function noteEmptied(traps: HashTraps, fields: readonly Field[], encrypte
 }
 
 export function trapFindings(traps: HashTraps): Finding[] {
-  // Bytes of other lengths show that the 16 were chance.
+  // If the same path also has bytes of another length, its 16-byte values are no UUIDs.
   const isNoted = (trap: Trap, path: string): boolean =>
     trap !== 'uuidSized' || traps.get('otherBytes')?.has(path) !== true;
   return MESSAGES.flatMap(({ trap, level, reason, hint }) => {
@@ -134,7 +136,7 @@ function note(traps: HashTraps, trap: Trap | undefined, path: string): void {
   if (trap !== undefined) traps.set(trap, (traps.get(trap) ?? new Set<string>()).add(path));
 }
 
-/** Each answer takes a search of the schema, and most records ask the same. */
+/** Caches `encryptedName` for each schema. A lookup searches the schema, and most records have the same paths. */
 const answersOf = onceForEach<EncryptedFields, RecentlyUsed<string>>(
   () => new RecentlyUsed(FIELDS_MAX, ANSWERS_LENGTH_MAX),
 );

@@ -1,11 +1,11 @@
-/** Writes the lists that fix a finding, so that the owner can paste them. */
+/** Writes the corrected `keep`, `hide` or `hash` lists for a finding, so that the view's owner can paste them. */
 import type { Remedy } from '../../../core/remedy.js';
 import { shellWord } from '../../../core/shell-word.js';
 import type { RecordPath } from '../../../engine/scan/plan/field-lists.js';
 
 export type Addition = Pick<RecordPath, 'list' | 'text'>;
 
-/** Longer lists would bury the finding, so only what they lack is written then. */
+/** In characters. A longer list would bury the finding, so the advice then names only the paths to add. */
 const WHOLE_LENGTH_MAX = 2000;
 
 /** Returns words such as `give hide = ["a","b"] (--hide a,b)`, for each list that gets an addition. */

@@ -1,4 +1,7 @@
-/** Looks for the listed paths in records and schemas, and for what a missing one was meant to be. */
+/**
+ * Finds the paths in a view's `keep`, `hide` and `hash` lists that no sampled record or schema has, and suggests what
+ * each was meant to be, such as `user.email` for `usr.emial`.
+ */
 import { LISTED_PATH_LENGTH_MAX } from '../../../core/limits/rewrite-limits.js';
 import { onceForEach } from '../../../core/once-for-each.js';
 import { nearestWord } from '../../../engine/filter/dialect/nearest-word.js';
@@ -15,20 +18,20 @@ import { withinWork } from '../../../engine/rewrite/work.js';
 import { listedText, type RecordPath } from '../../../engine/scan/plan/field-lists.js';
 import { type Content, type Field, FIELDS_MAX, type FieldTree, isAt, type Member, pathText } from './field-tree.js';
 
-/** What is known of a path that nothing has had so far. */
+/** What is known of a path that no record or schema has had so far. */
 export interface MissingPath {
-  /** The records and schemas in which it was sought. */
+  /** How many records and schemas were searched for the path. */
   tries: number;
-  /** The most of its steps that one of them had. Those that had fewer say nothing about the next step. */
+  /** The most leading steps found in any record or schema. One with fewer says nothing about the next step. */
   depth: number;
-  /** True if the schema leaves it open, as it does a map's key. */
+  /** True if the schema allows the path without declaring it, as it does a map's key. */
   isAllowed?: boolean;
-  /** True if those steps have only led to null, or to an empty list or object. */
+  /** True if the steps that were found have only led to null, or to an empty list or object. */
   isBelowEmpty?: boolean;
   meant?: string | undefined;
 }
 
-/** The first so many missing paths get a finding each, with a suggestion. Comparing names takes up to a few ms. */
+/** The most missing paths that get their own finding and a suggestion. Comparing names takes up to a few ms. */
 export const SUGGESTIONS_MAX = 16;
 const SUGGESTING_TRIES_MAX = 100;
 
@@ -70,7 +73,7 @@ export function seekPaths(
   }
 }
 
-/** All that some steps lead to. Paths share it, so a wide record is gone through once, and not once for each. */
+/** All values or types at one path prefix. Paths share levels, so a wide record is walked once, not once per path. */
 class Level {
   readonly isOpen: boolean;
   readonly isEmpty: boolean;
@@ -110,7 +113,7 @@ class Level {
   }
 
   private atAnyDepth(): Content[] {
-    // A map also visits what is added on the way, and each key only once.
+    // Iterating a `Map` also visits the entries that are added meanwhile, and each key only once.
     const found = new Map(this.contents.map((content) => [content.identity ?? content, content]));
     for (const { members } of found.values()) {
       if (found.size > FIELDS_MAX) break;
@@ -125,7 +128,7 @@ class Level {
   }
 }
 
-/** Returns what lacks the path's next step, or undefined if the path is there. */
+/** Returns the level that lacks the path's next step, or undefined if the whole path exists. */
 function deadEndOf({ list, steps }: RecordPath, root: Level): { level: Level; depth: number } | undefined {
   let level = root;
   for (const [depth, step] of steps.entries()) {
@@ -143,7 +146,7 @@ const seekersOf = onceForEach((paths: readonly RecordPath[]): Record<RecordPart,
   return { payload: seekerOf('payload'), key: seekerOf('key'), headers: seekerOf('headers') };
 });
 
-/** Returns the paths that a name such as "user.email" has a share in. */
+/** Returns the paths that match through a key with dots, as the path `user.email` matches the key "user.email". */
 function flattenedIn(paths: readonly RecordPath[], fields: readonly Field[]): Set<ListedPath> {
   const dotted = fields.filter(({ steps }) => steps.some((step) => step.includes('.')));
   const ruleOf: (field: Field) => FieldRule = onceForEach(({ outer, part, steps }: Field) =>
@@ -156,7 +159,7 @@ function flattenedIn(paths: readonly RecordPath[], fields: readonly Field[]): Se
   return found;
 }
 
-/** The paths as suggestions would spell them. Those of `keep` are kept apart, because the same field may be in both. */
+/** The listed paths, spelt like suggestions. Those of `keep` are tagged, as a field may also be in another list. */
 const spellingsOf = onceForEach(
   (paths: readonly RecordPath[]): Set<string> =>
     new Set(paths.map(({ list, part, steps }) => `${list === 'keep'} ${listedText(part, steps)}`)),
@@ -180,7 +183,7 @@ function suggestionFor(
   return elsewhere && pathText(elsewhere);
 }
 
-/** True for `users.u9.name` and the field `users.*.name`. Such a path is spelt right, though nothing has had its key. */
+/** True for the path `users.u9.name` and the field `users.*.name`: the path is right, but key `u9` wasn't sampled. */
 function isUnderAnotherKey({ list, part, steps }: RecordPath, field: Field): boolean {
   const { keySteps } = field;
   if (keySteps.length === 0 || steps.includes(ANY_DEPTH) || keySteps.includes(steps.length - 1)) return false;

@@ -1,4 +1,4 @@
-/** A table's verdict by the reference evaluator. */
+/** Decides what an `as_table` view does with a record, using the slow but simple reference evaluator. */
 import type { EvaluationLimits, LoweredFilter } from '../../../engine/filter/ir.js';
 import type { Evaluator } from '../../../engine/filter/reference/evaluate.js';
 import type { EvaluatedRecord } from '../../../engine/filter/reference/record-values.js';

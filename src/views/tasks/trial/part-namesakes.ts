@@ -1,9 +1,10 @@
 /**
- * Finds the paths that may be meant as a field of the payload, but name a part of the record. An outbox event has a field
- * `payload`, and `keep: id, payload` then keeps everything. A request's log has `headers.cookie`, and hiding that path
- * only takes Kafka's header.
+ * Finds ambiguous paths in `keep`, `hide` and `hash`: they name a part of the Kafka record (payload, headers or key),
+ * but the payload has a field of the same name, a "namesake". An outbox event has a field `payload`, so
+ * `keep: id, payload` keeps everything. A request log has a field `headers.cookie`, but hiding that path only removes
+ * the Kafka header.
  *
- * An owner shows that the part is meant by listing the field as well, in any list.
+ * The view's owner confirms that the part is meant by also listing the field, such as `payload.headers`, in any list.
  */
 import { inLowerCase, type Step } from '../../../engine/rewrite/listed-path.js';
 import type { Finding } from '../../../api/filter-request.js';
@@ -12,14 +13,14 @@ import { listedText, type RecordPath } from '../../../engine/scan/plan/field-lis
 import { type Field, isAt, isHidden, lastNameOf } from './field-tree.js';
 import { listsAdvice } from './list-advice.js';
 
-/** By the path that would name it, such as `payload.headers`: true if consumers get that field. */
+/** Maps each namesake's unambiguous path, such as `payload.headers`, to whether consumers get that field. */
 export type Namesakes = Map<string, boolean>;
 
 const PART_WORDS = { payload: ['payload'], headers: ['headers'], key: ['record', 'key'] } as const;
 
 const PART_NAMES = { payload: 'the payload', headers: "Kafka's headers", key: "Kafka's key" } as const;
 
-/** One finding each. More have the same cause. */
+/** The most paths that get a finding. Any further paths have the same cause. */
 const FINDINGS_MAX = 16;
 
 /** `fields` are those of a stored record, or of a schema. */
@@ -80,7 +81,7 @@ function meaningOf({ part, steps }: RecordPath): string {
 
 type Advice = Pick<Finding, 'hint' | 'remedy'>;
 
-/** Says how to keep the path's meaning, and pass. */
+/** Tells an owner who did mean the path as it is read how to confirm that, so that the finding goes away. */
 function meantAdvice(path: RecordPath, field: string, paths: readonly RecordPath[], namesakes: Namesakes): Advice {
   const { list, part, steps } = path;
   if (part === 'payload' && steps.length > 0) return { hint: `Otherwise write \`${listedText(part, steps)}\`.` };
@@ -88,7 +89,7 @@ function meantAdvice(path: RecordPath, field: string, paths: readonly RecordPath
   if (part === 'payload') return { hint: `${opening}, in \`keep\`.` };
   const either = `${opening}: in \`hide\`, or in \`keep\` if consumers may get it.`;
   if (list === 'keep' || paths.some((one) => one.list === 'keep')) return { hint: either };
-  // A new `keep` must list all parts, and so their namesakes.
+  // A new `keep` drops whatever it doesn't list, so it must list all three parts, and then their namesakes too.
   const parts = Object.values(PART_WORDS);
   const seen = parts.map((words) => listedText('payload', words)).filter((text) => namesakes.has(text));
   const kept = [...parts.map((words) => words.join('.')), ...seen, field];
@@ -97,9 +98,9 @@ function meantAdvice(path: RecordPath, field: string, paths: readonly RecordPath
   return { hint: `${either} For that, also ${remedy.cli}.`, remedy };
 }
 
-/** Even without a record, `id` beside `payload` shows that the owner didn't mean the whole. */
+/** `id` beside `payload` in `keep` shows, even without a record, that the owner didn't mean the whole payload. */
 function needlessPathsHint(paths: readonly RecordPath[]): string[] {
-  // To list a field in `keep` is the way to say that it may stay, though another of its name is hidden.
+  // Skip a kept field that shares its name with a hidden or hashed one: listing it confirms that it may be delivered.
   const masked = new Set(paths.filter(({ list }) => list !== 'keep').map(lastNameOf));
   const kept = paths.filter(({ list, part, steps }) => list === 'keep' && part === 'payload' && steps.length > 0);
   const needless = kept.find((path) => !isPartWord(path.steps[0]!) && !masked.has(lastNameOf(path)));

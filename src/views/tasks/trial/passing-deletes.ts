@@ -1,9 +1,10 @@
 /**
- * Finds a private view whose filter chooses rows, but passes the deletes or tombstones of all rows, as in
- * `org == "acme" || payload == null` (docs/contract/filter-check.md "Deletes and tombstones").
+ * Warns of a private view whose filter selects some rows, but passes the deletes or tombstones of all rows, as
+ * `org == "acme" || payload == null` does (docs/contract/filter-check.md "Deletes and tombstones").
  *
- * It needs no sample. A test that reads only what all deletes have in common is run on a model of one. Every other test
- * is taken to fail, as it may for another tenant's row. If the filter still matches, it passes every delete.
+ * It needs no sampled records. A condition that reads only what all deletes have in common is evaluated on a made-up
+ * delete (a `Model`). Every other condition is assumed to fail, as it may for another tenant's row. If the filter still
+ * matches, it passes every delete.
  */
 import { CHANGE_FEEDS, DEBEZIUM, FLATTENED, OTHER_DELETE_MARKS } from '../../../core/record/change-feeds.js';
 import type { HeaderValue } from '../../../core/record/header-value.js';
@@ -29,7 +30,7 @@ type Model = Readonly<Record<string, unknown>>;
 /** Whether a test holds for a record with this payload, and with the headers of a delete. */
 export type HoldsFor = (test: Test, payload: Model | null) => boolean;
 
-/** These names tell a delete on any topic. Others, such as Maxwell's `type`, do so only in their feed. */
+/** The "marks" that identify a delete on any topic, such as `op` = "d". Maxwell's `type` counts only in its feed. */
 const MARKS = [...DEBEZIUM.deleteMarks, ...FLATTENED.deleteMarks, ...OTHER_DELETE_MARKS];
 const MARK_HEADERS = new Map<string, HeaderValue>(
   MARKS.map(({ path, values }) => [path[0]!, { kind: 'string', value: String(values[0]) }]),
@@ -70,7 +71,10 @@ export function modelJudge(
   };
 }
 
-/** `seen` are the marks of the topic's feed, if its deletes have their row. Without a record or schema, it is undefined. */
+/**
+ * `seen` are the delete marks found in the topic, if its deletes carry the row where other events do. It is undefined
+ * if there was no record or schema to look at.
+ */
 export function deleteFindings(
   root: Predicate,
   holdsFor: HoldsFor,
@@ -80,7 +84,7 @@ export function deleteFindings(
   const tests = testsOf(root);
   const marks = seen ?? marksMeantBy(tests);
   const ofRows = tests.filter(({ leaf }) => !sourcesOf(leaf).every((source) => tellsKind(source, leaf, marks)));
-  // A filter such as `op != "r"` keeps no row from its readers.
+  // A filter such as `op != "r"` selects only kinds of events, so it withholds no row from its readers.
   if (ofRows.length === 0) return [];
 
   const inDeletedRows = marks.map(
@@ -118,14 +122,16 @@ export function mayMatchDelete(root: Predicate, holdsFor: HoldsFor, marks: reado
   });
 }
 
-/** Returns the marks of each feed whose row the filter reads. */
+/**
+ * Guesses the delete marks without a sample: those of each format whose row field, such as `data`, the filter reads.
+ */
 function marksMeantBy(tests: readonly Test[]): PlacedMark[] {
   const read = new Set(tests.flatMap(({ leaf }) => sourcesOf(leaf).flatMap((source) => pathOf(source)?.[0] ?? [])));
   const feeds = CHANGE_FEEDS.filter(({ row, deleteHasRow }) => deleteHasRow && row !== undefined && read.has(row));
   return feeds.flatMap(({ deleteMarks }) => deleteMarks.map(({ path, values }) => ({ path, value: values[0]! })));
 }
 
-/** True if the leaf learns from this source only which kind of record it has, and not whose. */
+/** True if the condition `leaf` learns from `source` only the kind of record, such as a delete, and not its owner. */
 export function tellsKind(source: Source, leaf: Leaf, marks: readonly PlacedMark[] = []): boolean {
   if (source.from === 'header') return MARK_HEADERS.has(source.key);
   const path = pathOf(source);
@@ -155,14 +161,14 @@ function isNullTest(leaf: Leaf): boolean {
   return leaf.node === 'presence' || (leaf.node === 'compare' && leaf.literals.every(({ kind }) => kind === 'null'));
 }
 
-/** Returns a delete with the fields that the leaf reads, or undefined if those differ from one delete to the next. */
+/** Returns a made-up delete for the condition `leaf`, or undefined if it reads fields that vary between deletes. */
 function payloadFor(leaf: Leaf, model: Model, isEvent: IsEvent): Model | undefined {
   let envelope: readonly string[] = [];
   for (const source of sourcesOf(leaf)) {
     const names = namesIn(pathOf(source) ?? []);
     const image = names.findIndex((name) => name === OLD_ROW || name === ROW);
     if (names[image] !== ROW && !tellsKind(source, leaf)) return undefined;
-    // Without an image, the last name is a mark.
+    // If the path has neither `before` nor `after`, its last name is a delete mark such as `op`.
     envelope = names.slice(0, image < 0 ? -1 : image);
     if (image >= 0 && !isEvent(envelope, OLD_ROW)) return undefined;
   }

@@ -1,9 +1,10 @@
 /**
  * Finds ways in which a private view's filter lets more through than it seems to
- * (docs/contract/filter-check.md "Private views"). They may be meant, so they are notes.
+ * (docs/contract/filter-check.md "Private views"). For example, `region != "us"` also passes a null `region`. That may
+ * be intended, so the findings are notes and not mistakes.
  *
- * Each asks whether the filter can still match once some of its leaves are fixed. The leaves state their own results for
- * null and for a missing field, so this holds in every language.
+ * The checks fix the results of some leaves (single conditions), and ask whether the filter can still match. Each leaf
+ * states its own result for null and for a missing field, so this works for every filter language.
  */
 import { type ChangeFeed, DEBEZIUM } from '../../../core/record/change-feeds.js';
 import { type Path, pathKey } from '../../../core/record/path.js';
@@ -25,16 +26,16 @@ export interface PassingGap {
   readonly gaps: readonly Gap[];
 }
 
-/** A leaf, with the truth that it needs for the filter to match. */
+/** A single condition, with the result that makes the filter match: NO_MATCH under a negation, otherwise MATCH. */
 export interface Test {
   readonly leaf: Leaf;
   readonly wanted: Truth;
 }
 
-/** Tells whether the object at a path may be a change event that has its old row in this member. */
+/** Tells whether the object at `steps` may be a change event with its old row in the member `oldRow`. */
 export type IsEvent = (steps: readonly string[], oldRow: string) => boolean;
 
-/** Each costs a walk over the filter, and a note names no more. */
+/** The most fields that are checked, and that a note names. Each field costs a walk over the filter. */
 export const FIELDS_NAMED_MAX = 16;
 
 const { fieldText } = EXPRESSIONS.writing!;
@@ -49,7 +50,7 @@ export function passingGaps(root: Predicate, declared: readonly Field[]): Passin
   return distinct(suspects).flatMap((path) => {
     const own = tests.filter(({ leaf }) => pathsIn(leaf).some((one) => pathKey(one) === pathKey(path)));
     const gaps = gapsAllowed(path, declared).filter((gap) => {
-      // `region == null || region != "us"` asks for them.
+      // `region == null || region != "us"` asks for null on purpose.
       if (own.some((test) => !isNegative(test) && asksFor(test, gap))) return false;
       const isPassed = own.some((test) => isNegative(test) && passes(test, path, gap));
       return isPassed && mayMatch(root, ({ leaf, wanted }) => (truthAt(leaf, path, gap) ?? wanted) === wanted);
@@ -70,7 +71,10 @@ export function gapNotes(passing: readonly PassingGap[], dialect: string): Findi
   return [note('null_passes', hint)];
 }
 
-/** For a filter that tests one row of an update, while readers get the other too. `rule` is that of the payload. */
+/**
+ * Warns if the filter tests only one row of an update, such as `after`, while readers also get the other, `before`.
+ * `rule` is the payload's keep/hide/hash rule.
+ */
 export function rejectedRowNotes(
   feed: ChangeFeed,
   testedRow: 'row' | 'oldRow',
@@ -114,7 +118,10 @@ export function rejectedRowNotes(
   return [note('before_shows_rejected', `${hint} ${feed.oldRows?.risk ?? ''}`.trimEnd())];
 }
 
-/** `declared` are the fields of the latest schema. A message that no path enters is copied with all that it holds. */
+/**
+ * Warns that a Protobuf message that no path leads into is copied whole, even with fields that its schema doesn't
+ * declare. `declared` are the fields of the latest schema.
+ */
 export function unknownFieldNotes(paths: readonly RecordPath[], declared: readonly Field[]): Finding[] {
   if (paths.length === 0 || paths.some(({ list }) => list === 'keep')) return [];
   const copied = declared.find(
@@ -132,7 +139,10 @@ export function unknownFieldNotes(paths: readonly RecordPath[], declared: readon
   return [note('unknown_fields', hint)];
 }
 
-/** Fixes the leaves for an update in which this path in the row `tested` fails every test in the other row. */
+/**
+ * Returns which tests may hold for an update that moves a row into or out of the view. `path` is a field in the row
+ * `tested`, such as `after.org`. Every test of the same field in the row `other` alone is assumed to fail.
+ */
 function inAnUpdateOf({ updateMark }: ChangeFeed, path: Path, tested: string, other: string): (test: Test) => boolean {
   const event = eventOf(path, tested);
   const [image, operation] = [pathKey([...event, other]), pathKey([...event, ...updateMark.path])];
@@ -200,7 +210,7 @@ function truthAt(leaf: Leaf, path: Path, gap: Gap): Truth | undefined {
     case 'some':
       return NO_MATCH;
     case 'expression': {
-      // Most other operations take no null.
+      // Most operations other than equality can't be evaluated on null.
       const equality = equalityIn(leaf);
       const isOperand = equality?.operands.some((term) => term.term === 'input' && term.index === index);
       return gap === 'nullValue' && isOperand ? equality!.ifUnequal : UNKNOWN;
@@ -232,7 +242,7 @@ function pathsIn(leaf: Leaf): Path[] {
   return sourcesOf(leaf).flatMap((source) => (source.from === 'payload' ? [source.path] : []));
 }
 
-/** Lists have no step in the paths of `hide`, nor in those of a schema's fields. */
+/** Drops the list indexes from a path, because paths of `hide` and of a schema's fields have none. */
 export function namesIn(path: Path): string[] {
   return path.filter((step) => typeof step === 'string');
 }

@@ -1,4 +1,4 @@
-/** The fields of a record (`field-tree.ts`). */
+/** Turns a record's payload, key and headers into the tree of `field-tree.ts`, on which a view's checks run. */
 import { decodeJson } from '../../../engine/codec/json/decode.js';
 import { plainOf, Typed, unwrapped, type Value } from '../../../engine/codec/value.js';
 import { EMBEDDED_JSON_DEPTH_MAX } from '../../../core/limits/expression-limits.js';
@@ -14,12 +14,15 @@ import { formOfBytes } from './hash-traps.js';
 
 const IN_TEXT = { maxPayloadBytes: PAYLOAD_BYTES_MAX, maxDepth: EMBEDDED_JSON_DEPTH_MAX };
 
-/** Smaller numbers are amounts and counts, which are often equal by chance. Larger ones can name a person. */
+/**
+ * The smallest integer that is searched for as a leak: it may identify a person. Smaller ones are often equal by
+ * chance.
+ */
 const TELLING_INTEGER_MIN = 100_000n;
 
 const EMPTY: Content = { isEmpty: true };
 
-/** Fewer objects that are alike, such as `billing` and `shipping`, are mostly fields. */
+/** The fewest objects of one shape that suggest a map. Two, such as `billing` and `shipping`, are usually fields. */
 const ALIKE_VALUES_MIN = 3;
 
 /** A name with a mail address, an IPv4 address, a UUID or a long number in it is a map's key, wherever it stands. */
@@ -45,7 +48,7 @@ function decodedContents(datum: Datum | null): Content[] | undefined {
   return [{ members: () => [row] }];
 }
 
-/** The `schema` of Connect's envelope always stays, and its members such as `name` are no fields of the row. */
+/** True for Connect's JSON envelope. Its `schema` is always delivered, and has no fields of the row. */
 function isEnvelope(value: Value): value is Map<string, Value> {
   const schema = value instanceof Map && value.size === 2 && value.has('payload') && value.get('schema');
   if (!(schema instanceof Map)) return schema === null;
@@ -56,7 +59,7 @@ function memberOf(name: string, value: Value | Uint8Array, schema?: Value): Memb
   return { name, contents: contentsOf(value, schema), isFilled: plainOf(unwrapped(value)) !== null };
 }
 
-/** `schema` is Connect's for this value. It tells the fields below a null. */
+/** `schema` is the Connect schema of this value. It supplies the fields of a struct that is null. */
 function contentsOf(whole: Value | Uint8Array, schema?: Value): Content[] {
   const typed = unwrapped(whole);
   const meant = meantOf(typed);
@@ -81,7 +84,7 @@ function contentsOf(whole: Value | Uint8Array, schema?: Value): Content[] {
   return [{ members: () => (members ??= find()), isEmpty: value.size === 0 }];
 }
 
-/** For a null or an empty list. */
+/** Returns the fields that the Connect schema declares for a null or an empty list. */
 function declaredContents(schema: Value | undefined): Content[] {
   const items = partOf(schema, 'items');
   if (items !== undefined) return declaredContents(items);
@@ -100,7 +103,7 @@ function partOf(schema: Value | undefined, name: string): Value | undefined {
   return schema instanceof Map ? schema.get(name) : undefined;
 }
 
-/** JSON doesn't tell a map from an object. It is taken for one if all values are objects, and have ids or are alike. */
+/** Guesses that a JSON object is a map: its values are all objects, and have ids as keys or all have one shape. */
 function isMapByIds(members: readonly Member[]): boolean {
   if (!members.every(({ contents }) => contents.some((content) => content.members !== undefined))) return false;
   if (members.every(({ name }) => /[^A-Za-z_-]/.test(name))) return true;

@@ -1,6 +1,7 @@
 /**
- * Finds what the latest schema asks of a hidden or hashed field, and what the view can't give it. It asks the code that
- * makes the empty values, so it only names what is really left.
+ * Finds the requirements of the latest schema that a field no longer meets once it is hidden or hashed, such as a JSON
+ * Schema `pattern` that a hash doesn't match. It asks the code that makes the replacement values of hidden fields, so
+ * it reports only the requirements that those values really miss.
  */
 import type { AvroField, AvroRecord, AvroType } from '../../../engine/codec/avro/schema.js';
 import { compileSchema } from '../../../engine/codec/codecs.js';
@@ -15,15 +16,15 @@ import { isColumn, itemsOf, keywordsIn } from '../../../engine/rewrite/json/sche
 import type { Field } from './field-tree.js';
 
 export interface Needs {
-  /** The keywords of a JSON Schema that the delivered value may break. `$ref` stands for one that leads nowhere. */
+  /** The JSON Schema keywords that the delivered value may violate. `$ref` means a reference that can't be resolved. */
   readonly keywords?: readonly string[];
-  /** The name of Connect's type, if the field is hashed and a hash is no such value. */
+  /** The field's Kafka Connect type, if the field is hashed and a hash is no valid value of that type. */
   readonly unfitType?: string | undefined;
   /** True if the field becomes null, and Connect reads its default in place of that. */
   readonly readsAsDefault?: boolean;
 }
 
-/** Returns a function for the schema's own fields. Throws if the schema can't be used. */
+/** Returns a function that gives the `Needs` of a field of this schema. Throws if the schema can't be used. */
 export function needsBy({ source, jsonSchema: text = '', jsonReferences }: RegistrySchema): (field: Field) => Needs {
   if (source === null) {
     const root = shapeOf({ text, references: jsonReferences });
@@ -38,7 +39,7 @@ const fieldsByName = onceForEach(
   ({ fields }: AvroRecord): Map<string, AvroField> => new Map(fields.map((field) => [field.name, field])),
 );
 
-/** A list stands for its elements, and a union for its branches. */
+/** Replaces each array by its element type, and each union by its branches, because paths have no step for them. */
 function alternativesOf(type: AvroType): AvroType[] {
   if (type.kind === 'union') return type.branches.flatMap(alternativesOf);
   return type.kind === 'array' ? alternativesOf(type.items) : [type];
@@ -62,7 +63,7 @@ function avroNeeds(root: AvroType, { steps, rule }: Field): Needs {
   return { readsAsDefault: rule.action === 'hide' && types.some(readsAsDefault) };
 }
 
-/** The same for a JSON Schema. */
+/** Adds the schemas of array items to a JSON Schema's shape, as `alternativesOf` does for Avro. */
 const withItems = onceForEach(
   ({ files, schemas }: Shape): Shape => new Shape(files, files.withParts(schemas, Infinity, itemsOf)),
 );

@@ -1,4 +1,7 @@
-/** Finds the traps of `hash-traps.ts` in a topic's latest schema, which also speaks for the records to come. */
+/**
+ * Runs the checks of `hash-traps.ts` (hashes that no join matches, fields that no longer decrypt) on a topic's latest
+ * schema, which also describes future records.
+ */
 import { compileSchema, type WriterSchema } from '../../../engine/codec/codecs.js';
 import { SchemaEncryption } from '../../../engine/codec/encrypted-fields.js';
 import type { ProtobufMessage } from '../../../engine/codec/protobuf/message.js';

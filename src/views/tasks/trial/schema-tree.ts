@@ -1,4 +1,4 @@
-/** The fields of a registry's schema (`field-tree.ts`). */
+/** Turns an Avro, Protobuf or JSON Schema from the registry into the tree of `field-tree.ts`, for a view's checks. */
 import type { AvroType } from '../../../engine/codec/avro/schema.js';
 import { compileSchema, type WriterSchema } from '../../../engine/codec/codecs.js';
 import type { ProtobufField, ProtobufMessage, ProtobufSchema } from '../../../engine/codec/protobuf/message.js';
@@ -31,7 +31,8 @@ export function schemaContents(schema: WriterSchema): Content[] {
 }
 
 /**
- * Only a record says which message of a Protobuf file it is. This takes the largest of those that have the most paths.
+ * Guesses which message of a Protobuf file the topic uses, since only a record could tell. It picks the message with
+ * the most fields that begin a listed path, and among equals the one with the most fields.
  */
 export function likelyType(schema: WriterSchema, paths: readonly RecordPath[], part: RecordPart): WriterSchema {
   if (schema.family === 'avro') return schema;
@@ -83,7 +84,7 @@ function ofMessage(message: ProtobufMessage): Content {
   return { identity: message, members: () => withImages(message.fields.map(protobufMember)), hasUnknownFields: true };
 }
 
-/** A reader takes a missing field without presence for zero or empty. */
+/** Without explicit presence, a Protobuf field is never null: a consumer reads a missing field as zero or empty. */
 function protobufMember({ name, number, type, message, presence }: ProtobufField): Member {
   const scalar = type === 'string' ? TEXT : type === 'bytes' ? BYTES : OTHER;
   return {

@@ -1,6 +1,7 @@
 /**
- * Puts what a trial has found into words (docs/contract/filter-check.md "Hidden fields"). A likely leak, stall or typing
- * error is a `mistake`. What may be meant, or can't be avoided, is a `note`.
+ * Turns the results of a trial, a dry run of a view on recent records, into messages for the view's owner
+ * (docs/contract/filter-check.md "Hidden fields"). A likely leak, stall or typo is a `mistake`. What may be intended,
+ * or can't be avoided, is a `note`.
  */
 import { faultAdvice, faultText } from '../../../core/record/fault-advice.js';
 import type { Finding } from '../../../api/filter-request.js';
@@ -74,7 +75,7 @@ function missingFindings(found: TrialFound, paths: readonly RecordPath[], hasSch
     const [path, history] = [paths[index]!, found.versions.histories.get(index)];
     // The old name of a field is needed for the old records.
     if (history?.isRenamed === true) return [];
-    // Only a change of a key has these.
+    // Debezium writes these headers only when a row's key changes, so a sample rarely has them.
     if (isKeyHeader(path) && path.steps.length === 1) return [];
     const meant = namesakeOf(found.namesakes, path) ?? known.meant;
     return [{ ...path, ...known, meant, isInOtherVersion: history !== undefined }];
@@ -110,7 +111,7 @@ function levelOf(paths: readonly Missing[]): Finding['level'] {
   return paths.every(mayBeRight) ? 'note' : 'mistake';
 }
 
-/** The last mistake also has the lists that fix all of them. */
+/** Reports hidden data that is still delivered. The last mistake also gives lists that fix all leaks by field name. */
 function leakFindings(twins: Effects['twins'], { versions }: TrialFound, paths: readonly RecordPath[]): Finding[] {
   const renamed = [...versions.histories]
     .filter(([, { delivered }]) => delivered.size > 0)

@@ -1,4 +1,7 @@
-/** The task that tries a view's lists on recent records (`trial.ts`), and what it carries from slice to slice. */
+/**
+ * The worker task for a trial: a dry run of a view's `keep`, `hide` and `hash` lists on recent records (`trial.ts`). A
+ * trial runs in time slices, and `TrialFound` is the state that one slice hands to the next.
+ */
 import type { HintState } from '../../../engine/filter/advice/hints.js';
 import type { Finding } from '../../../api/filter-request.js';
 import type { SubjectSchemas } from '../../../engine/scan/plan/subject-schemas.js';
@@ -22,16 +25,16 @@ export interface TrialTask extends Explaining<TrialFound> {
   readonly kind: 'trial';
   /** How many matches to show before and after. */
   readonly maxRecords: number;
-  /** Of the topic's payloads. */
+  /** The registry's schemas for the topic's payloads. */
   readonly latest: SubjectSchemas;
-  /** Only asked for if a path leads into the key. */
+  /** The registry's schemas for the topic's keys. Fetched only if a path leads into the key. */
   readonly ofKeys: SubjectSchemas;
   /** A private view gets notes on what its filter lets through. */
   readonly isPrivate: boolean;
 }
 
 export interface TrialFound {
-  /** By their indexes in `pathsOf`. */
+  /** The listed paths not found so far, by their indexes in `pathsOf`. */
   readonly missing: Map<number, MissingPath>;
   readonly ofSchema: Effects;
   readonly ofMatches: Effects;
@@ -47,7 +50,7 @@ export interface TrialFound {
   readonly columns: ColumnSample;
   /** True once a record or a schema has shown the payload's fields. */
   knowsPayload: boolean;
-  /** Those that need no record. */
+  /** The notes on a private view that need no record. */
   privateNotes: readonly Finding[];
   readonly traps: HashTraps;
   readonly lostTypeHeaders: LostTypeHeaders;
@@ -56,9 +59,9 @@ export interface TrialFound {
   schemaFailure: string | undefined;
   /** True if a record or the schema had too many fields to look at. */
   isCut: boolean;
-  /** How often the pass has waited for the schema of a key. */
+  /** How often the trial has waited for the schema of a key. */
   keyLookups: number;
   hints?: HintState;
-  /** Each is the JSON text of `{before, after}`. */
+  /** The matches to show, each as the JSON text of `{before, after}`: as stored, and as delivered. */
   readonly records: string[];
 }

@@ -1,10 +1,11 @@
 /**
- * Runs one slice of a trial: a pass that rewrites recent records of a view's base with the view's own rewriter, and
- * compares each with what it becomes (docs/contract/filter-check.md "Hidden fields").
+ * Runs one time slice of a trial, which is a dry run of a view: it rewrites recent records of the source topic with the
+ * view's own `keep`, `hide` and `hash` code, and compares each stored record with what would be delivered
+ * (docs/contract/filter-check.md "Hidden fields").
  *
  * Invariants:
- * - No record stops the pass. One that waits for a schema is judged again, and counts only then.
- * - Values leave only in the records that were asked for.
+ * - No record stops the trial. A record that must wait for a schema is evaluated again, and is counted only then.
+ * - Values of records appear in the result only in the example records that the caller asked for.
  */
 import { compileSchema, messagesOf, type WriterSchema } from '../../../engine/codec/codecs.js';
 import { asRefusal } from '../../../core/error-codes.js';
@@ -58,16 +59,16 @@ import { trialFindings } from './trial-findings.js';
 import type { TrialFound, TrialTask } from './trial-task.js';
 import { noteTypeHeaders } from './type-headers.js';
 
-/** Binary keys can look like prefixes. After this many lookups they stay undecoded, to spare the registry. */
+/** A binary key can look as if it began with a schema id. After this many registry lookups, keys stay undecoded. */
 const KEY_LOOKUPS_MAX = 16;
 
-/** The shown records travel with every slice, so their values are cut at what fills a few screens. */
+/** The example records are copied between threads for every slice, so their values are cut at a few screens. */
 const FORM = { valueBytesMax: 16 * 1024, isText: true, hasRaw: false, isRegistryDown: false };
 
 const AS_STORED = outcome(SELECTED, NO_REASON);
 const PENDING = outcome(FAULT, SCHEMA_PENDING);
 
-/** Reading a long list takes more time than a slice has, and would leave one record for each. */
+/** Cached, because parsing long lists takes longer than a slice, which would then get through only one record. */
 const listsOf = onceForEach((scan: CompiledScan): { paths: readonly RecordPath[]; rules: RecordRules } => {
   const paths = pathsOf(scan.spec.filters[0]!);
   return { paths, rules: rulesOf(paths) };
@@ -214,9 +215,9 @@ class TrialProgram extends ExplainingProgram {
     const kind: ChangeFeed = feed.kind ?? DEBEZIUM;
     const rows = kind.hasRowLists ? [...feed.event!, kind.row!] : undefined;
     const ofAnyForm = [...elementFindings(root, this.rules.payload, rows), ...privateNotes];
-    // That form delivers only rows that match.
+    // `as_table = "debezium"` delivers only rows that match, so the checks below don't apply.
     if (asTable === 'debezium') return ofAnyForm;
-    // Debezium's images are also known inside other records.
+    // Always check for Debezium's `before` and `after`, which are also recognized when nested in other records.
     const feeds = kind.name === DEBEZIUM.name ? [DEBEZIUM] : [DEBEZIUM, kind];
     return [
       ...deleteFindings(root, holdsFor, isEvent, knowsPayload ? feed.deleteMarks : undefined),
@@ -258,7 +259,7 @@ class TrialProgram extends ExplainingProgram {
     return part === 'key' ? this.task.ofKeys : this.task.latest;
   }
 
-  /** A record's schema may be under another subject, or under none. */
+  /** Adds a record's own schema to the versions compared, because it may be under another subject, or under none. */
   private noteSchema(part: RecordPart, datum: Datum | null): void {
     if (datum?.writer === undefined) return;
     const { id, typeName } = datum.writer;
@@ -305,7 +306,7 @@ class TrialProgram extends ExplainingProgram {
     faults.get(reason)!.records += 1;
   }
 
-  /** The base of a view is always a Kafka topic. */
+  /** Copies the record out of its frame. The format is fixed, because a view's source is always a Kafka topic. */
   private recordIn({ bytes, frame }: Pick<FrameCursor, 'bytes' | 'frame'>): Found {
     const own = copyOf(bytes.subarray(frame.frameStart, frame.frameEnd));
     return foundOf({ partition: this.partition, offset: frame.offset, format: 'kafka', hasPayload: true, frame: own });

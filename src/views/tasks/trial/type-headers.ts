@@ -1,6 +1,6 @@
 /**
- * Tells of the headers that name a record's class for a deserializer, if the lists remove them
- * (docs/contract/filter-check.md "Hidden fields"). They are data like any header, so they only stay if the lists say so.
+ * Warns if a view hides or hashes a header that tells a deserializer the record's class, such as Spring's `__TypeId__`
+ * (docs/contract/filter-check.md "Hidden fields"). `keep`, `hide` and `hash` treat such a header like any other.
  */
 import { KEY_CLASS_HEADERS } from '../../../engine/rewrite/naming-headers.js';
 import type { Finding } from '../../../api/filter-request.js';
@@ -12,7 +12,7 @@ interface Deserializer {
   /** The part of the record that it reads. */
   readonly part: 'payload' | 'key';
   readonly headers: readonly string[];
-  /** Names the class in place of the headers. */
+  /** The consumer setting that names the class, so that the headers aren't needed. */
   readonly setting: string;
 }
 
