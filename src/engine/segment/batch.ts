@@ -1,11 +1,12 @@
 /**
- * The interface for formats that store records in batches, each with one record or thousands.
+ * The interface for reading segment formats that store records in batches, each with one record or thousands.
  *
  * A reader finds a batch's bounds and offsets in the stored bytes. Then it writes the records into the worker's read
  * buffer as plain frames (`plain-frame.ts`), as many at a time as fit. For example, a Kafka batch of 500 records that
  * unpacks to 3 MiB fills a read buffer of 1 MiB three times.
  *
- * `source/batch-feed.ts` supplies the bytes, and the cursor decides whether a torn batch is damage.
+ * `source/batch-feed.ts` supplies the bytes. The cursor decides whether a batch that is cut off ("torn") is an
+ * unfinished write or damage. "The kernel" is Winnow's WebAssembly module.
  *
  * Invariants: a reader does no I/O, never throws, and stays within the bytes it is given. It checks every length, count
  * and unpacked size before use, and allocates nothing per record.
@@ -14,7 +15,7 @@ import type { FrameFault, FrameStatus } from './frame.js';
 
 /** One batch: its place in the buffer handed to the reader, and what it covers. Reused for every batch. */
 export class Batch {
-  /** First byte; set with every status, so that damage and a torn tail have a place. */
+  /** Position of the first byte. It is set with every status, so that a corrupt or cut-off batch can be located. */
   start = 0;
   /** Past the last byte: where the next batch starts. */
   next = 0;
@@ -25,7 +26,7 @@ export class Batch {
   hasRecords = false;
   /** After FRAME_NEEDS_BYTES: how many bytes from `start` are needed to get further; may exceed what is left. */
   needed = 0;
-  /** After FRAME_CORRUPT; otherwise stale. */
+  /** Why the batch is invalid. Only meaningful after FRAME_CORRUPT. */
   fault: FrameFault = '';
   /** After FRAME_SKIPPED: how many of the skipped bytes a crash left behind. Pages report them as `torn_bytes`. */
   tornBytes = 0;
@@ -41,7 +42,7 @@ export interface BatchDetails {
   readonly codec: string;
   /** How many records it announces; absent if only unpacking would tell. */
   readonly records?: number;
-  /** Kafka's generation of the format: 0, 1 or 2. */
+  /** Kafka's message format version: 0, 1 or 2. */
   readonly magic?: number;
   /** For a transactional batch: its producer, and whether it has records or ends the transaction. */
   readonly transaction?: { readonly producerId: bigint; readonly part: 'records' | 'commit' | 'abort' };
@@ -57,11 +58,11 @@ export interface BatchReader {
   /** After `readPrefix`: highest offset the prefix announces, 0…2^53−1; −1 if there is none. */
   readonly announcedOffset: number;
   /**
-   * True if no checksum covers the offset of a batch. The feed then compares it with the next batch, so `read` must be
-   * able to go back to an earlier one.
+   * True if no checksum covers the offset of a batch. The caller then checks that offset against the next batch, so
+   * `read` must be able to go back to an earlier batch.
    */
   readonly hasUncheckedOffsets?: boolean;
-  /** True if `write` asks the kernel's prefilter about each record. Otherwise the cursor does. */
+  /** True if `write` runs the prefilter, the kernel's quick test that rules records out. If not, the cursor runs it. */
   readonly sifts?: boolean;
 
   /** Reads the prefix in `bytes[0, end)`, where `end` ≥ prefixBytes unless the segment is shorter. OK or CORRUPT. */
@@ -71,10 +72,10 @@ export interface BatchReader {
   read(bytes: Uint8Array, at: number, end: number, left: number, batch: Batch): FrameStatus;
 
   /**
-   * Lets the kernel read a run of whole batches from `bytes[at, end)`, and write their records to the first `room`
-   * bytes of its read buffer. Returns the size of the frames, which may be 0. A run has only batches that `read`,
-   * `unpack` and `write` would accept, with a record for each offset from `offset` on, all below `offsetEnd`. It ends
-   * once it has `enough` bytes of frames.
+   * Has the kernel convert a run of consecutive whole batches from `bytes[at, end)` to plain frames, in the first
+   * `room` bytes of the kernel's read buffer. Returns the total size of the frames, which may be 0. The run includes
+   * only batches that `read`, `unpack` and `write` would accept, and whose offsets continue from `offset` without gaps
+   * and stay below `offsetEnd`. The run ends once it has produced `enough` bytes of frames.
    */
   writeRun?(
     bytes: Uint8Array,

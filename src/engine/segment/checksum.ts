@@ -2,7 +2,8 @@
  * Checksums of stored bytes: XxHash3-64 for Iggy, CRC-32C and CRC-32 for Kafka. Only this file uses the hash libraries.
  *
  * A library call for XxHash3 takes at least 0.4 µs, as long as reading a small record, and allocates a view and a
- * bigint. The kernel takes a tenth of that, so `Checksums` uses it for bytes in the kernel's memory.
+ * bigint. Winnow's WebAssembly module (the kernel) takes a tenth of that time, so `Checksums` uses the kernel for bytes
+ * that are in its memory.
  */
 import type { Kernel } from '../../core/kernel.js';
 import { nativeLibrary } from './native-library.js';

@@ -13,7 +13,10 @@ import { UnpackedBytes } from './unpacked-bytes.js';
 
 const KAFKA_CODECS: Partial<Record<Compression, number>> = { gzip: 1, snappy: 2, lz4: 3, zstd: 4 };
 
-/** What is too large is unpacked up to the limit, but not decoded. That takes about this share of the time. */
+/**
+ * A payload over the limit is decompressed up to the limit, but never decoded. That takes about this share of the usual
+ * time, so `unpackedSoFar` counts only this share of the limit.
+ */
 const UNDECODED_SHARE = 1 / 32;
 
 interface Inflated {
@@ -21,23 +24,25 @@ interface Inflated {
   readonly engine: Inflate;
 }
 
-/** Apart from the worker's own, which holds the batch that the payload is in. */
+/** A separate buffer, because the worker's own buffer still holds the batch that contains the payload. */
 const unpacked = new UnpackedBytes();
 
 let unpackedTotal = 0;
 
 /**
- * How many bytes this thread has unpacked from payloads, keys and fields. Read it like a clock, before and after: the
- * difference covers filters, counting and rewriting alike.
+ * Returns how many bytes this thread has decompressed from payloads, keys and fields in total. To measure an operation,
+ * subtract the value before it from the value after it. Filtering, counting and rewriting all add to the total.
  */
 export function unpackedSoFar(): number {
   return unpackedTotal;
 }
 
 /**
- * Takes a payload that `compressionOf` recognises. Returns new bytes, with the prefix if it has one, or else why it
- * can't. The cause is then `compressed`, unless the bytes are damaged. Glue's frame becomes a plain one. With `isKey`,
- * the bytes after its zlib stay: they may be a window.
+ * Decompresses a payload that `compressionOf` recognises. Returns new bytes, which keep any prefix in front of the
+ * compressed data, or else a diagnosis. The diagnosis has the cause `compressed`, unless the bytes are damaged.
+ *
+ * A compressed AWS Glue frame becomes an uncompressed Glue frame. With `isKey`, bytes after the zlib stream are kept,
+ * because Kafka Streams may have appended a window to the key.
  */
 export function unpackPayload(payload: Uint8Array, maxPayloadBytes: number, isKey = false): Uint8Array | Diagnosis {
   const name = compressionOf(payload, 0, payload.length)!;

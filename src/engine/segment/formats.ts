@@ -19,12 +19,12 @@ import { NDJSON_REPLY } from './ndjson/reply.js';
 import { PlainFrameReader } from './plain-frame.js';
 import { plainTimestampOf, type ReplyFormat } from './reply-format.js';
 
-/** How delivered records are written, by the name that MessagePack replies give. */
+/** How each format's records are written into replies. The keys are the format names in MessagePack replies. */
 const REPLIES = {
   iggy: IGGY_REPLY,
   ndjson: NDJSON_REPLY,
   kafka: KAFKA_REPLY,
-  // A caller that lists its records knows no format of bytes, so it gets objects in every encoding.
+  // A caller that sends a list of `records` uses no binary format, so it gets objects back in every encoding.
   list: { partsOf: KAFKA_REPLY.partsOf, timestampOf: plainTimestampOf },
 } as const satisfies Record<string, ReplyFormat>;
 
@@ -99,7 +99,8 @@ const FORMATS = {
     hasTimestamps: true,
     frameFormat: 'iggy',
   },
-  // What we have made of a request's `records`. Its reader checks nothing, so no caller may name it.
+  // Internal: a request's `records`, converted to plain frames. The reader validates nothing, so callers must not be
+  // able to choose this format.
   list: {
     recognises: () => false,
     createReader: () => new PlainFrameReader(),
@@ -111,7 +112,7 @@ const FORMATS = {
 
 export type SegmentFormatName = keyof typeof FORMATS;
 
-/** The formats of bytes that a user may bring. */
+/** The formats that a user may name for a file or a segment. */
 export type StoredFormatName = Exclude<SegmentFormatName, 'list'>;
 
 export const SEGMENT_FORMATS: Readonly<Record<SegmentFormatName, SegmentFormat>> = FORMATS;
@@ -136,7 +137,7 @@ export function recogniseFormat(head: SegmentHead): StoredFormatName | undefined
   return SEGMENT_FORMAT_NAMES.find((name) => SEGMENT_FORMATS[name].recognises(head));
 }
 
-/** Makes a reader of a segment whose head `readHead` gives. */
+/** Creates a reader for one segment. `readHead` returns the segment's first bytes. */
 export function createReader(
   name: SegmentFormatName,
   options: ReaderOptions,

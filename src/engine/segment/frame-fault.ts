@@ -1,5 +1,6 @@
 /**
- * Describes each frame fault in one sentence, for error messages, `winnow inspect` and logs.
+ * Describes each reason why a stored record (frame) or batch is invalid, in one sentence. Used in error messages,
+ * `winnow inspect` and logs.
  */
 import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../core/limits/limits.js';
 import type { FrameFault } from './frame.js';
@@ -25,7 +26,6 @@ const DESCRIPTIONS: Readonly<Record<FrameFault, string>> = {
   unpacked_size: 'The batch decompresses to more bytes than allowed.',
 };
 
-/** One sentence about a fault. */
 export function describeFrameFault(fault: FrameFault): string {
   return DESCRIPTIONS[fault];
 }

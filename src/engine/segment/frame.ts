@@ -1,5 +1,6 @@
 /**
- * Defines a parsed frame, and the interface that a segment format implements to read frames.
+ * Defines a parsed frame (one record as a segment stores it), and the interface that a segment format implements to
+ * read frames. A torn frame is one that the end of the segment cuts off. "The kernel" is Winnow's WebAssembly module.
  *
  * A reader does no I/O: it parses `bytes[at, end)` and returns a status. The caller (`source/frame-cursor.ts`) refills
  * the read buffer, checks that offsets increase, and decides whether a torn frame is the end of the visible records or
@@ -29,8 +30,8 @@ export const FRAME_SKIPPED = 5;
 export type FrameStatus = 0 | 1 | 2 | 3 | 4 | 5;
 
 /**
- * Which checksums to verify: none, those that are set, all (a missing one then counts as wrong), or those that are set
- * where a crash may have cut the record (`iggy/crash.ts`).
+ * Which checksums to verify. CHECK_SET verifies those that are set. CHECK_ALL also treats a missing checksum as wrong.
+ * CHECK_SEAMS verifies a set checksum only where a crash may have cut the record off (`iggy/crash.ts`).
  */
 export const CHECK_NONE = 0;
 export const CHECK_SET = 1;
@@ -74,8 +75,8 @@ export class Frame {
   timestampHigh = 0;
   timestampLow = 0;
   /**
-   * First byte of the stored frame; set with every status but SKIPPED, so that damage and a torn tail have a place
-   * too. Past blank lines for `ndjson`.
+   * Position of the stored frame's first byte. It is set with every status but SKIPPED, so that a corrupt or torn frame
+   * can be located. For `ndjson` it comes after any blank lines.
    */
   frameStart = 0;
   frameEnd = 0;
@@ -86,9 +87,9 @@ export class Frame {
   headersEnd = 0;
   /** After FRAME_NEEDS_BYTES: how many bytes from `frameStart` are needed to get further; may exceed what is left. */
   needed = 0;
-  /** After FRAME_CORRUPT; otherwise stale. */
+  /** Why the frame is invalid. Only meaningful after FRAME_CORRUPT. */
   fault: FrameFault = '';
-  /** Where to read on: `frameEnd`, for `ndjson` past the line end. */
+  /** Where the next read starts: at `frameEnd`, or for `ndjson` after the line break. */
   next = 0;
   /**
    * Flags from `core/record/record-marks.ts`, such as a null payload. 0 for frames that are read straight from a file.
@@ -110,7 +111,7 @@ export interface AbortedTransaction {
 
 /** What a reader has to know of its segment and request. */
 export interface ReaderOptions {
-  /** u32; only `iggy_polled` carries one to compare with. */
+  /** The expected partition, a u32. Only `iggy_polled` segments store a partition id to check against it. */
   readonly partitionId: number;
   /** `ndjson`: offset of the first non-blank line, 0…2^53−1. */
   readonly baseOffset: number;
@@ -123,20 +124,23 @@ export interface ReaderOptions {
   readonly numbersLines?: boolean | undefined;
   /** Verify checksums that are set. */
   readonly verifyChecksums: boolean;
-  /** `kafka`: in a sealed segment, a CRC of 0 counts as not set. A caller that builds batches may leave it so. */
+  /** `kafka`: in a sealed segment, a CRC of 0 counts as not set, so a caller that builds batches may omit the CRC. */
   readonly mayLackChecksums?: boolean | undefined;
   /**
-   * Iggy: if set, a wrong checksum is no damage, and the first one is reported here. A caller may have edited the
-   * payloads, and Iggy 0.8 sends decrypted records with the checksums of the encrypted ones.
+   * Iggy: if set, a wrong checksum isn't treated as corruption, and this callback reports the first mismatch. A caller
+   * may have edited the payloads, and Iggy 0.8 sends decrypted records with the checksums of the encrypted records.
    */
   readonly onWrongChecksum?: (() => void) | undefined;
-  /** A Kafka batch up to this offset has been written. If it has its whole length, a wrong checksum is damage. */
+  /**
+   * `kafka`: batches up to this offset are known to have been written. If such a batch has its full length, a wrong
+   * checksum means corruption rather than an unfinished write.
+   */
   readonly writtenOffset?: number;
   /**
    * True for a file in the data folder of a broker whose offsets have no gaps (Iggy). Every checksum must then be set.
    */
   readonly isGapless?: boolean;
-  /** True for a poll reply, which holds nothing that a crash left behind. */
+  /** True if the bytes are a broker's reply to a poll. Unlike a file, a reply has no partial records from a crash. */
   readonly isReply?: boolean;
   /** Speeds up checksums of bytes that are in the kernel's memory. */
   readonly kernel?: Kernel | undefined;
@@ -172,11 +176,11 @@ export interface FrameReader {
    * if the reader must see the next frame.
    */
   readonly framesAhead: number;
-  /** If those frames are lines: the offset of the line with ordinal 0. Absent if they are plain `iggy` frames. */
+  /** For `ndjson`: the offset of the line with ordinal 0. Absent if the kernel reads plain `iggy` frames. */
   readonly firstLineOffset?: number;
   /** See `ReaderOptions`. If true, `ordinal` counts blank lines too. */
   readonly numbersLines?: boolean;
-  /** Which checksums the kernel must verify in those frames. */
+  /** Which checksums the kernel must verify in the frames that it reads itself (see `framesAhead`). */
   readonly checks: ChecksumRule;
   /** After `readPrefix`: highest offset the prefix announces, 0…2^53−1 (`iggy_polled`); −1 if there is none. */
   readonly announcedOffset: number;
@@ -184,7 +188,7 @@ export interface FrameReader {
   /** Reads the prefix in `bytes[0, end)`, where `end` ≥ prefixBytes unless the segment is shorter. OK or CORRUPT. */
   readPrefix(bytes: Uint8Array, end: number, frame: Frame): FrameStatus;
 
-  /** Sets `ordinal`: 0 at the first frame, or what it was when the place was noted. */
+  /** Sets `ordinal` after a jump: to 0 at the first frame, or else to the value saved with the new position. */
   restart(ordinal: number): void;
 
   /**

@@ -6,8 +6,8 @@
  *
  *     key kind u8 (not 0) | key length u32 LE (1…255) | key | value kind u8 (not 0) | value length u32 LE (1…255) | value
  *
- * In an odd block (MARK_ODD_HEADERS in `plain-frame.ts`), keys and values may be empty or longer, and a value may be
- * null.
+ * An "odd" block holds headers that break these rules, as Kafka's can (MARK_ODD_HEADERS in `plain-frame.ts`). Its keys
+ * and values may be empty or longer, and a value may be null.
  *
  * Invariants: every length is checked before use. A block is either decoded completely or malformed.
  */
@@ -59,8 +59,8 @@ export function decodeHeaderBlock(
 }
 
 /**
- * Decodes only the last `agdx.ct`, for filters that need just the content type. Other keys and values aren't checked.
- * Returns undefined if the block's structure or any `agdx.ct` entry is malformed.
+ * Decodes only the last content type header, `agdx.ct`, for filters that need no other header. Other keys and values
+ * aren't checked. Returns undefined if the block's structure or any `agdx.ct` entry is malformed.
  */
 export function decodeContentType(
   bytes: Uint8Array,
@@ -126,11 +126,11 @@ function decodeValue(kind: number, content: Uint8Array): HeaderValue | undefined
     return text === undefined ? undefined : { kind: 'string', value: text };
   }
   if (isNullHeader(kind, content.length)) return { kind: 'null', value: null };
-  // PERF: a view moves a short array off the heap, so only numbers get one.
+  // PERF: creating a DataView makes V8 move a short array off the heap, so only fixed-width kinds get a view.
   return width === undefined ? { kind: 'raw', value: content } : decodeFixed(kind, content);
 }
 
-/** The same for a kind that has a fixed width. */
+/** Like `decodeValue`, for a kind that has a fixed width. */
 function decodeFixed(kind: number, content: Uint8Array): HeaderValue | undefined {
   const view = new DataView(content.buffer, content.byteOffset, content.byteLength);
   switch (kind) {

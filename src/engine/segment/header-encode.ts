@@ -48,8 +48,8 @@ const FIELD_BYTES_MAX = 255;
 const utf8 = new TextEncoder();
 
 /**
- * The block of all entries in order. Throws a RangeError for a key or value of 0 or more than 255 bytes, unless the
- * block may be odd (`core/record/record-marks.ts`, MARK_ODD_HEADERS).
+ * Encodes the entries in order. Throws a RangeError for a key or value of 0 or more than 255 bytes, unless `mayBeOdd`
+ * allows such lengths, as Kafka does (MARK_ODD_HEADERS in `core/record/record-marks.ts`).
  */
 export function encodeHeaders(entries: readonly HeaderInput[], mayBeOdd = false): Uint8Array {
   const parts: number[] = [];

@@ -2,8 +2,8 @@
  * Converts header blocks for replies (docs/contract/scan-protocol.md §1 "A page"). Every entry appears in stored order,
  * including repeated and non-text keys.
  *
- * Both encodings use JSON's conventions: bytes as base64, integers beyond ±(2^53−1) as decimal text, and special floats
- * by name, such as "NaN".
+ * JSON and MessagePack replies both use JSON's conventions: bytes as base64, integers beyond ±(2^53−1) as decimal text,
+ * and special floats by name, such as "NaN".
  */
 import { Buffer } from 'node:buffer';
 import type { HeaderValue } from '../../core/record/header-value.js';
@@ -24,7 +24,7 @@ export interface ReplyHeaderValue {
   readonly value: boolean | number | string;
 }
 
-/** The entries of the block `bytes[start, end)`; undefined if it does not parse: the reply then carries its bytes. */
+/** Returns the headers in `bytes[start, end)`, or undefined if they are malformed. The reply then has the raw bytes. */
 export function replyHeaders(bytes: Uint8Array, start: number, end: number, isOdd = false): ReplyHeader[] | undefined {
   return decodeHeaderBlock(bytes, start, end, isOdd)?.map(({ key, keyKind, value }) => ({
     key: typeof key === 'string' ? key : base64Of(key),

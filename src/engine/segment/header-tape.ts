@@ -1,6 +1,6 @@
 /**
- * Writes a record's headers to a tape as the object `{"headers": {key: value, …}}`, for `document: "input"`
- * (docs/contract/iii-filter.md §1).
+ * Writes a record's headers as the object `{"headers": {key: value, …}}` to a tape, the flat form in which filters read
+ * nested values (`core/record/value-tape.ts`). Used for `document: "input"` (docs/contract/iii-filter.md §1).
  *
  * Raw bytes become text if they are UTF-8, and otherwise an array of numbers. NaN becomes null. Entries keep their
  * stored order, the last of a repeated key wins, and non-text keys are left out. Nothing is allocated.
@@ -58,7 +58,10 @@ export class HeaderTape {
     tape.past[headers] = tape.count;
   }
 
-  /** Like `ProgramDeps.someHeader`. Repeated keys all count. */
+  /**
+   * Returns true if `test` accepts any header with a text key, including repeated keys. `test` finds the header's value
+   * in slot 0. The entry whose value starts at `keyStart` holds the record's key, and is skipped.
+   */
   some(
     bytes: Uint8Array,
     start: number,

@@ -1,13 +1,14 @@
 /**
- * Reads selected entries of a user header block into slots, for the scan loop (docs/contract/formats.md §3).
+ * Reads the record headers that filters use, for the scan loop (docs/contract/formats.md §3). Each value goes into a
+ * slot: an entry in typed arrays that are reused for every record (`core/record/slots.ts`).
  *
  * It accepts exactly the same blocks as `header-block.ts`, but allocates nothing. A block is a sequence of these
  * entries:
  *
  *     key kind u8 (not 0) | key length u32 LE (1…255) | key | value kind u8 (not 0) | value length u32 LE (1…255) | value
  *
- * In an odd block (MARK_ODD_HEADERS in `plain-frame.ts`), keys and values may be empty or longer, and a value may be
- * null.
+ * An "odd" block holds headers that break these rules, as Kafka's can (MARK_ODD_HEADERS in `plain-frame.ts`). Its keys
+ * and values may be empty or longer, and a value may be null.
  *
  * Invariants: every length is checked before use. The last entry of a repeated key wins. After a fault the slots'
  * contents are undefined.
@@ -38,19 +39,22 @@ const NONE = -1;
 
 export class HeaderWalker {
   /**
-   * Slot `i` belongs to key `i`: text is SLOT_STRING, bytes that are neither text nor a number SLOT_OBJECT. Only the
-   * first row is filled.
+   * Slot `i` holds the value of key `i`. Text is SLOT_STRING, and bytes that are neither text nor a number are
+   * SLOT_OBJECT. If the slots have rows for several records, only the first row is filled.
    */
   readonly slots: Slots;
   /** All keys, concatenated. Key `i` is at `[keyStarts[i], keyStarts[i + 1])`. */
   private readonly keyBytes: Uint8Array;
   private readonly keyStarts: Int32Array;
-  /** One bit for each key class (see `markOf`) that has a wanted key. The two arrays chain the keys of each class. */
+  /**
+   * A hash table of the wanted keys, with 32 buckets (see `markOf`). `marks` has one bit for each bucket that isn't
+   * empty. `firstMarked` and `nextMarked` link the keys in each bucket.
+   */
   private readonly marks: number;
   private readonly firstMarked = new Int32Array(32).fill(NONE);
   private readonly nextMarked: Int32Array;
   private bytes: Uint8Array = new Uint8Array(0);
-  /** Covers `bytes`; made again only when another buffer comes. */
+  /** A view of `bytes`. It is recreated only when `bytes` changes. */
   private view: DataView = new DataView(new ArrayBuffer(0));
   private readonly floatBytes = new DataView(new ArrayBuffer(8));
 
@@ -249,7 +253,7 @@ export class HeaderWalker {
   }
 }
 
-/** One of 32 classes of keys. */
+/** Hashes a key to one of 32 buckets. */
 function markOf(firstByte: number, length: number): number {
   return (firstByte + length * 7) & 31;
 }

@@ -1,14 +1,16 @@
 /**
- * Reads header blocks like `header-walker.ts`, but in the kernel and for many frames per call
- * (docs/contract/formats.md §3).
+ * Reads record headers like `header-walker.ts`, but in the WebAssembly module (the kernel) and for many records per
+ * call (docs/contract/formats.md §3).
  *
- * The current record is usually a row of the frame table, so the following rows are read with it. Each call reads twice
- * as many rows as were used from the previous one, which bounds the wasted work. A record that has no row (it is
- * outside the kernel's read buffer, or was read alone) or has an odd block goes through the portable walker, into the
- * same slots.
+ * The kernel's frame table has one row for each record that the kernel has located in its read buffer. When the headers
+ * of one row are needed, the following rows are read ahead. Each call reads twice as many rows as were used from the
+ * previous call, which bounds the wasted work.
  *
- * Invariants: nothing is allocated per record. Readers share one kernel region but never see each other's results,
- * because a reader reloads the region if another used it last.
+ * The JavaScript `HeaderWalker` fills the same slots for a record that has no row (it is outside the read buffer, or
+ * was read alone), and for headers that break Iggy's rules (an "odd" block, see `plain-frame.ts`).
+ *
+ * Invariants: nothing is allocated per record. All readers share one region of kernel memory, but never see each
+ * other's results, because a reader reloads the region if another reader used it last.
  */
 import type { Kernel } from '../../core/kernel.js';
 import { Slots, SLOT_BYTES } from '../../core/record/slots.js';
@@ -17,10 +19,10 @@ import { HeaderWalker } from './header-walker.js';
 const WHOLE = -1;
 const NOTHING_READ = -2;
 
-/** Header of the image, and one key row of it; `workers/kernel/headers.ts` has the grammar. */
+/** Sizes in the image: the hash table of wanted keys for the kernel. `workers/kernel/headers.ts` has its layout. */
 const IMAGE_HEADER_BYTES = 16;
 const KEY_ROW_BYTES = 32;
-/** A key up to this length is in its row. */
+/** A key of up to this many bytes is stored inside its row of the image. */
 const ROW_KEY_BYTES = 16;
 
 /** Creates a reader for `keys`. It uses the kernel if there is one and the keys fit in it. */
@@ -36,13 +38,16 @@ function slotRows(keys: number, { exports }: Kernel): number {
 }
 
 export class KernelHeaders {
-  /** Slot `i` belongs to key `i`. As the portable walker's, with a row for each frame that is read ahead. */
+  /** Slot `i` holds the value of key `i`, as in `HeaderWalker`. There is a row of slots for each record read ahead. */
   readonly slots: Slots;
   private readonly kernel: Kernel;
   private readonly image: Uint8Array;
   private readonly portable: HeaderWalker;
   private readonly rowsMax: number;
-  /** The slots contain rows `first`…`end` of batch `batch`, read for `what`: one slot, WHOLE or NOTHING_READ. */
+  /**
+   * The slots hold rows `first`…`end` of the batch `batch`. `what` says which headers were read: the slot number of one
+   * key, WHOLE for all keys, or NOTHING_READ.
+   */
   private what = NOTHING_READ;
   private batch = 0;
   private first = 0;
@@ -74,7 +79,7 @@ export class KernelHeaders {
     return this.portable.readOnly(slot, bytes, start, end, isOdd);
   }
 
-  /** Reads the blocks of rows from `from` up to at most `end`. Returns the row after the last. See `HeaderReader`. */
+  /** Reads the headers of one or more of the rows `[from, end)`. Returns the first row not read. See `HeaderReader`. */
   readRows(from: number, end: number): number {
     this.isRowGood(from, WHOLE);
     const past = Math.min(this.end, end);
@@ -122,7 +127,7 @@ export class KernelHeaders {
     this.used = 1;
   }
 
-  /** Invalidates the rows that were read ahead, before the portable walker overwrites the first. */
+  /** Discards the rows that were read ahead, because `HeaderWalker` is about to overwrite the first row. */
   private leaveRows(): void {
     this.kernel.headerOwner = null;
     this.what = NOTHING_READ;
@@ -131,8 +136,8 @@ export class KernelHeaders {
 }
 
 /**
- * The image of distinct, non-empty keys for slots of `rows` rows, as `workers/kernel/headers.ts` reads it; null if it
- * would be longer than `bytesMax`.
+ * Serializes the keys as the hash table that `workers/kernel/headers.ts` reads, for `rows` rows of slots. The keys must
+ * be distinct and not empty. Returns null if the result would be longer than `bytesMax`.
  */
 function headerImage(keys: readonly string[], rows: number, bytesMax: number): Uint8Array | null {
   const encoder = new TextEncoder();

@@ -15,7 +15,7 @@ export function readU64(bytes: Uint8Array, at: number): bigint {
   return (BigInt(readU32(bytes, at + 4)) << 32n) | BigInt(readU32(bytes, at));
 }
 
-/** u64 at `at`, exact below 2^53: offsets. */
+/** Reads the u64 at `at` as a number, which is exact below 2^53. Meant for record offsets. */
 export function readU53(view: DataView, at: number): number {
   return view.getUint32(at + 4, true) * 0x1_0000_0000 + view.getUint32(at, true);
 }

@@ -1,6 +1,6 @@
 /**
- * The plain frame: the record layout that the scan loop and the kernel read. It is an `iggy` frame (`iggy/frames.ts`)
- * with added marks for what Iggy can't express, such as a null payload.
+ * The plain frame: the layout of one record that the scan loop and the WebAssembly kernel read. It is an `iggy` frame
+ * (`iggy/frames.ts`) with added flags, the "marks", for what Iggy can't express, such as a null payload.
  *
  * Formats with compressed batches or other frame headers write their records into the worker's read buffer as plain
  * frames. So filters, pages and replies handle one layout, whatever the broker wrote.
@@ -16,8 +16,9 @@
  *  60  zero u32
  *  64  payload, then header block
  *
- * The header block is Iggy's too (docs/contract/formats.md §3). A Kafka header can break its rules, for example with a
- * value of 300 bytes. The frame then has MARK_ODD_HEADERS, and only the portable walker reads the block.
+ * The header block has Iggy's layout too (docs/contract/formats.md §3). A Kafka header can break Iggy's rules, for
+ * example with a value of 300 bytes. Such a block is called "odd": its frame has MARK_ODD_HEADERS, and JavaScript code
+ * reads the block instead of the kernel.
  *
  * Invariant: stored `iggy` frames never have marks, because their last eight header bytes are zero.
  */
@@ -50,8 +51,8 @@ export {
 export const NULL_HEADER_KIND = 255;
 
 /**
- * True for a null header value. A stored value can have the same kind, but is then never empty: only odd blocks have
- * empty values, and they use other kinds for them.
+ * True for a null header value. A value stored by Iggy can also have kind 255, but is never empty. Empty values occur
+ * only in odd blocks, where they have other kinds.
  */
 export function isNullHeader(kind: number, length: number): boolean {
   return kind === NULL_HEADER_KIND && length === 0;

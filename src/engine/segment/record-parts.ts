@@ -1,6 +1,6 @@
 /**
- * A record taken apart, and the members that replies and `--json` write for it (docs/contract/scan-protocol.md §1
- * "A page"). Each format's `reply.ts` takes its own frames apart.
+ * The fields of a record, and the object that replies and `--json` write for them (docs/contract/scan-protocol.md §1 "A
+ * page"). Each format's `reply.ts` extracts the fields from that format's frames (the bytes of one record each).
  */
 import { decodeHeaderBlock, type StoredHeader } from './header-block.js';
 import { base64Of, type ReplyHeader, replyHeaders } from './header-reply.js';
@@ -15,7 +15,7 @@ export interface RecordParts {
   /** The headers as they are stored (`header-block.ts`). */
   readonly headerBlock?: Uint8Array | undefined;
   readonly hasOddHeaders?: boolean | undefined;
-  /** Null for a tombstone. Absent if it was cut out of the frame. */
+  /** Null for a tombstone. Absent if the reply leaves payloads out. */
   readonly payload?: Uint8Array | null | undefined;
 }
 

@@ -28,8 +28,8 @@ const BEGINNINGS: readonly (readonly [hex: string, what: string])[] = [
 ];
 
 /**
- * Distinct byte values in 1,024 random bytes: 251 on average, and below 235 hardly ever. Text and numbers have far
- * fewer.
+ * A file looks random if its first 1,024 bytes have at least 235 distinct values. Random bytes have 251 on average, and
+ * hardly ever fewer than 235. Text and numbers have far fewer.
  */
 const RANDOM_SAMPLE_BYTES = 1024;
 const RANDOM_VALUES_MIN = 235;
@@ -38,7 +38,10 @@ const TAR_MAGIC_AT = 257;
 
 const AFTER_ZEROS = 'Zeros are skipped only before lines of text, and only by commands such as winnow grep.';
 
-/** True if its first bytes name another format. Two could be chance. */
+/**
+ * True if the file starts with the magic number of another format. Magic numbers of two bytes don't count, because they
+ * could match by chance.
+ */
 export function isOfOtherKind({ bytes }: SegmentHead): boolean {
   const hex = Buffer.from(bytes.subarray(0, 32)).toString('hex');
   return BEGINNINGS.some(([beginning]) => beginning.length > 4 && hex.startsWith(beginning));

@@ -1,16 +1,16 @@
 /**
  * The buffer for the decompressed records of one batch. Each worker has one, which its readers use in turn.
  *
- * A slice often ends inside a batch, and several scans may follow the same log. So the last result is cached with a
- * copy of its compressed bytes, to avoid decompressing them twice.
+ * A scan runs in short turns (slices), which often end inside a batch, and several scans may follow the same log. So
+ * the last result is cached with a copy of its compressed bytes, to avoid decompressing them twice.
  *
- * A batch that fits goes into the kernel's memory, where records are read fastest. Codecs reserve a batch's maximum
- * possible size, which is free because untouched pages use no memory. The memory of a huge batch is released once
- * smaller batches follow.
+ * A batch that fits goes into the memory of the WebAssembly kernel, where records are read fastest. Codecs reserve a
+ * batch's maximum possible size, which is free because untouched memory pages cost nothing. The memory of a huge batch
+ * is released once smaller batches follow.
  */
 import type { Kernel } from '../../core/kernel.js';
 
-/** Most bytes that are kept between batches. Brokers take batches of 1 MiB by default, which unpack to 5 or 10. */
+/** The most bytes kept between batches. Brokers accept batches of 1 MiB by default, which unpack to 5 or 10 MiB. */
 export const KEPT_BYTES_MAX = 8 * 1024 * 1024;
 
 const NOTHING = new Uint8Array(0);
@@ -56,7 +56,7 @@ export class UnpackedBytes {
     return this.#memory;
   }
 
-  /** The records are the first `length` bytes of `memory`, which was reserved. */
+  /** Marks the first `length` bytes of `memory` as the decompressed records. `memory` must come from `reserve`. */
   fill(memory: Uint8Array, length: number): void {
     if (memory === this.#memory) this.#written = Math.max(this.#written, length);
     this.#output = memory;
@@ -90,7 +90,7 @@ export class UnpackedBytes {
     return true;
   }
 
-  /** Gives the memory back, and with it what was unpacked. */
+  /** Frees the buffer, and discards the decompressed records. */
   release(): void {
     this.#memory = NOTHING;
     this.#written = 0;
