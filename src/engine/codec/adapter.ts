@@ -1,9 +1,11 @@
 /**
- * The adapter walks payloads without the kernel. It runs a codec's plain decoder and copies the wanted values into
- * slots, so it knows no rule of any codec. It is many times slower than the kernel, and allocates for every record.
+ * The adapter extracts the values that filters read from a payload, without the WebAssembly kernel (see `walker.ts`).
+ * It decodes the whole payload with a codec's JavaScript decoder and copies the wanted values into slots, so it works
+ * for any codec. It is many times slower than the kernel, and allocates for every record.
  *
- * Decoded text has no place in the record's bytes. Every text therefore poses as escaped text, whose range is an index
- * into a list of strings.
+ * A slot normally refers to a string by its byte range in the record, but decoded strings have no such range. So every
+ * string is marked SLOT_STRING_ESCAPED, which makes the caller ask `unescape` for it, and its "range" is an index into
+ * `texts`.
  */
 import { MeaningTable, putMeaning } from '../../core/record/meaning.js';
 import type { Path } from '../../core/record/path.js';
@@ -52,8 +54,8 @@ export class Adapter implements SchemaWalker {
   private texts: string[] = [];
 
   /**
-   * `decoders` has one decoder for each schema, or just one. The adapter fills the current row of `slots`, and adds the
-   * meanings that it meets to `table`.
+   * `decoders` has one decoder for each schema, or just one. The adapter fills the current row of `slots`, and adds
+   * each logical type that it finds, such as a decimal, to `table`.
    */
   constructor(
     paths: readonly Path[],
@@ -97,7 +99,7 @@ export class Adapter implements SchemaWalker {
     this.writeTapeValue(tape, this.values[slot]!);
   }
 
-  /** Returns the value's cell. The decoder has limited the depth. */
+  /** Appends a value to the tape and returns its cell. The decoder's depth limit bounds the recursion. */
   private writeTapeValue(tape: ValueTape, whole: Value): number {
     const cell = tape.add();
     this.put(tape.slots, cell, whole);

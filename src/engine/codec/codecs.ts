@@ -1,5 +1,6 @@
 /**
- * The implementation of every payload codec: how it is decoded, how it is walked, and how its schemas are read.
+ * The table of payload codecs. Each has a decoder, which builds the whole value, a walker, which extracts only the
+ * values that filters read (`walker.ts`), and schema compilers if it needs schemas.
  *
  * The table is keyed by the names in `core/codecs.ts`, so a new name there doesn't compile until it has a row here.
  * Scans, previews and the local guard all reach the codecs through the functions below.
@@ -51,9 +52,9 @@ type WalkerArguments = [paths: readonly Path[], limits: DecoderLimits];
 
 /** A codec whose payloads describe themselves. */
 interface PlainRow {
-  /** The obvious decoder, which builds the whole value. */
+  /** The simple JavaScript decoder, which builds the whole value. */
   readonly decode: PayloadDecoder;
-  /** The walker that uses the WebAssembly kernel. Without one, the adapter walks. */
+  /** The walker that uses the WebAssembly kernel. If a codec has no walker, `Adapter` runs `decode` instead. */
   readonly KernelWalker?: new (kernel: Kernel, ...wanted: WalkerArguments) => PayloadWalker;
   /** A walker that needs no kernel. */
   readonly Walker?: new (...wanted: WalkerArguments) => PayloadWalker;
@@ -117,19 +118,19 @@ export function describeSchemaPath(schema: WriterSchema, path: Path, isTyped?: b
   return schemaRow(schema.family).describePath(schema, path, isTyped);
 }
 
-/** Returns a schema for each Protobuf message that the indexes of a prefix can name. */
+/** Returns a schema for each Protobuf message that the message indexes in Confluent's wire format can select. */
 export function messagesOf(schema: WriterSchema): readonly WriterSchema[] {
   const messages = schema.family === 'protobuf' ? [...schema.messages] : [];
   for (const { nested } of messages) for (const message of nested) messages.push(message);
   return messages.flatMap((message) => message.schema ?? []);
 }
 
-/** Returns the obvious decoder of a codec that needs no schema. */
+/** Returns the whole-value decoder of a codec that needs no schema. */
 export function plainDecoder(codec: PlainCodec): PayloadDecoder {
   return TABLE[codec].decode;
 }
 
-/** Returns the obvious decoder for payloads written with `schema`. */
+/** Returns the whole-value decoder for payloads written with `schema`. */
 function schemaDecoder(schema: WriterSchema): PayloadDecoder {
   const decode = schemaRow(schema.family).decoder(schema);
   return lacksLength(schema) ? addingLength(decode) : decode;
@@ -139,7 +140,7 @@ function lacksLength(schema: WriterSchema): boolean {
   return (schema as RootedAvro).lacksLength === true;
 }
 
-/** Returns all that the obvious evaluator needs to read payloads of `writer`, with or without a prefix. */
+/** Returns what the reference evaluator needs to read payloads of `writer`, with or without a schema id prefix. */
 export function decodersOfSchema(
   writer: WriterSchema,
   reader?: WriterSchema,
@@ -180,15 +181,18 @@ export function decodersOfSchema(
 }
 
 /**
- * Returns a schema that reads the payloads of `writer` as `reader` sees them, or refuses with `invalid_request`. A
- * writer of another codec stays as it is, because its records are foreign.
+ * Applies Avro schema resolution: returns a schema that reads the payloads of `writer` as `reader` sees them, or
+ * refuses with `invalid_request`. A Protobuf writer is returned unchanged, because no reader schema applies to it.
  */
 export function resolveSchema(writer: WriterSchema, reader: WriterSchema): WriterSchema {
   if (reader.family !== 'avro') refuse('invalid_request', 'A reader schema must be an Avro schema.');
   return writer.family === 'avro' ? { ...writer, ...resolveAvro(writer, reader) } : writer;
 }
 
-/** Returns the functions with which a program sets up its walkers. Without a kernel the walkers are adapters. */
+/**
+ * Returns the functions with which a compiled filter creates its walkers. Without a kernel, `Adapter` replaces the
+ * kernel's walkers.
+ */
 export function walkerMakers(kernel?: Kernel) {
   return {
     resolveSchema,

@@ -1,11 +1,12 @@
 /**
- * Finds the fields that a schema's rules encrypt (docs/contract/schema-payloads.md §6).
+ * Finds the fields that Confluent's field-level encryption rules encrypt (docs/contract/schema-payloads.md §6).
  *
- * A rule names tags. A field has the tags that its schema gives it, and those that the registry's metadata gives to
- * its full name. Its text or bytes are then ciphertext, also inside unions, lists and maps. The fields of a nested
- * record have their own tags.
+ * A rule encrypts the fields that have certain tags, such as `PII`. A field gets tags from its schema, and from the
+ * registry's metadata for its full name. The strings and bytes of a tagged field are ciphertext, also inside unions,
+ * lists and maps. The fields of a nested record don't inherit the tags.
  *
- * Invariant: in doubt a field counts as encrypted, because a fault is seen and a wrong "no" is not.
+ * Invariant: in doubt, a field counts as encrypted. The user then sees an error, whereas comparing with ciphertext
+ * would silently give "no match".
  */
 import { resolveAvro } from './avro/resolve.js';
 import type { AvroSchema } from './avro/schema.js';
@@ -18,18 +19,21 @@ type Schema = AvroSchema | ProtobufSchema;
 /** A schema of 1 MiB has about 40,000 types. Only a JSON Schema whose references multiply needs more steps. */
 const STEPS_MAX = 200_000;
 
-/** In a JSON Schema a field's name is its path, so recursion gives endless names. Nobody tags one of this length. */
+/**
+ * In a JSON Schema a field's name is its path, so a recursive schema has endless names. The search stops at this
+ * length, because nobody tags such a long name.
+ */
 const NAME_LENGTH_MAX = 512;
 
-/** A path of `keep`, `hide` or `hash`, in which a list has no step of its own: `items.note` is `items[0].note`. */
+/** A path from a view's `keep`, `hide` or `hash`, which omits list indexes: `items.note` covers `items[0].note`. */
 export interface ListedRead extends ValueRead {
-  /** A list is entered without a step if fewer steps than this lead to it. */
+  /** The path may omit the index of a list that is fewer than this many steps deep. */
   readonly impliedLists?: number;
 }
 
 export class SchemaEncryption implements Encryption<Schema> {
   private readonly rules: EncryptionRules;
-  /** By writer, and then by reader. The rules stand for a writer or reader that is missing. */
+  /** Cached results, by writer and then by reader schema. If either is missing, `rules` serves as its key. */
   private readonly known = new WeakMap<object, WeakMap<object, EncryptedFields>>();
 
   constructor(rules: EncryptionRules) {
@@ -60,7 +64,7 @@ function fieldsIn<Type>(tree: SchemaTree<Type>, rules: EncryptionRules): Encrypt
   };
 }
 
-/** A type that the search has come to, `depth` steps into the path, inside the field `name`. */
+/** A type that the search has reached after `depth` steps of the path, inside the field `name`. */
 interface Visit<Type> {
   readonly type: Type;
   readonly depth: number;
@@ -115,7 +119,7 @@ function isNamed({ names }: EncryptionRules, name: string): boolean {
   return names.some((pattern) => matches(pattern, name));
 }
 
-/** In Confluent's patterns `?` is one character and `*` any number, but no dot. `**` takes dots too. */
+/** In Confluent's patterns, `?` matches one character and `*` any number, except dots. `**` also matches dots. */
 function matches(pattern: string, name: string): boolean {
   // For each length: whether the pattern so far matches that much of the name.
   let reached = Array.from({ length: name.length + 1 }, (_, length) => length === 0);

@@ -1,4 +1,4 @@
-/** Guesses the codec of a payload that a filter can't read, for the detail of its fault. */
+/** Guesses the codec of a payload that a filter can't read, so that the error message can suggest that codec. */
 import { type CodecName, type PlainCodec, takesSchemas } from '../../core/codecs.js';
 import { DEPTH_MAX } from '../../core/limits/limits.js';
 import { pastByteOrderMark } from '../../core/record/byte-order-mark.js';
@@ -7,14 +7,17 @@ import { isGlueFrame } from '../../core/record/glue-frame.js';
 import { isUtf8 } from '../../core/utf8.js';
 import { plainDecoder } from './codecs.js';
 
-/** Only objects count, because many short runs of bytes are a valid number or string in all of them. */
+/**
+ * The codecs to try. Only an object counts as a fit, because many short byte strings are valid numbers or strings in
+ * all of them.
+ */
 const OBJECT_CODECS: readonly (readonly [PlainCodec, string])[] = [
   ['json', 'JSON'],
   ['msgpack', 'MessagePack'],
   ['cbor', 'CBOR'],
 ];
 
-/** How a map's first byte begins. */
+/** The high bits of a map's first byte. */
 const CBOR_MAP = 0b101;
 const MSGPACK_FIXMAP = 0b1000;
 const MSGPACK_LONGER_MAPS: readonly number[] = [0xde, 0xdf];
@@ -53,7 +56,8 @@ export function fittingCodec(payload: Uint8Array, codec: CodecName): Diagnosis |
   const start = Buffer.from(payload.subarray(pastByteOrderMark(payload), 64)).toString('latin1');
   if (payload.length === 0 || /^\s*[{[]/.test(start)) return undefined;
   const hasControls = payload.some((byte) => byte < 0x09 || (byte > 0x0d && byte < 0x1b));
-  // A quote is also how Avro begins a text of 17 bytes, and Protobuf its field 4.
+  // A leading quote (0x22) suggests a JSON string. But 0x22 also starts an Avro string of 17 bytes and Protobuf's field
+  // 4, hence the test for control characters.
   if (!hasControls && /^\s*"/.test(start)) return undefined;
   if (JSON_IN_BASE64.test(start)) return { detail: BASE64_ADVICE, cause: 'plain_text' };
   if (!hasControls && isUtf8(payload, 0, payload.length))
@@ -63,8 +67,9 @@ export function fittingCodec(payload: Uint8Array, codec: CodecName): Diagnosis |
 }
 
 /**
- * True if a payload doesn't even look like one object of `codec`. It decodes nothing, so it suits any size. A broken
- * array or number counts too, which errs on the safe side: nobody is advised to skip it.
+ * True if a payload doesn't even look like a single object in `codec`. Nothing is decoded, so any size is cheap. A
+ * broken array or number also gives true. That is the safe mistake, because the user is then not advised to skip the
+ * record.
  */
 export function hasOtherShape(payload: Uint8Array, codec: CodecName): boolean {
   const [first] = payload;
@@ -82,7 +87,10 @@ function hasJsonLines(payload: Uint8Array): boolean {
   return isObject(payload.subarray(0, end), 'json');
 }
 
-/** True for an object with a byte order mark or an unpaired surrogate. `NaN` is no JSON, so its advice is another. */
+/**
+ * True for an object that is invalid JSON only because of a byte order mark or an unpaired surrogate. `NaN` isn't
+ * looked for: it is not JSON at all, and gets different advice.
+ */
 function needsAuto(payload: Uint8Array): boolean {
   const isSuspect = /^\uFEFF|\\ud[89a-f]/i.test(Buffer.from(payload).toString());
   return isSuspect && isObject(payload, 'json', true) && !isObject(payload, 'json');

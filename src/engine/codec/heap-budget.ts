@@ -1,8 +1,9 @@
 /**
- * Bounds the memory of a plain decoder, which builds every value of a payload. 32 MiB of `{}` would take 2 GB.
+ * Limits the memory of the JavaScript ("plain") decoders, which build every value of a payload. Without a limit, 32 MiB
+ * of `{}` would take 2 GB.
  *
- * Running out is a refusal of the request, not a fault of the record. The kernel can read such a payload, so a fault
- * would be a verdict that scans don't give, and `drop` would lose the record.
+ * Exceeding the limit fails the request, instead of marking the record as faulty. Scans with the WebAssembly kernel can
+ * read such a payload, so they would disagree about the fault, and the fault policy `drop` would lose the record.
  */
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { UNPACKED_CONTAINERS_MAX } from '../../core/limits/limits.js';
@@ -17,16 +18,22 @@ const DECODED_BYTES_MAX = 352 * 1024 * 1024;
 const VALUE_BYTES = 48;
 const CONTAINER_BYTES = 192;
 
-/** The same for what is unpacked. That is 2 million scalars: the bytes of a full `Any`, and again those inside it. */
+/**
+ * The heap limit for decompressed payloads and the contents of a Protobuf `Any`. It allows 2 million scalars: one for
+ * each byte of an `Any` of the largest size, and as many again for the values inside it.
+ */
 const UNPACKED_BYTES_MAX = 96 * 1024 * 1024;
 
 /** PERF: each new `bigint` is an object on the heap. */
 const BYTE_INTEGERS = Array.from({ length: 256 }, (_, byte) => BigInt(byte));
 
-/** What all decoders share while `withinSmallHeap` runs. */
+/** The remaining budget, which all decoders share while `withinSmallHeap` runs. */
 let shared: { left: number; containers: number } | undefined;
 
-/** Runs plain decoders on what the kernel can't see. Returns undefined if they make too many values together. */
+/**
+ * Runs `decode` under the smaller limit for unpacked data, which the kernel can't read. Returns undefined if the
+ * decoders that it calls create too many values in total.
+ */
 export function withinSmallHeap<Result>(decode: () => Result): Result | undefined {
   const outer = shared;
   shared = { left: UNPACKED_BYTES_MAX, containers: UNPACKED_CONTAINERS_MAX };
@@ -40,12 +47,12 @@ export function withinSmallHeap<Result>(decode: () => Result): Result | undefine
   }
 }
 
-/** Ends a `withinSmallHeap` that a time limit has stopped. V8 runs no `finally` block then. */
+/** Cleans up after a timeout has terminated `withinSmallHeap`. V8 runs no `finally` block in that case. */
 export function leaveSmallHeap(): void {
   shared = undefined;
 }
 
-/** Counts what one payload's values take. Each method throws `too_large` once that is too much. */
+/** Adds up the estimated memory of one payload's values. Each method throws `too_large` once it exceeds the limit. */
 export class HeapBudget {
   private readonly room = shared ?? { left: DECODED_BYTES_MAX, containers: Infinity };
 

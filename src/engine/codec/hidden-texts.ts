@@ -11,8 +11,8 @@
  * | a UUID in 16 bytes | `id == "0f8fad5b-d9cb-469f-a165-70867728950e"` |
  * | the empty text of an unset Protobuf field | `note == ""` |
  *
- * Numbers, decimals, times and durations are no texts. Only `search` prints them, and `SoughtText` knows if that matters.
- * A `google.protobuf.Any` can hide every text, but only from a filter that looks into it.
+ * Numbers, decimals, times and durations don't count as texts. Only `search` converts them to text, and `SoughtText`
+ * knows if that matters. A `google.protobuf.Any` can hide any text, but only from a filter that reads its contents.
  */
 import { Refusal } from '../../core/error-codes.js';
 import { type Path, pathKey } from '../../core/record/path.js';
@@ -26,20 +26,20 @@ import { meaningOfMessage } from './protobuf/meanings.js';
 import type { ProtobufField, ProtobufMessage, ProtobufSchema } from './protobuf/message.js';
 import type { ValueRead } from './schema-source.js';
 
-/** Each text of each filter is looked for in the hidden ones, so only this many characters are collected. */
+/** The most characters of hidden texts to collect, because every string of every filter is searched for in them. */
 const HIDDEN_LENGTH_MAX = 32_768;
 
 /** Stands for the text of every integer. */
 const INTEGER = '-0';
 /** Stands for the text of every UUID. */
 const UUID = '<UUID>';
-/** Stands for whatever a field of bytes has in compressed form. */
+/** Marks a field of bytes, which may hold any text in compressed form. */
 const BYTES = '<#>';
 
 interface Known {
   readonly reader: WriterSchema | undefined;
   readonly seen: WriterSchema | null;
-  /** The hidden texts at the path with this key. */
+  /** `hidden` caches the hidden texts of the path whose `pathKey` is `key`. */
   key?: string;
   hidden?: string | null;
 }
@@ -48,8 +48,9 @@ interface Known {
 const known = new WeakMap<object, Known>();
 
 /**
- * Returns false only if every text or key at or below `path` that contains `text`, in any case, lies whole in the
- * payload, right after its length. A null path means anywhere.
+ * Returns true if a search of the payload's bytes could miss `text`. False guarantees that every string or key at or
+ * below `path` that contains `text`, ignoring case, is stored whole in the payload, right after its length. A null path
+ * means anywhere.
  */
 export function mayHideText(
   schema: WriterSchema,
@@ -62,12 +63,12 @@ export function mayHideText(
   return (/^-?\d+$/.test(text) && hidden.includes(INTEGER)) || (mayBeInUuid(text) && hidden.includes(UUID));
 }
 
-/** Returns false only if the reads see nothing that an `Any` holds. `mayHideText` leaves that out. */
+/** Returns true if `reads` may reach the contents of a Protobuf `Any`. `mayHideText` doesn't cover that case. */
 export function mayReadPacked(schema: WriterSchema, reads: readonly ValueRead[]): boolean {
   return schema.family === 'protobuf' && mayMeetAny(schema.root, reads);
 }
 
-/** Returns false only if a filter sees no field of bytes. */
+/** Returns true if a filter may see a field of type bytes in this schema. */
 export function mayHaveBytes(schema: WriterSchema, reader: WriterSchema | undefined): boolean {
   return hiddenTexts(schema, reader, null)?.includes(BYTES) !== false;
 }
@@ -90,7 +91,7 @@ function hiddenTexts(schema: WriterSchema, reader: WriterSchema | undefined, pat
 /** Returns the schema as a filter sees it, or null if no search of the bytes can be trusted. */
 function asSeen(schema: WriterSchema, reader: WriterSchema | undefined): WriterSchema | null {
   if (schema.family !== 'avro' || reader?.family !== 'avro') return schema;
-  // Confluent's serializers write this without its length, and the reader may take it as a text.
+  // Confluent's serializers write top-level bytes without a length, and the reader may read them as a string.
   if (schema.root.kind === 'bytes') return null;
   try {
     return resolveAvro(schema, reader);
@@ -100,7 +101,7 @@ function asSeen(schema: WriterSchema, reader: WriterSchema | undefined): WriterS
   }
 }
 
-/** Returns null if they are too many. */
+/** Joins the texts into one case-folded string. Returns null if it would exceed HIDDEN_LENGTH_MAX. */
 function joined(texts: Iterable<string>): string | null {
   let all = '';
   for (const text of texts) {
@@ -110,7 +111,10 @@ function joined(texts: Iterable<string>): string | null {
   return folded(all);
 }
 
-/** Joins all that `search` takes for one letter. `İ` counts as `i` there, so its dot has to go. */
+/**
+ * Folds case, so that letters that `search` treats as equal become equal. `search` treats `İ` as `i`, so the combining
+ * dot is removed.
+ */
 function folded(text: string): string {
   return text.toLowerCase().toUpperCase().replaceAll('\u0307', '');
 }

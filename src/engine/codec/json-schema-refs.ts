@@ -1,8 +1,8 @@
 /**
- * Finds what each `$ref` of a JSON Schema names, in its own file or in one of the registry's references: by a pointer,
- * an `$anchor`, an `$id` or the reference's name. Nothing is ever fetched.
+ * Resolves each `$ref` of a JSON Schema, within the same file or in a schema that the registry lists as a reference. A
+ * `$ref` may use a JSON pointer, an `$anchor`, an `$id` or the reference's name. Nothing is ever fetched.
  *
- * Invariant: no `$ref` is followed to another here, so a cycle costs nothing. Each node is visited once.
+ * Invariant: a chain of `$ref`s is never followed here, so cycles are harmless. Each node is visited once.
  */
 import { unescape } from 'node:querystring';
 
@@ -21,10 +21,10 @@ export interface JsonSchemaFile<Node> {
   readonly root: Node;
 }
 
-/** What the names of files are relative to. */
+/** The base URL against which file names are resolved. */
 const NO_ADDRESS = 'schema:/';
 
-/** Each subschema repeats the address around it, so a longer one is ignored. Real ones have about 100 characters. */
+/** Longer URLs are ignored, because each subschema repeats its parent's URL. Real URLs have about 100 characters. */
 const ADDRESS_LENGTH_MAX = 2048;
 
 interface Place {
@@ -35,14 +35,14 @@ interface Place {
 }
 
 interface IndexedFile<Node> extends JsonSchemaFile<Node> {
-  /** That of its `$id`, or else of its name. */
+  /** The file's URL: from its `$id`, or else from its name. */
   readonly address: string;
   /** By `address#anchor`. */
   readonly named: ReadonlyMap<string, Node>;
   readonly refs: ReadonlyMap<Node, Place | undefined>;
 }
 
-/** Returns the target of each subschema that has a `$ref`. It is undefined if the files lack it. */
+/** Maps each subschema that has a `$ref` to its target, or to undefined if the target is in none of the files. */
 export function refTargets<Node>(
   given: readonly JsonSchemaFile<Node>[],
   form: JsonForm<Node>,
@@ -71,7 +71,7 @@ function indexed<Node>({ name, root }: JsonSchemaFile<Node>, form: JsonForm<Node
   const ofName = placeOf(name, NO_ADDRESS)?.address ?? NO_ADDRESS;
   const named = new Map([[`${ofName}#`, root]]);
   const refs = new Map<Node, Place | undefined>();
-  // A map also visits what is added on the way.
+  // Iterating over a Map also visits the entries that the loop adds.
   const addresses = new Map([[root, ofName]]);
   for (const [node, around] of addresses) {
     const id = placeOf(form.text(node, '$id'), around);

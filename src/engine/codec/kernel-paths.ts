@@ -1,6 +1,7 @@
 /**
- * Serializes the wanted paths for the kernel's JSON walker, which reads them in `workers/kernel/paths.ts`. The image
- * has a header with the payload limits and the number of slots, followed by the `PathTrie`.
+ * Serializes the paths that filters read, for the JSON parser in the WebAssembly kernel (`workers/kernel/paths.ts`).
+ * The result, the "image", has a header with the payload limits and the number of slots (one for each path), followed
+ * by the `PathTrie`.
  */
 import { DEPTH_CEILING } from '../../core/limits/limits.js';
 import { NONE, type PathTrie } from './path-trie.js';
@@ -15,7 +16,7 @@ const QUOTE = 0x22;
 /** The kernel compares keys eight bytes at a time. */
 const PADDING_BYTES = 8;
 
-/** The image of `trie`, for `rows` rows of `count` slots. */
+/** Serializes `trie`. The kernel will have `count` slots for each of `rows` records. */
 export function pathImage(trie: PathTrie, limits: DecoderLimits, count: number, rows: number): Uint8Array {
   const nodes = trie.slotOf.length;
   const nodesAt = HEADER_WORDS * 4;
@@ -52,8 +53,9 @@ export function pathImage(trie: PathTrie, limits: DecoderLimits, count: number, 
 }
 
 /**
- * Returns a 64-bit set for each node, with one bit per key, derived from the two bytes before the key's closing quote.
- * An empty key sets all bits, because the byte before its opening quote is unknown.
+ * Returns a 64-bit filter for each node, with which the kernel rules out unwanted keys. Each wanted key sets one bit, a
+ * hash of the two bytes before its closing quote. An empty key sets all bits, because the byte before its opening quote
+ * is unknown.
  */
 function endMarks(trie: PathTrie): BigUint64Array {
   const marks = new BigUint64Array(trie.slotOf.length);

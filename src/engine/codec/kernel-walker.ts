@@ -1,8 +1,10 @@
 /**
- * What the kernel's walkers of all codecs share: they hand a payload to the adapter if the kernel can't read it. That
- * happens if the program's paths or schemas don't fit the kernel's tables, or if the bytes are outside its read buffer.
+ * The base class of the walkers (`walker.ts`) that read payloads in the WebAssembly kernel. It falls back to the
+ * JavaScript `Adapter` if the kernel can't read a payload. That happens if the filter program's paths or schemas don't
+ * fit the kernel's tables, or if the bytes are outside the kernel's read buffer.
  *
- * Invariant: `unescape` and `writeTape` go to whichever of the two read the last payload. Both fill the same slots.
+ * Invariant: `unescape` and `writeTape` use the kernel or the adapter, whichever read the last payload. Both fill the
+ * same slots.
  */
 import type { Kernel } from '../../core/kernel.js';
 import type { Slots } from '../../core/record/slots.js';
@@ -59,7 +61,7 @@ export abstract class KernelWalker implements SchemaWalker {
     this.disown();
   }
 
-  /** Replaces the values of the last walk. */
+  /** Replaces the results of the last walk with a value that was decoded in JavaScript. */
   protected adapt(decoded: Decoded): Reason {
     this.isAdapted = true;
     this.disown();
@@ -75,6 +77,6 @@ export abstract class KernelWalker implements SchemaWalker {
   /** Like `writeTape`, after `walkInKernel`. */
   protected abstract writeTapeInKernel(tape: ValueTape, slot: number): void;
 
-  /** Leaves the codec's regions of the kernel without an owner, because the adapter is about to overwrite the slots. */
+  /** Marks this codec's data in kernel memory as stale, because the adapter is about to overwrite the slots. */
   protected abstract disown(): void;
 }

@@ -10,11 +10,11 @@ const BYTES_FIRST = 256;
 const encoder = new TextEncoder();
 
 export class NameTable {
-  /** Where `copy` puts a text; another one when a longer text than any before comes. */
+  /** The output of `copy`. The array is replaced when a text doesn't fit in it. */
   copied: Uint8Array = new Uint8Array(0);
   /** Bytes in use; also where the next name starts, and where the last one ends. */
   length: number;
-  /** Another one when the table has grown. */
+  /** All names, concatenated. The array is replaced when the table grows. */
   bytes: Uint8Array;
 
   /** Begins with `bytes`, which may hold names already. */
@@ -35,7 +35,7 @@ export class NameTable {
     this.bytes.set(encoded, start);
   }
 
-  /** Adds `names`, whose places are returned: name `i` stands from `places[i]` to `places[i + 1]`. */
+  /** Adds `names` and returns their positions: name `i` is at `places[i]`…`places[i + 1]`. */
   addAll(names: readonly string[]): Int32Array {
     const places = new Int32Array(names.length + 1);
     places[0] = this.length;

@@ -1,6 +1,7 @@
 /**
- * The wanted paths of a walker, as a tree stored in flat arrays. Inside an object or array, the walker looks up each
- * key or index and gets a node number. The node says which slot to fill and which children are wanted.
+ * The paths that filters read, such as `user.id`, as a tree stored in flat arrays. A walker (`walker.ts`) looks up each
+ * key or array index of a payload here, and gets a node number. The node says which slot receives the value, and which
+ * children are wanted.
  *
  * Keys are UTF-8 bytes and are compared with the payload in place. Each node has a small hash table of its keys, so
  * hundreds of children cost no more than two.

@@ -1,19 +1,22 @@
-/** Reads the texts in one binary payload, for the plain decoders. */
+/** Decodes the UTF-8 strings in one binary payload, for the JavaScript decoders that build whole values. */
 import { bufferOf } from '../../core/record/buffer-of.js';
 import { Fault, MALFORMED } from '../../core/record/verdict.js';
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** A text that is cut from a string keeps all of that string in memory, so it must be short. */
+/** How many bytes are converted at once. Kept small, because in V8 a slice keeps its whole parent string alive. */
 const STRETCH_BYTES = 1024;
 
-/** For a longer text, a call of the decoder costs less than looking at each byte here. */
+/** For a longer string, calling `TextDecoder` is cheaper than checking here that each byte is ASCII. */
 const SHORT_BYTES_MAX = 128;
 
-/** PERF: each call that makes a string from bytes is costly. So short ASCII texts are cut from one such string. */
+/**
+ * PERF: each conversion from bytes to a string is costly. So a stretch of the payload is converted once, and short
+ * ASCII strings are sliced from the result.
+ */
 export class PayloadTexts {
   readonly #bytes: Uint8Array;
-  /** Some bytes as Latin-1, and where they start. */
+  /** The current stretch of the payload as Latin-1, and its position in the payload. */
   #stretch = '';
   #start = 0;
 

@@ -1,4 +1,7 @@
-/** What the obvious evaluator needs to decode the payloads and keys of one filter. */
+/**
+ * What the reference evaluator, the simple and slow implementation of filters, needs to decode the payloads and keys of
+ * one filter. A datum is the encoded value in a payload or key, without any schema id prefix.
+ */
 import type { Diagnosis } from '../../core/record/diagnosis.js';
 import type { DescribePath } from './schema-shape.js';
 import type { EncryptedFields, SchemaFinder } from './schema-source.js';
@@ -9,7 +12,7 @@ export interface SchemaDecoder {
   readonly family: SchemaFamily;
   readonly decode: PayloadDecoder;
   readonly describe?: DescribePath;
-  /** Those of the records or the message that a datum can be. */
+  /** The full names of the Avro records, or of the Protobuf message, that a datum can be. */
   readonly rootNames?: readonly string[];
   /** Set if some fields hold ciphertext. */
   readonly encrypted?: EncryptedFields | undefined;
@@ -19,7 +22,10 @@ export interface SchemaDecoder {
   readonly fingerprint?: () => Uint8Array;
   /** Avro: returns the decoder for what Confluent's serializers write. */
   readonly asConfluentWrites?: () => SchemaDecoder;
-  /** Protobuf: returns the decoder of the message at some indexes, at Glue's index, or with some name, if there is one. */
+  /**
+   * Protobuf: returns the decoder of a message, given Confluent's message indexes, Glue's index or the message's name.
+   * Returns undefined if there is no such message.
+   */
   readonly message?: (named: readonly number[] | number | Uint8Array) => SchemaDecoder | undefined;
 }
 
@@ -35,5 +41,5 @@ export interface RecordDecoders {
   readonly advise?: (payload: Uint8Array) => Diagnosis | undefined;
 }
 
-/** There are two short forms: one decoder for all payloads, or one for each schema id. */
+/** Besides `RecordDecoders`, callers may pass one decoder for all payloads, or one for each schema id. */
 export type PayloadDecoders = RecordDecoders | PayloadDecoder | ReadonlyMap<number, SchemaDecoder>;

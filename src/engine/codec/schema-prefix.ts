@@ -1,5 +1,7 @@
 /**
- * Reads how a record names its schema, and finds that schema, without allocating (docs/contract/schema-payloads.md).
+ * Reads a record's schema name (an id, GUID or fingerprint) from the payload's prefix or from a header, and looks up
+ * that schema, without allocating (docs/contract/schema-payloads.md). Below, bytes are in hex, sizes in parentheses,
+ * and `message` selects a Protobuf message. The datum is the encoded value after the prefix.
  *
  *     prefix              00 id(4 or 8) [message]  |  01 guid(16) [message]  |  c3 01 fingerprint(8)
  *     Glue's frame        03 00 uuid(16) [index]  |  03 05 uuid(16)     see `core/record/glue-frame.ts`
@@ -49,7 +51,7 @@ const NAME_TAG = 0x0a;
 /** The longest name whose two lengths take a byte each. */
 const NAME_BYTES_MAX = 125;
 
-// Where the last name was.
+// The values of `form`: where the last schema name was found.
 const IN_PREFIX = 0;
 const IN_CONFLUENT_HEADER = 1;
 const IN_APICURIO_HEADER = 2;
@@ -69,18 +71,18 @@ export class SchemaPrefix implements NameReader<Schema> {
   private form = IN_PREFIX;
   /** Which of Apicurio's headers had the name. */
   private kind: IdKind = 'globalId';
-  /** That of the schema that was found last. */
+  /** The encryption rules of the schema that was found last. */
   private encryption: Encryption<Schema> | undefined;
-  /** The end of what may follow the name, from `datumStart` on. */
+  /** The end of the payload or header value that is being read. The unread part is `datumStart`…`end`. */
   private end = 0;
   private readonly rules: NameRules;
   private readonly idBytes: number;
-  /** Glue's schemas have no ids, so a filter that lists some can't use them. */
+  /** False if the filter lists schema ids, because AWS Glue's schemas have no numeric ids. */
   private readonly readsGlue: boolean;
   private readonly finder: SchemaFinder<Schema>;
-  /** Null if every schema is allowed. */
+  /** The schemas whose ids the filter lists. Null if every schema is allowed. */
   private readonly listed: ReadonlyMap<number, FoundSchema<Schema> | Reason> | null;
-  /** Computed for the first single-object prefix. */
+  /** Computed when the first payload in Avro's single-object encoding is read. */
   private fingerprints: readonly { readonly bytes: Uint8Array; readonly id: number }[] | undefined;
 
   constructor(rules: NameRules, finder: SchemaFinder<Schema>) {
@@ -133,7 +135,7 @@ export class SchemaPrefix implements NameReader<Schema> {
       form === IN_APICURIO_HEADER ? this.kind : undefined,
     );
     if (typeof schema === 'number') return schema;
-    // Like any compressed payload, it doesn't decode as it is stored.
+    // Like any compressed payload, a compressed Glue frame is malformed until it has been decompressed.
     if (form === IN_PACKED_GLUE_FRAME) return MALFORMED;
     if (schema === null) return schema;
     if (schema.family === 'protobuf') return this.messageOf(schema, bytes);
@@ -149,7 +151,8 @@ export class SchemaPrefix implements NameReader<Schema> {
     this.jsonSchema = found.jsonSchema;
     this.id = found.id ?? NO_ID;
     if (found.mistake !== undefined) return UNKNOWN_SCHEMA;
-    // A listed schema is the request's, also if only the registry could tell its GUID.
+    // The registry has translated the GUID to an id. Look that id up among the filter's listed schemas, because the
+    // request's version of a schema takes precedence.
     if (listed !== null && typeof name === 'string') return this.schemaOf(this.id);
     const { codec } = this.rules;
     return codec === 'auto' || found.schema?.family === codec ? found.schema : SCHEMA_MISMATCH;
@@ -191,7 +194,7 @@ export class SchemaPrefix implements NameReader<Schema> {
     return this.listed.get(name) ?? UNKNOWN_SCHEMA;
   }
 
-  /** Moves to the value of a header, if it is there and holds bytes. */
+  /** Points `datumStart` and `end` at a header's value. Returns false unless the header holds text or bytes. */
   private takeHeader({ base, kinds, starts, ends }: Slots, slot: number): boolean {
     const kind = kinds[base + slot];
     if (kind !== SLOT_STRING && kind !== SLOT_OBJECT) return false;
@@ -251,13 +254,16 @@ export class SchemaPrefix implements NameReader<Schema> {
     return -1;
   }
 
-  /** The same for a zigzag varint. It also returns −1 if that is negative. */
+  /** Like `varint`, for a zigzag varint. A negative value also gives −1. */
   private zigzag(bytes: Uint8Array): number {
     const value = this.varint(bytes);
     return value % 2 === 0 ? value / 2 : -1;
   }
 
-  /** Returns the id of the first schema with the prefix's fingerprint. A registry can't be asked for one. */
+  /**
+   * Returns the id of the first local or listed schema with the prefix's fingerprint, or NO_ID. Registries have no
+   * lookup by fingerprint.
+   */
   private fingerprinted(bytes: Uint8Array): number {
     this.fingerprints ??= [...(this.listed?.keys() ?? this.finder.localIds())].flatMap((id) => {
       const found = this.find(id);
@@ -274,7 +280,7 @@ export class SchemaPrefix implements NameReader<Schema> {
 
 const TYPE_NAMES = new WeakMap<object, Uint8Array>();
 
-/** Reads a big-endian id. One that no schema can have gives NO_ID. */
+/** Reads a big-endian schema id. Returns NO_ID if it is above SCHEMA_ID_MAX. */
 function idAt(bytes: Uint8Array, start: number, length: number): number {
   let id = 0;
   for (let at = start; at < start + length; at++) id = id * 256 + bytes[at]!;

@@ -1,4 +1,7 @@
-/** The type at the root of a datum: its name, and how a record can choose it (docs/contract/schema-payloads.md). */
+/**
+ * Finds the top-level type of an Avro or Protobuf value (a datum), and its name. A record can select that type, by a
+ * union's branch or by a message's name (docs/contract/schema-payloads.md).
+ */
 import type { AvroSchema } from './avro/schema.js';
 import type { ProtobufSchema } from './protobuf/message.js';
 import type { PayloadDecoder } from './value.js';
@@ -60,7 +63,7 @@ export function asConfluentWrites(schema: AvroSchema): RootedAvro {
   return WITHOUT_LENGTH.get(schema)!;
 }
 
-/** Makes a decoder of Avro bytes read them without their length. */
+/** Wraps a decoder of the Avro schema `"bytes"`, so that it accepts payloads that lack the length prefix. */
 export function addingLength(decode: PayloadDecoder): PayloadDecoder {
   return (payload, limits) => {
     const length: number[] = [];

@@ -13,15 +13,15 @@ export type ShapeType = 'null' | 'bool' | 'integer' | 'double' | 'string' | 'arr
 
 /** What Protobuf's libraries read for a field that isn't written. */
 export interface FieldDefault {
-  /** The value. An enum has its names and then its number. */
+  /** The ways to write the default value. For an enum, these are its names and then its number. */
   readonly forms: readonly (string | number | boolean)[];
   /** False for the zero or the first enum value that applies without `[default = …]`. */
   readonly isDeclared: boolean;
 }
 
 /**
- * The values that a schema allows at a path. `isNeverMissing` is set only for `cel`: every record has the value, if
- * only as null. Below an index, every element has it.
+ * The values that a schema allows at a path. `isNeverMissing` is set only for `cel`, and means that every record has a
+ * value there, possibly null. If the path includes an array index, it means that every element has the value.
  */
 export type PathShape =
   /**
@@ -38,7 +38,7 @@ export type PathShape =
   | {
       readonly kind: 'value';
       readonly types: ReadonlySet<ShapeType>;
-      /** What the value may mean to `cel` (docs/contract/typed-values.md). */
+      /** The logical types, such as decimal, that the value may have in `cel` (docs/contract/typed-values.md). */
       readonly meanings?: readonly Meaning[];
       /** Set only for `cel`: every text that the value can be, if Avro enums are its only texts. */
       readonly symbols?: readonly string[];

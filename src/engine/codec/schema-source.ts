@@ -20,8 +20,9 @@ export interface JsonSchemaTexts {
 }
 
 /**
- * Requests bring descriptor sets, never `proto_text`. Only a schema registry gives `references`, each after those that it
- * uses, and an empty `messageType`, which means the file's first message.
+ * Requests give Protobuf schemas as descriptor sets, never as `proto_text`. Only a schema registry gives `references`,
+ * with dependencies before the schemas that use them. Only a registry gives an empty `messageType`, which means the
+ * file's first message.
  */
 export type SchemaSource =
   | { readonly kind: 'avro'; readonly schema: string; readonly references?: readonly SchemaReference[] }
@@ -42,8 +43,8 @@ export interface IdentifiedSchema {
 }
 
 /**
- * How a record names its schema to a registry: an id, or a GUID in lower case with its hyphens. Apicurio is also asked
- * for an id with its kind, as in `globalId:7`. Glue's frame names `glue:` and a UUID, which is written like a GUID.
+ * The key for looking up a record's schema in a registry: a numeric id, or a lower-case GUID with hyphens. For Apicurio
+ * it may also be an id with its kind, as in `globalId:7`. For AWS Glue it is `glue:` and a UUID, written like a GUID.
  */
 export type SchemaName = number | string;
 
@@ -52,7 +53,7 @@ export function interned(text: string): string {
   return Object.keys({ [text]: true })[0]!;
 }
 
-/** Apicurio counts versions and contents separately, and the name of a header says which it has. */
+/** Apicurio numbers schema versions and schema contents separately. A header's name says which id it holds. */
 export type IdKind = 'globalId' | 'contentId';
 
 export function kindAndIdOf(name: SchemaName): readonly [IdKind, number] | undefined {
@@ -71,22 +72,25 @@ export interface EncryptionRules {
   readonly jsonSchema?: readonly SchemaReference[];
 }
 
-/** A value that a filter reads. Null stands for any step. With `isDeep`, all that is inside the value counts too. */
+/**
+ * A value that a filter reads. A null in `path` stands for any key or index. With `isDeep`, the filter also reads
+ * everything inside the value.
+ */
 export interface ValueRead {
   readonly path: readonly (string | number | null)[];
   readonly isDeep: boolean;
-  /** True if all that counts is whether the value is there, and whether it is null. */
+  /** True if the filter only tests whether the value exists and whether it is null. */
   readonly isLookup?: boolean;
-  /** Set if all that counts about an object is whether it has this member. */
+  /** Set if the filter only tests whether the object has this member. */
   readonly member?: string;
 }
 
-/** Returns the full name of an encrypted field that is read, if there is one. Asking again allocates nothing. */
+/** Returns the full name of an encrypted field that `read` touches, if any. Repeated calls allocate nothing. */
 export type EncryptedFields = (read: ValueRead) => string | undefined;
 
 /**
- * Returns a part of a value that stayed packed, if one is read. `isInside` is true if the path goes on into the part,
- * and false if the read takes the part whole. `detail` says why it is packed.
+ * Tells whether `read` touches a packed part: a Protobuf `Any` that couldn't be unpacked. `isInside` is true if the
+ * path continues into that part, and false if the read takes the part whole. `detail` says why it wasn't unpacked.
  */
 export type PackedParts = (read: ValueRead) => { readonly detail: string; readonly isInside: boolean } | undefined;
 
@@ -111,9 +115,12 @@ export interface RegistrySchema {
   readonly encryption?: EncryptionRules;
 }
 
-/** Limits a task that reads what a caller has sent. Of the registry's schemas it may use only those in its answers. */
+/**
+ * Restricts the schemas for a worker task that reads data sent by a caller. The task may use a registry's schema only
+ * if the schema is in the task's own `SchemaAnswers`.
+ */
 export interface SchemaLimit {
-  /** The schemas of the folder that it may use. */
+  /** The ids of the schemas in the server's schema folder that the task may use. */
   readonly folderIds: readonly number[];
   /** Equal for callers that may use the same schemas. */
   readonly key: string;
@@ -129,9 +136,9 @@ export interface SchemaAnswers {
     readonly problem?: string;
     readonly cause?: Cause | undefined;
   }[];
-  /** True if so many names were unknown that no more are asked for now. A new name then counts as unknown. */
+  /** True during a flood: so many names were unknown that registry lookups are paused. New names count as unknown. */
   readonly isFlooded: boolean;
-  /** The names that get an answer even in this flood: those in `cached`, as text, and the ids up to `idMax`. */
+  /** The names that are still looked up during a flood: those in `cached` (as strings), and ids up to `idMax`. */
   readonly stillAnswered?: { readonly cached: readonly string[]; readonly idMax: number } | undefined;
   readonly limit?: SchemaLimit | undefined;
 }
@@ -151,22 +158,22 @@ export interface SchemaOptions {
 
 /** Where a worker finds writer schemas. */
 export interface SchemaSetup {
-  /** Those of the folder; none by default. */
+  /** The schemas from the server's schema folder. None by default. */
   readonly schemas?: readonly IdentifiedSchema[];
-  /** By the names that tasks give them, which is undefined for the default registry; none by default. */
+  /** The registries by name. The default registry has the key undefined. None by default. */
   readonly registries?: ReadonlyMap<string | undefined, SchemaOptions>;
-  /** The registry of all fetches and views. */
+  /** The name of the registry that the Kafka proxy uses for all fetches and views. */
   readonly listenersRegistry?: string | undefined;
 }
 
 export const NO_REGISTRY: SchemaOptions = { hasRegistry: false, idBytes: 4, origin: '' };
 
-/** True if there is a registry that could have this name. Glue has only its own names, and no other registry has those. */
+/** True if a registry is configured that could know `name`. Glue knows only `glue:` names, and only Glue does. */
 export function hasRegistryFor(name: SchemaName, { hasRegistry, isGlue = false }: SchemaOptions): boolean {
   return hasRegistry && isGlue === (typeof name === 'string' && name.startsWith(GLUE_NAME_START));
 }
 
-/** What a record's name for a schema stands for. */
+/** The result of looking up a record's schema name. */
 export interface FoundSchema<Schema> {
   readonly id: number | undefined;
   /** Null for a JSON Schema, whose records are read without it, and if there is a `mistake`. */
@@ -180,12 +187,12 @@ export interface FoundSchema<Schema> {
   readonly encryption?: Encryption<Schema>;
 }
 
-/** Finds the schemas that records name. Programs and the obvious evaluator ask it for each record. */
+/** Looks up the schemas that records name. Compiled filters and the reference evaluator call it for each record. */
 export interface SchemaFinder<Schema> {
   readonly options: SchemaOptions;
   /** Returns the schema, or else UNKNOWN_SCHEMA or SCHEMA_PENDING. Finding a schema again allocates nothing. */
   named(name: SchemaName, kind?: IdKind): FoundSchema<Schema> | Reason;
-  /** For a name that gave UNKNOWN_SCHEMA: true if the registry wasn't asked, because of a flood. */
+  /** For a name that gave UNKNOWN_SCHEMA: true if the lookup was skipped, because too many names were unknown. */
   isUnasked?(name: SchemaName, kind?: IdKind): boolean;
   /** The ids of the schemas that need no registry: those of the request and the folder. */
   localIds(): readonly number[];

@@ -1,6 +1,7 @@
 /**
- * Shows Avro, Protobuf and JSON Schemas in one form: types, their parts, and the names and tags of their fields.
- * `encrypted-fields.ts` searches it. A field's name is the one by which Confluent's metadata tags it.
+ * Presents Avro, Protobuf and JSON Schemas as one kind of tree, for `encrypted-fields.ts` to search: types, the types
+ * inside them, and the names and tags of their fields. A field's name is the full name that Confluent's metadata uses
+ * to tag the field.
  */
 import type { AvroSchema, AvroType } from './avro/schema.js';
 import { type JsonForm, refTargets } from './json-schema-refs.js';
@@ -14,16 +15,19 @@ interface Part<Type> {
   readonly type: Type;
   /** A field's key, or ANY_STEP. A branch of a union takes no step. */
   readonly step?: string | typeof ANY_STEP;
-  /** The full name, if it differs from that of the field around it. */
+  /** The part's full name, if it differs from the name of the enclosing field. */
   readonly name?: string;
   readonly tags?: readonly string[] | undefined;
 }
 
 export interface SchemaTree<Type> {
   readonly root: Type;
-  /** True if a type's fields have other names wherever the type is used, and the names matter. */
+  /**
+   * True if a field's name is its path from the root, as in JSON Schema, and the rules match on names. The same type
+   * then has different field names wherever it is used.
+   */
   readonly namesArePaths: boolean;
-  /** `name` is that of the field around the type. */
+  /** Returns the types directly inside `type`. `name` is the full name of the enclosing field. */
   partsOf(type: Type, name: string): readonly Part<Type>[] | 'scalar' | 'unknown';
 }
 
@@ -52,7 +56,7 @@ export function avroTree({ root }: AvroSchema): SchemaTree<AvroType> {
   };
 }
 
-/** A field stands for its whole value: a list, a map or a single one. Null is text or bytes. */
+/** A node of the tree. A field stands for its whole value, even a list or map. Null stands for a string or bytes. */
 type ProtobufType = ProtobufMessage | ProtobufField | null;
 
 export function protobufTree({ root }: ProtobufSchema): SchemaTree<ProtobufType> {

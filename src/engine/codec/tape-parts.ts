@@ -1,6 +1,9 @@
 /**
- * Writes a value to a tape outside the kernel's memory. That memory can't be given back, so its tape is short. For
- * a larger value the kernel writes a few thousand cells at a time, and they are copied out here.
+ * Copies a large array or object from the WebAssembly kernel to a tape in JavaScript memory. A tape is a flat list with
+ * one cell per value, stored as one typed array (column) per attribute (`core/record/value-tape.ts`).
+ *
+ * WebAssembly memory can't be freed, so the kernel's own tape is short. The kernel writes a larger value in parts of a
+ * few thousand cells, and this file copies each part out.
  *
  * Only the columns that a part uses are copied, because pages that are never written take no memory. An array of small
  * integers thus needs 13 of a cell's 38 bytes.
@@ -24,7 +27,10 @@ const TYPED_KINDS = Array.from({ length: SLOT_OBJECT + 1 - SLOT_INTEGER }, (_, a
 export class TapeParts {
   private readonly writeTapePart: (base: number) => number;
   private readonly part: ValueTape;
-  /** A count, then the cell and the `past` of each container of an earlier part that ends in this one. */
+  /**
+   * Lists the containers that began in an earlier part and end in this part: a count, then for each container its cell
+   * and its `past` (the cell after its contents).
+   */
   private readonly ends: Int32Array;
 
   /** `writeTapePart` is the function of the kernel that writes the next part for one codec. */
@@ -44,7 +50,7 @@ export class TapeParts {
       if (count === 0) return;
       tape.reserve(count);
       append(tape, part, count);
-      // The kernel writes keys only for members, so old ones would make the column look used.
+      // The kernel writes keys only for object members. Stale keys would make the next part's key columns look used.
       part.keyKinds.fill(SLOT_MISSING, 0, count);
     }
   }
@@ -74,7 +80,7 @@ function append(tape: ValueTape, part: ValueTape, count: number): void {
     copy(tape.keyStarts, part.keyStarts);
     copy(tape.keyEnds, part.keyEnds);
   }
-  // A link to shared members has no kind.
+  // A cell of kind SLOT_MISSING is a link to members that several objects share, such as Protobuf defaults.
   if (has(slots.kinds, SLOT_MISSING)) {
     copy(tape.slots.starts, slots.starts);
     copy(tape.keyKinds, part.keyKinds);

@@ -1,4 +1,4 @@
-/** Turns the UUID with which a record names its schema into a `SchemaName`. Each becomes text only once. */
+/** Converts the 16-byte UUID of a record's schema to a `SchemaName` string, with a cache to avoid allocating. */
 import { GUIDS_KEPT_MAX } from '../../core/limits/schema-limits.js';
 import { UUID_BYTES } from '../../core/record/uuid.js';
 import { interned } from './schema-source.js';
@@ -10,7 +10,7 @@ interface Known {
 
 export class UuidNames {
   private readonly nameStart: string;
-  /** The UUID that was met last, for each value of its last byte. Nearly every record finds its own here. */
+  /** The most recent UUID for each value of the last byte. Nearly every lookup hits this cache. */
   private readonly recent = Array.from<Known | undefined>({ length: 256 });
   private readonly byHash = new Map<number, Known>();
 

@@ -1,4 +1,7 @@
-/** The values that every codec decodes to (docs/contract/codecs.md §2). The obvious evaluator works on these. */
+/**
+ * The values that every codec decodes to (docs/contract/codecs.md §2). The reference evaluator, the simple and slow
+ * implementation of filters, works on these values.
+ */
 import type { SchemaCodec } from '../../core/codecs.js';
 import type { Diagnosis } from '../../core/record/diagnosis.js';
 import { Meaning } from '../../core/record/meaning.js';
@@ -15,7 +18,7 @@ export type PlainValue = null | boolean | bigint | number | string | Value[] | M
 /** Only decoders with `isTyped` in their limits give `Typed` values. */
 export type Value = PlainValue | Typed;
 
-/** A value with what its schema says it means (docs/contract/typed-values.md). */
+/** A value with the logical type from its schema, such as decimal or enum (docs/contract/typed-values.md). */
 export class Typed {
   readonly plain: PlainValue;
   readonly meaning: Meaning;
@@ -26,14 +29,17 @@ export class Typed {
   }
 }
 
-/** A Protobuf wrapper that isn't set. It is missing, but compares as null. Only `childOf` gives it. */
+/**
+ * A Protobuf wrapper field, such as a `StringValue`, that isn't set. It counts as missing, but equals null in
+ * comparisons. Only `childOf` returns it.
+ */
 export const UNSET = new Typed(null, new Meaning('wrapper'));
 
 export function plainOf<Other>(value: Typed | Other): PlainValue | Other {
   return value instanceof Typed ? value.plain : value;
 }
 
-/** Returns what a wrapper stands for, and any other value as it is. */
+/** Returns the value inside a wrapper such as `StringValue`. Any other value is returned unchanged. */
 export function unwrapped<Other>(value: Typed | Other): Value | Other {
   if (!(value instanceof Typed) || value.meaning.kind !== 'wrapper') return value;
   const [inner = null] = value.plain instanceof Map ? value.plain.values() : [];
@@ -41,7 +47,10 @@ export function unwrapped<Other>(value: Typed | Other): Value | Other {
   return inner instanceof Typed && inner.meaning.kind === 'enum' ? null : unwrapped(inner);
 }
 
-/** Takes one step of a path. A wrapper's own fields go first; any other step looks into what it stands for. */
+/**
+ * Returns the member or element `step` of a value. In a wrapper, a step that names one of the wrapper's own fields
+ * returns that field. Any other step is applied to the wrapped value.
+ */
 export function childOf(value: Value | undefined, step: string | number): Value | undefined {
   const isNamed = value instanceof Typed && value.meaning.names.some((name) => name === step);
   if (!isNamed && value instanceof Typed && value.meaning.kind === 'wrapper') return childOf(unwrapped(value), step);

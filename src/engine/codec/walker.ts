@@ -1,6 +1,10 @@
 /**
- * The interface between filter programs and codecs. A walker validates a payload and extracts the values that the
- * filters need. Each codec has one that uses the WebAssembly kernel. The adapter serves all codecs without it.
+ * The interface between compiled filters and payload codecs. A walker validates a payload and extracts only the values
+ * that the filters read, such as `user.id`. It puts each value into a slot: an entry in reused typed arrays
+ * (`core/record/slots.ts`). On demand it copies a whole array or object to a tape, a flat list with one cell per value.
+ *
+ * JSON, CBOR, Avro and Protobuf have walkers that run in the WebAssembly module, the "kernel". The adapter
+ * (`adapter.ts`) is a slower walker that works for every codec without the kernel.
  */
 import type { CodecName } from '../../core/codecs.js';
 import type { SchemaValidator } from '../../core/kernel.js';
@@ -17,22 +21,31 @@ export interface DecoderLimits {
   readonly maxPayloadBytes: number;
   /** Deepest nesting, 0…127. */
   readonly maxDepth: number;
-  /** If true, payloads are read as encoders write them. Otherwise the stricter rules of `laser` apply. */
+  /** If true, accept what common encoders write. Otherwise the stricter rules of the filter language `laser` apply. */
   readonly isLenient?: boolean;
   /**
    * If true, JSON is read as the codec `auto` reads it: `NaN`, `Infinity` and `-Infinity` are doubles, an unpaired
    * surrogate such as `\ud83d` is U+FFFD, and a leading byte order mark is skipped.
    */
   readonly isLenientJson?: boolean;
-  /** If true, JSON may have `NaN` and the infinities even without `isLenientJson`. For keys: the kernel ignores it. */
+  /**
+   * If true, JSON may have `NaN` and the infinities even without `isLenientJson`. Meant for record keys. The kernel
+   * ignores this option.
+   */
   readonly allowsNonFinite?: boolean;
-  /** If true, values mean what their schema or their encoding says, and NaN in Avro and Protobuf is a double. */
+  /**
+   * If true, values carry the logical type that their schema or encoding gives them, such as decimal or timestamp. NaN
+   * in Avro and Protobuf is then a double.
+   */
   readonly isTyped?: boolean;
   /** The names of Protobuf fields that stay lists of entries even if typed values would make them maps. */
   readonly entryLists?: readonly string[];
 }
 
-/** Judges filters on all payloads that a walker read in one go. `workers/kernel/row-filters.ts` has both layouts. */
+/**
+ * Evaluates filters on a whole batch of payloads that a walker has read ahead. Each payload is one row.
+ * `workers/kernel/row-filters.ts` defines the layouts of `image` (the encoded filters) and `rowAnswers` (the results).
+ */
 export interface RowJudge {
   readonly rowAnswers: Int32Array;
   /**
@@ -43,9 +56,9 @@ export interface RowJudge {
   /** After `judgeRows`: how many rows after the current one have answers too. */
   readonly judgedAhead: number;
   /**
-   * After `judgeRows`: skips up to `most` of those rows, and returns their number. It stops at a payload with more than
-   * `payloadBytesMax` bytes, and at a record that might be read by other rules than the current one
-   * (`workers/kernel/alike-rows.ts`).
+   * After `judgeRows`: skips up to `most` of the following rows that have answers, and returns how many it skipped. It
+   * stops at a payload with more than `payloadBytesMax` bytes, and at a record that might have to be decoded
+   * differently from the current record (`workers/kernel/alike-rows.ts`).
    */
   skipAlikeRows(most: number, payloadBytesMax: number): number;
 }
@@ -61,20 +74,23 @@ export interface PayloadWalker {
   readonly slots: Slots;
   /** The output of `unescape`. Read this property after each call, because a longer string replaces the buffer. */
   readonly unescaped: Uint8Array;
-  /** What the typed values in its slots mean. Walkers of JSON and text have none. */
+  /** The logical types, such as decimal or timestamp, that typed slots refer to. Absent for JSON and text. */
   readonly meanings?: MeaningTable['meanings'];
   /**
-   * Set if an object's members on the tape may not be in the decoder's order. With `by_name_start`, sorting the fields of
-   * a message by `keyStarts` gives that order.
+   * Set if the tape may list an object's members in a different order than the codec's full decoder does. With
+   * `by_name_start`, sorting a message's fields by `keyStarts` restores the decoder's order. With `lost`, nothing does.
    */
   readonly memberOrder?: 'by_name_start' | 'lost' | undefined;
-  /** Set if parts of the last valid payload stayed packed. Only walkers with schemas have any. */
+  /** Set if the last valid payload has a Protobuf `Any` that couldn't be unpacked. Only for walkers with schemas. */
   readonly packed?: PackedParts | undefined;
-  /** Only a walker that reads payloads in batches has one. */
+  /** Present only if the walker reads payloads in batches. */
   readonly rowJudge?: RowJudge | undefined;
-  /** Only a walker with schemas has one, and only if the kernel reads all its payloads without help. */
+  /**
+   * Lets the kernel's prefilter validate payloads with this walker's schemas. Present only if the walker has schemas
+   * and the kernel can read all its payloads without help.
+   */
   readonly validator?: SchemaValidator | undefined;
-  /** Says that the caller is about to overwrite the slots, so that no walker trusts what it has read ahead. */
+  /** Call this before overwriting the slots, so that the walker discards the results that it has read ahead. */
   lendSlots?(): void;
   /** Returns NO_REASON, or else MALFORMED, TOO_LARGE or TOO_DEEP, with the precedence that the contract defines. */
   walk(bytes: Uint8Array, start: number, end: number): Reason;
@@ -96,7 +112,7 @@ export interface SchemaWalker extends PayloadWalker {
   chooseSchema(index: number): void;
 }
 
-/** What a filter says about the schemas that records may name. See `LoweredFilter`. */
+/** A filter's settings that decide which schemas a record may refer to. See `LoweredFilter`. */
 export interface NameRules {
   readonly codec: CodecName;
   readonly schemaRefs: readonly number[];
@@ -104,32 +120,44 @@ export interface NameRules {
   readonly findsSchemas?: boolean;
 }
 
-/** Stands for an id if there is none. */
+/** Used in place of a schema id if there is no id. */
 export const NO_ID = -1;
 
-/** Reads the name of a schema in a record, and finds that schema. Null stands for a JSON Schema. */
+/**
+ * Reads a record's schema name (an id or GUID) from a header or from the payload's prefix, and looks up that schema.
+ * The datum is the encoded value after the prefix. A null schema stands for a JSON Schema.
+ */
 export interface NameReader<Schema> {
   /** The id or GUID that was read last. */
   name: SchemaName;
   /** The id of the schema that was found last. */
   readonly id: number;
-  /** The position after the prefix's name, and after all of the prefix once `resolve` has returned a schema. */
+  /**
+   * The position after the id or GUID in the prefix. Once `resolve` has returned a schema, it is the position after the
+   * whole prefix, including Protobuf's message indexes.
+   */
   readonly datumStart: number;
-  /** True if the name stands in Glue's frame with zlib, whose datum can't be read in place. */
+  /** True if the name came from a zlib-compressed AWS Glue frame, so the datum must be decompressed first. */
   readonly isPacked: boolean;
   /** Returns false if the bytes don't begin like a prefix. */
   readPrefix(bytes: Uint8Array, start: number, end: number): boolean;
-  /** Returns NO_REASON if one of the headers in these slots has a name, or else MISSING_SCHEMA or MALFORMED. */
+  /** Reads the schema name from the record's headers. Returns NO_REASON, MISSING_SCHEMA or MALFORMED. */
   readHeaders(bytes: Uint8Array, slots: Slots, headers: SchemaHeaders<number>): Reason;
-  /** Returns the schema of the datum whose name was read last, or why there is none. */
+  /** Returns the schema for the name that was read last, or the reason why there is no usable schema. */
   resolve(bytes: Uint8Array): Schema | null | Reason;
-  /** Returns the schema with a name, or why the filter can't use it. */
+  /** Returns the schema called `name`, or the reason why the filter can't use it. */
   schemaOf(name: SchemaName): Schema | null | Reason;
-  /** Returns the position behind the message's name, if Apicurio has put it both in a header and in the payload. */
+  /**
+   * Apicurio may write a Protobuf message's name both in a header and at the start of the payload. Returns the position
+   * after that second copy, or `start` if there is none.
+   */
   pastRepeatedName(bytes: Uint8Array, start: number, end: number): number;
-  /** Returns the encrypted fields of `schema`, which was returned last, or null if it has none. */
+  /** Returns the encrypted fields of `schema`, or null if it has none. `schema` must be the last one looked up. */
   encryptedFields(schema: Schema | null, reader: Schema | undefined): EncryptedFields | null;
-  /** The same for a JSON object, which only Confluent's header can give a schema. It may return SCHEMA_PENDING. */
+  /**
+   * Like `encryptedFields`, for a JSON payload without a prefix, whose schema only Confluent's header can name. Returns
+   * SCHEMA_PENDING if that schema hasn't been fetched yet.
+   */
   encryptedInJson(bytes: Uint8Array, slots: Slots, headers: SchemaHeaders<number>): EncryptedFields | null | Reason;
   /** Returns the full name, in UTF-8, of the type of the valid datum at `start`. Null if the type has no name. */
   typeName(schema: Schema, bytes: Uint8Array, start: number): Uint8Array | null;
