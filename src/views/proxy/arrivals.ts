@@ -1,15 +1,15 @@
 /**
- * Lets a crowd of new connections in, so that overload makes it wait but wastes no work.
+ * Admission control for a burst of new connections: under overload, clients wait, but no work is wasted on them.
  *
- * Node accepts one connection for each turn of its event loop. If turns are long, the system's queue soon holds only
- * clients that have given up, and each would still get its TLS handshake. So there are two steps:
+ * Node accepts one connection per turn (iteration) of its event loop. If turns are long, the kernel's accept queue soon
+ * holds only clients that have timed out, and each would still get a TLS handshake. So there are two steps:
  *
  * 1. Accepting is cheap, and comes first. Requests pause while connections keep arriving, so that turns get short.
- * 2. A handshake is costly, and waits here, where we notice if its client leaves. Each turn first does the work that is
- *    ready for earlier connections, and then begins only as many as keep the turns short.
+ * 2. A TLS handshake is costly, so it waits in a queue here, where we notice if its client disconnects. Each turn first
+ *    does the pending work of earlier connections, and then starts only as many handshakes as keep the turns short.
  *
- * The newest connection goes first. It has the most time left, and is often the second or third of a client that has
- * begun. The others wait until the crowd is in, or try again.
+ * The newest connection goes first. It has the most time left before its timeout, and is often the second or third
+ * connection of a client that is already starting up. Older ones wait until the burst is over, or reconnect.
  */
 import type { Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -17,10 +17,10 @@ import type { Clock } from '../../core/clock.js';
 import { ARRIVAL_TURNS_MAX, HANDSHAKE_LIMITS, SMALL_MESSAGE_BYTES } from './limits.js';
 
 export class Arrivals {
-  /** Set while requests should wait. */
+  /** Set while connections keep arriving. Requests should await it. */
   pause: Promise<void> | undefined;
   #hasNew = false;
-  /** Oldest first. `kafka.connections_max` bounds them. */
+  /** Connections that wait for their handshake, oldest first. `kafka.connections_max` limits their number. */
   readonly #waiting: (() => void)[] = [];
   #isAdmitting = false;
   readonly #clock: Clock;
@@ -35,10 +35,10 @@ export class Arrivals {
     this.pause ??= this.#letIn();
   }
 
-  /** Calls `begin` when the socket has its turn, or `onLeft` if its client has asked for a handshake and left. */
+  /** Queues a socket. Calls `begin` when its handshake may start, or `onLeft` if the client sent data and then left. */
   inTurn(socket: Socket, begin: () => void, onLeft: () => void): void {
     let hello = Buffer.alloc(0);
-    // The end of a stream shows only after its bytes are read.
+    // Read while waiting, because a stream emits `end` only after all its data has been read.
     const onData = (chunk: Buffer): void => {
       hello = Buffer.concat([hello, chunk]);
       if (hello.length > SMALL_MESSAGE_BYTES) socket.pause();
@@ -56,14 +56,14 @@ export class Arrivals {
       begin();
     };
     socket.on('data', onData).on('end', onGone).on('close', onGone);
-    // It is followed by `close`.
+    // Errors can be ignored, because `close` follows.
     socket.on('error', () => {});
     this.#waiting.push(admit);
     if (!this.#isAdmitting) void this.#admit();
   }
 
   async #letIn(): Promise<void> {
-    // The rest of this turn can't bring another.
+    // No other connection can be accepted in the current turn, so start checking in the next.
     await nextTurn();
     for (let turns = 0; this.#hasNew && turns < ARRIVAL_TURNS_MAX; turns++) {
       this.#hasNew = false;
@@ -79,7 +79,7 @@ export class Arrivals {
       const startMs = this.#clock.nowMs();
       await this.pause;
       await nextTurn();
-      // A handshake's work comes over several turns, so the count rises slowly.
+      // A handshake's work is spread over several turns, so raise the count only slowly.
       const fitting = (count * turnMs) / Math.max(this.#clock.nowMs() - startMs, 1);
       count = Math.max(Math.floor(Math.min(fitting, count + least, most)), least);
       for (const admit of this.#waiting.splice(-count)) admit();

@@ -17,7 +17,7 @@ export function isTurnedAway({ socket, error }: BrokerSocket): boolean {
   );
 }
 
-/** Says what went wrong with TLS, or else `what` and the error's code. */
+/** Describes the TLS problem, if there is one. Otherwise returns `what` with the socket's error code. */
 export function failureOf(
   broker: BrokerSocket,
   login: ClientLogin | undefined,
@@ -31,7 +31,10 @@ export function failureOf(
   return tlsTrouble(error, advice)?.text ?? (code === undefined ? what : `${what} (${code})`) + hint;
 }
 
-/** Continues a failure to connect. Empty if the user has given the address, or if TLS has failed there. */
+/**
+ * Advice on the broker's advertised address, to append to the message of a failed connection attempt. Empty if the user
+ * configured the address, or if the failure was in TLS.
+ */
 export function addressAdvice(
   { error }: Failed,
   address: BrokerAddress,

@@ -1,7 +1,8 @@
 /**
- * Requests on a client's broker connection, several at a time. The broker handles them in the order of the calls.
+ * Pipelines requests on a client's broker connection. The broker handles them in the order of the calls.
  *
- * Invariant: each reply is copied as it arrives, so none holds memory of `kafka.buffer_max` while the next waits for some.
+ * Invariant: each reply is copied out of its pooled buffer on arrival, so no reply holds memory of `kafka.buffer_max`
+ * while the next reply waits for such memory.
  */
 import { JointRequests } from '../../core/joint-requests.js';
 import type { BrokerSocket } from './broker-socket.js';
@@ -48,7 +49,10 @@ export class BrokerRequests {
     return readTopics(await this.send(request), request.version, this.#options.cluster);
   }
 
-  /** Like {@link topics}, but equal calls share a request that isn't sent yet. So no answer predates its call. */
+  /**
+   * Like {@link topics}, but identical calls share one request as long as it hasn't been sent. So a caller never gets
+   * an answer that is older than its call.
+   */
   jointTopics(request: Request): Promise<readonly TopicMetadata[]> {
     return this.#joint.ask(`${request.version} ${request.body.toString('latin1')}`, request, async (all) => {
       const topics = await this.topics(request);

@@ -1,33 +1,34 @@
 /**
- * A client's connection to its broker. Kafka never answers a Produce with acks=0, but Event Hubs does. Such replies are
- * dropped as they come: left unread, they would pass for the next request's, or fill the socket.
+ * The proxy's connection to a broker for one client. Kafka never answers a Produce with acks=0, but Azure Event Hubs
+ * does. Such replies are dropped on arrival: left unread, they would be mistaken for the reply to the next request, or
+ * fill the socket's buffer.
  */
 import { ConnectionFault } from './connection-fault.js';
 import type { PooledBuffer } from './message-memory.js';
 import { MessageSocket } from './message-socket.js';
 
-/** In a request's header, after its key and version. */
+/** Byte offset in a request's header, after the API key and version. */
 const CORRELATION_ID_AT = 4;
 
 export class BrokerSocket extends MessageSocket {
-  /** Reads on to the reply that is awaited. Present from a request without a reply until the next `read`. */
+  /** Skips replies to acks=0, and resolves with the awaited reply. Set from `writeUnanswered` to the next `read`. */
   #next: Promise<PooledBuffer | undefined> | undefined;
   #awaitedId: number | undefined;
   #unanswered = 0;
 
-  /** The first part has the request's header. */
+  /** `parts[0]` must contain the request's header. */
   override write(parts: readonly Uint8Array[]): Promise<void> {
     if (this.#next !== undefined) this.#awaitedId ??= Buffer.from(parts[0]!).readInt32BE(CORRELATION_ID_AT);
     return this.writeQuestion(parts);
   }
 
-  /** Call it only while no reply is awaited. */
+  /** Writes a request that expects no reply (acks=0). Call it only while no other reply is outstanding. */
   writeUnanswered(parts: readonly Uint8Array[]): Promise<void> {
     this.#awaitedId = undefined;
     if (this.#next === undefined) {
       this.#unanswered = 0;
       this.#next = this.#dropUnasked();
-      // Nobody may be reading yet.
+      // `read` may not have been called yet, so a failure has to be handled here.
       this.#next.catch(() => this.socket.destroy());
     }
     this.#unanswered += 1;

@@ -1,8 +1,9 @@
 /**
- * Who is on one connection. The audit, `kafka.user_connections_max`, `readers.ts` and `floors/` all ask here.
+ * Tracks who is logged in on one client connection. The audit log, `kafka.user_connections_max`, `readers.ts` and
+ * `floors/` all use it.
  *
- * Invariant: the name in a SASL request counts only once the broker has accepted every step of that login. Anyone can
- * claim a name, and a broker without SASL answers a login with an error but keeps the connection.
+ * Invariant: the user name in a SASL request is trusted only once the broker has accepted every step of that login.
+ * Anyone can claim a name, and a broker without SASL answers a login with an error but keeps the connection open.
  */
 import type { Reader } from '../../server/audit/read.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
@@ -10,7 +11,7 @@ import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../connectors/kafka/protoc
 import { type Request, shortened, userNamed } from './request.js';
 import { type TokenOwner, tokenOwner } from './token-owner.js';
 
-/** A login that the broker has let begin. */
+/** A SASL login whose SaslHandshake the broker has accepted. */
 interface Attempt {
   readonly mechanism: string;
   /** How many SaslAuthenticate requests the broker has accepted. */
@@ -25,7 +26,7 @@ export class ClientIdentity {
   readonly #subject: string | undefined;
   /** The user of an accepted SASL login with a password. */
   #user: string | undefined;
-  /** The broker may yet refuse it, until `#reader` says `sasl`. */
+  /** The owner of an OAUTHBEARER token. Until `#reader.login` is `sasl`, the broker may still refuse the token. */
   #token: TokenOwner | undefined;
 
   /** `subject` is that of the client's certificate, if the listener has verified one. */
@@ -38,45 +39,48 @@ export class ClientIdentity {
     return this.#reader;
   }
 
-  /** What the client has last asked to log in with, whatever the broker said. */
+  /** The SASL mechanism that the client last requested, whether or not the broker accepted it. */
   get mechanism(): string | undefined {
     return this.#mechanism;
   }
 
   /**
-   * A text that differs between any two of the broker's principals. It is undefined if the login doesn't show who that
-   * is, as with Kerberos or an opaque token. Trust it only once the broker has answered a request after the login.
+   * A string that is different for each of the broker's principals. Undefined if the login doesn't reveal the
+   * principal, as with Kerberos or an opaque token. Trust it only once the broker has answered a request after login.
    */
   get principal(): string | undefined {
     const token = this.#token;
-    // Replicas compare digests of this text, so its form never changes.
+    // Winnow's replicas compare hashes of this string, so its format must never change.
     const user = this.#user ?? (token && (token.issuer === undefined ? [token.name] : [token.issuer, token.name]));
     const isUntold = this.#mechanism !== undefined && user === undefined;
     return isUntold ? undefined : JSON.stringify([this.#subject, user]);
   }
 
-  /** The SASL user, if a program keeps that for its whole life. An access key is replaced while the program runs. */
+  /** The SASL user, if it stays the same while the client runs. Undefined for an IAM access key, which can rotate. */
   get lastingUser(): string | undefined {
     return this.#user ?? (this.#token?.issuer === undefined ? undefined : shortened(this.#token.name));
   }
 
-  /** True for the key of an IAM role. AWS's signers get another one for each connection. */
+  /** True for the temporary access key of an IAM role. AWS's signer libraries get a new key for each connection. */
   get hasTemporaryKey(): boolean {
     return this.#token?.issuer === undefined && this.#token?.name.startsWith('ASIA') === true;
   }
 
-  /** Call it when the broker has answered a request after the login. Returns true if the user is known only now. */
+  /**
+   * Marks the token as accepted. Call it when the broker has answered a request after the login. Returns true if this
+   * call made the user known.
+   */
   confirmToken(): boolean {
     if (this.#token === undefined || this.#reader.login === 'sasl') return false;
     this.#reader = { ...this.#reader, caller: shortened(this.#token.name), login: 'sasl' };
     return true;
   }
 
-  /** Follows a login by the broker's reply to one of its requests. Returns false if the broker has refused it. */
+  /** Updates the identity from a SASL request and the broker's reply. Returns false if the broker refused it. */
   noteLogin(request: Request, reply: Buffer): boolean {
-    // Both replies begin with their error.
+    // The replies to SaslHandshake and SaslAuthenticate both begin with the error code.
     const isAccepted = reply.length >= 2 && reply.readInt16BE() === KAFKA_ERRORS.none;
-    // A broker lets no client become another user when it logs in again.
+    // A broker doesn't allow re-authentication to change the user.
     if (this.#reader.login === 'sasl') return isAccepted;
     if (this.#reader.login === 'none') this.#reader = { ...this.#reader, login: 'unknown' };
     const asked =
@@ -97,7 +101,8 @@ export class ClientIdentity {
     const isComplete = attempt.steps === (attempt.mechanism === 'PLAIN' ? 1 : 2);
     if (attempt.steps === 1 && attempt.mechanism === 'OAUTHBEARER') {
       this.#token = tokenOwner(request);
-      // A broker refuses a token with a message, and gives the error only after the client's next step (RFC 7628).
+      // An empty reply means success. A broker refuses a token with a non-empty message, and sends the error code only
+      // after the client's next step (RFC 7628).
       if (SASL_AUTHENTICATE.reply.read(reply, request.version).bytes.length === 0) this.confirmToken();
     }
     if (!isComplete || attempt.user === undefined) return;

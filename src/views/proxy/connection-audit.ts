@@ -5,16 +5,16 @@ import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
 import { METADATA } from '../../connectors/kafka/protocol/messages.js';
 import type { ClientIdentity } from './client-identity.js';
 
-/** For a view, `topic` is its base. */
+/** For a view, `topic` is the view's source topic. */
 export type TopicRead = Pick<Read, 'topic' | 'view' | 'group' | 'filter_digest'>;
 
 export class ConnectionAudit {
-  /** That of the request in flight. */
+  /** The client id of the request in flight. */
   clientId: string | undefined;
   readonly #audit: Pick<Audit, 'note'>;
   readonly #stream: string;
   readonly #identity: ClientIdentity;
-  /** The last read of each view or topic that has delivered, so the cluster's topics bound it. */
+  /** The last audit entry of each view or topic that was read, for reuse. The cluster's topics limit its size. */
   readonly #lastReads = new Map<string | undefined, Read>();
 
   constructor(audit: Pick<Audit, 'note'>, stream: string, identity: ClientIdentity) {
@@ -34,7 +34,7 @@ export class ConnectionAudit {
     this.#audit.note(this.#whole(read, 'forbidden'), 0);
   }
 
-  /** A client that may not see a topic learns that from Metadata, and never sends a Fetch. */
+  /** Audits the topics that a Metadata reply refuses. The client then sends no Fetch whose refusal we could audit. */
   noteMetadata(reply: Buffer, version: number, baseOf: (view: string) => string | undefined): void {
     for (const { name, error } of METADATA.reply.read(reply, version).topics) {
       if (error !== KAFKA_ERRORS.topicForbidden || !name) continue;

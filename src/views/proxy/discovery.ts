@@ -1,7 +1,9 @@
 /**
- * Asks the cluster for its brokers. Clients that outlive our restart come straight back to the brokers' ports, so these
- * must open before any client has asked. A broker that can't be reached may have a new address. And a client may come
- * for a new broker that only another replica has heard of.
+ * Asks the cluster for its list of brokers. The proxy listens on a port for each broker, and the brokers named in
+ * replies to clients aren't enough in three cases:
+ * - After our restart, running clients reconnect straight to those ports, so they must open before any client asks.
+ * - A broker that can't be reached may have a new address.
+ * - A client may connect for a new broker that only another Winnow replica has heard of.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Cluster } from '../../connectors/kafka/client/cluster.js';
@@ -14,7 +16,7 @@ import { advertise, type ClusterView } from './replies.js';
 export interface DiscoveryOptions {
   readonly broker: BrokerSettings;
   readonly view: ClusterView;
-  /** Replies to clients tell the brokers too. */
+  /** True once any broker is known, whether from discovery or from a reply to a client. */
   knowsBrokers(): boolean;
   onFault(reason: string): void;
 }
@@ -30,7 +32,7 @@ export class Discovery {
     this.cluster = new Cluster('of the listener', options.broker);
   }
 
-  /** Asks once, and again until some broker is known. Does nothing if it has just asked. Never rejects. */
+  /** Asks the cluster, and retries until a broker is known. Does nothing if it has just asked. Never rejects. */
   async run(): Promise<void> {
     if (this.isRunning) return;
     this.isRunning = true;

@@ -1,4 +1,4 @@
-/** What the listener's connections hand to the code that filters fetches. */
+/** The interface between the Kafka proxy's client connections (`relay.ts`) and the code that filters fetches. */
 import type { BrokerAddress } from '../../config/broker-url.js';
 import type { ConnectionAudit } from './connection-audit.js';
 import type { FetchRequest, ReplyTopic } from './fetch-messages.js';
@@ -7,21 +7,27 @@ import type { NamedPartition } from './pace.js';
 
 export type { BrokerAddress };
 
-/** A view's base topic: its name, and the id that it had when the view was made. */
+/** A view's base, the source topic that the view filters: its name, and its topic id when the view was created. */
 export interface Base {
   readonly topic: string;
   readonly base_id: string;
 }
 
-/** `untold` if the broker doesn't tell operations, and `no topic` if it doesn't have the topic. */
+/**
+ * Whether a client may read a topic. `untold`: the broker doesn't report authorized operations in Metadata. `no topic`:
+ * the topic doesn't exist.
+ */
 export type ReadRight = 'granted' | 'denied' | 'untold' | 'no topic';
 
-/** By topic. */
+/** Keyed by topic name. */
 export type ReadRights = ReadonlyMap<string, ReadRight>;
 
 /**
- * Who is reading, as far as the listener knows. `otherwise` comes from a pattern in `kafka.clients`: a saved filter, or
- * null for all records. It applies to a topic on which the reader's group can't have a filter.
+ * Who is fetching, as far as the listener knows: a consumer `group`, a client `named` in the configuration, a client
+ * whose group is `unknown`, or one that has named several groups (`unclear`).
+ *
+ * `otherwise` is the fallback from a pattern in `kafka.clients` that matches the client id: a saved filter, or null for
+ * all records. It applies to a topic on which the reader's group can't have a filter.
  */
 export type Reader =
   | { readonly is: 'group'; readonly group: string; readonly otherwise?: string | null }
@@ -30,11 +36,11 @@ export type Reader =
   | { readonly is: 'unknown'; readonly otherwise?: string | null }
   | { readonly is: 'unclear'; readonly groups: readonly string[]; readonly otherwise?: string | null };
 
-/** Sees a connection's fetches, to keep its group's place (`floors/`). */
+/** Observes a connection's fetches, to preserve its consumer group's position in filtered partitions (`floors/`). */
 export interface FollowsFetches {
-  /** Call it before the Fetch is served. It may put a partition's offset back to one that was out of range. */
+  /** Call before serving the Fetch. May set a partition's fetch offset back to an offset that was out of range. */
   noteFetch(call: FetchCall, request: FetchRequest): Promise<void> | undefined;
-  /** Call it before the reply is sent. That has the partitions in the order of the request, and they may be replaced. */
+  /** Call before sending the reply. `reply` lists the partitions in the request's order, and this may replace them. */
   noteReply(call: FetchCall, request: FetchRequest, reply: readonly ReplyTopic[]): Promise<void> | undefined;
 }
 
@@ -51,62 +57,72 @@ export interface FetchCall {
   readonly body: Buffer;
   /** Aborts when the client's connection ends. */
   readonly disconnected: AbortSignal;
-  /** Absent if it is turned off. */
+  /** Undefined if the audit log is turned off. */
   readonly audit: Pick<ConnectionAudit, 'noteRead' | 'noteForbidden'> | undefined;
   readonly load?: ConnectionLoad;
   /** Absent without `kafka.keep_place`. */
   readonly places?: FollowsFetches | undefined;
-  /** The answer can change while the broker waits for records. A ShareFetch names its group itself. */
+  /** Who is fetching. The result can change while the broker waits for records. A ShareFetch names its own group. */
   reader(needsGroup?: boolean): Reader;
   /** `id` is 32 hex digits. */
   topicNamed(id: string): string | undefined;
-  /** Asks the broker for those ids that `topicNamed` doesn't know. */
+  /** Asks the broker for the names of the topic ids that `topicNamed` doesn't know. */
   learnTopics(ids: readonly string[]): Promise<void>;
-  /** What the broker lets this connection read, as of `trustedMs` ago at most. The default is a second. */
+  /** Whether this connection may read each topic. Cached answers are at most `trustedMs` old, 1 s by default. */
   mayRead(names: readonly string[], trustedMs?: number): Promise<ReadRights>;
-  /** The same for one topic, or undefined if the broker would have to be asked. */
+  /** Like `mayRead` for one topic, but only from the cache. Undefined if the broker would have to be asked. */
   knownRight(name: string, trustedMs: number): ReadRight | undefined;
   /** True if the connection's login has expired. The broker then closes it for any request but a new login. */
   hasLoginEnded(): boolean;
-  /** Counts a start or a seek in these partitions. Resolves at once, unless the client does that without pause. */
+  /** Counts a first fetch or a seek in these partitions against the rate limit. Waits only if that is exceeded. */
   paceSeeks(partitions: readonly NamedPartition[]): Promise<void>;
-  /** The broker that this connection leads to. Undefined until it has been asked something. */
+  /** The broker that this connection leads to. Undefined until the first request has been sent to a broker. */
   broker(): BrokerAddress | undefined;
-  /** True if the base is gone, or its name is now another topic's. Ask after a fetch by name, whose reply stays valid. */
+  /**
+   * True if the view's source topic was deleted, or deleted and created again. Call it after a fetch by topic name. The
+   * buffer of that fetch's reply stays valid.
+   */
   isBaseReplaced(view: Base): Promise<boolean>;
-  /** Returns those of the topics that are views which the catalog has lost, and reports that the client waits for them. */
+  /**
+   * Returns the topics that were created as views but are missing from the catalog, for example after an older catalog
+   * was restored. Also reports that the client is waiting for those views.
+   */
   lostViews(names: readonly string[]): Promise<ReadonlySet<string>>;
   /**
-   * Waits until `kafka.buffer_max` has room for filtered batches, and returns how many bytes they may have, which for a
-   * Fetch can be less than was asked for. The room is held until the reply is sent, and a second call returns the same room. The
-   * reply to a later `forward` can't wait for memory, so ask for no more than the room there.
+   * Reserves memory for the filtered batches, waiting until `kafka.buffer_max` allows it. Returns the reserved bytes,
+   * which for a Fetch can be fewer than `bytes`. The reservation lasts until the reply is sent, and a second call
+   * returns the same one. While it is held, the reply to a `forward` can't wait for memory, so don't ask the broker for
+   * more than the reserved bytes.
    */
   room(bytes: number): Promise<number>;
   /** True while a reply of the broker waits for `kafka.buffer_max`. */
   isWaitingForMemory(): boolean;
-  /** Gives back the room and the broker's last reply, so that the next `forward` and `room` wait for memory as the first did. */
+  /**
+   * Releases the reservation from `room` and the buffer of the broker's last reply. The next `forward` and `room` then
+   * wait for memory again, as the first calls did.
+   */
   release(): void;
   /**
-   * Returns how many of these bytes the next `forward` may ask for although the client hasn't. It never waits, and is 0
-   * when others need the memory. Call it at most once for each `forward`.
+   * For asking the broker for more data than the client did: returns how many of `bytes` the next `forward` may ask
+   * for. Never waits, and returns 0 when others need the memory. Call it at most once for each `forward`.
    */
   spare(bytes: number): number;
   /** Returns the address under which clients reach that broker through the listener. */
   advertised(nodeId: number, address: BrokerAddress): Promise<BrokerAddress>;
   /**
-   * Sends a body to the broker under the request's header. The reply is in shared memory, which is used again after
-   * the next `forward`, or once the handler has returned and its parts are sent.
+   * Sends a body to the broker with the header of the client's request. The reply is in a pooled shared buffer, valid
+   * only until the next `forward`, or until the handler has returned and its reply is sent.
    */
   forward(body: Uint8Array): Promise<Buffer>;
 }
 
 /**
- * Returns the reply's body in parts. If it rejects, the connection is closed. If it has asked for `room`, the parts are
- * discarded once they are sent.
- * It must not settle while a worker still reads the broker's reply, even if the client is gone.
+ * Serves one fetch, and returns the reply's body as a list of buffers. If it rejects, the connection is closed. If it
+ * has called `room`, the buffers are freed once they are sent. The promise must not settle while a worker still reads
+ * the broker's reply, even if the client has disconnected.
  */
 export interface FetchHandler {
   (call: FetchCall): Promise<readonly Uint8Array[]>;
-  /** Ends its own connections. */
+  /** Closes the connections that the handler has opened itself. */
   close?(): void;
 }

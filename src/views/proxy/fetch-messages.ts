@@ -27,17 +27,17 @@ export type FetchRequest = Flat<typeof FETCH.request>;
 export type AskedPartition = PartitionOf<typeof FETCH.request>;
 export type FetchedPartition = PartitionOf<typeof FETCH.reply>;
 export type ReplyTopic = Topic<Writable<FetchedPartition>>;
-/** A Fetch of the listener's own. What it leaves out has the default. */
+/** A Fetch that the listener builds itself. Omitted fields get their default values. */
 export type OwnFetch = Partial<Omit<FetchRequest, 'partitions'>> & {
   readonly partitions: readonly (Partial<AskedPartition> & FetchedPartitionName)[];
 };
 export type ShareRequest = Flat<typeof SHARE_FETCH.request> & { readonly dropped: readonly FetchedPartitionName[] };
 export type AcquiredPartition = PartitionOf<typeof SHARE_FETCH.reply>;
 export type AcquiredRange = AcquiredPartition['acquired'][number];
-/** A partition to write. One that the broker wasn't asked for has only a name and an error. */
+/** A partition in a reply to be written. If the broker wasn't asked for it, it has only a name and an error code. */
 export type Answered<Partition> = Writable<Partition> & FetchedPartitionName;
 
-/** A partition as the client asks for it, with its key, and as the broker is asked. */
+/** A partition as the client requested it (`asked`) and as it is requested from the broker (`sent`). */
 export interface PartitionToServe {
   readonly key: string;
   readonly asked: AskedPartition;
@@ -48,7 +48,10 @@ export function keyOf({ topic, index }: FetchedPartitionName): string {
   return `${index} ${topic}`;
 }
 
-/** Returns the answer to each partition. PERF: a broker mostly answers in the order of the request, and that needs no table. */
+/**
+ * Returns the answer to each partition of `asked`, in that order. PERF: brokers usually answer in the order of the
+ * request, and then no Map is built.
+ */
 export function inOrderOf(
   asked: readonly FetchedPartitionName[],
   answers: readonly FetchedPartition[],
@@ -59,7 +62,7 @@ export function inOrderOf(
   return asked.map((one) => byKey.get(keyOf(one)));
 }
 
-/** Throws for the fetch of a replica, which would store a filtered log as if it were whole. */
+/** Throws for a Fetch from a follower broker, which would store the filtered log as if it were complete. */
 export function readFetchRequest(body: Buffer, version: number): FetchRequest {
   const request = FETCH.request.read(body, version);
   const replicaId = request.replicaId === CONSUMER_ID ? (request.replica?.replicaId ?? CONSUMER_ID) : request.replicaId;
@@ -69,7 +72,7 @@ export function readFetchRequest(body: Buffer, version: number): FetchRequest {
   return Object.assign(request, { partitions: flatten(request.topics, hasIds) });
 }
 
-/** Asks for no session, and for at most `bytesMax`. The client then lists all its offsets in every request. */
+/** Writes a Fetch for at most `bytesMax`, without a fetch session. So the client lists all its offsets each time. */
 export function writeFetchRequest(request: OwnFetch, version: number, bytesMax = 2 ** 31 - 1): Uint8Array {
   const { replicaId, waitMs, bytesMin, isCommitted, rack, replica, tags = [], partitions } = request;
   const limit = Math.min(request.bytesMax ?? Infinity, bytesMax);
@@ -84,7 +87,7 @@ export function readFetchReply(body: Buffer, version: number): Flat<typeof FETCH
   return Object.assign(reply, { partitions: flatten(reply.topics, version >= FETCH_TOPIC_IDS_FROM) });
 }
 
-/** The offsets of an unasked partition default to −1, so no client believes that it has read it all. */
+/** If the broker wasn't asked for a partition, its offsets default to −1, so no client thinks it is at the end. */
 export function writeFetchReply(
   { throttleMs, error, topics, endpoints }: Writable<ValueOf<typeof FETCH.reply>>,
   version: number,
@@ -96,7 +99,7 @@ export function writeFetchReply(
   );
 }
 
-/** `dropped` has the partitions of `forgotten`. */
+/** `dropped` is the flat list of the partitions in the request's `forgotten` topics. */
 export function readShareRequest(body: Buffer, version: number): ShareRequest {
   const request = SHARE_FETCH.request.read(body, version);
   return { ...request, partitions: flatten(request.topics, true), dropped: flattenForgotten(request.forgotten, true) };
@@ -128,7 +131,7 @@ export function writeShareReply(
   return SHARE_FETCH.reply.parts({ ...reply, topics: topicsOf(byTopic(partitions)) }, version);
 }
 
-/** Adds `topic` to each partition. A topic may come several times. */
+/** Lists the partitions of all topics, and sets `topic` on each. A topic may appear several times. */
 function flatten<One extends { readonly index: number }>(
   topics: readonly Topic<One>[],
   hasIds: boolean,
@@ -169,18 +172,18 @@ function flattenForgotten(topics: readonly Topic<number>[], hasIds: boolean): Fe
   );
 }
 
-/** Keeps the order, because a broker fills a reply in that order. Neighbours of one topic share an entry. */
+/** Groups adjacent partitions by topic. Keeps their order, because a broker fills its reply in that order. */
 function topicsOf<One extends FetchedPartitionName>(partitions: readonly One[]): Topic<One>[] {
   const topics: (Topic<One> & { partitions: One[] })[] = [];
   for (const one of partitions) {
-    // A version has either the name or the id, and the other isn't written.
+    // Set both fields: each protocol version writes only the name or only the id.
     if (topics.at(-1)?.name === one.topic) topics.at(-1)!.partitions.push(one);
     else topics.push({ name: one.topic, id: one.topic, partitions: [one] });
   }
   return topics;
 }
 
-/** Topics are the keys of a map in ShareFetch, so each may come only once. */
+/** Sorts by topic, because topics are the keys of a map in ShareFetch, so each may appear only once. */
 function byTopic<One extends FetchedPartitionName>(partitions: readonly One[]): One[] {
   return partitions.toSorted((a, b) => Number(a.topic > b.topic) - Number(a.topic < b.topic));
 }

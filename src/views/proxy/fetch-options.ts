@@ -22,11 +22,11 @@ export interface FilteringOptions {
     | 'tail_interval'
     | 'cache_max'
   >;
-  /** The listener needs a catalog, because only that can say that a group has no filter. */
+  /** The groups' filters, from the catalog. Required, because only the catalog can say that a group has no filter. */
   readonly policies: Policies;
   /** Present with `catalog.grace`. */
   readonly grace?: CatalogGrace | undefined;
-  /** Asks the broker with the principal in `kafka.broker`. */
+  /** Looks up partitions' offset ranges at the broker, as the principal in `kafka.broker`. */
   readonly rangesOf: OffsetLookup['ranges'];
   readonly groupMonitor: GroupMonitor;
   readonly proxyState: ProxyState;
@@ -34,6 +34,6 @@ export interface FilteringOptions {
   readonly metrics: Metrics;
   readonly clock: Clock;
   readonly log: { warn(fields: object, message: string): void };
-  /** Gets what only a mistake in Winnow can throw. */
+  /** Receives unexpected exceptions, which mean a bug in Winnow. */
   onFault(fault: unknown): void;
 }

@@ -1,7 +1,8 @@
 /**
- * What the listener does with each of Kafka's requests. A new API doesn't compile until it has a row here.
+ * The table of what the Kafka proxy does with each type of request, before and after forwarding it to the broker. A new
+ * API doesn't compile until it has a row here.
  *
- * Fetch and ShareFetch have their own path (`fetch/`), and the relay follows the logins itself.
+ * Fetch and ShareFetch are handled in `fetch/`, and `relay.ts` tracks the SASL requests itself.
  */
 import type { ApiName } from '../../connectors/kafka/protocol/apis.js';
 import type { ConnectionAudit } from './connection-audit.js';
@@ -20,38 +21,48 @@ import { type Refused, refuseAfter, refuseProduce, refuseTransaction } from './v
 import { showSettings } from './views/settings.js';
 import type { ViewRequests } from './views/view-requests.js';
 
-/** A request in flight, and those who may change it. */
+/**
+ * A request in flight, with the components that may act on it. `views` handles views, which are filtered versions of a
+ * source topic (the "base"). `keeper` preserves a consumer group's position in filtered partitions.
+ */
 export interface HandledCall extends ViewCall {
   readonly views: ViewRequests | undefined;
   readonly keeper: PlaceKeeper | undefined;
   readonly audit: ConnectionAudit | undefined;
 }
 
-/** Returns another body, or nothing if that stays as it is. */
+/** A replacement for the message's body, or nothing to leave the body unchanged. */
 type Changed = Promise<Uint8Array | void> | void;
 type ReplyStep = (call: HandledCall, reply: Buffer) => Changed;
 
-/** The steps run in this order. */
+/** How one type of request is handled. The steps run in the order of these fields. */
 export interface Handling {
   /**
-   * How it overlaps with its neighbours. Without a kind it is a barrier: it waits for all earlier replies, and nothing is
-   * read until it has its own. Commits are barriers, so that those of a client that has left can still be dropped.
+   * How the request may be pipelined with others on its connection (`pipeline.ts`). Undefined makes it a barrier: it
+   * waits for all earlier replies, and no further request is read until it is answered. Offset commits are barriers, so
+   * that queued commits can still be dropped if the client turns out to have disconnected.
    */
   readonly overlap?: (request: Request) => Overlap | undefined;
-  /** The partitions for which a client that asks without pause is slowed down. */
+  /** Returns the partitions for which the request counts against the client's rate limit (`pace.ts`). */
   readonly paced?: (request: Request) => readonly NamedPartition[];
-  /** The groups for which the sender may be reading. */
+  /** Returns the consumer groups that the request names, and for which the client may therefore be consuming. */
   readonly groups?: (request: Request) => readonly string[];
-  /** True if consumers send it before their first Fetch. */
+  /** True if consumers send this request at startup, before their first Fetch. */
   readonly isStart?: true;
-  /** True if its connection has no maximum age, because a disconnect could lose a write or cost a member its place. */
+  /**
+   * True if the request exempts its connection from `kafka.connection_age`, because a disconnect could lose a write or
+   * remove a consumer from its group.
+   */
   readonly pins?: true;
   readonly refuse?: (call: HandledCall) => Promise<Refused | undefined> | undefined;
   /** Runs before the broker gets the request. */
   readonly before?: (call: HandledCall) => Changed;
-  /** True if the request is read again with its reply. Otherwise another connection may have its memory by then. */
+  /**
+   * True if handling the reply needs the request's body. Otherwise the request's buffer is released once the request is
+   * forwarded, and another connection may reuse it.
+   */
   readonly keepsBody?: true;
-  /** Each gets the reply that the one before has left. */
+  /** Steps that run on the broker's reply. Each step gets the reply as the previous step left it. */
   readonly after?: readonly ReplyStep[];
   readonly rewrite?: replies.Rewrite;
 }
@@ -72,7 +83,10 @@ function forViews(correct: typeof showBases): ReplyStep {
 const askBases: ReplyStep = (call, reply) => call.views?.offsetsOfBases(call, reply);
 const prepareAssignment: ReplyStep = (call, reply) => call.keeper?.prepareAssignment(call, reply);
 
-/** The audit gets the broker's own reply, once the catalog has said which topics are views. */
+/**
+ * Adapts a Metadata reply for views, then passes the broker's unchanged reply to the audit log. The audit comes second
+ * because it needs to know which topics are views, and the first step loads that from the catalog.
+ */
 const showAndAudit: ReplyStep = async (call, reply) => {
   const shown = await call.views?.corrected(call, reply, showBases);
   call.audit?.noteMetadata(reply, call.request.version, (name) => call.views?.baseOf(name));
@@ -173,14 +187,14 @@ export const HANDLING: Readonly<Record<ApiName, Handling>> = {
   StreamsGroupTopologyDescriptionUpdate: PASS,
 };
 
-/** The groups for which the sender of this request may be reading. */
+/** The consumer groups that the request names, and for which the client may therefore be consuming. */
 export function groupsNamed(request: Request): readonly string[] {
   const groups = HANDLING[request.name].groups?.(request) ?? [];
   if (groups.some((group) => group.length > STRING_LENGTH_MAX)) throw new ConnectionFault("a group's name is too long");
   return groups.filter((group) => group !== '');
 }
 
-/** Returns the body for the client, in parts. */
+/** Applies the API's `rewrite`, if any. Returns the reply's body for the client, as buffers to write in order. */
 export async function rewriteReply(
   { name, version }: Pick<Request, 'name' | 'version'>,
   body: Buffer,

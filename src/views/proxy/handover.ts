@@ -1,14 +1,15 @@
 /**
- * Moves connections to other replicas a few at a time (docs/operating/replicas.md, "Restarts and upgrades"). To move one
- * is to close it: the client connects again, and the balancer picks the replica. All at once, the handshakes and logins
- * would take longer than a group's session.
+ * Moves client connections to other Winnow replicas, a few at a time (docs/operating/replicas.md, "Restarts and
+ * upgrades"). Moving a connection means closing it: the client reconnects, and the load balancer picks the replica. If
+ * all moved at once, the handshakes and logins would take longer than a consumer group's session timeout.
  *
- * A connection is due when this replica stops, when its own replica is back, or at `kafka.connection_age`.
+ * A connection is due to move when this replica stops, when the replica that normally serves its broker is back, or
+ * when it reaches `kafka.connection_age`.
  *
  * Invariants:
- * - A client whose filter depends on its group never waits for its turn. Split over two replicas, it would stall, or be
- *   taken for another program with its client id.
- * - Anyone can send a health check, so one counts only for the connections from its own address.
+ * - If a client's filter depends on its consumer group, its due connections all move at once, without queuing. Split
+ *   over two replicas, the client would stall, or be mistaken for another program with the same client id.
+ * - Anyone can send a health check, so a check affects only the connections that come from the same address.
  */
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import type { BalancerCheck, Balanced } from '../../core/balancer-check.js';
@@ -18,12 +19,12 @@ import type { Clock } from '../../core/clock.js';
 const STEP_MS = 250;
 
 /**
- * The least that a step moves. librdkafka opens up to three connections for one that it loses, and each costs us and the
- * broker about 20 ms of CPU time. So this takes up to half a core of each.
+ * The minimum number of connections moved per step. librdkafka opens up to three connections for each that it loses,
+ * and each costs us and the broker about 20 ms of CPU time. So this rate takes up to half a core on both sides.
  */
 const STEP_CONNECTIONS_MIN = 2;
 
-/** So many connections can all come back within a second, and aren't worth a slower stop. */
+/** This many connections can all reconnect within a second, so they aren't worth delaying a shutdown. */
 const FEW_CONNECTIONS = 20;
 
 /** The time for a balancer to notice a replica that stops or has just started, in ms: a few checks, a second apart. */
@@ -31,14 +32,17 @@ const NOTICE_MS = 5_000;
 
 export interface Movable {
   readonly needsOneReplica: boolean;
-  /** True once a Fetch has been answered, unless a disconnect could lose a write, rebalance a group or hang a client. */
+  /**
+   * True if the connection may be closed at `kafka.connection_age`: a Fetch has been answered, and a disconnect can't
+   * lose a write, rebalance a group or hang the client.
+   */
   readonly mayAge: boolean;
   drain(): void;
 }
 
 /** An address that connections come from. */
 interface Peer {
-  /** Each with its broker's number, the oldest first. */
+  /** Maps each connection to its broker's number (node id or listener port). Oldest connection first. */
   readonly connections: Map<Movable, number>;
   check?: BalancerCheck;
 }
@@ -49,7 +53,7 @@ export class Handover implements Balanced {
   readonly #settings: Settings;
   readonly #clock: Clock;
   readonly #peers = new Map<string, Peer>();
-  /** Those that wait for their turn. The last one moves at `#endMs`, or sooner. */
+  /** The connections that are waiting to be moved. The last one moves at `#endMs`, or sooner. */
   readonly #due = new Set<Movable>();
   readonly #drained = new WeakSet<Movable>();
   #endMs = 0;
@@ -79,11 +83,12 @@ export class Handover implements Balanced {
     };
   }
 
-  /** When a replica is back, moves the connections for which we are only a standby. */
+  /** Records a health check. If another replica is back, moves the connections that we serve only as a standby. */
   noteCheck(address: string, check: BalancerCheck): void {
     const peer = this.#peers.get(address);
     if (peer === undefined) return;
-    // Only a change counts, or a balancer that routes by other rules would make us close connections without end.
+    // React only when the number of ready replicas rises. Otherwise a balancer that routes by other rules would make us
+    // close connections forever.
     const isBack = check.ready > (peer.check?.ready ?? Infinity);
     peer.check = check;
     if (!isBack || this.#isLeaving) return;
@@ -92,7 +97,10 @@ export class Handover implements Balanced {
     this.#moveWithin(this.#settings.handover_time);
   }
 
-  /** Moves all connections that have somewhere to go, within `kafka.handover_time`. The caller closes the rest. */
+  /**
+   * At shutdown, moves the connections that another replica can take, within `kafka.handover_time`. The caller closes
+   * the rest.
+   */
   async leave(): Promise<void> {
     const { handover_time: timeMs, behind_balancer: isBalanced } = this.#settings;
     this.#isLeaving = true;
@@ -117,7 +125,9 @@ export class Handover implements Balanced {
     }
   }
 
-  /** Ages differ, so that a crowd which has come together doesn't move together. */
+  /**
+   * Starts the timer for `kafka.connection_age`, with jitter so that connections opened together don't move together.
+   */
   #age(connection: Movable): NodeJS.Timeout | undefined {
     const { connection_age: meanMs, handover_time: timeMs } = this.#settings;
     if (meanMs === 0) return undefined;
@@ -148,7 +158,7 @@ export class Handover implements Balanced {
     for (const connection of this.#due) {
       if (turns <= 0 && !connection.needsOneReplica) continue;
       this.#due.delete(connection);
-      // One that still waits for a reply, as to a JoinGroup, mustn't take a turn in every step.
+      // A draining connection can stay open for a reply, as to a JoinGroup. Don't count it again in every step.
       if (this.#drained.has(connection)) continue;
       this.#drained.add(connection);
       turns -= 1;

@@ -51,21 +51,21 @@ export interface ListenerOptions {
   /** Without it, no topic is a view. */
   readonly topics?: TopicSource;
   readonly grace?: CatalogGrace | undefined;
-  /** What `kafka.keep_place` needs. Without it, that is off. */
+  /** What `kafka.keep_place` needs. If absent, that feature is off. */
   readonly places?: Pick<FloorsOptions, 'policies' | 'rangesOf' | 'placesOf' | 'isRejected' | 'onLost'>;
   readonly lostViews: FindsLostViews;
   readonly costOf?: CostOf;
   readonly audit?: Pick<Audit, 'note'> | undefined;
   readonly renewals: Renewals;
   warn(fields: object, message: string): void;
-  /** Gets what only a mistake in Winnow can throw. */
+  /** Receives unexpected exceptions, which mean a bug in Winnow. */
   onFault(fault: unknown): void;
 }
 
 const CLOSED = 'a Kafka connection was closed';
 const LEFT_WAITING =
   'the client left while it waited for its TLS handshake. If that goes on, add replicas (docs/operating/replicas.md)';
-/** How often transfers are checked within their time limit. */
+/** How many times a message in transfer is checked for progress within its timeout. */
 const CHECKS_PER_LIMIT = 8;
 /** A client id is cut to this length in the log. */
 const SHOWN_LENGTH_MAX = 256;
@@ -148,7 +148,7 @@ export class KafkaListener {
     });
   }
 
-  /** Refuses if a TLS file or a configured port can't be used. The brokers needn't be up. */
+  /** Throws if a TLS file or a configured port can't be used. The brokers needn't be up. */
   static async open(options: ListenerOptions): Promise<KafkaListener> {
     const listener = new KafkaListener(options);
     await listener.context.floors?.format.open();
@@ -166,7 +166,7 @@ export class KafkaListener {
       listener.context.load.advance();
     }, periodMs);
     void listener.discovery.run();
-    // Producers that outlive our restart come back without asking for Metadata.
+    // Load the views now: after our restart, running producers reconnect without asking for Metadata.
     listener.context.views?.confirmed().catch(options.onFault);
     return listener;
   }
@@ -184,7 +184,7 @@ export class KafkaListener {
     return this.context;
   }
 
-  /** Each is bounded by `kafka.buffer_max`. */
+  /** The memory pools. `kafka.buffer_max` limits each pool separately. */
   get pools(): Pick<RelayContext, 'requests' | 'replies' | 'filtered'> {
     return this.context;
   }
@@ -246,7 +246,7 @@ export class KafkaListener {
     else arrivals.inTurn(socket, greet, () => this.warn(CLOSED, LEFT_WAITING, { address }));
   }
 
-  /** A connection whose TLS handshake is still going has no login yet, and will get that of this table. */
+  /** Applies a new `kafka.logins_file`. Connections still in their TLS handshake pick up the new table afterwards. */
   private useLogins(table: LoginTable): void {
     this.logins = table;
     for (const relay of this.relays.keys()) relay.followLogins(table);

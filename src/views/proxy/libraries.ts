@@ -4,34 +4,42 @@ import type { FetchCall } from './exchange.js';
 import type { FetchRequest } from './fetch-messages.js';
 
 export interface Library {
-  /** The batch that moves it past rejected records. Null if its program might see that. */
+  /**
+   * The control batch that advances the client's offset past filtered-out records: one with a COMMIT record, or an
+   * empty one. Null if the library might show such a batch to the application.
+   */
   readonly marker: Marker | null;
-  /** The codecs that it surely has. Some need a plug-in for all but gzip. librdkafka can be built without gzip or zstd. */
+  /**
+   * The compression codecs that the library is sure to support. Some libraries need a plug-in for all but gzip.
+   * librdkafka can be built without gzip or zstd.
+   */
   readonly codecs: 'all' | 'gzip' | 'lz4';
   /**
-   * What it does if retention has passed its commit. Most get `OFFSET_OUT_OF_RANGE`, and then ask for an offset on the
-   * same connection (`here`) or on another. One that `checks` compares its commit with the log's start before any Fetch.
+   * What the library does if retention has deleted its committed offset. Most get `OFFSET_OUT_OF_RANGE`, and then ask
+   * for a new offset on the same connection (`here`) or on another (`elsewhere`). `checks` means that the library
+   * compares its committed offset with the log start offset before any Fetch.
    */
   readonly resets: 'here' | 'elsewhere' | 'checks' | 'unknown';
-  /** True if it asks for the end before it asks for its commits, and not only if it has none. */
+  /** True if it asks for the end offsets before its committed offsets, and not only when it has no committed offset. */
   readonly asksEndFirst?: true;
   /** True if it drops its metadata, and so rebalances its group, when its connection to a cluster's only broker closes. */
   readonly rebootstraps?: true;
 }
 
-/** By `client.software.name`. The first row that fits counts. */
+/** Matched against `client.software.name`. The first matching row wins. */
 const LIBRARIES: readonly (Library & { readonly software: RegExp })[] = [
   { software: /^apache-kafka-java$/, marker: 'commit', codecs: 'all', resets: 'here', rebootstraps: true },
-  // With this name, a program says that it has set `enable.auto.offset.store=false`, so no control record moves its
-  // commits. The name also fits the next row, so a replica that doesn't know it stays on the safe side.
+  // With this name, an application declares that it has set `enable.auto.offset.store=false`, so control records don't
+  // advance its commits. The name also matches the next row, so a Winnow replica without this row stays safe.
   { software: /^librdkafka-manual-store$/, marker: 'commit', codecs: 'lz4', resets: 'here' },
-  // When librdkafka closes, it discards the records in its queue, but can commit a control record behind them. Its
-  // group would lose those matches. An empty batch moves its fetches, and never its commits or `position()`.
+  // When librdkafka closes, it discards the records in its queue, but can commit the offset of a control record that
+  // follows them. Its group would lose those matching records. An empty batch advances only its fetch offset, never its
+  // commits or `position()`.
   //
-  // A commit of the last match can't show that the queue is empty. A Fetch names no group, and behind a balancer the
-  // commits that a replica sees may be those of another program with the same client id.
+  // Seeing a commit of the last matching record doesn't prove that the queue is empty. A Fetch names no group, and
+  // behind a balancer the commits that a replica sees may come from another program with the same client id.
   //
-  // Karafka and ClickHouse give librdkafka their own names.
+  // Karafka and ClickHouse use librdkafka under their own names.
   { software: /rdkafka|^confluent-kafka-|^karafka$|^ClickHouse$/, marker: 'empty', codecs: 'lz4', resets: 'here' },
   // franz-go.
   { software: /^kgo$/, marker: 'commit', codecs: 'all', resets: 'elsewhere' },
@@ -40,16 +48,19 @@ const LIBRARIES: readonly (Library & { readonly software: RegExp })[] = [
   { software: /^platformatic-kafka$/, marker: 'commit', codecs: 'gzip', resets: 'unknown', asksEndFirst: true },
 ];
 
-/** kafkajs, aiokafka, kafka-python 2.0, kafka-go, sarama before 1.46, and the fetches of `@platformatic/kafka`. */
+/**
+ * Libraries that send no name: kafkajs, aiokafka, kafka-python 2.0, kafka-go, sarama before 1.46, and the fetch
+ * connections of `@platformatic/kafka`.
+ */
 const UNNAMED: Library = { marker: 'commit', codecs: 'gzip', resets: 'unknown' };
 const UNKNOWN: Library = { marker: null, codecs: 'gzip', resets: 'unknown' };
 
-/** What a member without a name has shown by the time of its assignment. */
+/** Clues to the library of a group member that sends no library name, collected until it gets its assignment. */
 export interface MemberSigns {
   readonly clientId: string;
   readonly hasAskedVersions: boolean;
   readonly usesKip848?: boolean;
-  /** The rest is of the first protocol in its JoinGroup. */
+  /** This field and the following ones describe the first protocol in the member's JoinGroup. */
   readonly assignor?: string;
   readonly hasNullUserData?: boolean;
   /** True if its subscription says version 1, but lacks the owned partitions. */
@@ -74,10 +85,10 @@ const UNNAMED_MEMBERS: readonly (MemberHabits & { fits(signs: MemberSigns): bool
   { resets: 'here', fits: ({ clientId }) => /^(?:kafka-python|aiokafka)-\d/.test(clientId) },
 ];
 
-/** Unnamed clients hide markers from this version of Fetch on. kafka-go's Reader stays below it. */
+/** From this Fetch version on, unnamed libraries hide markers from the application. kafka-go's Reader is below it. */
 const UNNAMED_HIDES_FROM = 11;
 
-/** `software` is undefined if the connection has named none. */
+/** `software` is undefined if the connection has sent no library name. */
 export function libraryOf(software: string | undefined): Library {
   return software === undefined ? UNNAMED : (LIBRARIES.find((row) => row.software.test(software)) ?? UNKNOWN);
 }
@@ -87,15 +98,18 @@ export function habitsOf(software: string | undefined, signs: MemberSigns): Memb
   return recognised ?? libraryOf(software);
 }
 
-/** kafka-go's Client shows the session id −1. It hides a marker's offset too, so its program couldn't move on. */
+/**
+ * Returns the `marker` that this client can be sent, or null if the client may be kafka-go. kafka-go's Client is
+ * recognised by the fetch session id −1. It hides a marker's offset too, so the application couldn't advance.
+ */
 export function markerFor({ software, version }: FetchCall, { sessionId }: FetchRequest): Marker | null {
   const mayBeKafkaGo = software === undefined && (version < UNNAMED_HIDES_FROM || sessionId < 0);
   return mayBeKafkaGo ? null : libraryOf(software).marker;
 }
 
 /**
- * True for kafka-go's Reader, which takes a partition without batches for a broken reply unless the high watermark is
- * its own offset. librdkafka takes exactly that for the end of the partition, so nobody else may be told so.
+ * True for kafka-go's Reader. It treats a partition without batches as a broken reply, unless the high watermark equals
+ * its fetch offset. No other client may get that watermark, because to librdkafka it means end of partition.
  */
 export function needsOwnWatermark({ software, version }: FetchCall, { partitions, bytesMax }: FetchRequest): boolean {
   const hasOneLimit = partitions.length === 1 && partitions[0]!.bytesMax === bytesMax;

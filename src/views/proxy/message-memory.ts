@@ -1,13 +1,16 @@
 /**
- * Bounds the memory of messages in flight. It is shared memory, which workers read without a copy.
+ * A buffer pool that limits the memory of Kafka messages in flight. Its buffers are SharedArrayBuffers, so worker
+ * threads read them without a copy.
  *
- * No buffer is ever dropped, because shared memory doesn't make V8 collect garbage: dropped buffers pile up to many
- * times the bound. Large messages get spans of one arena, lowest first, so pages that are never needed cost nothing.
+ * Buffers are reused, never left to the garbage collector: allocating shared memory doesn't trigger a collection in V8,
+ * so unused buffers would pile up to many times the limit. A large message (over SMALL_MESSAGE_BYTES) gets the lowest
+ * free range that fits in one big buffer, the arena. Pages of the arena that are never touched cost no memory.
  *
  * Invariants:
- * - Large messages get memory in the order in which they asked. One that exceeds the bound gets it when it is alone.
- * - Whoever holds memory here never waits for more here, so no two wait for each other.
- * - Small messages never wait and aren't counted. A connection has at most two of them here.
+ * - Large messages get memory in the order in which they asked. A message larger than the limit gets memory once
+ *   nothing else is counted against the limit.
+ * - A caller that holds memory of this pool never waits for more from the same pool, so callers can't deadlock.
+ * - Small messages never wait and don't count against the limit. A connection has at most two in this pool.
  */
 import type { PoolFigures } from '../../server/metrics/fetch-metrics.js';
 import { SMALL_MESSAGE_BYTES, SPARE_PART, SPARE_SHARE } from './limits.js';
@@ -15,15 +18,15 @@ import { SMALL_MESSAGE_BYTES, SPARE_PART, SPARE_SHARE } from './limits.js';
 /** The memory of one message. */
 export interface PooledBuffer {
   readonly bytes: Buffer;
-  /** Only the first call counts. No open socket and no worker may use the bytes any more. */
+  /** Returns the buffer to the pool; later calls do nothing. No open socket or worker may still use the bytes. */
   release(): void;
 }
 
-/** Takes its memory and returns true, if there is room. */
+/** A queued request for memory. If there is room, it takes the memory and returns true. */
 type Waiter = () => boolean;
 
 export class MessageMemory {
-  /** The largest message that may be borrowed for. */
+  /** The largest message length, in bytes, that a caller may pass to `borrow` or `borrowNow`. */
   readonly messageBytesMax: number;
   private readonly bytesMax: number;
   private readonly waiters = new Set<Waiter>();
@@ -32,9 +35,9 @@ export class MessageMemory {
   private readonly spans: { readonly from: number; readonly to: number }[] = [];
   private readonly idle: SharedArrayBuffer[] = [];
   private counted = 0;
-  /** The part of `counted` that is room for bytes that don't exist yet. */
+  /** The part of `counted` that `reserve` has set aside for data that hasn't been produced yet. */
   private reserved = 0;
-  /** Spare bytes that were asked of a peer, and haven't arrived. */
+  /** Bytes that `expect` has granted for enlarged fetches whose replies haven't arrived yet. */
   private expected = 0;
 
   constructor(bytesMax: number, messageBytesMax: number) {
@@ -51,30 +54,33 @@ export class MessageMemory {
     return { usedBytes: this.counted - this.reserved, heldBytes: this.counted, bytesMax: this.bytesMax };
   }
 
-  /** True if messages are in the way. A wait that is mostly for reserved room ends soon, however slow the peers are. */
+  /**
+   * True if actual messages, rather than reservations, exhaust the pool: they exceed the limit, or callers are waiting
+   * and messages hold more than reservations do. Reservations end soon, however slow clients and brokers are.
+   */
   get isScarce(): boolean {
     return this.counted - this.reserved > (this.waiters.size > 0 ? this.reserved : this.bytesMax);
   }
 
-  /** True if nobody waits, and these bytes would leave no more than `share` of the bound in use. */
+  /** True if no caller is waiting, and `bytes` more would fill at most the fraction `share` of the limit. */
   fitsWithin(share: number, bytes: number): boolean {
     return this.waiters.size === 0 && this.counted + bytes <= share * this.bytesMax;
   }
 
-  /** Calls `grant` at once if there is room, or else later. Returns a function that gives up waiting. */
+  /** Passes a buffer to `grant`, at once or as soon as there is room. Returns a function that cancels the wait. */
   borrow(length: number, grant: (pooled: PooledBuffer) => void): () => void {
     if (length > SMALL_MESSAGE_BYTES) return this.wait(() => this.lendLarge(length), grant);
     grant(this.lendSmall(length));
     return () => {};
   }
 
-  /** Never waits, and so may exceed the bound. It is for a connection that holds memory already. */
+  /** Never waits, and so may exceed the limit. For a connection that already holds memory: waiting could deadlock. */
   borrowNow(length: number): PooledBuffer {
     if (length <= SMALL_MESSAGE_BYTES) return this.lendSmall(length);
     return this.lendLarge(length) ?? pooledBufferOf(Buffer.allocUnsafe(length), this.count(length));
   }
 
-  /** Waits for room for bytes that are about to be made. Returns the function that gives it back. */
+  /** Waits until `bytes` fit, and reserves them for data yet to be produced. Returns a function that releases them. */
   async reserve(bytes: number, disconnected: AbortSignal): Promise<() => void> {
     disconnected.throwIfAborted();
     const take = (): (() => void) | undefined => this.takeRoom(bytes);
@@ -93,7 +99,10 @@ export class MessageMemory {
     });
   }
 
-  /** Returns how many of these bytes can be spared. Call `arrived` with that number when they have come, or never will. */
+  /**
+   * Returns how many of the `wanted` bytes the pool can spare for a Fetch that asks the broker for more than the client
+   * did. Call `arrived` with the result once the reply has arrived, or never will.
+   */
   expect(wanted: number): number {
     const free = this.waiters.size > 0 ? 0 : this.bytesMax * SPARE_SHARE - this.counted - this.expected;
     const bytes = Math.floor(Math.max(Math.min(wanted, free * SPARE_PART), 0));
@@ -105,7 +114,7 @@ export class MessageMemory {
     this.expected -= bytes;
   }
 
-  /** Counts bytes that exist already. Call the result once, when they are gone. */
+  /** Counts memory that is already allocated against the limit. Call the returned function once, when it is freed. */
   count(bytes: number): () => void {
     this.counted += bytes;
     return () => {

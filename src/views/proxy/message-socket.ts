@@ -2,8 +2,8 @@
  * Reads and writes Kafka's messages on one socket: a length (i32), then that many bytes.
  *
  * Invariants:
- * - A length is checked before it gets memory. While nobody waits for a message, or a message waits for memory, the
- *   socket is read only a little ahead, and TCP holds the sender back.
+ * - A message's length is validated before memory is allocated for it. While no `read` is pending, or a message waits
+ *   for memory, the socket is read only a little ahead, so TCP's backpressure slows the sender.
  * - Messages that arrived before the peer closed can still be read.
  */
 import type { Duplex } from 'node:stream';
@@ -17,7 +17,7 @@ import { foreignProtocol } from './foreign-protocol.js';
 import type { PooledBuffer, MessageMemory } from './message-memory.js';
 
 const LENGTH_BYTES = 4;
-/** A correlation id. */
+/** The shortest message consists of a correlation id. */
 const MESSAGE_BYTES_MIN = 4;
 /** Up to this size, copying a message costs less than writing its parts. Such a copy comes from Node's pool. */
 const COPIED_BYTES_MAX = 4000;
@@ -25,9 +25,9 @@ const COPIED_BYTES_MAX = 4000;
 export interface MessageSocketOptions<Socket> {
   readonly peer: 'client' | 'broker';
   readonly memory: MessageMemory;
-  /** A new socket should use `receiver`: large messages then get to their memory without a new buffer for each read. */
+  /** Returns the socket. A new socket should use `receiver`, to read large messages without a new buffer per read. */
   open(receiver: Receiver): Socket;
-  /** Returns what a large message must wait for before it asks for memory. That must not reject. */
+  /** May return a promise that a large message awaits before it asks for memory. The promise must not reject. */
   holdBack?(length: number): Promise<void> | undefined;
 }
 
@@ -41,7 +41,7 @@ export interface Transfer {
 interface Reading {
   resolve(message: PooledBuffer | undefined): void;
   reject(fault: ConnectionFault): void;
-  /** What is being filled. Undefined while the message waits for memory. */
+  /** The buffer being filled: first the length field, then the message. Undefined while waiting for memory. */
   target: Buffer | undefined;
   transfer: Transfer;
   readonly mayWait: boolean;
@@ -83,14 +83,17 @@ export class MessageSocket<Socket extends Duplex = Duplex> {
     return this.reading !== undefined && this.reading.target === undefined;
   }
 
-  /** The messages that the peer is in the middle of. Waiting for a message or for memory is no transfer. */
+  /** The messages that are partly read or written. Waiting for the next message or for memory doesn't count. */
   get transfers(): Transfer[] {
     const { reading } = this;
     const hasBegun = reading?.target !== undefined && (reading.pooled !== undefined || reading.transfer.moved > 0);
     return [this.writing, hasBegun ? reading.transfer : undefined].filter((one) => one !== undefined);
   }
 
-  /** The next message, or undefined if the socket closes first. Call it once at a time. */
+  /**
+   * Returns the next message, or undefined if the socket closes first. Only one call may be pending. If `mayWait` is
+   * false, the message gets its buffer at once, even beyond the memory limit.
+   */
   read(mayWait = true): Promise<PooledBuffer | undefined> {
     return new Promise((resolve, reject) => {
       const transfer = { peer: this.options.peer, length: LENGTH_BYTES, moved: 0 };
@@ -99,12 +102,12 @@ export class MessageSocket<Socket extends Duplex = Duplex> {
     });
   }
 
-  /** Resolves when the system has taken the whole message, or the socket has closed. */
+  /** Resolves when the kernel has taken the whole message, or the socket has closed. */
   write(parts: readonly Uint8Array[]): Promise<void> {
     return lengthOf(parts) <= COPIED_BYTES_MAX ? this.writeCopy(parts) : this.writeInSteps(parts);
   }
 
-  /** The same for a small message whose parts must be free at once. It goes out as one buffer. */
+  /** Like `write`, but copies a small message into one buffer, so the caller can reuse `parts` at once. */
   writeCopy(parts: readonly Uint8Array[]): Promise<void> {
     if (!this.socket.writable) return Promise.resolve();
     const message = copyOf(parts);
@@ -125,8 +128,8 @@ export class MessageSocket<Socket extends Duplex = Duplex> {
   }
 
   /**
-   * Closes our side, and drops what the peer sends until it closes too. `destroy` would answer those bytes with a reset,
-   * which can cost the peer our last message.
+   * Closes our side, and discards what the peer sends until it closes too. After `destroy`, incoming data would cause a
+   * TCP reset, which can make the peer lose our last message.
    */
   async close(): Promise<void> {
     this.stopReading();
@@ -138,7 +141,7 @@ export class MessageSocket<Socket extends Duplex = Duplex> {
     this.destroy();
   }
 
-  /** Like `write`, for a message whose reply is awaited. A small one waits only if the socket's buffer is full. */
+  /** Like `write`, for a request that will get a reply. A small request waits only if the socket's buffer is full. */
   protected async writeQuestion(parts: readonly Uint8Array[]): Promise<void> {
     if (lengthOf(parts) > COPIED_BYTES_MAX || this.socket.writableNeedDrain) await this.writeInSteps(parts);
     else if (this.socket.writable) this.socket.write(copyOf(parts));
@@ -241,7 +244,7 @@ function copyOf(parts: readonly Uint8Array[]): Buffer {
   return message;
 }
 
-/** Cuts a message into steps, because a socket tells its progress only when a whole write has ended. */
+/** Splits a message into writes of TRANSFER_STEP_BYTES, because a socket reports progress only per completed write. */
 function* stepsOf(parts: readonly Uint8Array[]): Generator<readonly Uint8Array[]> {
   let step: Uint8Array[] = [];
   let room = TRANSFER_STEP_BYTES;

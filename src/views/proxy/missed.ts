@@ -1,4 +1,6 @@
-/** Finds the partition of a Fetch that a broker owed records and gave none, as it does if remote storage is too slow. */
+/**
+ * Finds the partition for which a Fetch should have returned records but didn't, as when remote storage is too slow.
+ */
 import { isBlank, readableEnd } from '../../connectors/kafka/client/fetch-ends.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
 import { type AskedPartition, type FetchedPartition, inOrderOf } from './fetch-messages.js';
@@ -11,8 +13,9 @@ interface Reply {
 }
 
 /**
- * Returns its place in `asked`, or −1. A broker owes a batch only to the first partition whose log goes on, and none
- * while a quota is used up. A log whose end it doesn't tell may go on.
+ * Returns that partition's index in `asked`, or −1. A broker guarantees a batch only for the first partition that has
+ * records at the fetch offset, and for none while it throttles the client. A partition for which the broker reports no
+ * end offset is assumed to have records.
  */
 export function firstMissed(asked: readonly Asked[], { throttleMs, partitions }: Reply, isCommitted: boolean): number {
   if (throttleMs > 0 || partitions.every(({ records }) => records.length > 0)) return -1;

@@ -1,8 +1,9 @@
 /**
- * Bounds how many connections to one broker are being opened at once. After a restart all clients come together, and
- * their handshakes would all be slow, and time out together. The newest goes first, as in `arrivals.ts`.
+ * Limits the concurrent connection attempts to each broker. After a restart all clients arrive together, and without a
+ * limit their handshakes would all be slow and time out together. The newest waiter goes first, as in `arrivals.ts`.
  *
- * Invariant: each broker has its own queue, and once an attempt has timed out while none was answered, all who wait fail.
+ * Invariant: each broker has its own queue. If an attempt times out and the broker has answered no other attempt in the
+ * meantime, all waiters in that queue fail.
  */
 
 /** Below a broker's `socket.listen.backlog.size` of 50. With TLS at 30 ms, it still allows 500 connections a second. */
@@ -14,14 +15,14 @@ interface Queue {
   opening: number;
   /** How many attempts the broker has answered, if only with a refusal. */
   answered: number;
-  /** Oldest first. `kafka.connections_max` bounds them. */
+  /** The waiting attempts, oldest first. `kafka.connections_max` limits their number. */
   readonly waiting: ((hasTurn: boolean) => void)[];
 }
 
 export class Openings {
   readonly #queues = new Map<string, Queue>();
 
-  /** Calls `open` when it has its turn, unless the broker has proved silent by then. Returns whether it was called. */
+  /** Calls `open` when a slot is free. Returns false, without calling it, if the broker proves unresponsive first. */
   async inTurn(broker: string, open: (hasWaited: boolean) => Promise<Attempt>): Promise<boolean> {
     const queue = this.#queues.get(broker) ?? { opening: 0, answered: 0, waiting: [] };
     this.#queues.set(broker, queue);

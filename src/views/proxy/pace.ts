@@ -1,10 +1,11 @@
 /**
- * Slows down clients that seek or ask for offsets without pause, so that they can't fill the main thread, the workers
- * or the login's connections (docs/guides/kafka-listener.md "Limits").
+ * Rate-limits clients that seek or look up offsets in a tight loop, so that they can't saturate the main thread, the
+ * workers or Winnow's own broker connections (docs/guides/kafka-listener.md "Limits").
  *
- * Each connection has an *allowance* for each partition. A request beyond it waits in one *line* for the whole listener.
- * For example, a consumer that seeks 30 times in a row waits 20 ms for each of the last 10. Five such consumers wait
- * 100 ms each, so together they cost no more than one.
+ * Each connection has a token bucket, called an *allowance*, for each partition. A request that exceeds an allowance
+ * waits in one queue, the *line*, which the whole listener shares. For example, a consumer that seeks 30 times in a row
+ * waits 20 ms for each of the last 10 seeks. Five such consumers wait 100 ms each, so together they cost no more than
+ * one.
  *
  * Invariants:
  * - A request within its allowance never waits, however long the line is.
@@ -28,13 +29,13 @@ export interface NamedPartition {
   readonly index: number;
 }
 
-/** By a hash of the partition: when its allowance is whole again. */
+/** Indexed by a hash of the partition: the time, in ms, at which its allowance will be full again. */
 type Allowances = Float64Array;
 
 export class Pace {
   readonly #clock: Clock;
   readonly #allowances = new WeakMap<AbortSignal, Allowances>();
-  /** By client: those of its last closed connection. The next one takes them, so reconnecting gains nothing. */
+  /** The allowances of each client's last closed connection. Its next one inherits them, so reconnecting is no gain. */
   readonly #left = new RecentlyUsed<Allowances>(leftMax, Infinity);
   #lineEndsAtMs = -Infinity;
 
@@ -82,7 +83,7 @@ export class Pace {
   }
 }
 
-/** FNV-1a. It looks only at as much as a topic's name can have. */
+/** FNV-1a, over at most the maximum length of a topic name. */
 function hashOf(topic: string): number {
   let hash = 0x811c_9dc5;
   for (let at = 0; at < Math.min(topic.length, TOPIC_NAME_LENGTH_MAX); at++)

@@ -1,24 +1,25 @@
 /**
- * The requests of one connection that are on their way while its next request is read.
+ * Tracks one connection's pipelined requests, which are still in flight while the next request is read.
  *
  * Invariants:
- * - Each gets its *turn* when the reply before it is written.
- * - All are of one kind. Otherwise the answer to a lookup's second question could be stuck behind a relayed reply, which
- *   isn't read until that lookup is done.
+ * - Replies keep the order of the requests: a request gets its *turn* to reply once the previous reply is written.
+ * - All requests in the pipeline are of one kind (`Overlap`). A lookup may send a second request to the broker. The
+ *   answer could otherwise be stuck behind a relayed reply, which isn't read until that lookup is done.
  */
 import { OVERLAPPING_MAX } from './limits.js';
 
 /**
- * - `relayed`: its memory is free once it is sent, and its reply stays in the socket until its turn. So it can have no
- *   step `after`.
- * - `lookup`: it is small and changes nothing. All its steps run at once, and only the finished reply waits.
+ * The kinds of pipelined request:
+ * - `relayed`: the request's buffer is released once it is forwarded, and the reply stays unread in the broker's socket
+ *   until its turn. So the request can have no `after` step in `handling.ts`.
+ * - `lookup`: a small, read-only request for offsets. All its steps run at once, and only the finished reply waits.
  */
 export type Overlap = keyof typeof OVERLAPPING_MAX;
 
 export class Pipeline {
   readonly #onFault: (fault: unknown) => void;
   readonly #onEmpty: () => void;
-  /** The ends of the turns, oldest first. None rejects. */
+  /** One promise per request, oldest first, which resolves when the request's turn has ended. None rejects. */
   readonly #turns: Promise<void>[] = [];
   #kind: Overlap | undefined;
 
@@ -31,12 +32,12 @@ export class Pipeline {
     return this.#turns.length === 0;
   }
 
-  /** Resolves when all that are here now have had their turns. */
+  /** Resolves when all requests now in the pipeline have had their turns. Undefined if the pipeline is empty. */
   get answered(): Promise<void> | undefined {
     return this.#turns.at(-1);
   }
 
-  /** Resolves when such a request may begin. One without a kind waits for all. */
+  /** Resolves when a request of this kind may start. With another kind, or none, it waits for all earlier requests. */
   roomFor(kind: Overlap | undefined): Promise<void> | undefined {
     return kind !== undefined && kind === this.#kind ? this.#turns.at(-OVERLAPPING_MAX[kind]) : this.answered;
   }

@@ -1,13 +1,14 @@
 /**
- * Opens the listener's ports, and knows to which broker each port or server name leads.
+ * Opens the listener's ports, and maps each port or TLS server name (SNI) to a broker.
  *
- * Server names match in upper or lower case, and a missing or foreign one leads to any broker. A dead broker's port
- * stays open, because only a try shows that it is back.
+ * Server names are case-insensitive, and a missing or unknown name leads to any broker. A dead broker's port stays
+ * open, because only a connection attempt can show that the broker is back.
  *
  * Invariants:
- * - A broker's port or name follows from its node id and the settings alone. Clients keep addresses over our restart,
- *   and replicas behind one name must agree. Only with port 0 in `listen` does every broker get a free port.
- * - A client's server name only picks among the addresses from the settings and the brokers. Nothing is kept of it.
+ * - A broker's port or name depends only on its node id and the settings, because clients keep addresses across our
+ *   restart, and Winnow replicas behind one host name must agree. The exception is port 0 in `listen`, which gives
+ *   every broker an arbitrary free port.
+ * - A client's server name only selects among addresses from the settings and from the brokers. It is never stored.
  */
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
@@ -23,7 +24,7 @@ import type { BrokerAddress } from './exchange.js';
 export interface PortRoute {
   /** To be tried in this order. */
   readonly addresses: readonly BrokerAddress[];
-  /** The broker of this port or name isn't known yet, so another one answers until it has told us. */
+  /** True if the broker for this port or name isn't known yet. Another broker answers until we learn the address. */
   readonly isStandIn: boolean;
 }
 
@@ -76,7 +77,7 @@ export class Ports {
     for (const nodeId of this.settings.ports.keys()) await this.portOf(nodeId);
   }
 
-  /** Learns a broker's address, and returns ours for it once that port is open. */
+  /** Records a broker's address. Returns the listener's address for that broker, once its port is open. */
   async advertised(nodeId: number, address: BrokerAddress): Promise<BrokerAddress> {
     const { advertised_host: host, serverNames } = this.settings;
     if (nodeId < 0 || address.port < 1 || address.port > PORT_MAX) {
@@ -100,7 +101,7 @@ export class Ports {
     for (const server of this.servers.splice(0)) server.close();
   }
 
-  /** The port at which clients reach a bound one. */
+  /** Maps a port that we listen on to the port that clients connect to (`kafka.advertised_ports`). */
   private outer(port: number): number {
     return this.settings.advertised_ports.get(port) ?? port;
   }
@@ -152,7 +153,8 @@ export class Ports {
   private async listen(port: number, nodeId: number | undefined): Promise<number> {
     const findRoute: FindRoute = (name = '') => this.routeOf(nodeId ?? this.settings.serverNames?.nodeOf(name));
     const server = createServer((socket) => this.events.onConnection(socket, findRoute));
-    // Consumers connect all at once after a restart, and one that finds the queue full tries again only after a second.
+    // Use a large backlog: after a restart all consumers connect at once, and one that finds the accept queue full
+    // retries only after a second.
     const { listen, connections_max: backlog } = this.settings;
     await listenOn(listen.host, (host) => once(server.listen({ port, host, backlog }), 'listening'));
     // A failed accept, for lack of file descriptors for example, costs one connection, which the client retries.

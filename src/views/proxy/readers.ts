@@ -1,18 +1,23 @@
 /**
- * Knows which group each client reads for (docs/guides/kafka-listener.md "Which filter"). A client is an address,
- * a client id and a user. It names its group on one connection and fetches on others, and it may really be two
- * programs.
+ * Works out which consumer group each client fetches for, since a Fetch names no group (docs/guides/kafka-listener.md
+ * "Which filter"). A client is the combination of address, client id and user. It names its group on one connection and
+ * fetches on others, and it may really be two programs. `settle_time` gives a second program time to show up.
  *
- * A client is served at once if its exact id is listed, or if its connection or Java's default id proves its group. So
- * is one that joins or asks for offsets, except within `settle_time` of our start or of a broker's failure. One that
- * returns with only a heartbeat, a commit or FindCoordinator waits that long, and so does one that has left another
- * group. A pattern stays in force where the group has no filter, so Flink gets no more after its first commit.
+ * - A client is served at once if `kafka.clients` lists its exact id, if the fetching connection has itself named the
+ *   group, or if Java's default client id contains the group.
+ * - A client that joins a group or fetches committed offsets is served at once too, except within `settle_time` of our
+ *   start or of a broker's failure.
+ * - A client that reconnects with only a heartbeat, a commit or FindCoordinator waits for `settle_time`. So does a
+ *   client that has left another group.
+ * - A pattern in `kafka.clients` still applies where the group has no filter. So Flink doesn't get more records once
+ *   its first commit has revealed its group.
  *
  * Invariants:
  * - Only connections that a broker has accepted change what is known.
- * - A connection that has read for one group never reads for another.
- * - A pattern in `kafka.clients` replaces no group's filter, so it waits as long as a group would take to show itself.
- * - A client is forgotten with its last connection, so the bound on connections bounds this table.
+ * - A connection that has fetched for one group never fetches for another.
+ * - A pattern in `kafka.clients` never replaces a group's filter, so a matching client first gets `settle_time` to name
+ *   a group.
+ * - A client is forgotten when its last connection closes, so the limit on connections also limits this table.
  */
 import { clientEntry, isPattern } from '../../config/name-patterns.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
@@ -20,7 +25,7 @@ import type { Clock } from '../../core/clock.js';
 import { GROUPS_KEPT_MAX } from './limits.js';
 import type { Reader } from './exchange.js';
 
-/** What a connection has shown of its program by the end of its login. */
+/** What a connection has revealed about the client application by the end of its login. */
 export interface ClientProgram {
   user?: string | undefined;
   software?: { readonly name: string; readonly version: string } | undefined;
@@ -30,7 +35,10 @@ export interface ClientProgram {
 export class Link {
   readonly clientId: string;
   readonly key: string;
-  /** Some libraries name themselves only on their first connection, so only two different names prove anything. */
+  /**
+   * The library's name and version. Some libraries send it only on their first connection, so a missing name proves
+   * nothing. Only two different names prove that there are two programs.
+   */
   readonly software: string | undefined;
   readonly groups = new Set<string>();
   isAccepted = false;
@@ -48,7 +56,7 @@ interface Client {
   readonly sinceMs: number;
   /** Its entry in `kafka.clients`. */
   readonly entry: readonly [string, string | null] | undefined;
-  /** What all connections that named a group have in common, if anything. */
+  /** The library of the connections that have named a group, if they all gave the same one. */
   software?: string | undefined;
   /** How many open connections have named each group. */
   readonly groups: Map<string, number>;
@@ -75,12 +83,12 @@ export class Readers {
     this.outageAtMs = clock.nowMs();
   }
 
-  /** A broker can't be reached. As after our own start, running programs will come back one by one. */
+  /** Call it when a broker can't be reached. As after our own start, running clients will reconnect one by one. */
   noteOutage(): void {
     this.outageAtMs = this.clock.nowMs();
   }
 
-  /** Records a request on an accepted connection. `isStart` marks one that consumers send before their first fetch. */
+  /** Records a request on an accepted connection. `isStart`: consumers send this request before their first Fetch. */
   note(link: Link, groups: readonly string[], isStart: boolean): void {
     let client = this.clients.get(link.key);
     if (client === undefined) {
@@ -118,12 +126,18 @@ export class Readers {
     }
   }
 
-  /** True if what the client gets on one connection depends on what it has said on another. */
+  /**
+   * True if the filter on one of the client's connections depends on the group that it names on another. All its
+   * connections must then reach the same Winnow replica.
+   */
   needsOneReplica(link: Link): boolean {
     return this.clients.get(link.key)?.needsOneReplica === true;
   }
 
-  /** `needsGroup` is given for a topic that is no view, and says whether its readers' groups matter. */
+  /**
+   * Returns who fetches on this connection. Pass `needsGroup` only for a topic that isn't a view: true if serving that
+   * topic depends on the consumer's group.
+   */
   readerOf(link: Link, needsGroup?: boolean): Reader {
     const filter = this.settings.clients.get(link.clientId);
     if (filter !== undefined && !isPattern(link.clientId)) return { is: 'named', filter };

@@ -17,7 +17,7 @@ import type { PrivateBases } from './views/private-bases.js';
 import type { ViewRequests } from './views/view-requests.js';
 
 export interface RelayContext extends UpstreamContext {
-  /** Three bounds, because each is held while the next is waited for. */
+  /** Three separate pools, because a connection holds memory of one while it waits for memory of the next. */
   readonly requests: MessageMemory;
   readonly replies: MessageMemory;
   readonly filtered: MessageMemory;

@@ -1,9 +1,10 @@
 /**
- * Changes a broker's replies for the client: brokers get the listener's addresses, and versions are cut down to the
- * table of APIs. Topic ids are learned on the way. All other fields stay as they are. `fetch/` does Fetch and
- * ShareFetch.
+ * Rewrites a broker's replies for the client. Brokers' addresses are replaced with the listener's, and ApiVersions is
+ * narrowed to the versions that the proxy supports. Topic ids are cached on the way. All other fields stay as they are.
+ * `fetch/` handles Fetch and ShareFetch.
  *
- * Invariant: a reply that can't be read is never passed on. One leaked address would lead the client round its filter.
+ * Invariant: a reply that can't be parsed is never passed on. With one leaked broker address, the client would connect
+ * directly and bypass its filter.
  */
 import { APIS_BY_KEY } from '../../connectors/kafka/protocol/apis.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
@@ -89,7 +90,7 @@ async function advertiseOne<One extends Broker>(broker: One, cluster: Advertiser
 }
 
 export function capVersions(body: Buffer, asked: number): Uint8Array[] {
-  // A reply that begins with this error has the layout of version 0, whichever was asked for.
+  // A reply with UNSUPPORTED_VERSION has the layout of version 0, whichever version was requested.
   const version = body.length >= 2 && body.readInt16BE() === KAFKA_ERRORS.unsupportedVersion ? 0 : asked;
   const reply = API_VERSIONS.reply.read(body, version);
   const apis = reply.apis.flatMap(({ key, oldest, newest }) => {
@@ -100,7 +101,7 @@ export function capVersions(body: Buffer, asked: number): Uint8Array[] {
   return API_VERSIONS.reply.parts({ ...reply, apis }, version);
 }
 
-/** Tells a client that is newer than the table in which version to ask again. */
+/** The reply to an ApiVersions request that is too new for the proxy. It tells the client which versions to use. */
 export function askOlderVersion(): Uint8Array[] {
   return API_VERSIONS.reply.parts({ error: KAFKA_ERRORS.unsupportedVersion, apis: [API_VERSIONS.api] }, 0);
 }

@@ -15,7 +15,7 @@ import { HEADER_TAGS_MAX, SHOWN_BYTES_MAX } from './limits.js';
 export interface Request {
   readonly name: ApiName;
   readonly version: number;
-  /** Only for ApiVersions, where the protocol has an answer to a version that is too new. */
+  /** True if the version is newer than we support. Only for ApiVersions, which has a defined reply for that case. */
   readonly isTooNew: boolean;
   readonly correlationId: number;
   readonly clientId: string;
@@ -26,7 +26,10 @@ export interface Request {
 /** The key type of FindCoordinator for groups. The others are transactions and share partitions. */
 const GROUP_KEY = 0;
 
-/** `n,as,[m=reserved,]n=user,r=nonce[,name=value…]` and `as NUL user NUL password`, where `as` is mostly empty. */
+/**
+ * The first message of SCRAM is `n,as,[m=reserved,]n=user,r=nonce[,name=value…]`, and that of PLAIN is `as NUL user NUL
+ * password`. `as` is the authorization id, which is usually empty.
+ */
 const SCRAM_START = /^[ny],[^,]*,(?:m=[^,]*,)?n=([^,]+),r=/;
 const PLAIN_PARTS = 3;
 
@@ -37,7 +40,8 @@ export function readRequest(message: Buffer): Request {
   if (api === undefined) throw new ConnectionFault(`requests with key ${key} aren't supported`);
   const { name } = api;
   const isTooNew = version > api.newest;
-  // After SaslHandshake 0, messages have no header that we could check. librdkafka wants it offered, but uses 1.
+  // After SaslHandshake version 0, SASL messages have no Kafka header that we could check. librdkafka requires version
+  // 0 to be advertised, but uses version 1.
   if (version < api.oldest || (isTooNew && name !== 'ApiVersions') || (name === 'SaslHandshake' && version === 0)) {
     throw new ConnectionFault(`version ${version} of ${name} isn't supported`);
   }
@@ -49,7 +53,7 @@ export function readRequest(message: Buffer): Request {
   return { name, version, isTooNew, correlationId, clientId, header, body };
 }
 
-/** A request of the listener's own in the same client's name. */
+/** Builds a request of the listener's own, with the client id and correlation id of the client's `request`. */
 export function requestAfter(request: Request, name: ApiName, version: number, body: Buffer): Request {
   const { correlationId, clientId } = request;
   const start = { key: APIS[name].key, version, correlationId, clientId };
@@ -81,8 +85,9 @@ export function softwareNamed({ name, version, body }: Request): { name: string;
 }
 
 /**
- * Returns the body of an ApiVersions without the broker that the client expects. Any other broker would tell the client to
- * start over (KIP-1242). Java 4.4 then closes all its connections, and `poll` throws if one had a reply waiting.
+ * Returns the body of an ApiVersions request with the expected cluster id and node id cleared. Otherwise any broker but
+ * the expected one would tell the client to bootstrap again (KIP-1242). Java 4.4 then closes all its connections, and
+ * `poll` throws if one of them had a reply waiting.
  */
 export function forAnyBroker({ version, body }: Request): Uint8Array {
   const { request } = API_VERSIONS;
@@ -91,7 +96,7 @@ export function forAnyBroker({ version, body }: Request): Uint8Array {
 
 /**
  * The user in the first message of a login. Only PLAIN and SCRAM name one. Call it only for a message that the broker
- * has accepted, and so has bounded. That is read whole, or a client could pad it to hide its name.
+ * has accepted, which limits the size. The whole message is parsed, or a client could hide its name with padding.
  */
 export function userNamed({ version, body }: Request, mechanism: string): string | undefined {
   const message = Buffer.from(SASL_AUTHENTICATE.request.read(body, version).bytes).toString();
@@ -115,24 +120,24 @@ function scramUser(message: string): string | undefined {
   return SCRAM_START.exec(message)?.[1]!.replaceAll('=2C', ',').replaceAll('=3D', '=');
 }
 
-/** Makes a copy, because a piece of a string keeps the whole alive, with any password in it. */
+/** Truncates and copies `text`. In V8, a mere slice would keep the whole string alive, with any password in it. */
 export function shortened(text: string): string {
   return Buffer.from(text.slice(0, SHOWN_BYTES_MAX)).toString();
 }
 
-/** Of an OffsetFetch. Only tools ask for several groups at once, and they don't read for them. */
+/** The group in an OffsetFetch. A request for several groups is ignored: only tools send that, and don't consume. */
 export function fetchedGroups({ version, body }: Request): readonly string[] {
   const { group, groups } = OFFSET_FETCH.request.read(body, version);
   return groups.length === 1 ? groups.items.map((one) => one.group) : [group];
 }
 
-/** Of a FindCoordinator. */
+/** The consumer groups in a FindCoordinator request. */
 export function coordinatedGroups({ version, body }: Request): readonly string[] {
   const { key, keyType, keys } = FIND_COORDINATOR.request.read(body, version);
   return keyType === GROUP_KEY ? [key, ...keys.items] : [];
 }
 
-/** Of a request that begins with its sender's group. */
+/** The group in a request whose first field is the group id, such as JoinGroup or Heartbeat. */
 export function memberGroup({ name, version, body }: Request): readonly string[] {
   return [MEMBER_APIS.get(name)!.request.read(body, version).group];
 }

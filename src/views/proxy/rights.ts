@@ -1,8 +1,8 @@
 /**
- * What the broker lets one connection read. Only a set bit in Metadata's "authorized operations" is a yes, so an error
- * and a login that isn't finished both mean no.
+ * Caches which topics the broker lets one connection read. Only the Read bit in Metadata's "authorized operations"
+ * grants access, so an error or an unfinished login grants nothing.
  *
- * Invariant: an answer outlasts neither the login that it was given to, nor the time for which its caller trusts it.
+ * Invariant: a cached answer is dropped when the login changes or expires, or is older than the caller's `trustedMs`.
  */
 import type { Clock } from '../../core/clock.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
@@ -14,7 +14,7 @@ import type { AskTopics, TopicMetadata } from './topic-ids.js';
 
 export class Rights {
   readonly #clock: Clock;
-  /** Only views and their bases get here, so the catalog bounds it. */
+  /** Holds only views and their source topics, so the catalog limits its size. */
   #known = new Map<string, ReadRight>();
   #askedAtMs = -Infinity;
   #loginEndsAtMs = Infinity;
@@ -32,7 +32,7 @@ export class Rights {
     return this.#known.get(name);
   }
 
-  /** The answer may have other topics too. */
+  /** Returns the right to read each topic, asking the broker if it isn't cached. The map may have other topics too. */
   async toRead(names: readonly string[], ask: AskTopics, trustedMs = RIGHTS_TRUSTED_MS): Promise<ReadRights> {
     const nowMs = this.#clock.nowMs();
     this.#expire(trustedMs);
@@ -45,8 +45,8 @@ export class Rights {
   }
 
   /**
-   * `lifeMs` is the broker's answer to a step of a login that was sent at `sentAtMs`, and 0 if the login doesn't expire.
-   * After that time the broker is asked for each Fetch, and closes the connection.
+   * Records when the login expires. `lifeMs` is the session lifetime in the reply to a SASL request sent at `sentAtMs`,
+   * or 0 for no expiry. After expiry nothing is cached, so each Fetch asks the broker, which closes the connection.
    */
   noteLogin(sentAtMs: number, lifeMs: number): void {
     this.#loginEndsAtMs = lifeMs === 0 ? Infinity : sentAtMs + lifeMs;

@@ -1,4 +1,6 @@
-/** Tells whose token an OAUTHBEARER login has. The broker checks the token, so nothing here does. */
+/**
+ * Extracts the owner of the token in an OAUTHBEARER login. The token isn't verified here, because the broker does so.
+ */
 import { SASL_AUTHENTICATE } from '../../connectors/kafka/protocol/messages.js';
 import type { Request } from './request.js';
 
@@ -13,7 +15,7 @@ export interface TokenOwner {
   readonly issuer?: string;
 }
 
-/** Returns undefined for any other token. */
+/** Returns undefined if the token is neither a JWT nor an AWS IAM token. */
 export function tokenOwner({ version, body }: Request): TokenOwner | undefined {
   const message = Buffer.from(SASL_AUTHENTICATE.request.read(body, version).bytes).toString();
   const [, first = '', claims] = BEARER.exec(message) ?? [];

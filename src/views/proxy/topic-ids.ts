@@ -1,6 +1,4 @@
-/**
- * What brokers have said about topics' ids. Questions go over a client's connection, so they have that client's rights.
- */
+/** Caches topic names by topic id. Lookups use a client's broker connection, so that client's ACLs apply. */
 import type { Clock } from '../../core/clock.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
@@ -19,7 +17,7 @@ export type AskTopics = (
   wantsOperations?: boolean,
 ) => Promise<readonly TopicMetadata[]>;
 
-/** The request for an {@link AskTopics}, in the name of the client that has sent `request`. */
+/** Builds the Metadata request for an {@link AskTopics}, with the client id of `request`. */
 export function topicsRequest(
   request: Request,
   ...[topics, version, wantsTopicOperations = false]: Parameters<AskTopics>
@@ -44,9 +42,7 @@ export class TopicIds {
     return this.seen.get(id)?.name;
   }
 
-  /**
-   * Asks for the names that aren't known. Behind a balancer, the client's Metadata may have gone to another replica.
-   */
+  /** Looks up the ids that aren't cached. Behind a balancer, another replica may have served the client's Metadata. */
   async learn(ids: readonly string[], ask: AskTopics): Promise<void> {
     const unknown = [...new Set(ids)].filter((id) => id !== NO_UUID && this.nameOf(id) === undefined);
     const topics = unknown.map((id) => ({ id }));
@@ -56,7 +52,8 @@ export class TopicIds {
   async isReplaced({ topic, base_id }: Base, ask: AskTopics): Promise<boolean> {
     if (this.clock.nowMs() - (this.seen.get(base_id)?.atMs ?? -Infinity) < BASE_TRUSTED_MS) return false;
     const [found] = await ask([{ name: topic }], METADATA_IDS_FROM);
-    // The broker refuses such a client the records too, and that error must reach it.
+    // An authorization error doesn't count as replaced: the broker also refuses this client's Fetch, and that error
+    // must reach the client.
     return found?.id !== base_id && found?.error !== KAFKA_ERRORS.topicForbidden;
   }
 }

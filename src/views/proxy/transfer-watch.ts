@@ -1,15 +1,21 @@
-/** Finds the messages of one connection that move too slowly. Both of its sockets can read and write at the same time. */
+/**
+ * Detects messages that are read or written too slowly on one proxied connection. Its client socket and its broker
+ * socket can each be reading and writing at the same time.
+ */
 import { ConnectionFault } from './connection-fault.js';
 import { TRANSFER_STEP_BYTES, TRANSFER_STEP_MS_MAX } from './limits.js';
 import type { Transfer } from './message-socket.js';
 
-/** When a transfer was first seen, and when it last made a step. */
+/** When a transfer was first seen, and when it last advanced by TRANSFER_STEP_BYTES. */
 interface Progress {
   readonly sinceMs: number;
   step: { readonly atMs: number; readonly moved: number };
 }
 
-/** These waits time out like transfers: for a client's first request, and for replies to one that has left. */
+/**
+ * Placeholders that give two waits the same timeout as a transfer: the wait for a client's first request, and the wait
+ * for the broker's replies after the client has disconnected.
+ */
 export const FIRST_REQUEST: Transfer = { peer: 'client', length: 0, moved: 0 };
 export const LAST_REPLIES: Transfer = { peer: 'broker', length: 0, moved: 0 };
 
@@ -21,13 +27,16 @@ export class TransferWatch {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** The time up to now counts as no stall, but still towards `kafka.transfer_timeout`. */
+  /** Restarts the transfer's stall timer. The time so far still counts towards `kafka.transfer_timeout`. */
   excuse(transfer: Transfer, nowMs: number): void {
     const progress = this.#seen.get(transfer);
     if (progress !== undefined) progress.step = { atMs: nowMs, moved: transfer.moved };
   }
 
-  /** `isInTheWay` says that others wait for memory which is held until this transfer ends. */
+  /**
+   * Returns an error if the transfer has timed out, or has stalled while `isInTheWay`. That flag means that other
+   * connections wait for memory which is held until this transfer ends.
+   */
   faultOf(transfer: Transfer, nowMs: number, isInTheWay: boolean): ConnectionFault | undefined {
     const { peer, moved } = transfer;
     const step = { atMs: nowMs, moved };

@@ -19,8 +19,8 @@ import { SocketThreads } from '../../connectors/remote/socket-threads.js';
 import type { BrokerAddress } from './exchange.js';
 
 /**
- * Starts to connect, and calls `onReady` once the broker may be written to. `certificate` takes the place of Winnow's
- * own, also if it is empty.
+ * Starts to connect to a broker, and calls `onReady` once the socket may be written to. `certificate` replaces Winnow's
+ * own client certificate, even if it is empty.
  */
 export type Dial = (
   address: BrokerAddress,
@@ -29,11 +29,11 @@ export type Dial = (
   certificate?: SecureContextOptions,
 ) => Duplex;
 
-/** What a client has shown in its handshake. */
+/** What a client has presented in its TLS handshake. */
 interface Handshake {
-  /** Can be any text. */
+  /** The server name (SNI). It isn't validated, so it can be any text. */
   readonly serverName?: string | undefined;
-  /** That of a certificate which `kafka.tls_ca` has issued. */
+  /** The subject of the client's certificate, if `kafka.tls_ca` has issued it. */
   readonly subject?: string | undefined;
 }
 
@@ -46,7 +46,7 @@ interface CertificateWatch {
   onNames(names: CertifiedNames): void;
 }
 
-/** Calls `onReady`, unless the handshake fails. */
+/** Performs the TLS handshake with a client, if TLS is configured. Calls `onReady` unless the handshake fails. */
 export type Greet = (socket: Socket, onReady: OnGreeted) => void;
 
 /** The TCP connection under each client's TLS socket. */
@@ -58,9 +58,11 @@ export function reset(socket: Socket): void {
 }
 
 /**
- * A client's connection has that client's login, so it can't be replaced once its replies turn out to be large. It gets
- * a socket thread from the start if views are fetched over it with TLS. With `kafka.fetch_once`, their readers ask the
- * broker only small questions. Without TLS, a small reply costs the main thread less to read than to be told about.
+ * Returns the function that opens a broker connection for a client. That connection carries the client's login, so it
+ * can't be reopened on a socket thread once its replies turn out to be large. So it gets a socket thread from the
+ * start, except in two cases:
+ * - With `kafka.fetch_once`, consumers of views send only small requests over their own broker connections.
+ * - Without TLS, reading a small reply on the main thread is cheaper than getting it from a socket thread.
  */
 export function createConnector({ broker, fetch_once }: ListenerSettings): Dial {
   const files = broker.tls && followedTls('kafka.broker', broker.tls);
@@ -84,8 +86,9 @@ export function createConnector({ broker, fetch_once }: ListenerSettings): Dial 
 export function createAcceptor(settings: ListenerSettings, onFault: OnHandshakeFault, watch?: CertificateWatch): Greet {
   const { tls, serverNames, logins_file, transfer_timeout } = settings;
   if (tls === undefined) return (socket, onReady) => onReady(socket, {});
-  // Node tells no server name for a resumed session of TLS 1.2, which would then reach the wrong broker. And a resumed
-  // session shows no certificate, so it could keep a login after the certificate has expired.
+  // Disable session tickets if server names or `kafka.logins_file` are used. Node reports no server name for a resumed
+  // TLS 1.2 session, which would then reach the wrong broker. And a resumed session presents no certificate, so a
+  // client could keep its login after its certificate has expired.
   const resumption =
     serverNames !== undefined || logins_file !== '' ? { secureOptions: constants.SSL_OP_NO_TICKET } : {};
   const handshakes = new Handshakes({ requestCert: tls.ca !== undefined, handshakeTimeout: transfer_timeout }, onFault);

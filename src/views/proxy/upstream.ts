@@ -61,7 +61,10 @@ export class Upstream {
     throw new ConnectionFault(`the broker ${failureOf(broker, this.login, NO_LOGIN_REPLY)}`);
   }
 
-  /** Returns false if the broker doesn't answer. It gets little time unless it `isLast` among those that could. */
+  /**
+   * Logs in with the credentials from `kafka.logins_file`, if any. Returns false if the broker doesn't answer. The
+   * timeout is short unless `isLast`, which means that there is no other broker to try.
+   */
   private async logIn(broker: BrokerSocket, next: Request, isLast: boolean): Promise<boolean> {
     if (this.login === undefined) return true;
     const { clock, settings } = this.context;
@@ -71,7 +74,7 @@ export class Upstream {
     return lifeMs !== undefined;
   }
 
-  /** Passes a client's first question on. A broker that takes the connection but stays silent doesn't hide the next one. */
+  /** Forwards a client's first ApiVersions. If a broker accepts the connection but doesn't answer, tries the next. */
   greetAny(request: Request, body: Uint8Array): Promise<PooledBuffer> {
     return this.reach(request, async (broker, isLast) => {
       const timer = isLast ? undefined : setTimeout(() => broker.destroy(), GREETING_MS_MAX);
@@ -109,7 +112,8 @@ export class Upstream {
       const failure = isConnected
         ? failureOf(broker, this.login, isReady ? "doesn't answer ApiVersions" : NO_LOGIN_REPLY)
         : failureOf(broker, this.login, "can't be reached", 'ETIMEDOUT');
-      // A longer route begins with the configured addresses. If those fail too, an advertised one isn't the cause.
+      // A route with several addresses begins with the configured ones. If those fail too, a broker's advertised
+      // address isn't the cause, so give no advice about it.
       const advice =
         isConnected || addresses.length > 1 ? '' : addressAdvice(broker, address, this.context.settings.broker);
       faults.add(`the broker at ${addressText(address)} ${failure}${advice}`);
@@ -119,10 +123,13 @@ export class Upstream {
     throw new ConnectionFault([...faults].join(', and '));
   }
 
-  /** Returns undefined if others have meanwhile found the broker silent. */
+  /**
+   * Queues for a connection attempt, and connects. Returns undefined if another attempt finds the broker unresponsive.
+   */
   private async dialInTurn(address: BrokerAddress, { name }: Request): Promise<BrokerSocket | undefined> {
     const hasDialled = await this.context.openings.inTurn(addressText(address), (hasWaited) => {
-      // Any other request may stand for a Produce with acks=0, whose client needn't stay.
+      // Give up only for a login or a Fetch. Any other request may be, or precede, a Produce with acks=0, which must be
+      // delivered even if its client has disconnected.
       if (hasWaited && (LOGIN_APIS.has(name) || name === 'Fetch') && this.options.hasClientLeft())
         throw new ConnectionFault('the client left while many connections to the broker were being opened');
       return this.dial(address);

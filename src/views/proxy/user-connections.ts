@@ -1,6 +1,6 @@
 /**
- * Counts the open connections of each user, and those that were refused. A connection counts for its address until
- * its user is known, so one that never logs in is bounded too.
+ * Counts each user's open connections, and the refused connections. Until its user is known, a connection counts for
+ * its IP address, so that connections which never log in are limited too.
  */
 import type { Reader } from '../../server/audit/read.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
@@ -10,12 +10,12 @@ type Holder = Pick<Reader, 'caller' | 'address'>;
 
 type Limits = Pick<ListenerSettings, 'connections_max' | 'user_connections_max'>;
 
-/** Enough to tell one greedy user from a crowd. */
+/** How many users or addresses `largest` names. Enough to tell one greedy user from general overload. */
 const HOLDERS_NAMED_MAX = 3;
-/** Refused clients come back at once, and each ranking sorts all users. */
+/** How long the result of `largest` is cached. Refused clients retry at once, and each ranking sorts all users. */
 const RANKING_KEPT_MS = 1_000;
 
-/** Above this share of `kafka.connections_max`, one fleet could soon lock out all other users. */
+/** Above this share of `kafka.connections_max`, many hosts that share one user could soon lock out all other users. */
 const CROWDED_SHARE = 0.8;
 
 /** How a connection has logged in. */
@@ -42,7 +42,7 @@ export class UserConnections {
     return this.#holders.size;
   }
 
-  /** Returns the reason. */
+  /** Counts a connection that is refused because of `kafka.connections_max`, and returns the reason for the log. */
   refuseAsFull(): string {
     this.refusals.connections_max += 1;
     return 'kafka.connections_max is reached';
@@ -59,9 +59,11 @@ export class UserConnections {
   }
 
   /**
-   * Counts a connection for this user or address, in place of its earlier one. Returns the reason if it is refused. A
-   * temporary key changes with each connection and would never reach the limit, so its address counts too. A whole
-   * fleet may share a token's user, so that is limited at each address, and in sum only while connections are scarce.
+   * Counts a connection for this user or address, replacing its earlier assignment. Returns the reason if the
+   * connection is refused.
+   * - A temporary IAM key changes with each connection and would never reach the limit, so the address counts too.
+   * - Many hosts may share the user of an OAUTHBEARER token. So that user is limited per address, and in total only
+   *   while connections are scarce (CROWDED_SHARE).
    */
   assign(connection: object, { caller, address }: Holder, login?: Login): string | undefined {
     this.release(connection);
