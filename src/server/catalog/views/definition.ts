@@ -1,13 +1,14 @@
 /**
- * A view's definition is its revision and its properties. The revision has the filter, lists, policies and table form.
- * The history stores both, `undo` restores them, and `export` and `view delete` print them.
+ * Lists and compares the parts of a view's definition: its filter revision and its properties (private, tenant, byte
+ * rate). The revision has the filter, the lists `keep`, `hide` and `hash`, the policies and `as_table`. The view's
+ * history stores revision and properties, `undo` restores them, and `export` and `view delete` print them.
  *
  * To add a property, add it to `VIEW_PROPERTY_MEMBERS`. The compiler then asks for it here, and in `export`.
  */
 import type { ViewProperties } from '../../../api/catalog.js';
 import type { Definition } from '../catalog.js';
 
-/** A key of `winnow apply`. With dashes, it is also a flag of `winnow view create`. */
+/** A property's key for `winnow apply`, and its value. With dashes, the key is a flag of `winnow view create`. */
 type Written = readonly [key: string, value: string | number | boolean | undefined];
 
 /** Picks the properties of a view. */
@@ -20,7 +21,7 @@ export function propertiesOf(view: ViewProperties): ViewProperties {
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
 }
 
-/** Returns the properties that are set, as a person writes them. */
+/** Returns the properties that are set, under the keys that users write, such as `tenant_condition`. */
 export function writtenProperties(view: ViewProperties): Written[] {
   const all: Record<keyof ViewProperties, Written> = {
     private: ['private', view.private],
@@ -34,7 +35,10 @@ export function haveSameProperties(a: ViewProperties, b: ViewProperties): boolea
   return JSON.stringify(writtenProperties(a)) === JSON.stringify(writtenProperties(b));
 }
 
-/** Returns all parts of a definition by name. The text of a view of faults is only a placeholder, and is left out. */
+/**
+ * Returns all parts of a definition by name. For a view of faults (`fault-views.ts`), only `faults_of` and the
+ * properties are returned, because its filter text is a placeholder.
+ */
 export function partsOf({ filter_text, dialect, beside }: Definition, view: ViewProperties = {}): Map<string, unknown> {
   const { faults_of } = beside;
   const ofRevision = faults_of === undefined ? { filter: filter_text, dialect, ...beside } : { faults_of };

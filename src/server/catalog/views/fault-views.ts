@@ -1,18 +1,19 @@
 /**
- * The rules for views of faults (docs/contract/hidden-fields.md, "A view of faults"). Such a view's own revision only
- * names the view that it *follows*, and never runs.
+ * The rules for views of faults (docs/contract/hidden-fields.md, "A view of faults"). A *fault* is a record that a
+ * filter can't evaluate. A view of faults delivers the faults of another view, which it is said to *follow*. Its own
+ * filter revision only names the followed view, and is never evaluated.
  *
  * Invariants:
- * - A view is one of faults or not from its creation to its deletion, and one of faults is never private.
- * - It runs only the filter of a living view with the same base. That is checked at each lookup, because the name that
- *   it follows can be deleted and used again.
+ * - An ordinary view never becomes a view of faults, nor the reverse. A view of faults is never private.
+ * - The followed view must exist, and have the same source topic (*base*). This is checked at each lookup, because the
+ *   followed view can be deleted and its name used again.
  */
 import { refuse } from '../../../core/error-codes.js';
 import { commandText } from '../../../core/shell-word.js';
 import type { Definition } from '../catalog.js';
 import type { StoredView } from './view.js';
 
-/** A view that is yet to be created doesn't know the id of its base. */
+/** `base_id`, the id of the source topic, is optional because it isn't known before a view is created. */
 interface ViewFacts extends Pick<StoredView, 'topic'>, Partial<Pick<StoredView, 'base_id' | 'state'>> {
   readonly private?: boolean | undefined;
   readonly faults_of?: string | undefined;
@@ -23,7 +24,7 @@ const field = '/faults_of';
 /** The expression that is saved for a view of faults, so that it would select nothing if it ever ran. */
 export const NO_RECORD = 'false';
 
-/** Refuses any member beside `faults_of`, but for an empty list. */
+/** Throws if any of `others`, the request's members besides `faults_of`, is set. An empty list is allowed. */
 export function checkOnlyFaults(others: object): void {
   for (const [member, value] of Object.entries(others)) {
     if (value === undefined || (Array.isArray(value) && value.length === 0)) continue;
@@ -51,7 +52,7 @@ function refusePrivateFaults(): never {
   refuse('invalid_request', detail, { field: '/private' });
 }
 
-/** Says of `other` why a view can't follow it. */
+/** Returns why the first view can't follow `other`, as the end of a sentence about `other`, such as "is deleted". */
 export function obstacleTo({ topic, base_id }: ViewFacts, other: ViewFacts | undefined): string | undefined {
   if (other === undefined || other.state === 'deleted') return 'is deleted';
   if (other.faults_of !== undefined) return `is itself a view of the faults of ${other.faults_of}`;
@@ -59,7 +60,10 @@ export function obstacleTo({ topic, base_id }: ViewFacts, other: ViewFacts | und
   return (base_id ?? other.base_id) === other.base_id ? undefined : `reads another topic of the name ${topic}`;
 }
 
-/** The consumers of a view that hides fields must not come to get stored records, and those of faults expect no others. */
+/**
+ * Throws `conflict` if a change would turn an ordinary view into a view of faults, or the reverse. Consumers of a view
+ * that hides fields must not start to get unmodified records, and consumers of faults expect only faults.
+ */
 export function checkSameKind({ name, faults_of: before }: StoredView, after: string | undefined): void {
   if ((before === undefined) === (after === undefined)) return;
   const detail =

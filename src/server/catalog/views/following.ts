@@ -1,4 +1,7 @@
-/** Keeps a view of faults in step with the view that it follows (`fault-views.ts`). */
+/**
+ * Keeps a view of faults in step with the view that it *follows*. A view of faults delivers the records that the
+ * followed view's filter can't evaluate (`fault-views.ts`).
+ */
 import { refuse } from '../../../core/error-codes.js';
 import { commandText } from '../../../core/shell-word.js';
 import { viewKey } from '../../../core/view-key.js';
@@ -9,7 +12,7 @@ import { obstacleTo } from './fault-views.js';
 import type { ViewName } from './view.js';
 import { findView, readFollowers, readView } from './views.js';
 
-/** Throws `conflict` if a view of faults has nothing to follow now. A view that is only paused still has its faults. */
+/** Throws `conflict` if `followed` can't be followed now, as when it is deleted. A paused view can be followed. */
 export async function checkFollowing(sql: Sql, named: ViewName, followed: string): Promise<void> {
   const view = await readView(sql, named);
   const obstacle = obstacleTo(view, await findView(sql, { stream: view.stream, name: followed }));
@@ -21,7 +24,11 @@ export async function checkFollowing(sql: Sql, named: ViewName, followed: string
   refuse('conflict', detail);
 }
 
-/** A view's new filter is also a new policy of its views of faults: their stops, counts and continuations end. */
+/**
+ * Call this when a view gets a new filter, which also changes what its views of faults deliver. Raises their policy
+ * generations and resets their recorded faults, so their stops at a record, their counts and their continuation tokens
+ * no longer apply.
+ */
 export async function renewFollowers(change: Change, { stream, name }: ViewName): Promise<void> {
   const { sql } = change;
   for (const view of await readFollowers(sql, { stream, name })) {

@@ -1,4 +1,7 @@
-/** Keeps a view from losing `keep`, `hide` and `hash` by accident (docs/contract/hidden-fields.md, "The lists"). */
+/**
+ * Keeps a view from losing `keep`, `hide` and `hash` by accident. These options are the *lists* of fields that the view
+ * keeps, removes or hashes in each record (docs/contract/hidden-fields.md, "The lists").
+ */
 import { refuse } from '../../../core/error-codes.js';
 import {
   FIELD_LIST_NAMES,
@@ -13,14 +16,14 @@ import { note } from '../../../api/findings.js';
 
 export { droppedLists, listsIn, withoutLists } from '../../../core/options/view-options.js';
 
-/** The expression of a view that is given only lists. */
+/** The filter expression of a view that is given field lists but no filter. */
 export const EVERY_RECORD = 'true';
 
 export function namesList(lists: FieldLists): boolean {
   return FIELD_LIST_NAMES.some((name) => lists[name] !== undefined);
 }
 
-/** Throws `conflict` if a view's next filter says nothing about a list that it has. */
+/** Throws `conflict` if the new filter omits a list or `hash_context` that the view has. `hide = []` is allowed. */
 export function checkListsNamed(view: string, before: HidingOptions, after: HidingOptions): void {
   const all = droppedLists(before, after);
   if (all.length === 0) return;
@@ -40,7 +43,10 @@ function refuseLostContext(view: string): never {
   refuse('conflict', detail);
 }
 
-/** Beside a saved filter, a list can only be empty, which says that the view stops hiding. */
+/**
+ * For a request that uses a saved filter. Throws if it also sets a field list, `hash_context` or `as_table`. An empty
+ * list is allowed, and means that the view stops hiding those fields.
+ */
 export function checkListsOfSaved(lists: DeliveryOptions): void {
   if (!rewritesRecords(lists) && !lists.hash_context) return;
   const detail =

@@ -1,10 +1,13 @@
 /**
- * Keeps the history of each view: the definitions that it has had, and where its groups stood at each change.
+ * Keeps the history of each view: the definitions that it has had, and its consumer groups' offsets at each change.
  *
  * Invariants:
- * - An entry is written in the transaction of its change, and the last entry has the present binding.
- * - Entries belong to one identity, so a new view never has those of an earlier one with its name.
- * - Numbers are consecutive, but for entries that were dropped. A change of filter goes only with all that is older.
+ * - An entry is written in the same transaction as its change. The last entry has the view's current *binding*, which
+ *   is the filter id and revision that the view uses.
+ * - Entries are stored by *identity*, a number that is new for each creation of a view. So a new view never inherits
+ *   the entries of an earlier view with the same name.
+ * - Entry numbers are consecutive, except where entries were dropped. The entry for a change of filter is dropped only
+ *   together with all older entries.
  * - Releases up to 0.6.0 write no entries, and 0.7.0 writes none for `properties`. Their changes are inferred at each
  *   read, until the next entry saves them.
  */
@@ -23,7 +26,7 @@ import { livingOf, readView, refuseMissingView } from './views.js';
 
 /** An entry is stored as JSON, without its definition. */
 interface Stored extends HistoryEntry {
-  /** These tell whether the view has changed since, and how often. */
+  /** This time and `policy_generation` show whether the view's filter has changed since this entry, and how often. */
   readonly bound_at_micros: number;
   readonly policy_generation: number;
 }
@@ -32,16 +35,16 @@ type NewEntry = Pick<HistoryEntry, 'kind' | 'at_micros' | 'properties' | 'keeps_
   readonly [Name in 'author' | 'snapshot' | 'rewind']?: HistoryEntry[Name] | undefined;
 };
 
-/** A view as the next entry finds it. `view` is undefined for a new one. */
+/** A view's state before the change that is being recorded. `view` is undefined if the change creates the view. */
 interface Found {
   readonly row: GroupRow;
   readonly view: StoredView | undefined;
 }
 
-/** Each has limits of its own. */
+/** What an entry records. Each sort of entry has its own limits on count and size (see `trim`). */
 type Sort = 'filter' | 'properties' | 'rewind';
 
-/** As `sortOf`, in SQL. JSON escapes quotes, so no user's text fits these patterns. */
+/** The SQL equivalent of `sortOf`. JSON escapes quotes inside strings, so no user's text can match these patterns. */
 const SORT = `CASE WHEN entry LIKE '%"kind":"rewind"%' THEN 'rewind'
   WHEN entry LIKE '%"keeps_filter":true%' THEN 'properties' ELSE 'filter' END`;
 
@@ -84,7 +87,8 @@ export async function noteChange(
     ...(after.group.binding === before.row.group.binding && { keeps_filter: true }),
     snapshot,
   });
-  // An undo needs the properties that this change has replaced, also if an earlier release wrote the entry before.
+  // An undo needs the properties that this change has replaced. If an earlier release wrote the previous entry without
+  // properties, add them to that entry now.
   const [row] = await sql.rows(SELECT_CHANGE_BEFORE, before.row.identity, number);
   const previous = row && storedOf(row);
   if (previous === undefined || previous.properties !== undefined || before.view === undefined) return;
@@ -93,14 +97,14 @@ export async function noteChange(
   await sql.run(update, text, before.row.identity, previous.number);
 }
 
-/** `after` is the view's key after the change. Returns the entry's number. */
+/** `after` is the nameless group that holds the view's binding, after the change. Returns the new entry's number. */
 async function appendEntry(sql: Sql, before: Found, after: GroupObject, entry: NewEntry): Promise<number> {
   const { identity } = before.row;
   const [row] = await sql.rows(SELECT_NEWEST, identity);
   const last = row && storedOf(row);
   const inferred = await inferChanges(sql, before, last);
   const number = (last?.number ?? 0) + inferred.length + 1;
-  // A replica of 0.7.0 trims by this sum.
+  // The running total of the entries' sizes. A replica of release 0.7.0 uses it to drop old entries.
   let through = row ? integerOf(row, 'bytes_through') : 0;
   const added = [...inferred, { number, ...entry, ...boundIn(after) }];
   for (const one of added) {
@@ -136,7 +140,9 @@ async function trim(sql: Sql, identity: number, sort: Sort): Promise<void> {
   }
 }
 
-/** Also drops what is left of views with this name that an earlier release has deleted. */
+/**
+ * Deletes a view's history, and any history that an earlier release left behind when it deleted a view of this name.
+ */
 export async function dropHistory(sql: Sql, { stream, name }: ViewName): Promise<void> {
   const identities = `SELECT identity FROM group_identities WHERE stream = ? AND topic = ? AND group_name = ''`;
   await sql.run(`DELETE FROM view_changes WHERE identity IN (${identities})`, stream, name);
@@ -164,14 +170,15 @@ async function inferChanges(sql: Sql, { row, view }: Found, last: Stored | undef
   const [ofChange] = last.kind === 'rewind' ? await sql.rows(SELECT_CHANGE_BEFORE, row.identity, last.number) : [];
   const { properties } = ofChange ? storedOf(ofChange) : last;
   if (properties === undefined || haveSameProperties(properties, view)) return [];
-  // Its time is unknown. That of the entry before keeps the order.
+  // The time of this change is unknown. Using the previous entry's time keeps the entries in order.
   const change = { number: last.number + 1, kind: 'change', at_micros: last.at_micros, inferred: true } as const;
   return [{ ...change, properties: propertiesOf(view), keeps_filter: true, ...boundIn(row.group) }];
 }
 
 /**
- * Infers a change for each new revision of the view's own filter, and one for the present binding.
- * A return to an old revision leaves no trace but in the policy generation, which counts them all.
+ * Infers a change for each revision of the view's own filter that is newer than `last`, and one for the current
+ * binding. A switch back to an old revision creates no revision. It shows only in `policy_generation`, which rises with
+ * every change of filter.
  */
 async function inferFilters(sql: Sql, group: GroupObject, last: Stored | undefined): Promise<Stored[]> {
   if (group.binding === undefined) return [];
@@ -191,7 +198,7 @@ async function inferFilters(sql: Sql, group: GroupObject, last: Stored | undefin
   const newest = own.at(-1);
   if (newest === undefined || !isBound(newest, newest.created_at_micros))
     changes.push({ ...bound, at_micros: bound.bound_at_micros });
-  // An identity has generation 1 until its first binding.
+  // True if every change was found. A new view has policy generation 1 until it gets its first filter.
   const isWhole = group.policy_generation - (last?.policy_generation ?? 1) === changes.length;
   return changes.map((change, at) => ({
     number: (last?.number ?? 0) + at + 1,
@@ -206,7 +213,7 @@ function boundIn({
   binding,
   policy_generation,
 }: GroupObject): Pick<Stored, 'filter_id' | 'revision' | 'bound_at_micros' | 'policy_generation'> {
-  // SAFETY: only a living view gets here, and that is bound.
+  // SAFETY: only a view that isn't deleted gets here, and such a view always has a binding.
   const { filter_id, revision, bound_at_micros } = binding!;
   return { filter_id, revision, bound_at_micros, policy_generation };
 }

@@ -1,11 +1,14 @@
 /**
- * Tells what a view's name last delivered, so that its next definition can be compared with that
- * (docs/contract/catalog.md §9). The ACLs on a name outlive its view and its topic, so a deletion leaves a record.
+ * Remembers the source topic, privacy and filter that a view name last had (its *delivery*), so that a new definition
+ * can be checked for showing more data (docs/contract/catalog.md §9). Kafka's ACLs on a name outlive the view and its
+ * topic: whoever could read a deleted view `orders-eu` can also read the next view with that name. So deleting a view
+ * saves its delivery as a row of `past_views`.
  *
  * Invariants:
- * - An answer is right or missing, never stale. A record belongs to one identity, and counts only while that is the
- *   name's latest. Earlier releases leave no record, but they too begin an identity for each view that they create.
- * - Backups leave the records out, because a name may have delivered less since the backup.
+ * - The reported delivery is correct or missing, never stale. Each creation of a view gets a new number, its
+ *   *identity*. A saved row belongs to one identity, and is the name's last delivery only while no newer identity
+ *   exists. Earlier releases save no row, but they too give each view that they create a new identity.
+ * - Backups leave out `past_views`, because a name may have been given a narrower filter since the backup.
  */
 import { refuse } from '../../../core/error-codes.js';
 import { PAST_VIEW_BYTES_MIN, PAST_VIEWS_BYTES_MAX } from '../../../core/limits/catalog-limits.js';
@@ -42,14 +45,17 @@ export async function readLastDelivery(sql: Sql, named: ViewName): Promise<LastD
   return { state: 'deleted', mark: `${identity}`, delivery, privateDelivery: ofPrivate && pastDeliveryOf(ofPrivate) };
 }
 
-/** Throws a retryable refusal if the name has had another filter or view since `mark` was read. */
+/** Throws a retryable error if the name has had another filter or view since `readLastDelivery` returned `mark`. */
 export async function checkStillLast(sql: Sql, named: ViewName, mark: string): Promise<void> {
   if ((await readLastDelivery(sql, named)).mark === mark) return;
   const detail = `The view ${named.name} changed while this request was being checked, so it wasn't applied. Send it again.`;
   refuse('unavailable', detail);
 }
 
-/** Call this before a living view loses its filter. It forgets the oldest records beyond the limit. */
+/**
+ * Saves what a view delivers now. Call this while deleting the view, before its filter is removed. Drops the oldest
+ * saved rows once all rows together exceed `PAST_VIEWS_BYTES_MAX`.
+ */
 export async function rememberDelivery(sql: Sql, view: StoredView): Promise<void> {
   const delivery = await deliveryOf(sql, view);
   if (delivery === undefined || (await hasBrokenSeal(sql, view))) return;
@@ -62,7 +68,10 @@ export async function rememberDelivery(sql: Sql, view: StoredView): Promise<void
   await sql.run('DELETE FROM past_views WHERE bytes_through <= ?', through - PAST_VIEWS_BYTES_MAX);
 }
 
-/** Such a view was private until 0.3.0 changed it. What its private readers got is no longer known (`privacy.ts`). */
+/**
+ * True if the view was private until a replica of release 0.3.0 changed its filter (`privacy.ts`). What the view
+ * delivered while it was private is then no longer known.
+ */
 async function hasBrokenSeal(sql: Sql, view: StoredView): Promise<boolean> {
   const [row] = await sql.rows('SELECT private_seal FROM views WHERE stream = ? AND name = ?', view.stream, view.name);
   return !view.private && row!['private_seal'] !== null;
@@ -73,7 +82,7 @@ async function latestIdentity(sql: Sql, { stream, name }: ViewName): Promise<num
   return row!['identity'] === null ? undefined : integerOf(row!, 'identity');
 }
 
-/** Returns undefined for a damaged binding, rather than throw: the change may be what repairs it. */
+/** Returns undefined if the view's filter revision is missing. Throwing would block a request that repairs that. */
 async function deliveryOf(sql: Sql, view: StoredView): Promise<Delivery | undefined> {
   const [row] = view.binding ? await sql.rows(SELECT_BOUND, view.binding.filter_id, view.binding.revision) : [];
   return row && { topic: view.topic, private: view.private === true, definition: definitionOfRow(row) };

@@ -1,9 +1,10 @@
 /**
  * What makes a view private in the catalog (docs/contract/views.md, "Private views").
  *
- * A replica of 0.3.0 can give a view any filter, without the checks that a private one needs. So the catalog stores no
- * flag, but a *seal* that names the binding which was checked. Any change of the binding breaks the seal, unless this
- * release makes it and seals the view again.
+ * A replica of release 0.3.0 can give a view any filter, without the checks that a private view needs. So the catalog
+ * stores no `private` flag, but a *seal*: a text that names the checked *binding* (filter id, revision and the time
+ * they were set). A view is private only while its stored seal equals `sealOf`. Any change of the binding breaks the
+ * seal, unless this release makes the change and stores a new seal.
  */
 import { refuse } from '../../../core/error-codes.js';
 import { viewDeletion } from '../../../core/remedy.js';
@@ -12,7 +13,10 @@ import type { GroupRow } from '../rows.js';
 import { passPolicyOf } from '../selection.js';
 import type { StoredView } from './view.js';
 
-/** A view that is created again has a new identity. A deleted one has no binding, and stays private so that its readers wait. */
+/**
+ * The seal starts with the view's identity, a number that is new each time a view is created, so a seal never fits a
+ * later view of the same name. A deleted view has no binding, and stays private so that its readers wait.
+ */
 export function sealOf({ identity, group: { binding } }: GroupRow): string {
   return [identity, ...(binding ? [binding.filter_id, binding.revision, binding.bound_at_micros] : [])].join(' ');
 }

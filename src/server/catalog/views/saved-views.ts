@@ -13,7 +13,7 @@ export type TableRow = readonly [table: string, row: SqlRow];
 
 export interface SavedView extends Pick<StoredView, 'stream' | 'name' | 'topic' | 'base_id' | 'state'> {
   readonly isPrivate: boolean;
-  /** Only a deleted view has none. */
+  /** The view's filter revision. Undefined only for a deleted view. */
   readonly revision: Revision | undefined;
 }
 

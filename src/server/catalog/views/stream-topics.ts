@@ -1,9 +1,11 @@
 /**
- * Reads a snapshot of a stream's views and filtered topics. Given an earlier one, it reads only what has changed since
- * (docs/contract/catalog.md §9). It goes by `changed_at`, which every release writes, so any replica may make the change.
+ * Reads a snapshot of the views of a stream (for Kafka, a cluster), and of the topics on which a group has a filter.
+ * Given an earlier snapshot, it reads only what has changed since (docs/contract/catalog.md §9). Changes are found by
+ * the column `changed_at`, which every release writes, so a replica of any release may make them.
  *
- * Invariant: a view stays the same object only if its policy is still the same. It becomes a new one with any change of
- * itself, of the filter that it is bound to or of the view that it follows, and with a new epoch.
+ * Invariant: two snapshots share a view's object only if the view still filters in the same way. The object is replaced
+ * when the view changes, when its filter changes, when the view whose faults it delivers changes, and in a new catalog
+ * *epoch*, which begins when the catalog has gone back in time, as after a restore.
  */
 import { isViewKey } from '../../../core/view-key.js';
 import type { StreamTopics } from '../catalog.js';
@@ -13,10 +15,10 @@ import { textOf } from '../rows.js';
 import type { StoredView } from './view.js';
 import { findView, inNameOrder, readViews } from './views.js';
 
-/** An identity that has ended keeps its row, so this also finds a view that was forgotten. */
+/** `group_identities` keeps the rows of removed views, so this also finds a view that is gone from `views`. */
 const SELECT_CHANGED = 'SELECT stream, topic, group_name FROM group_identities WHERE changed_at > ?';
 
-/** Pausing a revision marks only its filter. */
+/** Needed because pausing a filter revision updates `changed_at` only in `filters`, not in `group_identities`. */
 const SELECT_WITH_CHANGED_FILTER = `SELECT stream, topic, group_name FROM group_identities
   WHERE filter_id IN (SELECT id FROM filters WHERE state IN ('active', 'archived') AND changed_at > ?)`;
 
@@ -25,7 +27,7 @@ const SELECT_FILTERED = `SELECT DISTINCT topic FROM group_identities
 
 export async function readStreamTopics(sql: Sql, stream: string, known?: StreamTopics): Promise<StreamTopics> {
   const { catalog_position: position, epoch } = await readCounters(sql);
-  // A change that was lost before a new epoch has left no mark.
+  // Read everything in a new epoch, because `changed_at` doesn't show which changes the catalog has lost.
   if (known?.epoch !== epoch)
     return { position, epoch, views: await readViews(sql, stream), filtered: await readFiltered(sql, stream) };
   const rows = await sql.rows(

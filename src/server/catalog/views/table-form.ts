@@ -7,7 +7,7 @@ export const REBUILD =
   'If the base no longer has every row, or a column has changed, follow "Rebuild the copy" in ' +
   'docs/guides/copy-part-of-a-table.md instead, which takes a new snapshot.';
 
-/** For a request that doesn't name `as_table`. Throws `conflict` if the view would get another form. */
+/** Throws `conflict` if the view's `as_table` would change. Call this only for a request that leaves out `as_table`. */
 export function checkSameForm(view: string, before: GivenOptions<'as_table'>, after: GivenOptions<'as_table'>): void {
   const [old, next] = [before, after].map((options) => tableFormOf(options) ?? 'none');
   if (old === next) return;

@@ -1,12 +1,14 @@
 /**
- * Keeps what the broker forgets about the empty topics of views (docs/contract/catalog.md §9): who made a topic,
- * the limit that it had before a view took it over, and the offsets that groups had before they fell to 0. It also
- * keeps the ages of filtered groups' offsets, on any topic.
+ * Stores facts (*notes*) that the broker doesn't keep about the empty topic that has each view's name
+ * (docs/contract/catalog.md §9): who created the topic (its *origin*), its `max.message.bytes` before a view took it
+ * over, and the offsets that groups had before they fell to 0. It also stores how long the offsets of filtered groups
+ * have been unchanged (their *ages*), on any topic.
  *
  * Invariants:
- * - Except for ages, a lasting note belongs to a topic's id, so it never applies to a later topic of that name.
- * - Notes are no changes: they have no operation id, and don't move the catalog's position.
- * - Backups have only the limit. `taken_topics` also has the rows of `../groups/drift-notes.ts`.
+ * - Except for ages, a permanent note is stored by topic id, so it never applies to a later topic of the same name.
+ * - Writing a note is not a catalog change: it has no operation id, and doesn't advance the catalog's position.
+ * - Of these notes, backups have only the former `max.message.bytes`. Its table, `taken_topics`, also has the rows of
+ *   `../groups/drift-notes.ts`.
  */
 import { readEpoch } from '../change.js';
 import type { Database, Sql, SqlRow } from '../db/database.js';
@@ -19,7 +21,7 @@ const SAVE_TAKE_OVER = `INSERT INTO taken_topics (topic_id, former_limit) VALUES
 const ADD_ORIGIN = `INSERT INTO view_commits (topic_id, kafka_group, offsets) VALUES (?, '', ?)
   ON CONFLICT (topic_id, kafka_group) DO`;
 const REPLACE = 'UPDATE SET offsets = excluded.offsets';
-/** The view may have been forgotten since its groups were read. */
+/** Inserts only if the view still exists, because it may have been removed since its groups were read. */
 const ADD_GROUP = `INSERT INTO view_commits (topic_id, kafka_group, offsets)
   SELECT CAST(? AS TEXT), CAST(? AS TEXT), CAST(? AS TEXT) WHERE EXISTS (SELECT 1 FROM views WHERE topic_id = ?)
   ON CONFLICT (topic_id, kafka_group) DO NOTHING`;
@@ -29,7 +31,10 @@ const ADD_NOTE = 'INSERT INTO view_commits (topic_id, kafka_group, offsets) VALU
 const DROP_NOTE = `DELETE FROM view_commits ${AS_BEFORE}`;
 const DROP_AGES = 'DELETE FROM view_commits WHERE topic_id = ? AND kafka_group = ?';
 
-/** A broker creates a topic within seconds. An older note is from a replica that died, and must not hide a warning. */
+/**
+ * How long a note that a topic is being created counts. A broker creates a topic within seconds, so an older note is
+ * from a replica that died, and must not suppress a warning.
+ */
 const CREATION_MICROS_MAX = 120_000_000;
 
 export function sqlTopicNotes(database: Pick<Database, 'read' | 'write'>, nowMicros: () => number): TopicNotes {
@@ -102,24 +107,28 @@ export function sqlTopicNotes(database: Pick<Database, 'read' | 'write'>, nowMic
 }
 
 /**
- * An origin is a row of `view_commits` whose key is no topic's id. So it needs no new schema, and earlier releases never
- * read it. Backups leave that table out, as they must: a restored catalog may be a trial copy of one that still runs.
+ * The key of a topic's origin. The origin is stored in `view_commits`, with this key in place of a topic id. So it
+ * needs no new schema, and earlier releases never read it. Backups leave that table out, as they must: a restored
+ * catalog may be a trial copy of a catalog that is still in use.
  */
 function originKey(topicId: string): string {
   return `origin ${topicId}`;
 }
 
-/** Like an origin, with a row for each request that says when it began. */
+/** A key in `view_commits`, like `originKey`. Each request that is creating the topic has a row with its start time. */
 function creationKey(name: string): string {
   return `creation ${name}`;
 }
 
-/** Like an origin, with a row for each group and topic. Earlier releases would strip the ages from a group's own row. */
+/**
+ * A key in `view_commits`, like `originKey`, with a row for each group and topic. The ages can't go into the row with
+ * the group's offsets, because earlier releases would strip them when they rewrite that row.
+ */
 function agesKey(stream: string): string {
   return `ages ${stream}`;
 }
 
-/** Like an origin. */
+/** A key in `view_commits`, like `originKey`. Its row has the last catalog epoch in which the groups were checked. */
 function epochKey(stream: string): string {
   return `epoch ${stream}`;
 }
@@ -134,7 +143,7 @@ export async function dropTopicNotes(sql: Sql, topicId: string): Promise<void> {
   );
 }
 
-/** The name is JSON, because Kafka allows characters that the databases can't store. */
+/** The group's name is stored as JSON, because Kafka allows characters that the databases can't store. */
 function saveGroup(sql: Sql, { topicId, group, before, offsets }: GroupChange): Promise<number> {
   const name = JSON.stringify(group);
   if (before.length > 0) return replaceList(sql, topicId, name, before, offsets);

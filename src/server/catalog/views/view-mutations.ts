@@ -2,16 +2,20 @@
  * The mutations of views: create or change, pause, resume, limit and delete (docs/contract/catalog.md §9).
  *
  * Invariants:
- * - Every view has a current identity under its key, so `catalog.group_identities` bounds views too.
- * - A view is bound unless it is deleted.
- * - A view keeps its base while its empty topic exists, because that topic holds the offsets of its groups.
- * - No base is a view.
- * - A view is private or not from its creation to its deletion, and a private one has no `pass` policy.
- * - A view stops hiding fields only by a request that names a list, and loses its hash context only by one that names that.
- * - A view changes its `as_table` only by a request that names it, and its tenant only by one with `leave_tenant`.
+ * - Every view has a current row in `group_identities` (its *identity*), as a group without a name. So the limit
+ *   `catalog.group_identities` counts views too.
+ * - A view has a filter unless it is deleted.
+ * - A view keeps its source topic (*base*) while the empty topic with the view's name exists, because the offsets that
+ *   groups commit on the empty topic are offsets of the base.
+ * - A view can't be the base of another view.
+ * - A view's privacy is fixed at its creation. A private view has no `pass` policy (to deliver unevaluated records).
+ * - A view stops hiding fields only if the request gives `keep`, `hide` or `hash`, and loses its `hash_context` only if
+ *   the request gives that option.
+ * - `as_table` changes only if the request gives it. A view leaves its tenant only if the request has `leave_tenant`.
  *
- * Under `views.strict`, `put_view` carries the identity and revision that it was compared with, and its transaction confirms
- * them. If the name has had another filter or view since, it gets `unavailable` and has no outcome. A pause doesn't count.
+ * Under `views.strict`, `put_view` carries the identity and filter revision that the new definition was compared with,
+ * and its transaction confirms that both are still current. If the name has had another filter or view since, the
+ * request fails with `unavailable`, and no outcome is stored for it. Pausing the view doesn't count as such a change.
  */
 import { refuse } from '../../../core/error-codes.js';
 import { FIELD_LIST_NAMES } from '../../../core/options/filter-options.js';
@@ -61,7 +65,7 @@ export async function putView(
   if (asked.replace && living === undefined) refuseMissingView(asked.name);
   if (before !== undefined) checkSameTopics(before, asked);
   if (living !== undefined) checkSamePrivacy(living, asked.private ?? false);
-  // The route has checked the filter, so this is a view that has got its tenant since.
+  // The HTTP route has checked the filter against the view's tenant, so the view got this tenant after that check.
   if (before?.tenant && before.tenant.name !== asked.tenant?.name && !asked.leave_tenant)
     refuse('conflict', `The view ${asked.name} now belongs to the tenant ${before.tenant.name}. Look at it again.`);
   await checkNotNested(sql, asked);
@@ -82,7 +86,7 @@ export async function putView(
   return saved;
 }
 
-/** For a view that keeps its filter. */
+/** Changes only a view's properties, such as its byte rate, and keeps its filter. */
 async function setProperties(
   change: Change,
   before: StoredView,
@@ -104,10 +108,10 @@ async function checkFilter(sql: Sql, living: StoredView | undefined, asked: Aske
   if (asked.private) checkPrivateFilter(definition);
   if (living !== undefined) checkSameKind(living, followed);
   if (followed !== undefined) checkFollowable(asked, livingOf(await readView(sql, { stream, name: followed })));
-  // Without `replace`, other lists are another selection, and refused as that.
+  // Without `replace`, different field lists count as a different filter, and the request is refused for that reason.
   if (living?.binding === undefined || !asked.replace) return;
   const bound = await readRevision(sql, living.binding.filter_id, living.binding.revision);
-  // A definition has no empty lists, so only the request shows that it has emptied one.
+  // A definition omits empty lists, so only the request's flags show that a list was emptied on purpose.
   const emptied = {
     ...(asked.names_list && Object.fromEntries(FIELD_LIST_NAMES.map((list) => [list, []]))),
     ...(asked.names_context && { hash_context: '' }),

@@ -1,6 +1,7 @@
 /**
- * A view as the catalog keeps it (docs/contract/catalog.md §9). A view is a topic name that stands
- * for a base topic and a filter. The filter is an ordinary binding under the view's key (`core/view-key.ts`).
+ * A view as the catalog keeps it (docs/contract/catalog.md §9). A view is a topic name that stands for a source topic
+ * (its *base*) and a filter. The broker has an empty topic with the view's name. The view's filter is stored like a
+ * consumer group's, as the *binding* of a group without a name (`core/view-key.ts`).
  */
 import type { Binding, ViewProperties } from '../../../api/catalog.js';
 import type { HistoryEntry, OffsetSnapshot, RewindNote } from '../../../api/view-history.js';
@@ -14,7 +15,7 @@ export interface ViewName {
 
 /** The ids are Kafka's topic ids, as 32 hex digits in lower case. */
 export interface ViewTopics {
-  /** The base, which has the records. */
+  /** The name of the source topic, which has the records. */
   readonly topic: string;
   readonly base_id: string;
   /** The id of the empty topic that has the view's name. */
@@ -24,17 +25,17 @@ export interface ViewTopics {
 /** A deleted view keeps its tenant, because its readers keep their ACLs. */
 export interface StoredView extends ViewName, ViewTopics, ViewProperties {
   readonly state: (typeof VIEW_STATES)[number];
-  /** The view whose faults it delivers. Its revision says so. */
+  /** The view whose faults (records that its filter can't evaluate) this view delivers. Stored in the revision. */
   readonly faults_of?: string;
-  /** Only a deleted view has none. */
+  /** The filter and revision that the view uses. Missing only for a deleted view. */
   readonly binding?: Binding;
   readonly policy_generation: number;
   readonly changed_at: number;
 }
 
-/** The histories of living views (`history.ts`). For another name, both methods throw `not_found`. */
+/** The histories of views (`history.ts`). For a deleted or unknown view, both methods throw `not_found`. */
 export interface ViewHistories {
-  /** Oldest first, and never empty. It has all groups, authors and definitions, whoever asks. */
+  /** Oldest first, and never empty. Nothing is filtered by permissions: it has all groups, authors and definitions. */
   of(view: ViewName): Promise<HistoryEntry[]>;
   /** Returns the number of the new entry. `snapshot` has the group's offsets before the rewind. */
   noteRewind(
@@ -44,11 +45,11 @@ export interface ViewHistories {
 }
 
 export interface TakeOver {
-  /** The topic's own `max.message.bytes`, or null if it had none. */
+  /** The topic's own `max.message.bytes` before a view took the topic over, or null if it had none. */
   readonly formerLimit: string | null;
 }
 
-/** Whether this catalog has `made` a view's topic, or has `found` it with a lock that another Winnow may have set. */
+/** `made` if this catalog set up a view's topic, `found` if it was already write-locked, maybe by another Winnow. */
 export type TopicOrigin = 'made' | 'found';
 
 export interface TopicHistory {
@@ -56,24 +57,24 @@ export interface TopicHistory {
   readonly origin: TopicOrigin | undefined;
 }
 
-/** The last offset above 0 that a group was seen to have committed. `hasFallen` is true if it is at 0 now. */
+/** The last offset above 0 that a group was seen to have committed. `hasFallen` is true if the group is at 0 now. */
 export interface KnownOffset {
   readonly partition: number;
   readonly offset: number;
   readonly hasFallen?: true;
-  /** Where the group was seen to start, and whether a copy put it there (`positions/trail.ts`). */
+  /** The offset where the group was seen to start, and whether copying offsets put it there (`positions/trail.ts`). */
   readonly began?: number;
   readonly isCopied?: true;
   readonly resets?: readonly Jump[];
 }
 
-/** A commit that didn't come from reading on. It went back, unless `skippedFrom` is set. */
+/** An offset change that didn't come from consuming, such as a reset. It went back, unless `skippedFrom` is set. */
 export interface Jump {
   readonly to: number;
   readonly atMicros: number;
-  /** The group has passed the offsets from here to `to`, but perhaps not under a filter of the view's history. */
+  /** The group has passed the offsets from here to `to`, but perhaps not with any filter in the view's history. */
   readonly skippedFrom?: number;
-  /** The commit was deleted or has expired, so the consumers' own setting decides where they go on. */
+  /** The commit was deleted or has expired, so the consumers' `auto.offset.reset` decides where they continue. */
   readonly isDeletion?: true;
 }
 
@@ -88,13 +89,16 @@ export interface GroupChange extends KnownGroup {
   readonly before: readonly KnownOffset[];
 }
 
-/** Since when a group's commit or floor has been the same. `end` is where the log ended then. */
+/**
+ * Since when a group's committed offset has been unchanged or, without a commit, the offset at which the group began
+ * (its *floor*). `end` is the log end offset at that time.
+ */
 export interface PlaceAge {
   readonly partition: number;
   readonly offset: number;
   readonly sinceMs: number;
   readonly end: number;
-  /** The member for which the listener last committed it again. */
+  /** The group member on whose behalf the Kafka listener last committed this offset again. */
   readonly member?: string | undefined;
   /** The group's epoch, while it has no members. */
   readonly emptyEpoch?: number | undefined;
@@ -107,27 +111,30 @@ export interface AgeChange {
   readonly ages: readonly PlaceAge[];
 }
 
-/** What the broker forgets about the empty topics of views (`topic-notes.ts`). */
+/** Facts that the broker doesn't keep about the empty topics of views (`topic-notes.ts`). */
 export interface TopicNotes {
   /** Returns undefined if no view has taken the topic over. */
   takeOverOf(topicId: string): Promise<TakeOver | undefined>;
   noteTakeOver(topicId: string, takeOver: TakeOver): Promise<void>;
-  /** Returns undefined if that isn't known, as after a restore, or for a view from 0.4.0 or earlier. */
+  /** Returns undefined if the origin isn't known, as after a restore, or for a view from release 0.4.0 or earlier. */
   originOf(topicId: string): Promise<TopicOrigin | undefined>;
-  /** `found` never replaces `made`, because of two requests for one new view, the slower finds the other's topic. */
+  /** `found` never replaces `made`: if two requests create one view, the slower finds the topic of the faster. */
   noteOrigin(topicId: string, origin: TopicOrigin): Promise<void>;
-  /** Notes that a request is about to create the topic `name`, which has no id yet. Returns the way to drop the note. */
+  /** Notes that a request is about to create the topic `name`, which has no id yet. The result drops the note. */
   noteCreation(name: string): Promise<() => Promise<unknown>>;
   isBeingCreated(name: string): Promise<boolean>;
   /** Says for many topics at once which were taken over, and what their known origins are. */
   historyOf(topicIds: readonly string[]): Promise<TopicHistory[]>;
   groupsOf(topicIds: readonly string[]): Promise<KnownGroup[]>;
   /**
-   * Replaces the offsets of each group, and forgets a group that has none. It leaves a group that no longer has the
-   * offsets `before`, because another replica has seen it since. Returns the changes that it has made.
+   * Replaces the offsets of each group, and forgets a group that has none. Skips a group whose stored offsets no longer
+   * equal `before`, because another replica has updated them since. Returns the changes that were made.
    */
   noteGroups<Change extends GroupChange>(changes: readonly Change[]): Promise<Change[]>;
-  /** Returns the catalog's epoch, unless the stream's groups have been looked at since it began. */
+  /**
+   * Returns the catalog's epoch, or undefined if the stream's groups have been checked in this epoch (`noteWatched`). A
+   * new epoch begins when the catalog has gone back in time, as after a restore.
+   */
   unwatchedEpoch(stream: string): Promise<number | undefined>;
   noteWatched(stream: string, epoch: number): Promise<void>;
   agesOf(stream: string): Promise<ReadonlyMap<string, readonly PlaceAge[]>>;

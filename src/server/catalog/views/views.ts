@@ -7,9 +7,11 @@ import { groupRowOf, integerOf, refuseDamage, textOf } from '../rows.js';
 import { sealOf } from './privacy.js';
 import { VIEW_STATES, type ViewName, type StoredView } from './view.js';
 
-/** What the Kafka listener must know about the topics of a stream. It is one snapshot, and no call searches. */
+/** One snapshot of what the Kafka listener must know about a cluster's topics. Each method is a hash lookup. */
 export interface KafkaTopics {
-  /** By name, deleted ones too. A view is the same object in later snapshots until it or its policy changes. */
+  /**
+   * Sorted by name, with deleted views. Later snapshots reuse a view's object until the view or its filtering changes.
+   */
   readonly views: readonly StoredView[];
   viewNamed(name: string): StoredView | undefined;
   /** Finds a view by the id of its empty topic. */
@@ -19,8 +21,9 @@ export interface KafkaTopics {
 }
 
 /**
- * A view that has lost its identity is damage. An inner join would hide it, and its topic would pass as ordinary.
- * `beside` is read only for a view of faults, because that of another can hold long lists.
+ * A view without a row in `group_identities` means that the catalog is damaged. An inner join would hide that view, and
+ * its topic would be treated as an ordinary topic. The column `beside` (the filter's options) is read only for a view
+ * with `faults_of`, because for other views it can hold long field lists.
  */
 const SELECT_VIEWS = `SELECT ${GROUP_COLUMNS}, v.base, v.base_id, v.topic_id, v.state, v.private_seal, v.tenant,
   v.byte_rate, r.beside FROM views v
@@ -28,7 +31,7 @@ const SELECT_VIEWS = `SELECT ${GROUP_COLUMNS}, v.base, v.base_id, v.topic_id, v.
   LEFT JOIN filter_revisions r ON r.filter_id = g.filter_id AND r.revision = g.revision AND r.beside LIKE '%"faults_of":%'
   WHERE v.stream = ?`;
 
-/** The first condition on `beside` is that of the index `fault_revisions`, word for word, so that the index is used. */
+/** The first condition on `beside` repeats that of the index `fault_revisions` exactly, so that the index is used. */
 const SELECT_FOLLOWERS = `SELECT topic FROM group_identities WHERE filter_id IN
   (SELECT filter_id FROM filter_revisions WHERE beside LIKE '%"faults_of":%' AND beside LIKE ?)`;
 
@@ -37,14 +40,15 @@ export async function readViews(sql: Sql, stream: string): Promise<StoredView[]>
   return inNameOrder((await sql.rows(SELECT_VIEWS, stream)).map(viewOf));
 }
 
-/** PostgreSQL would sort by its locale. */
+/** Sorts here and not in SQL, because PostgreSQL would sort by its locale. */
 export function inNameOrder(views: readonly StoredView[]): StoredView[] {
   return views.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Returns the views that deliver the faults of this one. */
+/** Returns the views that deliver this view's faults, which are the records that its filter can't evaluate. */
 export async function readFollowers(sql: Sql, { stream, name }: ViewName): Promise<StoredView[]> {
-  // This finds too many: those of other streams and earlier revisions, and those of `a-b` for `a_b`.
+  // The query also matches other streams, earlier revisions, and `a-b` for the name `a_b` (in LIKE, `_` is a wildcard).
+  // So each view is checked below.
   const rows = await sql.rows(SELECT_FOLLOWERS, `%"faults_of":"${name}"%`);
   const names = new Set(rows.map((row) => textOf(row, 'topic')));
   const views = await Promise.all(Array.from(names, (one) => findView(sql, { stream, name: one })));
