@@ -1,8 +1,9 @@
-/** The names of AWS's regions. One becomes part of a host name that gets signed requests, so it must not hold a dot. */
+/** Validates AWS regions. A region becomes part of the host name for signed requests, so it must not hold a dot. */
 
 /**
- * A label of a host name has at most 63 characters. `glue.s3.amazonaws.com` and `sts.s3-eu-west-1.amazonaws.com` are
- * buckets that anybody may own, and a URL takes a label with `xn--` for Punycode.
+ * A label of a host name has at most 63 characters. The prefix `s3` is refused because `glue.s3.amazonaws.com` and
+ * `sts.s3-eu-west-1.amazonaws.com` are S3 buckets that anybody may own. The prefix `xn--` is refused because URL
+ * parsers decode such a label as Punycode.
  */
 const REGION_PATTERN = /^(?!s3|xn--)[a-z0-9][a-z0-9-]{0,62}$/;
 /** Only the end of the name counts, because a cluster's own name may contain another region. */

@@ -66,14 +66,14 @@ export interface IamLogin {
   readonly region: string;
 }
 
-/** The client proves who it is with a secret, or with a signed assertion that another program keeps in a file. */
+/** The OAuth client authenticates with a secret, or with a signed assertion that another program keeps in a file. */
 export type TokenEndpoint = TokenRequest & ({ readonly secret: string } | { readonly assertionFile: string });
 
 interface TokenRequest {
   readonly url: string;
   readonly tls?: BrokerSettings['tls'];
   readonly client: string;
-  /** The id and the secret have characters that RFC 6749 would encode, and Kafka's clients send as they are. */
+  /** True if the id or secret has characters that RFC 6749 would encode, but that Kafka's clients send unencoded. */
   readonly isVerbatim?: boolean;
   /** The scope and the audience, if they are given. */
   readonly form: Readonly<Record<string, string>>;
@@ -84,7 +84,7 @@ interface UrlParts {
   readonly hosts: string;
   readonly options: URLSearchParams;
   readonly tls: BrokerSettings['tls'];
-  /** Ends a message about the hosts. */
+  /** A hint to append to an error about the hosts. Empty unless the password seems to need percent-encoding. */
   readonly advice: string;
 }
 
@@ -104,9 +104,11 @@ const FORM_OPTIONS = ['scope', 'audience'];
 export const TOKEN_SOURCE_OPTIONS = ['token_url', 'token_file', 'assertion_file', ...FORM_OPTIONS];
 const TOKEN_OPTIONS = [...TOKEN_SOURCE_OPTIONS, 'extensions'];
 const OPTIONS = ['sasl', ...TLS_USES, ...TOKEN_OPTIONS, 'region', 'client_id', 'connect_to', 'byte_rate'];
-/** Every request carries the id. This is room enough for the zone and other hints that some brokers take from it. */
+/**
+ * Every request carries the client id. This leaves room for the zone and other hints that some brokers read from it.
+ */
 const CLIENT_ID_CHARS_MAX = 1024;
-/** RFC 7628 allows only letters in a name, and `auth` is the token's. */
+/** RFC 7628 allows only letters in the name of a SASL extension, and reserves the name `auth` for the token. */
 const EXTENSION_PATTERN = /^(?!auth=)[A-Za-z]+=[ -~]+$/;
 
 /** Parses a cluster's URL. An error names the invalid part without quoting it. */
@@ -168,11 +170,11 @@ export function isSameAddress(one: BrokerAddress, other: BrokerAddress | undefin
 
 /** Reads what the URLs of all brokers share. An `s` after the `scheme` means TLS. */
 export function splitUrl(url: string, scheme: string, form: string, known: readonly string[]): UrlParts | SettingFault {
-  // Other clients name the transport there, as in iggy+tcp:// or kafka+ssl://.
+  // Other clients put the transport into the scheme, as in iggy+tcp:// or kafka+ssl://.
   if (url.startsWith(`${scheme}+`))
     return { fault: `start the URL with ${scheme}://, or with ${scheme}s:// for TLS. Winnow connects only over TCP` };
   const [, given, userInfo, hosts, query = ''] = URL_PATTERN.exec(url) ?? [];
-  // A reserved character in a password ends it early, which leaves its @ in a later part.
+  // An unencoded / or ? in a password ends the password early, so the @ that follows it shows up in a later part.
   const advice = (hosts === undefined ? url : query).includes('@') ? ENCODING_ADVICE : '';
   // A path, as in iggy://me:secret@host/fleet. If an @ follows, the slash is more likely part of the password.
   if (/^[a-z]+:\/\/[^/?]+\/[^@?]+(\?[^@]*)?$/.test(url)) return { fault: `expected ${form}, without a path` };
@@ -219,7 +221,10 @@ export function kafkaMechanismOf({ mechanism }: Login): string {
   return mechanism === 'aws-iam' ? 'OAUTHBEARER' : mechanism.toUpperCase();
 }
 
-/** Names the option that makes this login the machine's own identity. Its tokens leave the machine only over TLS. */
+/**
+ * If the login uses the machine's own identity (AWS IAM or an assertion file), returns the URL option that selects it.
+ * The tokens of such a login may be sent to another machine only over TLS.
+ */
 export function optionNeedingTls(login: Login): string | undefined {
   if (login.mechanism === 'aws-iam') return 'sasl=aws-iam';
   return login.mechanism === 'oauthbearer' && 'assertionFile' in login.source ? 'assertion_file' : undefined;

@@ -1,14 +1,17 @@
-/** Judges the certificates of a PEM file: what to warn of, and whether they may replace those in use. */
+/** Checks the certificates of a PEM file: what to warn of, and whether they may replace the certificates in use. */
 import type { X509Certificate } from 'node:crypto';
 import type { PemBlock } from './pem.js';
 import type { TlsUse } from './tls-settings.js';
 
-/** The first line of a certificate has its serial number. Less could be the start of any certificate. */
+/**
+ * How many base64 characters are needed to recognize a cut-off certificate. The first line of 64 has the serial number.
+ * A shorter text could be the start of any certificate.
+ */
 const TELLING_LENGTH = 64;
 
 /** What was found in one file of a TLS connection. */
 export interface PemFile {
-  /** For PEM that stands in a Kafka client's file, its key there. */
+  /** The file's path. For PEM that is inline in a Kafka client's configuration file, the name of that property. */
   readonly path: string;
   /** The setting and the file, to start a message with. */
   readonly title: string;
@@ -16,7 +19,7 @@ export interface PemFile {
   readonly certificates: readonly X509Certificate[];
   /** Certificates that can't be parsed. */
   readonly damaged: readonly PemBlock[];
-  /** Whole messages about what isn't used. */
+  /** Complete warning messages, such as about parts of the file that are ignored. */
   readonly warnings: readonly string[];
 }
 
@@ -24,13 +27,16 @@ export function warningsOf(file: PemFile, unixMs: number): string[] {
   return [...file.warnings, ...outOfDate(file, [], unixMs).map((one) => dateFault(file, one, unixMs))];
 }
 
-/** Says why a file mustn't replace the certificates in use, and when that ends by itself. */
+/**
+ * Returns why a changed file must not replace the certificates in use, or undefined if it may. `untilMs` is when a
+ * certificate that isn't valid yet becomes valid, and otherwise Infinity.
+ */
 export function renewalFault(
   file: PemFile,
   inUse: readonly X509Certificate[],
   unixMs: number,
 ): { fault: string; untilMs: number } | undefined {
-  // An authority whose first part is still there wasn't removed. The file is only half written.
+  // If a damaged block is the start of a CA certificate in use, that CA wasn't removed: the file is only half written.
   const cut = file.damaged.find(
     ({ base64 }) =>
       base64.length >= TELLING_LENGTH && inUse.some(({ raw }) => raw.toString('base64').startsWith(base64)),
@@ -42,7 +48,10 @@ export function renewalFault(
   return { fault: dateFault(file, stale, unixMs), untilMs: startMs > unixMs ? startMs : Infinity };
 }
 
-/** Leaves out those that do no harm: an issuer beside its renewal, and an old root that was left in a bundle. */
+/**
+ * Returns the certificates that have expired or aren't valid yet. Leaves out harmless ones: an issuer whose renewed
+ * certificate is in the same file, and an old root that was left in a CA bundle.
+ */
 function outOfDate(
   { use, certificates }: PemFile,
   inUse: readonly X509Certificate[],

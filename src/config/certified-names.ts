@@ -7,7 +7,7 @@ import { isCertificate, pemBlocks } from './pem.js';
 import type { ServerNames } from './server-names.js';
 import { type ReadFile, readLoginFile } from './tls-files.js';
 
-/** Go's clients are the strictest. They ignore the common name, and wildcards such as `broker-*`. */
+/** Match names as Go's clients do, the strictest: ignore the common name, and wildcards such as `broker-*`. */
 const STRICTLY = { subject: 'never', partialWildcards: false } as const;
 
 export class CertifiedNames {
@@ -22,8 +22,8 @@ export class CertifiedNames {
   }
 
   /**
-   * Returns undefined without server names. The brokers aren't known yet, so it refuses only a certificate that covers
-   * no node id at all. `readTlsFiles` must have accepted the file.
+   * Returns undefined without `kafka.server_names`. The brokers' node ids aren't known yet, so this throws only if the
+   * certificate covers the name of no possible broker. `readTlsFiles` must have accepted the certificate's file.
    */
   static of(
     { serverNames, tls, advertised_host }: ListenerSettings,
@@ -49,7 +49,7 @@ export class CertifiedNames {
     return `kafka.tls_cert doesn't cover ${this.bootstrapHost}, the host for bootstrap.servers. Set kafka.advertised_host to a name that it covers`;
   }
 
-  /** The same for a broker's name. */
+  /** Says why clients would refuse the certificate for this broker's host name, if they would. */
   brokerFault(nodeId: number): string | undefined {
     const name = this.names.nameOf(nodeId);
     if (this.covers(name)) return undefined;

@@ -1,14 +1,14 @@
 /**
  * Makes a server trust an intermediate CA in its `tls_ca`, without trusting the root above that CA.
  *
- * OpenSSL ends a chain only at a self-signed certificate, or at one that is marked as trusted. So an intermediate CA whose
- * issuer isn't in the file gets the mark of `openssl x509 -addtrust clientAuth`. Node's `allowPartialTrustChain` has no
- * effect on a server.
+ * OpenSSL accepts a chain only if it ends at a self-signed certificate, or at a certificate that is marked as trusted.
+ * So we mark an intermediate CA whose issuer isn't in the file, as `openssl x509 -addtrust clientAuth` would. Node's
+ * `allowPartialTrustChain` has no effect on a server.
  *
  * Invariants:
  * - A CA whose issuer is in the file gets no mark, so the issuer's dates and constraints still apply to it.
  * - OpenSSL checks neither the dates nor the extended key usage of a marked CA, so we check both before we mark it.
- * - A certificate that the operator has marked keeps those marks, which may also reject it.
+ * - A certificate that already has trust settings from the operator keeps them, even if they say to reject it.
  */
 import { X509Certificate } from 'node:crypto';
 import { type PemBlock, pemBlocks } from './pem.js';

@@ -26,13 +26,14 @@ export async function fetchWithTls(
     return fetch(url, { ...options, body: body ?? null, redirect: 'manual' });
   const { request } = await import('node:https');
   const { POOLED_AGENT, ProxyAgent } = await import('./proxy-agent.js');
-  // The pool doesn't tell connections apart by this check, so one that skips it stays out.
+  // The agent's pool doesn't separate connections by `checkServerIdentity`. So a connection that skips the host name
+  // check gets its own agent, where no other request can reuse it.
   const anyHost = tls?.acceptsAnyHost && { checkServerIdentity: () => undefined, agent: new ProxyAgent() };
-  // Nor by this rule, but it does by the name of their sessions.
+  // The pool also ignores `allowPartialTrustChain`, but it does separate connections by `sessionIdContext`.
   const partial = tls?.allowPartialTrustChain && { sessionIdContext: 'partial chain' };
   // Node would send the body of a DELETE without its length, so the server would take it for the next request.
   const length = body && { 'content-length': Buffer.byteLength(body) };
-  // `fetch` sends this too, and web firewalls refuse a request without one.
+  // `fetch` sends a User-Agent too, and web firewalls refuse a request without one.
   const sent = {
     ...options,
     connectSignal: options.signal,

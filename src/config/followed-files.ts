@@ -3,10 +3,11 @@
  *
  * Invariants:
  * - Files are compared by content, so a swapped link, a rename and a write in place all count.
- * - A periodic check reads the files whose stamp has changed, and some others in turn, because a stamp can miss a change.
- * - The old value stays until a new one has loaded whole. But a faulty pair doesn't hold back the authorities beside it,
- *   because one of them may have been removed.
- * - The same content is tried again only when a certificate in it becomes valid.
+ * - A periodic check reads the files whose *stamp* (inode, size, mtime and ctime) has changed. It also reads some of
+ *   the other files in rotation, because a stamp can miss a change.
+ * - The old value stays until a new one has loaded completely. One exception: if a new certificate or key is invalid,
+ *   the new CA file is still loaded with the old certificate and key, because a CA may have been removed from it.
+ * - Content that failed to load is tried again only when a certificate in it becomes valid.
  * - Checks run one after another, so an older content can't replace a newer one.
  */
 import type { X509Certificate } from 'node:crypto';
@@ -21,22 +22,27 @@ import { LOGIN_FILE_BYTES_MAX, type TlsUse } from './tls-settings.js';
 /** Makes the value, or throws. It must read every file with `read`, and may learn paths from the files that it reads. */
 export type Load<Value> = (read: ReadFile) => Value;
 
-/** Gets each later value before it becomes the current one. Throwing refuses it. */
+/** Called with each reloaded value before it becomes the current one. If this throws, the old value stays. */
 export type OnRenewal<Value> = (value: Value) => void | Promise<void>;
 
 /** By path. A file that can't be read has no content. */
 type Contents = Map<string, Buffer | undefined>;
 
-/** More than a pair with its authorities, so only a logins file takes turns. All of 1,000 are read in about a minute. */
+/**
+ * How many seemingly unchanged files one periodic check reads. This is more than a certificate, key and CA file, so
+ * only the many files of a logins file are read in rotation. 1,000 files are all read in about a minute.
+ */
 const READS_IN_TURN = 32;
 
 export class FollowedFiles<Value> {
   value: Value;
-  /** Those of the current value. */
+  /** The PEM files that the current value was loaded from. */
   pemFiles: readonly PemFile[];
   /** Why the files as they are now can't be used. */
   fault: string | undefined;
-  /** True if the last change put another file in place of one, as a rename or a swapped link does. */
+  /**
+   * True if the last change replaced a file, as a rename or a swapped symlink does, instead of writing to it in place.
+   */
   wasSwapped = false;
   /** Called after each attempt to load changed files. */
   onAttempt: (() => void) | undefined;
@@ -45,11 +51,11 @@ export class FollowedFiles<Value> {
   /** What pipes gave at the start, as in `ca=/dev/stdin`. They can't be read again. */
   readonly #piped = new Map<string, Buffer>();
   #tried: Contents = new Map();
-  /** What was last loaded whole. */
+  /** The files' contents at the last load that succeeded completely. */
   #loaded = this.#tried;
   #retryAtMs = Infinity;
   #seen: Contents = new Map();
-  /** By path, each from just before its content in `#seen` was read. */
+  /** Each file's stamp, by path. It was taken just before the file's content in `#seen` was read. */
   #stamps = new Map<string, string | undefined>();
   /** By path, as of the last check. */
   #inodes = new Map<string, number | undefined>();
@@ -71,8 +77,8 @@ export class FollowedFiles<Value> {
   }
 
   /**
-   * Loads the files if they have changed. With `mustRest`, they must also be as the last check saw them, which gives a
-   * writer time to finish both files of a pair.
+   * Reloads the files if they have changed. With `mustRest`, they must also be unchanged since the previous check,
+   * which gives a writer time to finish both a certificate and its key.
    */
   check(mustRest = false): Promise<void> {
     return (this.#checks = this.#checks.then(async () => {
@@ -162,7 +168,7 @@ function statsOf(path: string): Stats | undefined {
   }
 }
 
-/** Returns a text that a write or a swap changes, or undefined unless it is a regular file within the limit. */
+/** Returns a text that changes with each write or replacement. Undefined unless the file is regular and not too big. */
 function stampOf(stats: Stats | undefined): string | undefined {
   return stats?.isFile() && stats.size <= LOGIN_FILE_BYTES_MAX
     ? `${stats.ino} ${stats.size} ${stats.mtimeMs} ${stats.ctimeMs}`

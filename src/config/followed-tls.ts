@@ -1,4 +1,7 @@
-/** The TLS files of a broker's or registry's URL. All its clients share them, so they agree on which pair is in use. */
+/**
+ * Loads the TLS files that a broker's or registry's URL names, and reloads them when they change. All clients of one
+ * URL share the loaded files, so they use the same certificate and key.
+ */
 import { WALL_CLOCK } from '../core/clock.js';
 import type { TlsOptions } from '../core/tls/options.js';
 import type { TokenLogin } from './broker-url.js';
@@ -17,12 +20,15 @@ const FOLLOWED = new WeakMap<TlsSettings, FollowedTls>();
 
 let warn: ((warning: string) => void) | undefined;
 
-/** For a command, which has no {@link Renewals} and reads a server's files only once it needs them. */
+/**
+ * Sets where warnings about TLS files go on the command line. A command has no {@link Renewals} to log them, and reads
+ * the files for a server only when it needs them.
+ */
 export function onTlsWarning(listener: typeof warn): void {
   warn = listener;
 }
 
-/** The first call for `paths` reads the files, and refuses in the name of `owner` if one can't be used. */
+/** The first call for `paths` reads the files, and throws if one can't be used. `owner` starts the error message. */
 export function followedTls(owner: string, paths: TlsSettings): FollowedTls {
   let files = FOLLOWED.get(paths);
   if (files !== undefined) return files;
@@ -37,7 +43,7 @@ export async function currentTls(files: FollowedTls | undefined): Promise<TlsOpt
   return files?.value;
 }
 
-/** Has a service check and report the files of all its brokers. Refuses if one can't be used. */
+/** Registers all brokers' TLS files with `renewals`, which reloads them. Throws if a file can't be used. */
 export function followBrokers({ kafka, brokers }: Config, renewals: Renewals): void {
   for (const [name, broker] of Object.entries(brokers))
     for (const warning of (broker as ClientFile).warnings ?? []) renewals.warn(`brokers.${name}`, warning);
@@ -56,7 +62,7 @@ function followTokenEndpoint(setting: string, source: TokenLogin['source'], rene
   if ('tls' in source && source.tls) renewals.add(`${setting}.token_url`, followedTls(setting, source.tls));
 }
 
-/** The same for all registries. */
+/** Like {@link followBrokers}, for all schema registries. */
 export function followRegistries({ registries, schemas }: Config, renewals: Renewals): void {
   // The listener's cluster can have one registry under two names.
   const all = new Map<RegistrySettings, string>(
@@ -74,7 +80,7 @@ export function followRegistries({ registries, schemas }: Config, renewals: Rene
   }
 }
 
-/** Refuses at the start what would otherwise fail at the first request. */
+/** Reads the files of an OAuth login, so that an unusable file fails at startup and not at the first request. */
 export function checkTokenFiles(owner: string, source: TokenLogin['source']): void {
   if ('file' in source) readLoginFile(owner, source.file);
   else if (source.tls) followedTls(owner, source.tls);
@@ -82,8 +88,9 @@ export function checkTokenFiles(owner: string, source: TokenLogin['source']): vo
 }
 
 /**
- * Follows the files of `catalog.url`. PostgreSQL's default files may be there without being needed. So authorities or a
- * pair that have never loaded are taken as they are, with a warning.
+ * Loads the TLS files of `catalog.url`, and reloads them when they change. PostgreSQL's default files may exist without
+ * being needed. So if the CA file, or the certificate and key, have never passed our checks, they are used unchecked,
+ * with a warning.
  */
 export function followCatalog(paths: Partial<Record<TlsUse, string>>, renewals?: Renewals): FollowedTls {
   const owner = 'catalog.url';

@@ -27,7 +27,10 @@ export interface GivenValue {
   readonly isInFile?: boolean;
 }
 
-/** Variables that commands read themselves. They are no settings, and the same shell may start a service. */
+/**
+ * Variables that the CLI's commands read themselves. They aren't settings, but mustn't be refused as unknown, because
+ * the same shell may start a service.
+ */
 const COMMAND_VARIABLES = [
   'WINNOW_ADDRESS',
   'WINNOW_TOKEN',
@@ -39,8 +42,9 @@ const COMMAND_VARIABLES = [
 ];
 
 /**
- * The `NAME=VALUE` pairs that Kubernetes gives a pod for each Service of its namespace. The value counts too, because a
- * Service named `winnow-http` sets `WINNOW_HTTP_PORT=tcp://10.0.0.1:80`, and `WINNOW_PORT=80` is a mistake.
+ * The `NAME=VALUE` pairs that Kubernetes gives a pod for each Service of its namespace, which are ignored. The patterns
+ * check the value too: a Service named `winnow-http` sets `WINNOW_HTTP_PORT=tcp://10.0.0.1:80`, whereas
+ * `WINNOW_PORT=80` is an operator's mistake that must be reported.
  */
 const KUBERNETES_VARIABLES = [
   /^\w+_SERVICE_HOST=[\da-f.:]+$/i,
@@ -114,7 +118,7 @@ export class GivenSettings {
     return name + key.slice(spelt.length);
   }
 
-  /** Returns the value as written or as its file has it. It is undefined if there is none, or the file is refused. */
+  /** Returns the value as written, or the content of `KEY_file`. Undefined if there is none, or the file is refused. */
   value(section: string, key: string): unknown {
     const { value, isInFile, origin } = this.sections.get(section)!.get(key) ?? {};
     if (isInFile !== true) return value;
@@ -132,7 +136,8 @@ export class GivenSettings {
   }
 
   /**
-   * `name` is the key as the operator wrote it. `place` collects the values of one place: the file, or the variables.
+   * `name` is the key as the operator wrote it. `place` collects the values from one source, either the file or the
+   * variables, so that `KEY` and `KEY_file` in the same source can be reported as a conflict.
    */
   private add(name: string, section: string, key: string, given: GivenValue, place: Set<GivenValue>): void {
     const secret = secretBehind(section, key, given.value);
@@ -160,7 +165,7 @@ export function declared(section: string, key: string): Setting<unknown> | Named
   return Object.hasOwn(settings, key) ? settings[key] : NAMED.get(section);
 }
 
-/** Returns `KEY` if `key` is `KEY_file` of a secret. A broker may be named `main_file` too: its value is then a URL. */
+/** Returns `KEY` if `key` is `KEY_file` of a secret. A broker named `main_file` is told apart by its URL value. */
 function secretBehind(section: string, key: string, value: unknown): string | undefined {
   const [, secret] = /^(.+)_file$/.exec(key) ?? [];
   if (secret === undefined || (NAMED.has(section) && typeof value === 'string' && value.includes('://')))
@@ -168,7 +173,7 @@ function secretBehind(section: string, key: string, value: unknown): string | un
   return declared(section, secret)?.isSecret ? secret : undefined;
 }
 
-/** Templates leave empty values in place of what isn't set. */
+/** An empty value often means "not set", because deployment templates write one for each unset option. */
 function isEmpty(value: unknown): boolean {
   return value === '' || (Array.isArray(value) && value.length === 0);
 }

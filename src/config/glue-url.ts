@@ -19,13 +19,13 @@ type Fault = { readonly fault: string };
 /** The characters and length of a registry's name are Glue's. */
 const GLUE_URL = /^glue:\/\/([^/]+)(?:\/([\w$#.-]{1,255}))?\/?$/;
 
-/** Such as `eu-west-1` and `us-gov-east-1`. It tells a region from a registry's name in its place. */
+/** Matches `eu-west-1` and `us-gov-east-1`. It catches a URL that has a registry's name where the region belongs. */
 const REGION_SHAPE = /^[a-z]+(?:-[a-z]+)+-\d+$/;
 
 /** AWS's serializer uses this registry unless it is given another. */
 const DEFAULT_REGISTRY = 'default-registry';
 
-/** The first that is set counts. */
+/** Variables that override Glue's endpoint. The first that is set wins. */
 const ENDPOINT_VARIABLES = ['AWS_ENDPOINT_URL_GLUE', 'AWS_ENDPOINT_URL'];
 
 export function readGlueUrl(text: string, env: NodeJS.ProcessEnv): GlueSettings | Fault {

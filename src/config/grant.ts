@@ -65,8 +65,10 @@ export function keyLines(text: string): (string | undefined)[] {
 }
 
 /**
- * For a last entry that may be cut off. Returns it with no more rights than the key that it replaces: the one with its
- * name, or the only one. Returns undefined if it replaces none, or can't be narrowed.
+ * Limits the last entry of a keys file that may be only half written, because a cut-off line can grant more than was
+ * meant, for example by losing a `deny:`. Returns the entry with no more rights than the key in use that it replaces:
+ * the key with the same name or, if there is only one key before and after, that key. Returns undefined if the entry
+ * replaces no key, or can't be limited safely.
  */
 export function narrowedLastEntry(
   entries: readonly (string | undefined)[],
@@ -79,7 +81,8 @@ export function narrowedLastEntry(
   const before = inUse.find((key) => isOnlyKey || key.name === name)?.words;
   if (before === undefined) return undefined;
   const kept = words.filter((word) => word.startsWith('deny:') || before.includes(word));
-  // Without its sources, a key would get the schemas of all its streams, and those of the default registry.
+  // A key that lost all its `broker:` or `store:` grants could read the schemas of all its streams, and those of the
+  // default registry.
   const has = (list: readonly string[], kind: string): boolean => list.some((word) => word.startsWith(kind));
   if (has(kept, 'stream:') && ['broker:', 'store:'].some((kind) => has(before, kind) && !has(kept, kind)))
     return undefined;
@@ -95,7 +98,7 @@ function readApiKey(entry: string): ApiKey | SettingFault {
     return { fault: `the name must be 1 to 64 characters from [A-Za-z0-9._-]: expected ${API_KEY_FORM}` };
   if (hex === undefined)
     return { fault: `the hash must be sha256: and 64 hexadecimal digits: expected ${API_KEY_FORM}` };
-  // Either would become part of a pattern, and a denial would then miss what it was meant for.
+  // A comma or U+FFFD (from invalid UTF-8) would become part of a name pattern, so a `deny:` would miss its target.
   if (/[,\uFFFD]/.test(entry)) return { fault: 'expected UTF-8 text with no commas' };
   const grant = readWords(words, 2);
   if (isFault(grant)) return grant;
@@ -105,7 +108,10 @@ function readApiKey(entry: string): ApiKey | SettingFault {
   return { name, identity: `key:${name}`, sha256: Buffer.from(hex, 'hex'), grant, words };
 }
 
-/** Each role stands alone, and the other words work together. Messages give the first word the number `firstPlace`. */
+/**
+ * Parses the roles, scopes and grants of an entry. Each role is a complete grant by itself. All other words combine
+ * into one grant, as `scan` and `stream:kafka/orders` do. Error messages number the words from `firstPlace`.
+ */
 export function readWords(words: readonly string[], firstPlace: number): Grant | SettingFault {
   const roles = words.flatMap((word) => readRole(word) ?? []);
   const others = words.filter((word) => readRole(word) === undefined);

@@ -1,7 +1,7 @@
 /**
- * Reads `auth.groups` and `auth.clients`, which give roles and grants to the groups or the program in a provider's token
- * (docs/operating/single-sign-on.md). Each is a table and not a list, because a name can hold any character: an LDAP
- * name has commas and spaces. A variable gives the table as JSON.
+ * Reads `auth.groups` and `auth.clients`, which give roles and grants to the user groups or the client id named in an
+ * identity provider's token (docs/operating/single-sign-on.md). Each setting is a table and not a list, because a name
+ * can hold any character: an LDAP name has commas and spaces. An environment variable gives the table as JSON.
  */
 import { type Grant, joinGrants } from '../core/access/grant.js';
 import { readWords } from './grant.js';

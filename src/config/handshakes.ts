@@ -20,10 +20,13 @@ interface TlsClient {
   subject?: string | undefined;
 }
 
-/** Anybody can send a certificate, so both are bounded. A usual one has 2 KB, and a subject of 100 characters. */
+/**
+ * Anybody can send a certificate, so we limit the size that we parse and the length of the subject that we log. A usual
+ * certificate has 2 KB, and a subject of 100 characters.
+ */
 const CLAIM_MAX = { certificateBytes: 16 * 1024, subjectLength: 256 };
 
-/** OpenSSL has taken the first bytes, so we can't tell which it was. */
+/** Names both possible causes: OpenSSL has consumed the first bytes, so we can't tell which applies. */
 const NO_HANDSHAKE = ". The client doesn't use TLS, or a balancer sends a PROXY protocol header, which must be off";
 
 export type OnHandshakeFault = (reason: string, client: TlsClient) => void;
@@ -38,10 +41,10 @@ interface Handshake {
 }
 
 export class Handshakes {
-  /** It never listens. */
+  /** This server never listens on a port. `begin` hands it connections that were accepted elsewhere. */
   readonly #server: Server;
   readonly #onFault: OnHandshakeFault;
-  /** By the ends of their TCP connections. */
+  /** Keyed by the local and remote address and port of the TCP connection (`endsOf`). */
   readonly #handshakes = new Map<string, Handshake>();
   #context: SecureContextOptions = {};
   #contextChangesAtMs = Infinity;
@@ -49,7 +52,7 @@ export class Handshakes {
   constructor(options: TlsOptions, onFault: OnHandshakeFault) {
     this.#onFault = onFault;
     const server = (this.#server = createServer(options));
-    // A closed socket no longer tells its ends, so the result is kept.
+    // A closed socket no longer reports its addresses, so the lookup is cached for each socket.
     const handshakeOf = onceForEach((socket: TLSSocket) => {
       const handshake = this.#handshakes.get(endsOf(socket));
       if (handshake !== undefined) watchClient(socket, handshake);
@@ -61,7 +64,8 @@ export class Handshakes {
       handshake.isOver = true;
       handshake.onReady(socket);
     });
-    // Node closes a refused connection before it reports it. Only this event hands out the socket earlier.
+    // Node closes a refused connection before it emits `tlsClientError`. Only `keylog` gives us the TLS socket earlier,
+    // while its addresses can still be read.
     server.on('keylog', (_line, socket) => handshakeOf(socket));
     server.on('tlsClientError', ({ code, message }: NodeJS.ErrnoException, socket) => {
       const { handshake } = handshakeOf(socket);
@@ -101,20 +105,24 @@ export class Handshakes {
     if (handshake.isOver) return;
     handshake.isOver = true;
     const { client } = handshake;
-    // Equal reasons are logged only now and then, and one client mustn't hide another.
+    // Repeats of the same reason are logged only now and then. With the subject in the reason, one client's failures
+    // don't hide another's.
     const whose = client.subject === undefined ? '' : ` for ${client.subject}`;
     this.#onFault(`the TLS handshake failed (${cause})${whose}${hint}`, client);
   }
 }
 
-/** Returns undefined if the client has sent none. In Node 20, `getPeerX509Certificate` leaks the rest of the chain. */
+/** Undefined if the client sent no certificate. In Node 20, `getPeerX509Certificate` leaks the rest of the chain. */
 export function peerCertificateOf(socket: TLSSocket): PeerCertificate | undefined {
   // Node gives an empty object without a certificate, and null for a closed socket.
   const certificate: PeerCertificate | null = socket.getPeerCertificate();
   return certificate?.raw === undefined ? undefined : certificate;
 }
 
-/** The client gets its subject at the end of the handshake, just before Node judges the certificate. */
+/**
+ * Records the subject of the client's certificate for the log, at the end of the handshake and just before Node accepts
+ * or rejects the certificate.
+ */
 function watchClient(socket: TLSSocket, handshake: Handshake): void {
   handshake.hasTlsSocket = true;
   socket.prependOnceListener('secure', () => {

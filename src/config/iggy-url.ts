@@ -46,7 +46,7 @@ export function readIggyUrl(url: string): IggySettings | SettingFault {
     };
   const isEncrypted = options.has('encrypted');
   if (isEncrypted && options.get('encrypted') !== 'true') return { fault: 'write encrypted=true, or leave it out' };
-  // A token is base64, in which a + is no space.
+  // A token is base64, so restore each + that URL decoding has turned into a space.
   const login = userInfo
     ? readUser(userInfo)
     : token

@@ -10,27 +10,29 @@ import { readServerTls, type ServerTls } from './tls-settings.js';
 
 export const NO_CATALOG = 'The Kafka listener takes its filters from a catalog. Set catalog.file or catalog.url.';
 
-/** The section's settings, with those that only a running listener needs parsed. */
+/** The `kafka` settings. Those that only a running listener needs, such as `listen` and `ports`, are parsed here. */
 export interface ListenerSettings extends Omit<
   Settings['kafka'],
   'listen' | 'broker' | 'ports' | 'advertised_ports' | 'clients' | 'compression' | 'fetch_once' | `tls_${string}`
 > {
-  /** Port 0 takes a free one, and free ones for the brokers. */
+  /** With port 0, the listener takes any free port, and also any free port for each broker. */
   readonly listen: BrokerAddress;
-  /** Its login asks for the brokers' addresses, and with `fetch_once` reads the bases. Clients have their own. */
+  /**
+   * Winnow's own login, to look up brokers and, with `fetch_once`, read views' source topics. Clients have their own.
+   */
   readonly broker: BrokerSettings;
   /** Ports by node id. Any other broker gets the port of `listen` + 1 + its node id. */
   readonly ports: ReadonlyMap<number, number>;
-  /** The ports that clients are told, by bound port. Any other is advertised as it is. */
+  /** Maps a port that the listener binds to the port advertised to clients. Other ports are advertised unchanged. */
   readonly advertised_ports: ReadonlyMap<number, number>;
   /** `server_names`, if it is set. Brokers then have no ports of their own. */
   readonly serverNames?: ServerNames;
-  /** The port that goes with `advertised_host`, if that is a balancer's and not the one of `listen`. */
+  /** The port to advertise with `advertised_host`, if clients connect to a load balancer's port and not to `listen`. */
   readonly advertisedPort?: number;
   /** Client ids that read without a group, each with the name of a saved filter, or null to read everything. */
   readonly clients: ReadonlyMap<string, string | null>;
   readonly compression: 'auto' | 'keep' | 'none';
-  /** True if the login of `broker` fetches the bases of views. `auto` is resolved. */
+  /** True if the source topics of views are fetched with the credentials of `broker`. `auto` is already resolved. */
   readonly fetch_once: boolean;
   readonly tls?: ServerTls;
   /** True if anyone on the network reaches the broker through the listener. */
@@ -63,7 +65,8 @@ export function readListener({ kafka, brokers }: Settings, faults: string[]): Li
   } else if (/[\s:/@,[\]]/.test(advertisedHost) && !isIPv6(advertisedHost)) {
     refuse('advertised_host', `expected one host without a scheme or a port, given ${shown(kafka.advertised_host)}`);
   }
-  // The host of `listen` is no balancer, so it keeps its own port.
+  // Without `advertised_host`, clients bootstrap at the host of `listen` and not at a load balancer. So the port in
+  // `server_names` doesn't apply to that address.
   const namesPort = kafka.advertised_host === '' ? undefined : serverNames?.port;
   const advertisedPorts = readAdvertisedPorts(kafka, [listen.port, ...ports.values()], refuse);
   const advertisedPort = namesPort ?? advertisedPorts.get(listen.port);
@@ -152,7 +155,10 @@ function readPorts(entries: readonly string[], refuse: Refuse): ListenerSettings
   return ports;
 }
 
-/** `bound` are the ports that the settings name. Only those may be mapped, so that a swapped pair is noticed. */
+/**
+ * `bound` are the ports in `kafka.listen` and `kafka.ports`. Only these may be mapped, so that an entry that is written
+ * the wrong way round, such as `30092=9192`, is noticed.
+ */
 function readAdvertisedPorts(
   { advertised_ports: entries, server_names }: Settings['kafka'],
   bound: readonly number[],

@@ -21,7 +21,7 @@ import type { Settings } from './settings.js';
 import { readServerTls, type ServerTls } from './tls-settings.js';
 import { placeOfTomlError } from './toml.js';
 
-/** The values of `settings.ts`, and what several of them mean together. A part that is off is undefined. */
+/** The values of `settings.ts`, and objects built from several, such as `http.tls` (undefined if TLS is off). */
 export interface Config extends Omit<Settings, 'kafka'> {
   readonly http: Settings['http'] & { readonly tls: ServerTls | undefined };
   readonly auth: Settings['auth'] & {
@@ -83,7 +83,7 @@ export function configFrom(given: GivenSettings, clusters?: Pick<Settings, 'brok
   return frozen({ ...others, http, auth, schemas, registries, ...(kafka && { kafka }) });
 }
 
-/** The brokers that requests may name as `broker`. The listener's has its stream's name, unless another has that. */
+/** The brokers that requests may name. The listener's broker is named `kafka.stream`, unless that name is taken. */
 export function readableBrokers({ kafka, brokers }: Config): Config['brokers'] {
   return { ...(kafka && { [kafka.stream]: kafka.broker }), ...brokers };
 }
@@ -130,7 +130,9 @@ function readSettings(given: GivenSettings, faults: string[]): Settings {
   return sections as Settings;
 }
 
-/** True if a setting was refused. Then it only looks empty, and a second message about it would mislead. */
+/**
+ * True if a setting already has an error. Its value then only looks empty, and a second error about it would mislead.
+ */
 function isRefused(name: string, faults: readonly string[]): boolean {
   return faults.some((fault) => fault.startsWith(`${name}: `));
 }

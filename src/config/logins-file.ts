@@ -1,6 +1,6 @@
 /**
- * Reads `kafka.logins_file`, which gives the subject of each client's certificate a login at the broker
- * (docs/guides/kafka-listener.md "Mutual TLS"):
+ * Reads `kafka.logins_file`, which maps the subject of each client's certificate to the credentials (the *login*) that
+ * Winnow uses at the broker for that client (docs/guides/kafka-listener.md "Mutual TLS"):
  *
  *   ["CN=billing,O=Example"]
  *   sasl = "scram-sha-512"
@@ -11,7 +11,8 @@
  *   cert = "shop.crt"
  *   key = "shop.key"
  *
- * Invariants: no login is Winnow's own, or none at all. No message quotes a password.
+ * Invariants: every entry has credentials, and its user is never that of `kafka.broker`, which would give the client
+ * Winnow's own permissions. No error message quotes a password.
  */
 import { X509Certificate } from 'node:crypto';
 import { dirname } from 'node:path';
@@ -34,7 +35,10 @@ export interface MappedLogin {
   /** The name that the broker gets: the SASL user, or else the subject of `cert`. */
   readonly user: string;
   readonly sasl?: PasswordLogin;
-  /** The contents of `cert` and `key`. With `sasl`, they only satisfy a port that wants a certificate too. */
+  /**
+   * The contents of `cert` and `key`. With `sasl`, the broker takes the user from SASL, and the certificate is only for
+   * a broker port that requires a client certificate too.
+   */
   readonly tls?: SecureContextOptions;
 }
 
@@ -49,20 +53,21 @@ const NO_SUBJECT = 'each entry must begin with a whole subject, such as ["CN=bil
 type Settings = Pick<ListenerSettings, 'logins_file' | 'broker'>;
 type Entry = Partial<Record<(typeof MEMBERS)[number], string>>;
 
-/** The line that begins a subject's entry. */
+/** The TOML header of a subject's entry, such as `["CN=billing,O=Example"]`. */
 export function entryLine(subject: string): string {
   return `[${tomlValue(subject)}]`;
 }
 
-/** Also reads the files that the entries name. Refuses if anything can't be used. */
+/** Reads the logins file and the certificate, key and password files that it names. Throws if any can't be used. */
 export function readLoginsFile(settings: Settings, read: ReadFile = readLoginFile): LoginTable {
   const { table, faults } = readLogins(settings, read, new Map());
   return faults.length === 0 ? table : refuse('invalid_request', faults[0]!);
 }
 
 /**
- * Calls `use` with the first table, and with each later one. It refuses like {@link readLoginsFile} at the start. Later,
- * an entry that can't be used keeps its old login, and holds back no other: a subject that is removed must lose its rights.
+ * Calls `use` with the logins now, and again whenever the files change. At the first load, any error is thrown, as in
+ * {@link readLoginsFile}. On a reload, an invalid entry keeps its previous login and the other entries still take
+ * effect, so that a typo in one entry can't keep a removed subject from losing its access.
  */
 export function followLoginsFile(settings: Settings, renewals: Renewals, use: (table: LoginTable) => void): void {
   let current: LoginTable | undefined;
@@ -91,7 +96,8 @@ function readLogins(
     return { table, faults: [`${OWNER}: ${fault}`], outcome: 'Only removals took effect.' };
   }
   const entries = Object.entries(parsed);
-  // Some other TOML file in its place mustn't close every connection.
+  // If no key looks like an entry, the file was probably replaced by an unrelated TOML file. Refuse it, because loading
+  // it would remove every login and close every connection.
   if (entries.length > 0 && !entries.some(([key]) => isOfEntry(key))) fail(OWNER, NO_SUBJECT);
   const table = new Map<string, MappedLogin>();
   const listed = new Set<string>();
@@ -128,11 +134,11 @@ function fail(owner: string, fault: string): never {
   return refuse('invalid_request', `${owner}: ${fault}`);
 }
 
-/** A fault is returned as a text that reads on from the file's name. */
+/** Returns the parsed TOML, or an error text that is to follow the file's name, such as "is empty. …". */
 function parseFile(content: Buffer): Record<string, unknown> | string {
   const text = savedText(content);
   if (typeof text !== 'string') return `${text.fault}.`;
-  // A file that is being written is empty for a moment, which mustn't close every connection.
+  // A file is empty for a moment while it is rewritten. Reading that as "no logins" would close every connection.
   if (text.trim() === '') return 'is empty. To list nobody, write a comment in it.';
   try {
     return parse(text);
@@ -155,7 +161,10 @@ function keysIn(content: Buffer): string[] {
   return lines.flatMap((line) => (typeof line === 'string' ? [] : Object.keys(line)));
 }
 
-/** True for a subject, and for a member, which is left over when only the subject's line is commented out. */
+/**
+ * True if a top-level key is a subject, or a key of an entry such as `user`. The latter ends up at the top level when
+ * only the subject's line is commented out.
+ */
 function isOfEntry(key: string): boolean {
   return key.includes('=') || MEMBERS.some((member) => member === key);
 }
@@ -188,7 +197,7 @@ function readEntry(owner: string, value: unknown, folder: string): Entry {
 
 function readLogin(owner: string, entry: Entry, broker: BrokerSettings, read: ReadFile): MappedLogin {
   const { cert, key, ...others } = entry;
-  // A message about a file quotes its name.
+  // Errors about a file quote its path, so a private key pasted in place of a path would be printed.
   if (`${cert}${key}`.includes('-----BEGIN')) fail(owner, 'cert and key must be the paths of PEM files.');
   const sasl = Object.keys(others).length === 0 ? undefined : readSasl(owner, others, read);
   if (sasl !== undefined && cert === undefined && key === undefined) return { user: sasl.user, sasl };
@@ -208,7 +217,7 @@ function readSasl(owner: string, { sasl, user, password, password_file }: Entry,
   if (user === undefined || (password === undefined) === (password_file === undefined))
     return fail(owner, 'sasl needs user, and either password or password_file.');
   const secret = password ?? readPassword(owner, password_file!, read);
-  // PLAIN separates its fields with it.
+  // SASL/PLAIN separates its fields with a zero byte.
   if (`${user}${secret}`.includes('\0')) fail(owner, "user and password can't have a zero byte.");
   return { mechanism, user, password: secret };
 }
@@ -218,7 +227,7 @@ function readPassword(owner: string, path: string, read: ReadFile): string {
   try {
     content = read(owner, path);
   } catch {
-    // A name that no file has may be the password itself.
+    // Don't quote the path: the operator may have put the password itself into `password_file`.
     return fail(owner, "its password_file can't be read. Check the path and the file's mode.");
   }
   const text = savedText(content);
@@ -226,7 +235,10 @@ function readPassword(owner: string, path: string, read: ReadFile): string {
   return text.trim() === '' ? fail(owner, `the file ${path} is empty.`) : text.replace(/(?<![\r\n])[\r\n]+$/, '');
 }
 
-/** Undefined without a login, and for a token, whose user only the broker knows. */
+/**
+ * Returns the user as which Winnow itself authenticates at the broker. Undefined without credentials, and for an OAuth
+ * or IAM token, whose user only the broker knows.
+ */
 function ownUserOf({ login, tls }: BrokerSettings): string | undefined {
   if (login !== undefined) return 'user' in login ? login.user : undefined;
   if (tls?.cert === undefined) return undefined;

@@ -17,7 +17,7 @@ export function isListed(patterns: readonly string[], name: string): boolean {
   return patterns.some((pattern) => matches(pattern, name));
 }
 
-/** Takes each piece at its first place, which never needs a second try. */
+/** Matches each text between two `*` at its first occurrence in `id`, so no backtracking is needed. */
 function matches(key: string, id: string): boolean {
   const [first = '', ...pieces] = key.split('*');
   const last = pieces.pop();

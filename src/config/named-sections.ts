@@ -33,7 +33,7 @@ export const NAMED_SECTIONS = {
   registries: {
     noun: 'registry',
     max: NAMED_ENTRIES_MAX,
-    // Undefined is for `readRegistries`: a cluster that must do without any registry.
+    // The type allows undefined only for `readRegistries`, which uses it for a cluster that must have no registry.
     read: (given: unknown): ReturnType<typeof readRegistry> =>
       readRegistry(String(given), '') ?? { fault: 'expected a URL, such as https://HOST' },
     anchor: anchorBrokerUrl,

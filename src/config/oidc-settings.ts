@@ -28,7 +28,8 @@ export function readOidc(auth: Settings['auth'], faults: string[]): OidcSettings
     }
     return undefined;
   }
-  // An empty table is valid. Otherwise a reload that removes the last group would fail, and leave it its rights.
+  // An empty `auth.groups` is valid. Otherwise a reload that removes the last group would fail, and that group would
+  // keep its rights.
   if (!isProtectedUrl(issuer) || /[?#\s]/.test(issuer)) {
     faults.push(
       'auth.oidc_issuer: expected https://HOST/PATH without credentials or a query (http:// only on loopback)',
@@ -57,7 +58,9 @@ export function readOidc(auth: Settings['auth'], faults: string[]): OidcSettings
   };
 }
 
-/** True for a URL without a login that nobody on the network can answer for: https, or http on loopback. */
+/**
+ * True if the URL has no credentials, and its server can't be impersonated on the network: https, or http on loopback.
+ */
 export function isProtectedUrl(text: string): boolean {
   if (!URL.canParse(text)) return false;
   const { protocol, hostname, username, password } = new URL(text);

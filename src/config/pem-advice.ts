@@ -1,4 +1,4 @@
-/** Tells how to make PEM of a TLS file that is in another format. */
+/** Recognizes a TLS file that isn't PEM, and gives the command that converts it to PEM. */
 import { storeKindOf } from './client-file/key-stores.js';
 
 const JCEKS_MARK = 'cececece';
@@ -6,7 +6,10 @@ const JCEKS_MARK = 'cececece';
 const SIGNED_DATA = '06092a864886f70d010702';
 const BEGIN_AS_BASE64 = 'LS0tLS1CRUdJTi';
 
-/** For a file without the wanted block. The result reads on from the file's name. `file` is quoted for a shell. */
+/**
+ * Returns the error for a file that has no PEM certificate, or with `isKey` no PEM key. The text is to follow the
+ * file's name, as in "is in DER form. …". `file` must already be quoted for a shell.
+ */
 export function formatFault(content: Buffer, isKey: boolean, file: string): string {
   const [kind, start] = [storeKindOf(content), content.toString('hex', 0, 16)];
   const convert = (format: string, command: string): string => `is ${format}. Use the PEM file from: ${command}`;

@@ -11,7 +11,7 @@ export interface PemBlock {
   /** Counts from 1. */
   readonly line: number;
   readonly base64: string;
-  /** In the strict form that OpenSSL reads. Whether its content is whole shows when it is parsed. */
+  /** The block in the strict form that OpenSSL reads. Its content may still be cut off, which only parsing shows. */
   readonly text: string;
   readonly isEncrypted: boolean;
 }
@@ -20,7 +20,7 @@ const BEGIN = /(?=-----)(?<=(?:^|-----)[\s"']*)-----BEGIN ([\w ]+)-----/;
 /** The headers of a key that is encrypted in OpenSSL's traditional way. */
 const CIPHER = /(?:\s*Proc-Type: 4,ENCRYPTED\s+(DEK-Info: \S+))?/;
 const END = /-----END [\w ]+-{0,5}/;
-/** A word processor or a web page has replaced the hyphens, or some are lost. */
+/** An END line whose hyphens were replaced by a word processor or a web page, or partly lost. */
 const MANGLED_END = /\p{Pd} ?END [\w ]{0,20}(?:CERTIFICATE|KEY) ?\p{Pd}/u;
 const BLOCK = new RegExp(
   `${BEGIN.source}${CIPHER.source}([^-]*)(?:${END.source})?|${END.source}|${MANGLED_END.source}`,

@@ -1,12 +1,13 @@
 /**
  * Makes HTTPS connections through an HTTP proxy, to servers that can't be reached directly.
  *
- * A direct connection comes first, because `HTTPS_PROXY` is often set for other programs, and its proxy may not reach an
- * internal server, or be refused by it. Node's own switch, `NODE_USE_ENV_PROXY=1`, leaves that attempt out.
- * A route counts once its TLS handshake is done, because a firewall that filters by server name accepts TCP first.
+ * A direct connection is tried first, because `HTTPS_PROXY` is often set for other programs, and that proxy may not
+ * reach an internal server, or may be refused by the server. With Node's own switch, `NODE_USE_ENV_PROXY=1`, only the
+ * proxy is tried. A connection counts as working only after its TLS handshake, because a firewall that filters by
+ * server name still accepts the TCP connection.
  *
- * Invariants: TLS runs to the server itself on either route, so the proxy learns only its host and port. A request is
- * sent once. Messages reach callers, so they repeat no address.
+ * Invariants: TLS runs to the server itself on either route, so the proxy learns only the server's host and port. A
+ * request is sent once. Error messages are passed on to Winnow's callers, so they contain no address.
  */
 import { once } from 'node:events';
 import { type IncomingMessage, request as requestPlain } from 'node:http';
@@ -17,17 +18,20 @@ import { urlToHttpOptions } from 'node:url';
 import { HTTPS_ADVICE, NO_TUNNEL, tlsTrouble } from '../core/tls/diagnosis.js';
 import { proxyFor } from './proxy-variables.js';
 
-/** A firewall may drop packets silently. This is enough for a lookup and a round trip to anywhere, or for a handshake. */
+/**
+ * How long the direct connection may take before the proxy is tried too, since a firewall may drop packets silently.
+ * This is enough for a DNS lookup and a round trip to anywhere. The timer restarts for the TLS handshake.
+ */
 const HEAD_START_MS = 1000;
 
-/** Enough for a lookup whose first name server is down (5 s), and just less than the time for most requests. */
+/** Enough for a DNS lookup whose first name server is down (5 s), and just under the timeout of most requests. */
 const CONNECT_MS_MAX = 9500;
 
 /** Many servers close an idle connection after 5 s. */
 const IDLE_MS_MAX = 4000;
 
 interface RouteOptions extends RequestOptions {
-  /** The request's signal, which Node keeps from an agent. */
+  /** The request's abort signal. Node doesn't pass the option `signal` on to an agent. */
   readonly connectSignal?: AbortSignal;
 }
 
@@ -46,8 +50,9 @@ export class ProxyAgent extends Agent {
   }
 
   /**
-   * If a request is aborted just as its reply ends, Node takes its listener off the socket before the abort's error
-   * is emitted there, which would end the process. A request that still runs gets its errors as usual.
+   * Adds an error listener that does nothing. If a request is aborted just as its reply ends, Node removes its own
+   * listener before the socket emits the abort's error, which would crash the process. A request that still runs gets
+   * its errors as usual.
    */
   private secure(options: RequestOptions): Duplex {
     return super.createConnection(options)!.on('error', () => {});
@@ -56,7 +61,10 @@ export class ProxyAgent extends Agent {
 
 export const POOLED_AGENT = new ProxyAgent({ keepAlive: true, timeout: IDLE_MS_MAX });
 
-/** Returns the first connection that is secured, and closes the other. `secure` connects directly without a tunnel. */
+/**
+ * Races a direct connection against one through the proxy. Returns the first to finish its TLS handshake, and closes
+ * the other. `secure` starts TLS over the given tunnel, or connects directly if it is given none.
+ */
 async function reach(options: RouteOptions, proxy: string, secure: (tunnel?: Socket) => Duplex): Promise<Duplex> {
   const { host, port, connectSignal } = options;
   const ended = new AbortController();
@@ -95,7 +103,7 @@ async function reach(options: RouteOptions, proxy: string, secure: (tunnel?: Soc
   }
 }
 
-/** The server has answered, for example with a certificate that isn't trusted. */
+/** True if the server was reached but TLS failed, for example because its certificate isn't trusted. */
 function isTlsRefusal(thrown: unknown): boolean {
   return tlsTrouble(thrown, HTTPS_ADVICE)?.isFinal === true;
 }
@@ -113,7 +121,9 @@ function isProxyRequired(): boolean {
   return process.env['NODE_USE_ENV_PROXY'] === '1' || Boolean((globalAgent.options as { proxyEnv?: object }).proxyEnv);
 }
 
-/** The message of its error goes on from "the proxy". */
+/**
+ * Opens a CONNECT tunnel to `path` (HOST:PORT). Its error messages continue a sentence that begins with "the proxy".
+ */
 async function openTunnel(path: string, proxy: string, signal: AbortSignal): Promise<Socket> {
   const { protocol, hostname, port, auth } = partsOf(proxy);
   if (protocol !== 'http:' && protocol !== 'https:')

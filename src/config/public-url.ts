@@ -1,8 +1,8 @@
 /**
  * Writes the URL of a broker or a registry for somebody who brings their own login.
  *
- * Invariant: only hosts, ports, a registry's path and the kind and region of a login are taken from the settings. A user, a secret or
- * a file is a word in capitals, which the reader replaces.
+ * Invariant: only hosts, ports, a registry's path, and the mechanism and region of a login are taken from the settings.
+ * A user, secret or file is written as a placeholder, such as `USER:PASSWORD` or `CA_FILE`.
  */
 import { addressText, type BrokerSettings } from './broker-url.js';
 import { addressesOf, type IggySettings } from './iggy-url.js';

@@ -35,7 +35,10 @@ export function listenersCluster({ brokers, kafka }: Clusters): string | undefin
   return Object.keys(brokers).find((name) => brokers[name] === kafka?.broker) ?? kafka?.stream;
 }
 
-/** Stores don't count, because they often hold the files of one of the clusters. */
+/**
+ * Returns a warning if several clusters fall back to `schemas.registry_url`. Stores aren't counted as clusters, because
+ * they often hold the files of one of the clusters.
+ */
 export function sharedRegistryWarning(config: Clusters): string | undefined {
   const clusters = new Set([...Object.keys(config.brokers), listenersCluster(config) ?? []].flat());
   const sharing = [...clusters].filter((name) => !Object.hasOwn(config.registries, name));

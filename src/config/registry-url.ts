@@ -22,7 +22,7 @@ import { TLS_USES } from './tls-settings.js';
 export interface RegistrySettings {
   /** Without credentials, options and a slash at the end. */
   readonly url: string;
-  /** Those of all its nodes, if there are several. The first is that of `url`. */
+  /** The origins of all the registry's nodes, if it has several. The first is the origin of `url`. */
   readonly origins?: readonly string[];
   readonly tls?: BrokerSettings['tls'];
   /** The value of the `Authorization` header. */
@@ -42,7 +42,10 @@ type Credentials = Pick<RegistrySettings, 'authorization' | 'tokenSource'>;
 const OPTIONS = [...TLS_USES, 'token', ...TOKEN_SOURCE_OPTIONS, 'cluster', 'identity_pool'];
 const VISIBLE_ASCII = /^[!-~]*$/;
 
-/** Reads the token's file again. While that has no token, as when it is being replaced, the first token counts. */
+/**
+ * Returns the `Authorization` header, reading the token's file again. While the file has no valid token, as when it is
+ * being replaced, the token that was read at startup is used.
+ */
 export function authorizationNow({ authorization, tokenFile }: RegistrySettings): string | undefined {
   const token = tokenFile === undefined ? undefined : readSecretFile(tokenFile);
   return typeof token === 'string' && VISIBLE_ASCII.test(token) ? `Bearer ${token}` : authorization;
@@ -76,7 +79,7 @@ export function readRegistry(
   for (const [name, setting] of Object.entries({ token, cluster, identity_pool: identityPool })) {
     if (setting !== '' && options.has(name))
       return { fault: `give either ${name} in the URL or schemas.registry_${name}, but not both` };
-    // A token may be base64, in which a + is no space.
+    // A token may be base64, so restore each + that URL decoding has turned into a space.
     const value = options.get(name)?.replaceAll(' ', '+') ?? setting;
     if (!VISIBLE_ASCII.test(value))
       return { fault: 'the token, cluster and identity pool may only contain visible ASCII characters' };

@@ -20,7 +20,10 @@ export function readRemoteUrl(url: string): RemoteSettings | SettingFault {
   return schemeOf(url)?.read(url) ?? { fault: `expected ${BROKER_URL_FORM}, or iggy://USER:PASSWORD@HOST:PORT` };
 }
 
-/** If false, all its topics are in one stream that has the broker's name, as the Kafka listener needs them. */
+/**
+ * True for Iggy, which groups topics into streams. For Kafka, all topics count as one stream that has the broker's
+ * name, which is the form that the Kafka listener needs.
+ */
 export function hasStreams(settings: RemoteSettings): settings is IggySettings {
   return 'address' in settings;
 }

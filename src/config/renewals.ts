@@ -1,9 +1,11 @@
-/** Checks all files that the service follows every few seconds, and logs what came of a change. */
+/**
+ * Every few seconds, checks the files that the service reloads (such as certificates), and logs each reload's result.
+ */
 import { WALL_CLOCK } from '../core/clock.js';
 import { type PemFile, warningsOf } from './certificates.js';
 import { FollowedFiles, type Load, type OnRenewal } from './followed-files.js';
 
-/** A change must last from one check to the next, so it is in use after at most twice this time. */
+/** A changed file is loaded only when two checks in a row see the same content, so within twice this time. */
 const CHECK_PERIOD_MS = 2_000;
 
 interface RenewalLog {
@@ -32,7 +34,7 @@ export class Renewals {
     return files;
   }
 
-  /** For a file that is read only once. */
+  /** Logs a warning about a Kafka client's configuration file, which is read only once and never reloaded. */
   warn(setting: string, fault: string): void {
     this.#log.warn({ setting, fault }, "a part of a client file isn't used");
   }

@@ -7,9 +7,9 @@ import type { SettingFault } from './setting.js';
 /** The most that a Kubernetes Secret holds. */
 const SECRET_BYTES_MAX = 1024 * 1024;
 
-/** Returns the text without the line ends at its end. An empty file is refused, because it would turn something off. */
+/** Returns the text without trailing line ends. Refuses an empty file: an empty secret would turn a feature off. */
 export function readSecretFile(path: unknown): string | SettingFault {
-  // Anything else may be the secret itself, so it isn't repeated.
+  // A value that is not an absolute path may be the secret itself, so the error doesn't quote it.
   if (typeof path !== 'string' || !isAbsolute(path)) return { fault: 'expected the absolute path of a file' };
   const refused = (why: string): SettingFault => ({ fault: `the file ${path} ${why}` });
   try {
@@ -20,20 +20,20 @@ export function readSecretFile(path: unknown): string | SettingFault {
     return secretIn(readFileSync(path), path);
   } catch (thrown) {
     const { code } = thrown as NodeJS.ErrnoException;
-    // A name that no file has may be the secret too.
+    // A path that doesn't exist may also be the secret itself, so the error doesn't quote it.
     if (!existsSync(path)) return { fault: `its file can't be read (${code}), so check the path` };
     return refused(`can't be read (${code})`);
   }
 }
 
-/** The same for a file that has been read. */
+/** Like {@link readSecretFile}, for a file whose content has already been read. */
 export function secretIn(content: Buffer, path: string): string | SettingFault {
   const text = savedText(content);
   if (typeof text !== 'string') return { fault: `the file ${path} ${text.fault}` };
   return text.trim() === '' ? { fault: `the file ${path} is empty` } : text.replace(/(?<![\r\n])[\r\n]+$/, '');
 }
 
-/** That is how a file says "nobody". An empty one may only be half written. */
+/** A file of keys or logins that has only comments lists nobody on purpose. An empty file may just be half written. */
 export function hasOnlyComments(text: string): boolean {
   return text.includes('#') && text.replaceAll(/#.*/g, '').trim() === '';
 }

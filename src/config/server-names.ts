@@ -2,7 +2,7 @@
  * The pattern in `kafka.server_names`, such as `broker-{node}.winnow.example:443`. It gives each broker a host name,
  * which clients send back in their TLS handshakes.
  *
- * Invariant: a broker has one name. So `broker-01` isn't broker 1.
+ * Invariant: each broker has exactly one name. For example, broker 1 is `broker-1`, and `broker-01` names no broker.
  */
 import { type SettingFault, shown } from './setting.js';
 
@@ -49,7 +49,10 @@ export class ServerNames {
     return this.before + NODE + this.after;
   }
 
-  /** The wildcard that covers all names in a certificate, if one can. It stands for the first of at least three labels. */
+  /**
+   * The certificate wildcard that covers all brokers' names, such as `*.winnow.example`, or undefined if none can. A
+   * wildcard can only replace the first label of a name that has at least three.
+   */
   get wildcard(): string | undefined {
     const [, ...domain] = this.after.split('.');
     return this.before.includes('.') || domain.length < 2 ? undefined : `*.${domain.join('.')}`;

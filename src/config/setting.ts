@@ -10,7 +10,7 @@ import { findInvisible } from '../core/invisible-characters.js';
 /** Why a value is refused. It never repeats a secret. */
 export interface SettingFault {
   readonly fault: string;
-  /** The same for a URL that was made from a client file, whose author wrote no URL. */
+  /** The message to use instead if the URL was built from a Kafka client's file, whose author never wrote a URL. */
   readonly inClientFile?: string;
 }
 
@@ -51,7 +51,10 @@ type Units = Readonly<Record<string, number>>;
 
 const BYTE_UNITS: Units = { B: 1, KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3, TiB: 1024 ** 4 };
 const DURATION_UNITS: Units = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
-/** libpq's `host=db password=x`. Taken as a path, it would be printed, and would become the name of a file. */
+/**
+ * Matches a libpq connection string, such as `host=db password=x`. If it were accepted as a path, the password would be
+ * printed, and would become part of a file's name.
+ */
 const CONNECTION_TEXT = /\bpassword *=|[\s;](?:host|port|dbname|user) *=/i;
 
 export function integer(fallback: number, bounds: Bounded): Setting<number> {
@@ -90,7 +93,7 @@ export function orWords<const Word extends string, Value>(
   return { ...setting, range: [...words.map((word) => `\`${word}\``), setting.range].join(', '), read };
 }
 
-/** It may be empty only if its default is. Messages don't repeat it, so it may be a secret. */
+/** A string setting. It may be empty only if its default is. Errors don't quote the value, so it may be a secret. */
 export function text(fallback: string, described: Described): Setting<string> {
   const mayBeEmpty = fallback === '';
   const read = (given: unknown): string | SettingFault => {
@@ -100,7 +103,7 @@ export function text(fallback: string, described: Described): Setting<string> {
   return { ...described, fallback, read };
 }
 
-/** A path, which only the file may give as a relative one. The default is empty. */
+/** A path setting. It may be relative in the configuration file, but not in a variable. The default is empty. */
 export function path(kind: 'file' | 'folder', described: Described): Setting<string> {
   const read = (given: unknown): string | SettingFault => {
     if (CONNECTION_TEXT.test(String(given))) {
@@ -175,7 +178,7 @@ export function shown(value: unknown): string {
 }
 
 interface Quantity {
-  /** What `read` accepts, and what its result counts. Both are for messages. */
+  /** For error messages: `form` describes what `read` accepts, and `unit` is the unit of its result. */
   readonly form: string;
   readonly unit: string;
   read(given: unknown, key: string): number | undefined;

@@ -21,7 +21,10 @@ export function readStoreRoot(value: unknown): StoreRoot | SettingFault {
   return parseStoreRoot(value) ?? { fault: `expected ${STORE_ROOT_FORM}, given ${shown(value)}` };
 }
 
-/** A first word that is no layout is a misspelt one. A relative folder with a space is written as `./my logs`. */
+/**
+ * Makes the store's folder absolute. A lower-case first word before a space is always taken as a layout, even a
+ * misspelt one. So a relative folder with a space must be written as `./my logs`.
+ */
 export function anchorStore(text: string, base: string): string {
   const folder = LAYOUT_AND_FOLDER.exec(text)?.[3] ?? text;
   return text.slice(0, text.length - folder.length) + absolutePath(folder, base);

@@ -51,8 +51,9 @@ export function subjectOf({ raw }: Pick<X509Certificate, 'raw'>): string | undef
 }
 
 /**
- * Returns a subject that a person has written in Kafka's form, or undefined if we can't tell what was meant. A text
- * that is in that form stays as it is. openssl's `/O=Example/CN=billing` and `O = Example, CN = billing` are reversed.
+ * Converts a subject that a person has typed into Kafka's form, or returns undefined if we can't tell what was meant. A
+ * text that is already in Kafka's form stays as it is. openssl's `/O=Example/CN=billing` and `O = Example, CN =
+ * billing` both become `CN=billing,O=Example`.
  */
 export function respelled(text: string): string | undefined {
   const given = text.replace(/^subject= ?/, '');

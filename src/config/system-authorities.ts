@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { isCertificate, pemBlocks } from './pem.js';
 
-/** Those of Debian and Alpine, Red Hat, SUSE, Homebrew (twice), and macOS itself. */
+/** The paths of the CA bundle on Debian and Alpine, Red Hat, SUSE, Homebrew (twice), and macOS itself. */
 const BUNDLES = [
   '/etc/ssl/certs/ca-certificates.crt',
   '/etc/pki/tls/certs/ca-bundle.crt',
@@ -13,7 +13,7 @@ const BUNDLES = [
   '/etc/ssl/cert.pem',
 ];
 
-/** Returns them as PEM, together with Node's own, which an explicit list would turn off. */
+/** Returns the machine's CAs as PEM. Node's own CAs are included, because setting the option `ca` turns them off. */
 export function systemAuthorities(): string[] {
   const { SSL_CERT_FILE, SSL_CERT_DIR = '/etc/ssl/certs', NODE_EXTRA_CA_CERTS } = process.env;
   const inFolders = SSL_CERT_DIR.split(delimiter).flatMap((folder) => hashedFilesIn(folder) ?? []);

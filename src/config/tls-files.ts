@@ -1,6 +1,6 @@
 /**
- * Reads and checks the PEM files of a TLS connection. Node takes any bytes as `ca`, and a key of another type than its
- * certificate's. Both would fail much later, and look like the other side's fault.
+ * Reads and checks the PEM files of a TLS connection. Node accepts any bytes as `ca`, and also a key whose type differs
+ * from its certificate's. Both mistakes would only fail at a handshake, and look like the peer's fault.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
@@ -49,7 +49,7 @@ export function readTlsFiles(owner: string, settings: TlsSettings, read: ReadFil
   return { ...files, ...(settings.trustsSystem && !files.ca && { ca: systemAuthorities() }), ...settings.rules };
 }
 
-/** Returns the blocks that `use` needs, and reports the others. A damaged authority costs only the trust in itself. */
+/** Returns the PEM blocks that `use` needs, and warns of the others. A damaged CA is skipped if another is valid. */
 function readPem(owner: string, settings: TlsSettings, use: TlsUse, read: ReadFile): Buffer {
   const source = settings[use]!;
   const path = pathOf(source);
@@ -96,7 +96,8 @@ function contentOf(owner: string, source: string | KeySource, use: TlsUse, read:
       );
     return Buffer.from(files.map((file) => read(title, file, use).toString()).join('\n'));
   }
-  // A value that goes on over several lines has lost its line ends, also those after its remarks.
+  // A property value that continues over several lines has lost its line ends, also those after comments in the PEM.
+  // Put each BEGIN back on its own line, unless it directly follows a `#`.
   return Buffer.from(source.text.replaceAll(/(?<=[^#\s] *)-----BEGIN/g, '\n$&'));
 }
 

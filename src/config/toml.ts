@@ -3,10 +3,10 @@ import { parse, TomlError } from 'smol-toml';
 import { refuse } from '../core/error-codes.js';
 import { findInvisible } from '../core/invisible-characters.js';
 
-/** What a terminal, an editor or git might act on, change or hide. */
+/** Control and other invisible characters, which a terminal, an editor or git might act on, change or hide. */
 const UNSEEN = /[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 
-/** A byte order mark and CRLF change nothing, not even in a text of several lines. Integers stay exact. */
+/** Ignores a byte order mark and reads CRLF as LF, also inside multi-line strings. Large integers stay exact. */
 export function parseToml(text: string): Record<string, unknown> {
   try {
     return parse(text.replace(/^\uFEFF/, '').replaceAll('\r\n', '\n'), { integersAsBigInt: 'asNeeded' });
@@ -26,7 +26,10 @@ export function tomlKey(name: string): string {
   return /^[\w-]+$/.test(name) ? name : escaped(name);
 }
 
-/** The library would escape every quote of a filter. Here a text stays as it is wherever TOML allows that. */
+/**
+ * Writes a TOML value. smol-toml would escape every quote in a filter, so this uses a literal string for a text with
+ * quotes or backslashes wherever TOML allows that.
+ */
 export function tomlValue(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(tomlValue).join(', ')}]`;
   if (typeof value !== 'string') return String(value);
