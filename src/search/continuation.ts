@@ -1,10 +1,11 @@
 /**
- * The continuation of a search: where it stands in every partition.
+ * Writes and reads a search's continuation token, which has the position in every partition so a request can resume.
  *
- * It is JSON, deflated and signed. It holds the token of a scan, which binds it to the filter and the source just as a
- * scan is bound.
+ * The token is JSON, deflated and signed. It contains a scan's token, and so is valid only for the same filter and
+ * source, as that token is.
  *
- * Version 2 is that of a search with `topics`. Any other has no version, and the members of its topic at the top.
+ * A search with `topics` writes `version: 2` and a list of topics. A search of one topic writes no version, and puts
+ * the topic's members at the top level.
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { domainDigest } from '../core/digest.js';
@@ -30,11 +31,11 @@ export interface SavedTopic {
   readonly isNew?: true;
   /** The version of the view that the name stood for. */
   readonly view: string | undefined;
-  /** 0.4.0 leaves it out, so the keys are then compared again. */
+  /** Absent in tokens of version 0.4.0. The keys are then compared between the partitions again. */
   readonly keySpread?: KeySpread | undefined;
   readonly loss?: Loss | undefined;
   readonly keyChoice?: KeyChoice | undefined;
-  /** None if its partitions aren't known. */
+  /** One saved cursor per partition. Empty if the topic's partitions aren't known. */
   readonly rows: readonly SavedCursor[];
 }
 
@@ -91,7 +92,7 @@ export function readPlace(keys: readonly Uint8Array[], query: SearchQuery, token
   return { sinceUs, untilUs, scanToken: place.scanToken, topics };
 }
 
-/** Throws `conflict` if the topic's name no longer stands for the same view, or for none. */
+/** Restores the cursors. Throws `conflict` if the name's view was changed, created or deleted since the token. */
 export function cursorsOf({ view, rows }: SavedTopic, topic: SearchedTopic, query: SearchQuery): Cursor[] {
   if (view !== topic.place.view?.version) {
     const detail = 'The continuation is from before a change of the view, or from another topic. Start a new search.';

@@ -1,10 +1,16 @@
-/** Tells how much of a `records` event a finding fills. The deadline is checked only between two events. */
+/**
+ * Tells how many bytes a match or problem counts towards the size limit of a `records` event. Events must stay quick to
+ * process, because the deadline is checked only between two events.
+ */
 import { compressionOf, isCompressedKey } from '../core/record/compression.js';
 import { partsOf } from '../engine/scan/pages/plain-page.js';
 import type { Finding } from './cursor/findings.js';
 import { EVENT_BYTES } from './limits.js';
 
-/** The reader has yet to unpack these, to as much as 1 MiB each. Fewer would slow down a topic of small ones. */
+/**
+ * The most compressed records in one event. The event's consumer still has to decompress them, to as much as 1 MiB
+ * each. A lower number would slow down a topic of small compressed records.
+ */
 const PACKED_PER_EVENT = 16;
 
 export function eventBytesOf({ bytes, record }: Finding): number {

@@ -1,12 +1,13 @@
 /**
- * Decides which partition of a search is next, hands out its findings, and counts what the windows bring.
+ * Merges the findings (matches and problems) of a search's partitions by timestamp, and keeps the totals. Each
+ * partition has a cursor, whose *rank* is the time of its next finding, actual or estimated (negated for newest-first).
  *
  * The cursor with the lowest rank is next. If it holds a finding, that is delivered. Otherwise it has to be read first.
  * For example, partition 0 holds a match of 10:06, and partition 1 was read up to 10:05. So 1 is next, and the match waits
  * until 1 has found an earlier one or is past 10:06.
  *
- * Invariant: the held findings take at most twice the search's room (`room.ts`), plus one finding of the next cursor.
- * That one is always held, or a match that is larger than the room could never be delivered.
+ * Invariant: the held findings take at most twice the search's memory allowance (`room.ts`), plus one finding of the
+ * next cursor. That finding is always held, or a match larger than the allowance could never be delivered.
  */
 import { Histogram } from '../core/histogram.js';
 import type { Cursor } from './cursor/cursor.js';
@@ -33,7 +34,7 @@ export class Merge {
   #matched = 0;
   #broken = 0;
   #heldBytes = 0;
-  /** Of the last match that was delivered. */
+  /** The rank of the last match that was delivered. */
   #lastRank = AT_ONCE;
 
   constructor(query: SearchQuery, room: Room, topics: Pick<TopicSet, 'cursors'>) {
@@ -120,7 +121,7 @@ export class Merge {
     return finding;
   }
 
-  /** Takes in a window that was read. */
+  /** Applies the result of one scan to its cursor and to the totals. */
   apply(window: Window, read: WindowRead): void {
     const { cursor } = window;
     const { held } = cursor;
@@ -185,7 +186,7 @@ export class Merge {
     const examined = sumOf(pages, 'examined');
     addTotals(totals, { examined: examined - sumOf(times, 'outside'), examinedBytes: sumOf(pages, 'examined_bytes') });
     for (const { unvalidated, left_out: leftOut } of pages) addTotals(totals, { unvalidated, leftOut });
-    // A live search sees the same unfinished end with every poll.
+    // With `follow`, every poll sees the same half-written tail of the log, so idle polls don't count it.
     const torn = examined > 0 || this.#query.follow !== true ? sumOf(pages, 'torn_bytes') : 0;
     if (torn > 0) addTotals(totals, { torn_bytes: torn });
     if (replyOf(this.#query) === 'count') totals.matched += sumOf(pages, 'matched');
@@ -205,7 +206,7 @@ export class Merge {
   }
 }
 
-/** True if a cursor has a finding or a problem to deliver, and so needs no window to go on. */
+/** True if a cursor has a finding or a problem to deliver, and so needs no further scan first. */
 export function hasNews({ held, problem }: Cursor): boolean {
   return held.next !== undefined || problem !== undefined;
 }

@@ -1,7 +1,8 @@
 /**
- * Says what a search couldn't have found: records that are deleted, and records that no time range has.
+ * Warns of records that a search couldn't have found: deleted ones, and those without a timestamp, which no time range
+ * includes.
  *
- * Invariant: of a view's base, a warning tells only what the offsets of its ranges do.
+ * Invariant: for a view, a warning reveals no more about the source topic than the reported offset ranges do.
  */
 import { asRefusal } from '../core/error-codes.js';
 import { timestampOf } from '../engine/scan/pages/plain-page.js';
@@ -15,10 +16,10 @@ import type { SearchedTopic } from './searched-topic.js';
 
 export const RECORDS_DELETED = 'records_deleted';
 
-/** Each costs a fetch, and a producer that writes no times seldom keeps to one partition. */
+/** Each probe costs a fetch, and a producer that writes no timestamps seldom writes to only one partition. */
 const PROBED_PARTITIONS_MAX = 4;
 
-/** The result is known by then, so a slow broker must not hold it up for long. */
+/** Reads a partition's last record. The search is over by then, so a slow broker must not delay it for long. */
 const LAST_RECORD: Omit<SearchQuery, 'log'> = {
   filter: expressionEntry('true'),
   order: 'newest',
@@ -31,7 +32,7 @@ export interface TopicCursors {
   readonly cursors: readonly Cursor[];
 }
 
-/** Without `since`, nobody expects all records ever written, so only a topic without a match needs the warning. */
+/** True if deleted records need a warning. Without `since` they are expected, so only a topic with no match warns. */
 export function isLossTold(sinceUs: number | undefined, { loss, totals }: SearchedTopic): boolean {
   return loss !== undefined && (sinceUs !== undefined || totals.matched === 0);
 }
@@ -79,7 +80,10 @@ function timeWarning(topics: readonly SearchedTopic[]): Warning {
   return { pointer: '', reason: 'records_without_time', hint };
 }
 
-/** A search reads such records if they follow one of its range, so only a partition with an empty range hides them all. */
+/**
+ * Returns the topics whose last record in some partition has no timestamp. It probes only partitions with an empty
+ * range: elsewhere the search does read such records, if they follow a record of its time range.
+ */
 async function untimedAmong(topics: readonly TopicCursors[], search: InnerSearch): Promise<SearchedTopic[]> {
   const skipped = topics
     .flatMap(({ topic, cursors }) => (topic.place.view === undefined ? cursors : []))

@@ -1,5 +1,5 @@
 /**
- * Lets a command's search outlast a time in which its whole cluster can't be reached, as while a VPN reconnects.
+ * Lets a command-line search survive while its whole cluster is unreachable, as when a VPN reconnects.
  *
  * Invariants:
  * - It waits only once the search has begun, so a wrong address or login fails at once.
@@ -16,14 +16,14 @@ import type { SearchedLog } from '../server/samples/ranges.js';
 
 type Topic = { readonly log: Log; readonly place: SearchedLog };
 
-/** A broker that is stopped gives up its partitions, and answers for a moment longer. */
+/** How long a topic without any leader is probed: a stopping broker gives up its partitions, but still answers. */
 const STOPPING_MS = 5000;
 
 export class Outage {
   hasBegun = false;
   readonly #timeoutMs: number;
   readonly #onWait: (problem: Problem) => Promise<void>;
-  /** All who fail meanwhile share one wait. */
+  /** The wait in progress. All requests that fail during one outage share it. */
   #waiting: Promise<boolean> | undefined;
   #endedAtMs = -Infinity;
   #hasGivenUp = false;
@@ -38,11 +38,11 @@ export class Outage {
     return this.#timeoutMs > 0 && this.hasBegun && !this.#hasGivenUp;
   }
 
-  /** Call it after a temporary failure. True if the cluster was away and is back, so that another try may succeed. */
+  /** Call it after a temporary failure. Waits out any outage, and returns true if the cluster has just come back. */
   async isOver(topic: Topic, call: LogCall): Promise<boolean> {
     if (!this.mayWait || topic.log.mayElect === undefined) return false;
     this.#waiting ??= this.#wait(topic, call).finally(() => (this.#waiting = undefined));
-    // Requests from before its end still fail, and brokers that have restarted need time to elect leaders.
+    // Allow retries for a while after the outage: older requests still fail, and restarted brokers must elect leaders.
     return (await this.#waiting) && PROCESS_CLOCK.nowMs() < this.#endedAtMs + LEADER_WAIT_MS_MAX;
   }
 
@@ -69,7 +69,7 @@ export class Outage {
   }
 }
 
-/** False for a topic that is gone. */
+/** True if no partition of the topic reports an end offset. False for a deleted topic. */
 async function hasNoLeader({ log, place }: Topic, call: LogCall): Promise<boolean> {
   const ends = (await log.ends?.(call)(place, undefined)) ?? [];
   return ends.length > 0 && ends.every((end) => end === undefined);

@@ -1,5 +1,6 @@
 /**
- * The partitions of a topic and their ranges: measured at the start, and again whenever a live search has caught up.
+ * The partitions of a searched topic, each with a cursor and an offset range. The ranges are *measured* (looked up in
+ * the log) at the start, and again whenever a *live* search (one with `follow`) has caught up.
  *
  * Invariant: a partition that can't be measured gets a problem, and never an empty range, unless the filter rules it out.
  */
@@ -23,14 +24,14 @@ import type { SearchedTopic } from './searched-topic.js';
 interface PartitionsDeps {
   readonly logs: Logs;
   readonly query: SearchQuery;
-  /** Where the filter's matches can be. */
+  /** The partitions and offsets that the filter doesn't rule out. */
   readonly bounds: Bounds | undefined;
   readonly call: LogCall;
-  /** The search waits for no new leader past this time. */
+  /** After this time, the search no longer waits for a leader election. */
   readonly leaderDeadlineAtMs: number;
-  /** Undefined if the log can't tell its ends. */
+  /** Looks up the partitions' end offsets. Undefined if only a scan can find them. */
   readonly findEnds: FindEnds | undefined;
-  /** Gets each cursor that has come to its place without reading. */
+  /** Called for each cursor that was positioned without reading a record: restored or measured. */
   onPlaced(cursor: Cursor): void;
 }
 
@@ -40,7 +41,7 @@ export class Partitions {
   readonly #query: SearchQuery;
   readonly #cursors: Map<number, Cursor>;
   #sorted: readonly Cursor[] = [];
-  /** Set while a live search isn't told the end of some partition. */
+  /** Set while a live search gets no end offset for some partition, as during a leader election. */
   #leaderWait: LeaderWait | undefined;
 
   /** `cursors` are those of a continuation. */
@@ -52,7 +53,7 @@ export class Partitions {
     for (const cursor of cursors) deps.onPlaced(cursor);
   }
 
-  /** Those that are read, ascending. */
+  /** The cursors of the partitions that are being searched, by partition number. */
   get cursors(): readonly Cursor[] {
     const chosen = this.topic.keyPartitions;
     return chosen === undefined
@@ -60,7 +61,7 @@ export class Partitions {
       : this.allCursors.filter(({ partition }) => chosen.includes(partition));
   }
 
-  /** Also those that a search with `key` may read later. */
+  /** Like `cursors`, plus the partitions that a search with `key` skips for now. */
   get allCursors(): readonly Cursor[] {
     if (this.#sorted.length < this.#cursors.size)
       this.#sorted = [...this.#cursors.values()].sort((a, b) => a.partition - b.partition);
@@ -71,22 +72,22 @@ export class Partitions {
   readonly isOutageOver = async (): Promise<boolean> =>
     (await this.#query.outage?.isOver(this.topic, this.#deps.call)) === true;
 
-  /** Finds the ranges that aren't known yet. Throws what concerns more than a partition. */
+  /** Looks up the ranges that aren't known yet. Throws any error that affects more than one partition. */
   async measure(find: FindRanges): Promise<void> {
     const { log, place } = this.topic;
     const { order, sinceUs, untilUs, offsets } = this.#query;
-    // Then a log can be read without being measured, which would take a pass, and would fail at damage.
+    // A search from the start needs no measuring, which can take a pass over the log and fail at corrupt data.
     const isFromStart = order !== 'newest' && sinceUs === undefined && offsets === undefined;
-    // A continuation of 0.3.0 has ranges, but doesn't say what lies after them.
+    // A continuation token of version 0.3.0 has ranges, but doesn't say what lies after them, so measure again.
     const unknown = this.allCursors.filter(({ isHeldBack }) => isHeldBack === undefined);
     if (this.#cursors.size > 0 && unknown.length === 0) return;
     if (log.lacksIndex === true && isFromStart) return this.#add(place.partitions?.[0] ?? 0, 'open');
-    // Files are often meant to be only a part of a log. Only a time range over a whole folder expects more.
+    // Files are often an excerpt, so missing old records are reported only for a folder searched with `since`.
     const wantsLoss = log.isDistant === true || (sinceUs !== undefined && log.lacksIndex !== true);
     const wanted = { sinceUs, untilUs, wantsIdentity: true, wantsVisibleEnd: true, wantsLoss } as const;
     const { call, leaderDeadlineAtMs } = this.#deps;
     const ask = (): Promise<LogRanges> => find(unknown.length > 0 ? this.#logOf(unknown) : place, wanted);
-    // The wait counts from the search's start, so that many topics don't cost one each.
+    // The leader wait counts from the search's start, so that the waits of many topics don't add up.
     const wait = new LeaderWait(this.topic, leaderDeadlineAtMs, call.arrivedAtMs);
     const problemsIn = ({ partitions }: LogRanges): Problem[] =>
       partitions.flatMap((range) => ('problem' in range && !this.#isRuledOut(range) ? [range.problem] : []));
@@ -94,7 +95,8 @@ export class Partitions {
     const { identity, partitions } = found;
     const general = problemsIn(found).find((problem) => problem.code !== 'unavailable' && !isOfPartition(problem));
     if (general !== undefined) throw new Refusal(general);
-    // If a partition still has older records, retention hasn't reached `since`. One that it has emptied was only idle.
+    // If any partition still has records before `since`, retention hasn't reached that time. A partition that retention
+    // has emptied was then merely idle, and has lost no records of the range.
     const keepsOlder =
       sinceUs !== undefined &&
       partitions.some((one) => 'start' in one && one.start > 0 && one.lostBeforeUs === undefined);
@@ -129,12 +131,12 @@ export class Partitions {
     cursor.noteHeldBack(range.isHeldBack === true && visibleEnd < Math.min(last, possible.end));
     const cut = cursor.range!.end;
     if (offsetsEach < Infinity) cursor.lookAhead(end, end);
-    // A live search reads on until it meets the cut.
+    // A live search doesn't start its look-ahead here, but reads on until it meets a record from `until` on.
     else if (this.#query.follow !== true && cut !== 'open')
       cursor.lookAhead(Math.max(cut, start, possible.start), Math.min(visibleEnd, last, possible.end));
   }
 
-  /** A view's reader may not see the record whose time this is. */
+  /** Counts a partition whose oldest records were deleted. A view omits the time, which may be a hidden record's. */
   #noteLoss(beforeUs: number): void {
     const { topic } = this;
     const { partitions = 0, wholeFromUs = 0 } = topic.loss ?? {};
@@ -169,7 +171,7 @@ export class Partitions {
     cursor.noteHeldBack(false);
   }
 
-  /** Moves the ends to where the logs end now, adds new partitions, and takes up those that can be reached again. */
+  /** Extends the ranges to the current end offsets, adds new partitions, and resumes those that are reachable again. */
   async grow(find: FindRanges, isHeldBackDue: boolean): Promise<void> {
     const wereOpen = this.#awaited;
     await this.#moveEnds(find);
@@ -177,7 +179,7 @@ export class Partitions {
     await this.#askHeldBack(find, due);
   }
 
-  /** What the log doesn't tell stays as it was. */
+  /** Asks in which partitions an open transaction hides the newest records. Without an answer, nothing changes. */
   async #askHeldBack(find: FindRanges, cursors: readonly Cursor[]): Promise<void> {
     const { log, place } = this.topic;
     if (cursors.length === 0 || place.isolation === 'uncommitted' || log.neverHoldsBack === true) return;
@@ -205,7 +207,7 @@ export class Partitions {
       if (!isElecting && !(await this.isOutageOver()))
         await this.lookUpRanges(find, (cursor) => cursor.isOpen && !this.#isRuledOut(cursor));
     } else this.#leaderWait = undefined;
-    // A log that was cut is read again only once it has outgrown its old end, which may take long.
+    // Check for truncation now. A scan would notice only once the log has outgrown its old end, which may take long.
     for (const cursor of this.#awaited)
       if ((ends[cursor.partition] ?? cursor.read) < cursor.read) await this.#failIfCut(cursor);
     ends.forEach((end, id) => {
@@ -234,7 +236,7 @@ export class Partitions {
     cursor.identify(kafkaIdentityAt(state, read - 1) ?? identity);
   }
 
-  /** Undefined if the log doesn't tell. */
+  /** Returns the state of the partition's log, or undefined if it isn't available. */
   async #stateOf(
     { partition }: Cursor,
     stored: readonly ReaderPlace[],
@@ -247,15 +249,15 @@ export class Partitions {
   }
 
   /**
-   * Asks the broker about all partitions at once, and gives a problem to those that `areNeeded` and can't be reached. So
-   * a dead broker costs one wait, and not one for each partition.
+   * Asks the broker about all partitions that `areNeeded` at once, and fails those that can't be reached. So a dead
+   * broker costs one timeout, and not one for each partition.
    */
   async lookUpRanges(find: FindRanges, areNeeded: (cursor: Cursor) => boolean): Promise<void> {
     const needed = this.cursors.filter((cursor) => cursor.problem === undefined && areNeeded(cursor));
     if (needed.length === 0) return;
     const found = await find(this.#logOf(needed), {}).catch(asRefusal);
     const answers = found instanceof Refusal ? [found] : found.partitions;
-    // The cluster may have gone since the caller has looked.
+    // The whole cluster may have become unreachable since the caller checked.
     if (answers.some((one) => 'problem' in one && isTemporary(one.problem)) && (await this.isOutageOver())) return;
     if (this.#deps.call.signal.aborted) return;
     needed.forEach((cursor, at) => {
@@ -269,8 +271,8 @@ export class Partitions {
   }
 
   /**
-   * Asks the broker's time index below which offsets all records come after a match of this rank. That only saves work,
-   * so the search doesn't wait long for it.
+   * For a newest-first search with a waiting match at the time `-rank`: asks the broker below which offset each
+   * partition has only older records. This is only an optimization, so the lookup has a short timeout.
    */
   async lookUp(find: FindRanges, rank: number): Promise<void> {
     const { cursors } = this;

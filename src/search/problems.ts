@@ -1,4 +1,4 @@
-/** Tells whom a failure concerns, and whether trying again can help. */
+/** Classifies a search's errors: whether they affect one partition or all, and whether a retry can help. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal } from '../core/error-codes.js';
@@ -6,10 +6,10 @@ import { changeOf, type LogState, type ReaderPlace } from '../core/same-log.js';
 import { refuseClientGone } from '../server/run/acquire.js';
 import { RETRY_MS } from './limits.js';
 
-/** Marks the problems that come from fetching a chunk. */
+/** The `field` of an error that came from fetching records from a broker. */
 export const BROKER_FIELD = '/broker';
 
-/** False for what every other partition would meet too, such as a registry that is down, or a lost grant. */
+/** True if the error affects only one partition. False if all would hit it: a registry outage, a revoked grant. */
 export function isOfPartition({ code, field }: Problem): boolean {
   if (code === 'unavailable') return field !== undefined;
   return ['source_corrupt', 'source_changed', 'not_found', 'too_large', 'unsupported', 'backend'].includes(code);
@@ -19,13 +19,13 @@ export function isTemporary({ code, retryable }: Problem): boolean {
   return code === 'unavailable' && retryable !== false;
 }
 
-/** True for what retention and compaction cause in files for a moment. A broker's own faults were retried already. */
+/** True for the transient errors that retention and compaction cause in files. Broker errors were already retried. */
 export function mayPass(problem: Problem): boolean {
   const isOfFiles = isOfPartition(problem) && problem.field !== BROKER_FIELD;
   return isOfFiles && ['source_changed', 'not_found', 'unavailable'].includes(problem.code);
 }
 
-/** Returns a search's problem if `place` doesn't fit the log. */
+/** Returns `source_changed` if the log was truncated or replaced since the position `place` was recorded. */
 export function changeProblem(log: LogState, place: ReaderPlace): Problem | undefined {
   const change = changeOf(log, place);
   return change === undefined

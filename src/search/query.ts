@@ -22,11 +22,11 @@ export type SearchQuery = TimeRange &
     readonly filter: Omit<QueryFilter, 'id' | 'start'>;
   } & Optional<SearchOptions>;
 
-/** Several topics of one stream. Without its hooks, all may be read, and only the broker knows of views. */
+/** Selects several topics of one stream. Without the hooks, all topics are allowed, and only the broker knows views. */
 export interface TopicChoice {
   /** Names, and patterns with `*` for any text. A text that is exactly a topic's name is no pattern. */
   readonly names: readonly string[];
-  /** Throws `forbidden` unless the caller may read the topic. Returns what tells whether it still may. */
+  /** Throws `forbidden` unless the caller may read the topic. Returns a function that checks the permission again. */
   access?(topic: string): () => boolean;
   /** Asked of each topic that fits a pattern. */
   isView?(topic: string): Promise<boolean>;
@@ -34,23 +34,25 @@ export interface TopicChoice {
   openView?(topic: string): Promise<{ readonly log: RemoteView; mayRead(): boolean } | undefined>;
 }
 
-/** Only a search with `topics` says which topic something is of. */
+/** Names the topic of a record, problem or report. Set only in a search with `topics`. */
 export interface OfTopic {
   readonly topic?: string;
 }
 
 interface SearchOptions {
-  /** In place of the topic in `log`, which is then ignored. `log.partitions` counts as far as a topic has them. */
+  /**
+   * Replaces the topic in `log`, which is then ignored. `log.partitions` applies where a topic has those partitions.
+   */
   topics: TopicChoice;
   /** Default `oldest`. */
   order: 'oldest' | 'newest';
   /** Narrows the range of every partition. */
   offsets: Optional<{ start: number; end: number }>;
-  /** Narrows it further, to its first so many offsets in the search's order. */
+  /** Narrows each partition's range further, to this many offsets from where the search starts reading. */
   offsetsEach: number;
-  /** Judges only the records whose key is this text, and reads first where such a key usually is. */
+  /** Filters only the records with this key, and first reads the partitions that common clients hash it to. */
   key: string;
-  /** True for a search on behalf of another. It takes no sample, and looks for no reason of a miss. */
+  /** True for a search that another search runs. It samples no keys, and doesn't explain missing matches. */
   isInner: boolean;
   /** Goes on with new records after the range. */
   follow: boolean;
@@ -60,19 +62,20 @@ interface SearchOptions {
   limit: number;
   /** Default: none. Times count from the request's arrival. After `leaderWaitMs` it waits for no new leader. */
   budgets: Optional<{ examined: number; bytes: number; deadlineMs: number; leaderWaitMs: number }>;
-  /** With it, the search waits for a cluster that it has lost, whatever its budgets. */
+  /** If set, the search waits for an unreachable cluster to come back, whatever its budgets. */
   outage: Outage;
-  /** It carries the times, so they can be left out with it. */
+  /** The token of an earlier search. It contains `sinceUs` and `untilUs`, so those can be left out. */
   continuation: string;
   /** Selects the records that the filter rejects. */
   isInverted: boolean;
   /** Matches are only counted, and broken records come without `record`. */
   countsOnly: boolean;
   /**
-   * Workers count the matches by their rows, and `take` gets each run once, in its turn. Any match may still come as a
-   * record instead. All do with a `limit`, which could end inside a run, and in a view, whose faults come apart.
-   * Don't give it with `countsOnly`, which would lose the rows of those records. With `isUnordered`, a run waits for
-   * no other partition, so the counts keep up with what was examined.
+   * Workers count the matches grouped by `rows`. `take` gets each run (the counts for an offset range) once, in
+   * delivery order. Any match may still arrive as a record instead. All matches do so with a `limit`, which could end
+   * inside a run, and in a view, whose broken records are reported separately. Don't combine it with `countsOnly`,
+   * which would lose the rows of those records. With `isUnordered`, a run waits for no other partition, so the counts
+   * keep up with what was examined.
    */
   countBy: { readonly rows: RowSpec; readonly isUnordered?: boolean; take(run: CountedRun): void };
   wantsHistogram: boolean;
@@ -80,14 +83,14 @@ interface SearchOptions {
   latest: boolean;
   /** What `latest` may read for the keys, in all partitions. A search that needs more fails. Default: no bound. */
   keyBudgets: { readonly examined: number; readonly bytes: number };
-  /** No record is judged. Instead this gets the keys of each window once, and where they are from. */
+  /** If set, no record is filtered. Instead this gets the keys of each scanned range once, with their partition. */
   takeKeys: (slices: readonly SliceKeys[], place: KeysPlace) => void;
 }
 
 export interface KeysPlace {
   readonly topic: { readonly name: string };
   readonly partition: number;
-  /** The log's, at the end of the window. */
+  /** The log's identity (`core/log-identity.ts`) at the end of the scanned range. */
   readonly identity: string | undefined;
 }
 
@@ -97,7 +100,7 @@ export interface PartitionReport extends OfTopic {
   readonly partition: number;
   /** Absent if it couldn't be measured. A range without `end` is read to wherever the log ends. */
   readonly range?: { readonly start: number; readonly end?: number };
-  /** The part of it whose matches were all delivered, by this search and those that it continues. */
+  /** The part of `range` whose matches were all delivered, by this search and those that it continues. */
   readonly read?: { readonly start: number; readonly end: number };
   /** The offsets in `read` that were deleted before the search got to them. */
   readonly deleted?: number;
@@ -139,13 +142,13 @@ export interface SearchStatus {
   readonly totals: SearchTotals;
   /** From 0 to 1, by offsets. Undefined while an end is unknown. */
   readonly shareRead: number | undefined;
-  /** The same with what was read beyond matches that wait. It grows evenly, so it tells the pace. */
+  /** Like `shareRead`, but includes what was read past undelivered matches. It grows evenly, so it shows the speed. */
   readonly shareExamined: number | undefined;
   /** About the time that all partitions have been searched up to. Undefined while one hasn't been read. */
   readonly reachedUs: number | undefined;
   /** Of the records in `totals.examined`. */
   readonly histogram: TimeCounts | undefined;
-  /** The partitions in which an open transaction hides the newest records. With `topics`, those have them instead. */
+  /** The partitions in which an open transaction hides the newest records. With `topics`, each topic lists its own. */
   readonly heldBack: readonly number[];
   /** Set if the ranges and totals leave out the partitions and offsets that the filter rules out. */
   readonly isNarrowed?: true;
@@ -206,7 +209,7 @@ export type SearchEvent =
     } & SearchStatus)
   | SearchEnd;
 
-/** Runs another search for the same caller, and ends with this one. */
+/** Runs another search for the same caller. It is cancelled when the outer search ends. */
 export type InnerSearch = (query: SearchQuery) => AsyncGenerator<SearchEvent, void, void>;
 
 /** Says what a search needs of its matches. Counting up to a limit needs their offsets, to know where to go on. */

@@ -1,11 +1,11 @@
 /**
- * Shares memory among the searches of a process. The limits of one search alone would multiply by the open ones.
+ * Divides memory among the searches of a process. Per-search limits alone would multiply by the number of searches.
  *
- * A search's room is the size of each of its parts: its held matches (which may reach twice that), its kept chunks, and
- * each of its windows. With less room it reads in smaller steps, and reads more again. When room is short, a search
- * whose reader has stalled gives up all that it can read again.
+ * A search's *room* is the byte limit for each of its buffers: the undelivered matches (which may reach twice the
+ * room), the fetched data that it keeps, and each running scan. With less room a search reads in smaller steps, and
+ * re-reads more. When memory is short, a search whose client has stopped reading drops all that it can read again.
  *
- * Invariant: all searches together claim at most SEARCHES_BYTES_MAX, plus the least room for each.
+ * Invariant: all searches together claim at most SEARCHES_BYTES_MAX, plus the minimum room for each.
  */
 import { type Clock, PROCESS_CLOCK } from '../core/clock.js';
 import { ROOM_BYTES_AMPLE, ROOM_BYTES_MAX, ROOM_BYTES_MIN, ROOMS_PER_SEARCH } from './limits.js';
@@ -17,7 +17,7 @@ export type GiveUp = () => number | undefined;
 export class Rooms {
   claimedBytes = 0;
   readonly clock: Clock;
-  /** The searches that wait for their readers, the longest first. */
+  /** The searches that wait for their client to take an event, the longest wait first. */
   readonly waiting = new Map<Room, { readonly sinceMs: number; readonly giveUp: GiveUp }>();
 
   constructor(clock: Clock = PROCESS_CLOCK) {
@@ -36,7 +36,7 @@ export class Rooms {
   }
 }
 
-/** Memory belongs to the process, so its searches share this. */
+/** The one pool that all searches of the process share. */
 export const PROCESS_ROOMS = new Rooms();
 
 export class Room {
@@ -48,14 +48,14 @@ export class Room {
     this.#all = all;
   }
 
-  /** Sets `bytes` to what is free now. `usedBytes` stay claimed even if the room shrinks. */
+  /** Resizes the room (`bytes`) by the memory that is free now. `usedBytes` stay claimed even if the room shrinks. */
   claim(usedBytes: number): void {
     if (this.#share < ROOM_BYTES_AMPLE) this.#all.takeFromStalled();
     this.bytes = Math.max(ROOM_BYTES_MIN, Math.min(this.#share, ROOM_BYTES_MAX));
     this.keep(Math.max(usedBytes, this.bytes * ROOMS_PER_SEARCH));
   }
 
-  /** Claims only these bytes: for a search that waits, or has ended. */
+  /** Sets the search's claim on the pool to exactly `usedBytes`, as for a search that is idle or has ended. */
   keep(usedBytes: number): void {
     this.#all.claimedBytes += usedBytes - this.#claimedBytes;
     this.#claimedBytes = usedBytes;
@@ -72,7 +72,7 @@ export class Room {
     }
   }
 
-  /** Two thirds of what the others leave, so that the next search finds some too. */
+  /** The room that this search can get. It takes two thirds of the free memory, leaving some for the next search. */
   get #share(): number {
     const free = SEARCHES_BYTES_MAX - this.#all.claimedBytes + this.#claimedBytes;
     return Math.floor((free * 2) / 3 / ROOMS_PER_SEARCH);

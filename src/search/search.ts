@@ -1,13 +1,14 @@
 /**
- * Searches all partitions of one or several topics with ordinary scans (docs/contract/search.md).
+ * Searches all partitions of one or several topics with ordinary scans (docs/contract/search.md). Each partition has a
+ * *cursor*, and is scanned one *window* (offset range) at a time. *Findings* are matches and problems.
  *
  * Invariants:
- * - While its reader doesn't read, a search starts no scan and holds no slot. It may lose its room (`room.ts`).
- * - Cursors change only between two events, so a continuation covers exactly the events before it. Dropping what
- *   they hold doesn't move them.
+ * - While its client doesn't read, a search starts no scan and holds no scan slot. It may lose its memory (`room.ts`).
+ * - Cursors change only between two events, so a continuation token covers exactly the events before it. Dropping a
+ *   cursor's buffered findings doesn't change the position that the token saves.
  * - Whatever the budgets and the deadline, a search *moves* before it stops: it reads a window or delivers a finding.
- *   So even requests with `deadline_ms: 1` reach the end, one continuation after another. A partition that fails is no
- *   move, or every continuation might stop at that partition and never get to the others.
+ *   So even requests with `deadline_ms: 1` reach the end, one continuation after another. A failed partition doesn't
+ *   count as a move, or every continuation might stop at that partition and never get to the others.
  */
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal, refuse } from '../core/error-codes.js';
@@ -126,9 +127,7 @@ interface SearchParts {
   continuation(): string;
 }
 
-/**
- * `unread` means that a shared task has left the window out, as when it met a new schema. It is then read by itself.
- */
+/** `unread`: a task over prefetched data skipped the window, as at a new schema. It then gets a scan of its own. */
 type Outcome = WindowRead | 'unread' | { readonly thrown: unknown };
 
 class Search {
@@ -137,7 +136,7 @@ class Search {
   readonly #planner: Planner;
   readonly #tasks = new Set<Promise<void>>();
   readonly #finished: [Window, Outcome][] = [];
-  /** Those whose latest window has failed, and is read again. */
+  /** The cursors whose last window failed and is being retried. */
   readonly #retried = new Set<Cursor>();
   #warnings: readonly Warning[] = [];
   #hasMoved = false;
@@ -158,7 +157,7 @@ class Search {
     try {
       do {
         if (latest !== undefined) yield* this.#findLatest(latest);
-        // A reader may stop at the first match, so it must know by then.
+        // Send the warnings first, because a client may stop reading at the first match.
         if (this.#status.warnings) yield { kind: 'progress', ...this.#status, waiting: 0, continuation };
         ending = { stop: yield* this.#untilStop() };
       } while (ending.stop === 'end_of_range' && topics.widenWhereKeyIsMissed());
@@ -218,7 +217,7 @@ class Search {
       while (this.#finished.length > 0 && !stop.signal.aborted) {
         const [window, outcome] = this.#finished.shift()!;
         this.#planner.done(window);
-        // The failure of another partition may have shown that this one can't be reached either.
+        // The cursor may have failed meanwhile, if another partition's error showed that it is unreachable too.
         if (window.cursor.state !== 'failed') {
           if (outcome === 'unread') this.#planner.readAlone(window);
           else if ('thrown' in outcome) await this.#fail(window, outcome.thrown);
@@ -305,7 +304,7 @@ class Search {
     return this.#merge.heldBytes + this.#parts.chunks.keptBytes + this.#planner.runningBytes;
   }
 
-  /** Another search calls this when memory is short and our reader has stalled (`room.ts`). */
+  /** Another search calls this to free our buffers when memory is short and our client has stalled (`room.ts`). */
   readonly #giveUp: GiveUp = () => {
     const { chunks } = this.#parts;
     if (this.#tasks.size > 0) return undefined;
@@ -360,7 +359,7 @@ class Search {
     );
   }
 
-  /** Throws unless only the window's partition is at fault. */
+  /** Handles a failed window. Rethrows the error unless it affects only the window's partition. */
   async #fail(window: Window, thrown: unknown): Promise<void> {
     const { topics } = this.#parts;
     const { cursor } = window;
@@ -368,7 +367,7 @@ class Search {
     const { problem } = thrown;
     if (await this.#triesAgain(cursor, problem)) return;
     if (problem.code !== 'source_corrupt') cursor.fail(problem);
-    // Backwards, the records above the damage may still be readable.
+    // Newest-first, the records above the corrupt data may still be readable.
     else if (this.#planner.halve(window)) return;
     else cursor.failAtDamage(window, problem);
     if (problem.field === BROKER_FIELD) await topics.lookUpRanges(cursor, problem);

@@ -7,17 +7,20 @@ import type { OfTopic, SearchTotals } from './query.js';
 import type { SearchedLog } from '../server/samples/ranges.js';
 import { noTotals } from './totals.js';
 
-/** The partitions whose range begins where deleted records end. */
+/** Counts the partitions in which records that the search wanted were deleted, as by retention. */
 export interface Loss {
   readonly partitions: number;
-  /** The latest time at which one of them begins, or 0 if that is unknown. */
+  /** The time from which all these partitions still have their records, or 0 if that is unknown. */
   readonly wholeFromUs: number;
 }
 
 /** What a search with `key` reads of the topic (`by-key/key-choice.ts`). It is kept in the continuation. */
 export type KeyChoice =
   | { readonly partitions: readonly number[]; readonly of: number; readonly hasMatch?: true }
-  /** Why all partitions are read. With an encoding, the topic's keys have that one, and the given key hasn't. */
+  /**
+   * Why all partitions are read. `unusual`: sampled keys aren't where common clients put them. `missed`: the key's
+   * usual partitions had no match. Any other value is the encoding of the topic's keys, which the given key lacks.
+   */
   | { readonly why: 'unusual' | 'missed' | 'plain text' | KeyEncoding };
 
 export class SearchedTopic {
@@ -25,14 +28,14 @@ export class SearchedTopic {
   readonly place: SearchedLog;
   /** A view has a log of its own. */
   readonly log: Log;
-  /** Goes into its records, problems and reports. */
+  /** Spread into the topic's records, problems and reports. It has the name only in a search of several topics. */
   readonly label: OfTopic;
   /** False once the caller has lost a grant that only this topic needs. */
   readonly mayRead: () => boolean;
   readonly totals: SearchTotals = noTotals();
   /** True if a live search has added it. It is then read from its start. */
   isNew = false;
-  /** Why not even its partitions are known. */
+  /** Set if the topic's partitions couldn't be looked up. */
   problem: Problem | undefined;
   /** With `latest`: set once the keys of its partitions have been compared. */
   keySpread: KeySpread | undefined;
@@ -54,7 +57,7 @@ export class SearchedTopic {
     return this.keyChoice && 'partitions' in this.keyChoice ? this.keyChoice.partitions : undefined;
   }
 
-  /** True if those have had a match, also in an earlier reply. */
+  /** True if the topic has had a match. With `keyPartitions`, that includes earlier replies of a continued search. */
   get hasMatch(): boolean {
     return this.totals.matched > 0 || (this.keyChoice !== undefined && 'hasMatch' in this.keyChoice);
   }

@@ -22,7 +22,7 @@ export class TopicFinder {
   readonly #place: SearchedLog;
   readonly #choice: TopicChoice;
   readonly #call: LogCall;
-  /** By their texts, split at the wildcards. */
+  /** Each pattern's text, mapped to its parts between the wildcards. */
   #patterns = new Map<string, readonly string[]>();
 
   constructor(logs: Logs, place: SearchedLog, choice: TopicChoice, call: LogCall) {
@@ -56,7 +56,7 @@ export class TopicFinder {
     return [...named, ...(await this.fitting(listed))];
   }
 
-  /** Returns the topics of a continuation. Another caller may have begun it, so a refusal names none. */
+  /** Returns the topics of a continuation token. The token may be another caller's, so `forbidden` names no topic. */
   async again(names: readonly string[]): Promise<SearchedTopic[]> {
     this.#readPatterns(names);
     const topics: SearchedTopic[] = [];
@@ -82,7 +82,7 @@ export class TopicFinder {
     return topics.map(({ topic }) => topic).filter((name) => isAllowed(() => this.#choice.access?.(name)));
   }
 
-  /** Returns those of the `listed` topics that only a pattern chooses. */
+  /** Returns the `listed` topics that match a pattern, except views and topics that are also given by name. */
   async fitting(listed: readonly string[]): Promise<SearchedTopic[]> {
     const patterns = [...this.#patterns.values()];
     const names: string[] = [];
@@ -120,7 +120,7 @@ export class TopicFinder {
     return new SearchedTopic(place, this.#logs.of(place), { mayRead });
   }
 
-  /** It suggests no view, because that may need more grants than those of its name. */
+  /** The error never suggests a view, because reading a view may need more grants than those for its name. */
   async #refuseMissing(name: string, listed: readonly string[]): Promise<never> {
     const others: string[] = [];
     for (const other of listed) if ((await this.#choice.isView?.(other)) !== true) others.push(other);

@@ -1,8 +1,8 @@
 /**
- * The topics of a search, each with its partitions. It asks the log about some topics at a time, which then share their
- * requests, and a broker that is down delays all of them only once.
+ * The topics of a search, each with its partitions. Offsets are looked up for several topics at once, so the topics
+ * share requests, and a broker that is down delays them only once. A *live* search is one with `follow`.
  *
- * Invariant: one of several topics that can't be measured gets a problem, and the others are read.
+ * Invariant: if the offsets of one of several topics can't be looked up, it gets a problem, and the others are read.
  */
 import { PROCESS_CLOCK, WALL_CLOCK } from '../core/clock.js';
 import { asRefusal, type Problem, Refusal, refuse } from '../core/error-codes.js';
@@ -25,7 +25,7 @@ import { addTotals, noTotals } from './totals.js';
 import type { WindowScans } from './windows/window-scans.js';
 
 interface SearchCall extends LogCall {
-  /** The search waits for no new leader past this time. */
+  /** After this time, the search no longer waits for a leader election. */
   readonly leaderDeadlineAtMs: number;
 }
 
@@ -47,7 +47,7 @@ export class TopicSet {
   readonly #finder: TopicFinder | undefined;
   /** The topics that fit a pattern, and that the broker has shown to be views. */
   readonly #leftOut = new Set<string>();
-  /** The ranks that the time index was asked about. */
+  /** The ranks (negated timestamps) for which {@link lookUp} has already asked the broker. */
   readonly #lookedUp = new Set<number>();
   /** The cursors that {@link mark} has yet to look at. */
   readonly #unmarked: Cursor[] = [];
@@ -82,7 +82,7 @@ export class TopicSet {
     return this.isKnown && !isNarrowed && this.cursors.every(({ isWhole }) => isWhole);
   }
 
-  /** The pause between two calls of {@link grow}, so that an idle live search takes little. */
+  /** The pause between two calls of {@link grow}, so that an idle live search uses little CPU. */
   get pollMs(): number {
     const { all, cursors } = this;
     const isScanned = this.#findEnds === undefined;
@@ -92,7 +92,7 @@ export class TopicSet {
     );
   }
 
-  /** Finds the topics and their ranges, as far as a continuation hasn't `saved` them. It can be tried again. */
+  /** Finds the topics and their offset ranges, or restores those that a continuation `saved`. It is safe to retry. */
   async open(saved: readonly SavedTopic[] | undefined): Promise<void> {
     const [finder, query] = [this.#finder, this.#query];
     const found = await (saved === undefined ? finder?.first() : finder?.again(saved.map(({ name }) => name)));
@@ -121,7 +121,9 @@ export class TopicSet {
     this.#keep(this.all);
   }
 
-  /** Adds all partitions of the topics whose chosen ones had no match. Returns true if there are such topics. */
+  /**
+   * With `key`: where the key's usual partitions had no match, adds the topic's others. True if there was such a topic.
+   */
   widenWhereKeyIsMissed(): boolean {
     const missed = this.all.filter(({ topic }) => topic.keyPartitions !== undefined && !topic.hasMatch);
     for (const { topic } of missed) topic.keyChoice = { why: 'missed' };
@@ -136,8 +138,8 @@ export class TopicSet {
   }
 
   /**
-   * Finds the leader epochs of some partitions in which a live search only waits. It has read nothing there, so it
-   * wouldn't notice a cut otherwise.
+   * Looks up the leader epochs of up to MARKS_AT_ONCE idle partitions of a live search. The search has read nothing
+   * there, so it couldn't otherwise detect a truncation.
    */
   async mark(): Promise<void> {
     if (this.#query.follow !== true) return;
@@ -149,7 +151,7 @@ export class TopicSet {
     await Promise.all(some.map((cursor) => this.all.find(({ topic }) => topic === cursor.topic)!.mark(cursor)));
   }
 
-  /** Moves the ends to where the logs end now, and takes up what is new or can be reached again. */
+  /** Extends the ranges to the current end offsets, and adds partitions and topics that are new or reachable again. */
   async grow(): Promise<void> {
     const nowMs = PROCESS_CLOCK.nowMs();
     const isHeldBackDue = nowMs >= this.#heldBackDueAtMs;
@@ -165,18 +167,20 @@ export class TopicSet {
     });
   }
 
-  /** Finds the other partitions that a broker's `problem` with this one concerns too. */
+  /** After a broker error on one partition, finds and fails the other partitions that are affected too. */
   async lookUpRanges({ topic }: Cursor, problem: Problem): Promise<void> {
     if (!this.#measuresItself) return;
-    // What isn't retried costs the other topics no wait, and is mostly a topic's own, as a missing right is.
+    // Check only this topic after a non-retryable error. It delays no other, and is mostly per topic, like a missing
+    // ACL.
     const isOfBroker = problem.code === 'unavailable' && problem.retryable !== false;
     const concerned = this.all.filter((one) => isOfBroker || one.topic === topic);
     return this.#each(concerned, (one, find) => one.lookUpRanges(find, ({ needsWindow }) => needsWindow));
   }
 
   /**
-   * Asks the broker where its records become older than a match that waits with this rank. That saves reading a long
-   * stretch of each partition. Returns true if the cursors' ranks may have changed.
+   * For a newest-first search: asks the broker where each partition's records become older than the waiting match with
+   * this rank (its negated timestamp). That saves reading thousands of records of each partition. Returns true if the
+   * cursors' merge order may have changed.
    */
   async lookUp(rank: number): Promise<boolean> {
     if (!this.#measuresItself || this.#lookedUp.size === TIME_LOOKUPS_MAX) return false;
@@ -186,7 +190,9 @@ export class TopicSet {
     return true;
   }
 
-  /** If false, the log is measured with scans, which take slots and cost as much as reading it. */
+  /**
+   * True if the log can look up its offset ranges. Otherwise that takes scans, which use slots and cost a full read.
+   */
   get #measuresItself(): boolean {
     return this.#log.measure !== undefined;
   }
@@ -213,14 +219,14 @@ export class TopicSet {
     return finder.fitting([...listed].filter((name) => !known.has(name)));
   }
 
-  /** The successor of a deleted topic isn't read, because a name and an offset would then stand for two records. */
+  /** Reports a deleted topic that was recreated. It isn't read, or one topic and offset would name two records. */
   #tellIfBack({ topic, cursors }: Partitions): void {
     if (cursors.length === 0 || !cursors.every(({ problem }) => problem?.code === 'not_found')) return;
     for (const cursor of cursors) cursor.fail(RECREATED);
     this.untold.push({ kind: 'problem', ...topic.label, problem: RECREATED });
   }
 
-  /** Measures topics, and adds those that it doesn't have yet. */
+  /** Looks up the offset ranges of `topics`, and adds those that aren't in the set yet. */
   async #add(topics: readonly Partitions[]): Promise<void> {
     const all = [...new Set([...this.all, ...topics])];
     if (all.length > TOPICS_MAX) refuseMoreThan(TOPICS_MAX, 'topics');

@@ -15,7 +15,7 @@ import type { SearchRequest } from '../api/browse/search.js';
 
 type CountedRow = ReturnType<Counts['rows']>[number];
 
-/** The most text of `counts` in a frame. Each entry repeats its paths, so the bound on values doesn't bound this. */
+/** The most characters of `counts` in a frame. Each entry repeats its paths, so limiting the values isn't enough. */
 const COUNTS_CHARACTERS_MAX = 4 * 1024 * 1024;
 
 const COUNTING = ['count_by', 'every_ms', 'count_each'] as const;

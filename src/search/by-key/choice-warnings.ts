@@ -1,4 +1,4 @@
-/** Tells what a search with `key` has chosen to read, and why it has found nothing. */
+/** The warnings of a search with `key`: which partitions it read, and why it may have found nothing. */
 import { textLiteral } from '../../engine/scan/plan/expression-entry.js';
 import type { Warning } from '../../api/warnings.js';
 import { namesOf } from '../latest/key-warnings.js';
@@ -49,7 +49,7 @@ export function keyMissWarnings(
     const hint = `The key was deleted from ${namesOf(deleted)}: its latest record is a tombstone${place}.`;
     return [{ pointer: '', reason: 'key_deleted', hint }];
   }
-  // Only a topic with a choice remembers the matches of earlier replies.
+  // Only a topic with a `keyChoice` records in the continuation token whether an earlier reply had a match.
   const mayHaveKey = ({ hasMatch, keyChoice, totals }: SearchedTopic): boolean =>
     hasMatch || (continuation !== undefined && keyChoice === undefined) || (latest === true && totals.examined > 0);
   if (topics.some(mayHaveKey)) return [];

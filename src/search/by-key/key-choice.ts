@@ -1,6 +1,7 @@
 /**
- * Chooses the partitions that a search with `key` reads first (docs/contract/search.md §9), by the keys at both ends of
- * each partition's range. If one of those isn't where a usual client puts it, the search reads all partitions.
+ * Chooses the partitions that a search with `key` reads first (docs/contract/search.md §9): those that common Kafka
+ * clients hash the key to. It samples the keys at both ends of each partition's range. If a sampled key isn't where one
+ * of those clients would put it, the search reads all partitions.
  *
  * Invariant: the choice only saves time. A topic without a match in the chosen partitions is searched in all others.
  */
@@ -10,13 +11,13 @@ import type { TopicCursors } from '../miss-warnings.js';
 import type { InnerSearch, SearchQuery } from '../query.js';
 import { usualPartitions } from './partitioners.js';
 
-/** A key in a wrong partition fits by chance three times in as many as there are partitions. So a few tell. */
+/** With N partitions, a misplaced key fits one of the three hashes with a chance of 3 in N, so a few keys suffice. */
 const SAMPLED_OFFSETS = 16;
 
-/** A broker sends whole batches, which may have 1 MiB each. What has come by then is enough. */
+/** The time limit for sampling. A broker sends whole batches of up to 1 MiB, and a partial sample is enough. */
 const SAMPLE_MS_MAX = 2000;
 
-/** A topic with no more offsets for each partition is read whole. That takes no longer, and leaves no doubt. */
+/** A topic with at most this many offsets per partition is read whole. That is just as fast, and misses nothing. */
 const FEW_OFFSETS = 64;
 
 interface KeySample {
@@ -24,7 +25,7 @@ interface KeySample {
   isUsual: boolean;
 }
 
-/** Gives each topic its `keyChoice`, unless it is read whole without a reason to tell. */
+/** Sets each topic's `keyChoice`. It stays unset if the whole topic is read and there is no reason to report. */
 export async function chooseByKey(
   query: SearchQuery,
   all: readonly TopicCursors[],
@@ -38,7 +39,8 @@ export async function chooseByKey(
     new Map(all.map(({ topic, cursors }) => [topic.name, cursors.length])),
     search,
   );
-  // Among several, a topic's other partitions would be read too late for the order of time. Most have no match anyway.
+  // Skip partitions only in a search of one topic. With several, the skipped partitions would be read too late to keep
+  // the results in time order, and most topics have no match anyway.
   const isOnlyTopic = all.length === 1;
   for (const { topic, cursors } of all) {
     const sample = samples.get(topic.name);
@@ -49,13 +51,13 @@ export async function chooseByKey(
     const isWholeTopic = query.log.partitions === undefined && cursors.at(-1)!.partition === cursors.length - 1;
     const savesTime = partitions.length < cursors.length && offsets > FEW_OFFSETS * cursors.length;
     if (!sample.encodings.has(keyEncodingOf(key))) topic.keyChoice = { why: encoding ?? 'plain text' };
-    // A view that hides or hashes keys has other ones than its producers wrote.
+    // A view that hides or hashes keys doesn't show the keys by which the producers chose the partitions.
     else if (isOnlyTopic && isWholeTopic && savesTime && topic.place.view?.hidesFields !== true)
       topic.keyChoice = sample.isUsual ? { partitions, of: cursors.length } : { why: 'unusual' };
   }
 }
 
-/** `counts` has each topic's partitions. A topic in which no key was seen has no sample. */
+/** `counts` has each topic's number of partitions. A topic in which no key was seen has no sample. */
 async function sampleKeys(
   query: SearchQuery,
   counts: ReadonlyMap<string, number>,
@@ -84,7 +86,7 @@ async function sampleKeys(
     const events = search({ ...range, ...hooks, filter, schemas, order, budgets, countsOnly: true });
     while ((await events.next()).done !== true);
   };
-  // The search itself meets and reports what goes wrong here.
+  // Errors are ignored here, because the main search hits and reports them too.
   await Promise.all([read('oldest').catch(asRefusal), partitions > 1 && read('newest').catch(asRefusal)]);
   return samples;
 }

@@ -1,6 +1,6 @@
 /**
- * Finds the one record that a search with `key` and `latest` judges: of the key's last records in each partition, the
- * one with the highest time. It reads backwards and keeps no other key, so a partition may have any number of them.
+ * Finds the only record that a search with `key` and `latest` filters: of the key's last records in each partition, the
+ * one with the highest timestamp. It reads backwards and stores no other keys, so their number doesn't matter.
  */
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import { refuseClientGone } from '../../server/run/acquire.js';
@@ -14,7 +14,7 @@ import type { SearchedTopic } from '../searched-topic.js';
 /** Now and then it yields how many records were read so far. */
 type Steps<Result> = AsyncGenerator<number, Result, void>;
 
-/** Leaves the cursors only that record, or none if it is a tombstone. */
+/** Shrinks the cursors' ranges to the key's latest record, or to nothing if that record is a tombstone. */
 export async function* keepLatestOfKey(
   query: SearchQuery,
   { topic, cursors }: TopicCursors,
@@ -46,8 +46,8 @@ class KeyLookup {
   }
 
   /**
-   * A merge by time may pass over a newer record that many older ones follow, as after a backfill. The start of a time
-   * range is exact, so the other partitions are searched again from the found record's time on.
+   * A newest-first search may miss a newer record that is followed by many older ones, as after a backfill. A search
+   * with `since` is exact, so the other partitions are searched again from the found record's timestamp on.
    */
   async *newestIn(partitions: readonly number[]): Steps<FoundRecord | undefined> {
     let newest = yield* this.#firstBackwards(partitions);

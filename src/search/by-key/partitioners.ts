@@ -1,7 +1,10 @@
 /** Says in which partitions the usual clients put a key. */
 import { crc32 } from 'node:zlib';
 
-/** The hashes of Java and kafkajs, of librdkafka, and of sarama. A repair from kcat lands elsewhere than Java's records. */
+/**
+ * Returns the key's partition under each default partitioner: murmur2 (Java, kafkajs), CRC-32 (librdkafka) and FNV-1a
+ * (sarama). One topic can mix them, as when a Java producer's record is corrected with kcat.
+ */
 export function usualPartitions(key: Buffer, count: number): number[] {
   const hashes = [murmur2(key) & 0x7fff_ffff, crc32(key), Math.abs(fnv1a(key))];
   return [...new Set(hashes.map((hash) => hash % count))].toSorted((a, b) => a - b);

@@ -1,6 +1,7 @@
 /**
- * How far a search has come in one partition, and what it has found there and not yet delivered. Only its own methods
- * change it: others tell it what has happened, and ask for its `state`.
+ * A search's position in one partition, and its undelivered *findings* there (matches and problems). Only the cursor's
+ * own methods change it: callers report what has happened, and ask for its `state`. A *window* is the offset range of
+ * one scan. To *measure* a partition is to look up the offsets at which its range starts and ends.
  *
  * Three offsets move through the range. For example, a window has read the range 0–100 up to 60, and found matches at 10,
  * 30 and 50. The first was delivered, the second waits for its turn, and the third has found no room:
@@ -43,8 +44,8 @@ import { UnreadTimes } from './unread-times.js';
 export type CursorState = 'unmeasured' | 'reading' | 'looking ahead' | 'caught up' | 'failed';
 
 /**
- * A cursor in a continuation. Offsets are distances, which are short and repeat. One that wasn't measured has only its
- * partition, and those of 0.3.0 end with `identity`.
+ * A cursor as saved in a continuation token. Offsets after `start` are stored as distances, which are short and
+ * compress well. An unmeasured cursor has only its partition. Tokens of version 0.3.0 end with `identity`.
  */
 export type SavedCursor =
   | [partition: number]
@@ -68,7 +69,7 @@ export type CursorQuery = Pick<SearchQuery, 'order' | 'untilUs' | 'readsToEnd'>;
 export class Cursor {
   readonly topic: SearchedTopic;
   readonly partition: number;
-  /** No other cursor of the search has the same. */
+  /** Partition number and topic name. It is unique within the search. */
   readonly key: string;
   readonly isNewest: boolean;
   readonly #held = new HeldFindings();
@@ -86,9 +87,9 @@ export class Cursor {
   #latest: LatestOffsets | undefined;
   #latestDigest: string | undefined;
   #isHeldBack: boolean | undefined;
-  /** True if the range is to be read before the look-ahead, which has met damage. */
+  /** True if the look-ahead hit corrupt data, so the range itself is read first. */
   #isAheadPostponed = false;
-  /** True once a live search waits for no more records, because they and the clock have reached `until`. */
+  /** True once a search with `follow` stops waiting here, because both the records and the clock passed `until`. */
   #isClosed = false;
   #hasFound = false;
   #resume: Resume | undefined;
@@ -155,7 +156,7 @@ export class Cursor {
     return this.#isHeldBack;
   }
 
-  /** With `latest`: the only records to judge. A continuation brings just their digest. */
+  /** With `latest`: the offsets of each key's last record, the only ones to filter. A continuation has their digest. */
   get latest(): LatestOffsets | undefined {
     return this.#latest;
   }
@@ -174,8 +175,8 @@ export class Cursor {
   }
 
   /**
-   * True if a live search only waits here, and has no mark: a known record by which it would notice that the log was
-   * truncated or replaced.
+   * True if a search with `follow` is idle here and has no *mark*: a known record by which it would notice that the log
+   * was truncated or replaced.
    */
   get lacksMark(): boolean {
     return !this.#knowsRecord && this.isOpen && this.#read > 0 && !this.#hasUnread;
@@ -188,20 +189,21 @@ export class Cursor {
   }
 
   /**
-   * True if it was searched backwards without a finding, but for fewer than STRETCH_RECORDS. All matches wait for it.
+   * True if a newest-first search has read here without a finding, but fewer than STRETCH_RECORDS records. The times of
+   * the unread records are then unknown, so the matches of all other partitions wait for this one.
    */
   get hasFoundNothingYet(): boolean {
     return this.isNewest && this.#read !== this.#end && !this.#hasFound && this.#times.bound === AT_ONCE;
   }
 
-  /** True if its next window reads records again that are in the totals already. */
+  /** True if the next window re-reads records that are already counted in the totals. */
   get readsAgain(): boolean {
     return this.#read !== this.#counted;
   }
 
   /**
-   * Its place in the merge: the rank of its next finding. If it holds none, it is the lowest rank that one is expected
-   * to have (`unread-times.ts`).
+   * The cursor's sort key in the merge: the rank (`findings.ts`) of its next finding. If it holds no finding, this is
+   * the lowest rank that an unread record is expected to have (`unread-times.ts`).
    */
   get rank(): number {
     const next = this.#held.next;
@@ -230,7 +232,7 @@ export class Cursor {
     return this.#ahead!.wanted;
   }
 
-  /** An offset that its next window will have. */
+  /** An offset that the cursor's next window is sure to include. */
   get wantedOffset(): number {
     if (this.#looksAhead) return this.#ahead!.at;
     return this.isNewest ? this.#read - 1 : this.#read;
@@ -285,7 +287,7 @@ export class Cursor {
     [this.#latest, this.#latestDigest] = [latest, latest.digest];
   }
 
-  /** For the latest record of one key: leaves only that offset, or none. The range then says all that a digest would. */
+  /** For `key` with `latest`: shrinks the range to that one offset, or to nothing. No digest is needed then. */
   keepOnly(offset: number | undefined): void {
     const end = offset === undefined ? this.#start : offset + 1;
     this.#latestDigest = '';
@@ -298,7 +300,7 @@ export class Cursor {
     this.#onChange?.();
   }
 
-  /** A window has met damage. If that lies after the range, it must not keep the search from reading the range. */
+  /** Fails the cursor at corrupt data. If only the look-ahead hit it, the unread part of the range is read first. */
   failAtDamage({ kind }: Span, problem: Problem): void {
     if (kind === 'ahead' && this.#hasUnread) this.#isAheadPostponed = true;
     else this.#problem = problem;
@@ -306,8 +308,9 @@ export class Cursor {
   }
 
   /**
-   * Tells a live search's cursor where the log ends now. That moves the end of the range or, past the cut, that of the
-   * look-ahead. Until the clock `isPastUntil`, the record at the cut is from a clock that runs ahead, so more may come.
+   * With `follow`: tells the cursor where the log ends now. That moves the end of the range or, once the cut is known,
+   * the end of the look-ahead. The cursor stays open until the wall clock `isPastUntil`: before that, the record at the
+   * cut came from a producer whose clock runs ahead, so more records of the range may follow.
    */
   grow(end: End, isPastUntil: boolean): void {
     if (!this.isOpen) return;
@@ -324,11 +327,11 @@ export class Cursor {
     this.#onChange?.();
   }
 
-  /** Takes in a window of the range, and holds its findings as far as they fit. See {@link HeldFindings.add}. */
+  /** Applies a scanned window of the range, and buffers the findings that fit. See {@link HeldFindings.add}. */
   advance(span: Span, read: WindowRead, roomBytes: number, keepsOne: boolean): void {
     const { reached, stop, pages, findings, times } = read;
     if (!this.readsAgain) this.#ahead?.noteRange(times, this.isNewest);
-    // Backwards, keep the first window's identity: it has the highest offsets, which a truncation takes first.
+    // Newest-first, keep the first window's log identity: it has the highest offsets, which a truncation removes first.
     if (!this.isNewest || !this.#knowsRecord) this.#identity = identityOfPage(pages.at(-1) ?? {}) ?? this.#identity;
     this.#resume = read.resume ?? this.#resume;
     if (stop === 'until') this.#ahead!.begin(reached, span.isOpenEnded ? 'open' : span.to);
@@ -344,7 +347,7 @@ export class Cursor {
   /** Takes in a window of the look-ahead. If that has a record from before `until`, the range grows to include it. */
   advanceAhead(span: Span, read: WindowRead): void {
     const { from, to } = span;
-    // Offsets that were deleted meanwhile may have had such records too. In the range, they are reported.
+    // Offsets deleted meanwhile may have held such records too. Extend the range over them, so they are reported.
     const deletedEnd = Math.min(from + sumOf(read.pages, 'skipped_offsets'), to);
     const end = read.times.reduce((most, { order }) => Math.max(most, order.lastOlder + 1), deletedEnd);
     if (end > from) {
@@ -363,7 +366,7 @@ export class Cursor {
     return finding;
   }
 
-  /** Gives up what it holds, which will be read again. */
+  /** Drops the buffered findings, and moves back so that their records are read again. */
   dropHeld(): void {
     this.#fallBackTo(this.#held.next);
     this.#held.clear();
@@ -383,7 +386,7 @@ export class Cursor {
     };
   }
 
-  /** What it holds isn't saved, so a continuation reads that again. */
+  /** The buffered findings aren't saved, so a continuation reads their records again. */
   save(): SavedCursor {
     if (!this.#isMeasured) return [this.partition];
     const [start, next, ahead] = [this.#start, this.#next, this.#ahead];
@@ -410,7 +413,7 @@ export class Cursor {
     return !this.#hasUnread || (this.isNewest && this.#mayExtend && !this.#isAheadPostponed);
   }
 
-  /** False once a search that goes backwards has read the top of its range. */
+  /** False once a newest-first search has read the top of its range, after which the range can't grow upwards. */
   get #mayExtend(): boolean {
     return !this.isNewest || this.#counted === this.#end;
   }

@@ -7,7 +7,7 @@ import { OFFSET_MAX } from '../../core/limits/limits.js';
  */
 export type End = number | 'open';
 
-/** Returns an offset that no record before the end reaches. */
+/** Returns the end as an exclusive upper bound: OFFSET_MAX if it is `open`. */
 export function limitOf(end: End): number {
   return end === 'open' ? OFFSET_MAX : end;
 }
@@ -16,12 +16,12 @@ export function laterEnd(one: End, other: End): End {
   return limitOf(one) >= limitOf(other) ? one : other;
 }
 
-/** As a report shows it. */
+/** Returns the range as a search reports it: without `end` if that is `open`. */
 export function rangeOf(start: number, end: End): { start: number; end?: number } {
   return end === 'open' ? { start } : { start, end };
 }
 
-/** A continuation has an end as its distance from an earlier offset, or null if it is open. */
+/** Encodes an end for a continuation token: as its distance from the offset `from`, or null if it is open. */
 export function savedEnd(end: End, from: number): number | null {
   return end === 'open' ? null : end - from;
 }

@@ -1,4 +1,4 @@
-/** What a search finds in a partition, and the order in which it delivers that. */
+/** The findings of a search in one partition (matches and problems), and the order in which they are delivered. */
 import type { CountedRun } from '../../engine/scan/pages/plain-page.js';
 import type { FoundRecord, SearchProblem } from '../query.js';
 
@@ -13,11 +13,11 @@ export function isTime(rank: number): boolean {
   return rank !== AT_ONCE && rank !== LAST;
 }
 
-/** A match, a problem or a run of counted matches, and the offsets that it stands for. */
+/** A match, a problem, or a `run` of matches that a worker only counted, with the offsets that it covers. */
 export interface Finding {
   readonly from: number;
   readonly to: number;
-  /** A problem has no time, so it goes AT_ONCE. A run waits as long as its last match would. */
+  /** A problem has no timestamp, so its rank is AT_ONCE. A run normally has the rank of its last match. */
   readonly rank: number;
   /** The memory that it takes. */
   readonly bytes: number;
@@ -32,7 +32,7 @@ export function matchesIn({ run, problem }: Finding): number {
 
 /** The findings of one partition that wait for their turn. */
 export class HeldFindings {
-  /** The next one is the last. */
+  /** In reverse order, so that `pop` gives the next finding. */
   #findings: Finding[] = [];
   #bytes = 0;
 
@@ -48,7 +48,10 @@ export class HeldFindings {
     return this.#findings.reduce((sum, finding) => sum + matchesIn(finding), 0);
   }
 
-  /** Holds as many as fit into `roomBytes`, and returns the first that doesn't. With `keepsOne`, one fits in any case. */
+  /**
+   * Adds findings while they fit into `roomBytes`, and returns the first that doesn't. With `keepsOne`, the first
+   * finding is added even if it is too large.
+   */
   add(findings: readonly Finding[], roomBytes: number, keepsOne: boolean): Finding | undefined {
     let kept = 0;
     for (const { bytes } of findings) {

@@ -1,6 +1,6 @@
 /**
- * How far a search with `until` has looked past the end of a partition's range, and whether that is far enough
- * (docs/contract/search.md §1 "The look-ahead").
+ * The *look-ahead* of a search with `until` reads past the end of a partition's range, to find out-of-order records.
+ * This tracks how far it has read, and whether that is enough (docs/contract/search.md §1 "The look-ahead").
  *
  * The range first ends at the cut: the first offset with a time from `until` on. That may be a marker, an aborted
  * record or one from a clock that runs ahead. So the search reads the times of the records that follow, and extends the
@@ -10,7 +10,7 @@
  *   offset  0      1      2      3      4      5
  *   time    11:58  11:59  12:07  11:59  12:00  12:01
  *
- * Invariant: the search is sure of a partition only if it has looked to the end, or has seen no disorder there.
+ * Invariant: a partition counts as complete only if it was checked to its end, or showed no out-of-order timestamps.
  */
 import { latenessOf } from '../../core/time-order.js';
 import type { ExaminedTimes } from '../../engine/scan/task.js';
@@ -20,7 +20,7 @@ import { sumOf } from '../totals.js';
 import { type End, laterEnd, limitOf, restoredEnd, savedEnd } from './end.js';
 import type { Resume, Span, WindowRead } from './span.js';
 
-/** In a continuation. Times are distances from `until`, which are short. */
+/** The state as saved in a continuation token. Timestamps are relative to `until`, which keeps them short. */
 export type SavedLookAhead = [
   /** SAVED_WITHOUT_CUT if it hasn't begun. */
   at: number,
@@ -83,7 +83,7 @@ export class LookAhead {
     return this.#resume;
   }
 
-  /** True if there is no reason to expect a record of the time range from `at` on. */
+  /** True if no record older than `until` is to be expected from the offset `at` on. */
   get isSure(): boolean {
     if (this.#at >= limitOf(this.#end)) return true;
     const [records, bytes, highestUs] = [this.#records, this.#bytes, this.#highestUs];
@@ -91,7 +91,7 @@ export class LookAhead {
     return isLong && this.#trustsOrder && highestUs !== undefined && highestUs - this.#lateUs >= this.#untilUs;
   }
 
-  /** True if it isn't sure, and won't look any further. */
+  /** True if older records may still follow, but the look-ahead has reached its limit or was blocked. */
   get hasGivenUp(): boolean {
     const isSpent = !this.#readsToEnd && (this.#records >= DISORDER_RECORDS || this.#bytes >= DISORDER_BYTES);
     return !this.isSure && (isSpent || this.#isBlocked);
@@ -102,8 +102,8 @@ export class LookAhead {
   }
 
   /**
-   * The most that the next window needs to read. While times are in order, that is the rest of a stretch. After
-   * disorder, or if the last window had an older record, it is all that is left before the look-ahead gives up.
+   * The most that the next scan needs to read. While timestamps are in order, that is the rest of STRETCH_RECORDS. If
+   * they aren't, or the last scan found an older record, it is all that is left before the look-ahead gives up.
    */
   get wanted(): { readonly records: number; readonly bytes: number } {
     const [records, bytes] = [this.#records, this.#bytes];
@@ -126,12 +126,12 @@ export class LookAhead {
     this.#end = laterEnd(this.#end, end);
   }
 
-  /** It has found older records too late: a search that goes backwards had begun to deliver. */
+  /** Call it if older records were found too late to be included: a newest-first search had begun to deliver. */
   block(): void {
     this.#isBlocked = true;
   }
 
-  /** Takes in the times of a window of the range. Call it only once for each record. */
+  /** Tracks the order of the timestamps that a scan inside the range saw. Call it only once for each record. */
   noteRange(slices: readonly ExaminedTimes[], isBackwards: boolean): void {
     for (const { order } of isBackwards ? slices.toReversed() : slices) {
       const { lowestUs, highestUs, lateUs } = order;
@@ -142,7 +142,7 @@ export class LookAhead {
     }
   }
 
-  /** Takes in one of its own windows. */
+  /** Applies the result of a look-ahead scan. */
   advance({ isOpenEnded }: Span, { reached, stop, pages, times, resume }: WindowRead): void {
     for (const { order } of times) {
       const before = this.#highestUs;

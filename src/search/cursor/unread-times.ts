@@ -1,6 +1,7 @@
 /**
- * Says how early a match can be that a partition has yet to give. Matches of other partitions need not wait for it if they
- * are earlier than that.
+ * Estimates the earliest timestamp among a partition's unread records. Other partitions' matches that are earlier can
+ * be delivered without waiting for this partition. Times are kept as *ranks*: the timestamp, negated in a newest-first
+ * search, so that the lowest rank is always delivered first.
  *
  * Times in a partition mostly rise, but may step back. So no single record tells what follows it, but a whole stretch of
  * STRETCH_RECORDS does. For example, if the last 4,096 records lie between 10:05 and 10:07, the unread ones are taken to
@@ -13,7 +14,7 @@ import { AT_ONCE } from './findings.js';
 export class UnreadTimes {
   readonly #isNewest: boolean;
   #bound = AT_ONCE;
-  /** The last stretch that was examined, in runs, with the lowest rank of each. */
+  /** The last STRETCH_RECORDS or so records that were examined, in groups, with the lowest rank of each group. */
   #stretch: { records: number; rank: number }[] = [];
   /** From a broker's time index: all records below `offset` have at least this rank. */
   #older: { readonly offset: number; readonly rank: number } | undefined;
@@ -22,7 +23,7 @@ export class UnreadTimes {
     this.#isNewest = isNewest;
   }
 
-  /** The rank that the first unread match is taken to have at least, by the records before it. */
+  /** The lowest rank that an unread match is assumed to have, judging by the records examined last. */
   get bound(): number {
     return this.#bound;
   }
@@ -38,7 +39,7 @@ export class UnreadTimes {
     return older !== undefined && read <= older.offset ? Math.max(this.#bound, older.rank) : this.#bound;
   }
 
-  /** Only for a search that goes backwards. */
+  /** Records a lookup by timestamp: all records below `offset` have at least `rank`. Only for newest-first. */
   noteOlder(offset: number, rank: number): void {
     this.#older = { offset, rank };
   }

@@ -1,4 +1,4 @@
-/** Notes what a search sends, for each of its topics. Call its methods right before their frames are written. */
+/** Tells the audit log what a search sends, per topic. Call each method right before its frame is written. */
 import type { FoundRecord, SearchBegin, SearchEnd, SearchStatus } from '../../search/query.js';
 import type { SearchRequest } from '../../api/browse/search.js';
 import { digestOf, type RequestAudit, type Subject } from '../../server/http/audit/request-audit.js';
@@ -12,7 +12,7 @@ export class SearchAudit {
   readonly #counted = new Map<string | undefined, number>();
   readonly #refused = new Set<string>();
 
-  /** Make it before the grants are checked. */
+  /** Construct it before the grants are checked, so that a denied request is audited with its topics. */
   constructor(audit: RequestAudit, request: SearchRequest, isCounting: boolean, disconnected: AbortSignal) {
     const { source, topics = [source.topic], broker, store, group, invert } = request;
     this.#audit = audit;
@@ -41,7 +41,7 @@ export class SearchAudit {
     for (const [topic, count] of counts) this.#audit.note(this.#of(topic), count);
   }
 
-  /** A status tells how many records were examined in vain, so a topic without a match is read too. */
+  /** A status frame reveals how many records were examined, so a topic without a match is audited as read too. */
   status({ topics, totals }: Partial<Pick<SearchStatus, 'topics' | 'totals'>>): void {
     if (this.#disconnected.aborted) return;
     const known = this.#counted.size;
@@ -52,7 +52,7 @@ export class SearchAudit {
       if (problem.code === 'forbidden') this.#refused.add(topic);
       this.#audit.fails(problem.code, [this.#of(topic)]);
     }
-    // A revocation is about the topics that the patterns have found, and a live search can find more.
+    // If a grant is revoked, the audit should name the topics that the patterns found. `follow` can find more.
     if (this.#counted.size > known) this.#audit.asks(Array.from(this.#counted.keys(), (topic) => this.#of(topic)));
   }
 

@@ -1,7 +1,7 @@
 /**
  * Turns the request of `POST /v1/search` into a query that checks the caller's grants (docs/contract/search.md §2, §4).
  *
- * Invariant: one of `topics` needs exactly the grants that it needs as `source.topic`.
+ * Invariant: a topic in `topics` needs exactly the grants that it would need as `source.topic`.
  */
 import { permitUnnamed } from '../../core/access/caller.js';
 import { checkSomeTopic, topicAccess } from '../../core/access/scan-access.js';
@@ -16,10 +16,11 @@ type Place = Pick<SearchQuery, 'log' | 'topics' | 'mayRead'>;
 
 const FILTER_NAMES = new Set(Object.keys({ ...FILTER_MEMBERS, ...CATALOG_MEMBERS }));
 
-/** Throws `forbidden` unless the caller may ask it. Each name that turns out to be a view's is added to `views`. */
+/** Throws `forbidden` unless the caller may run this search. Each topic name that is a view is added to `views`. */
 export async function queryOf(call: RouteCall, request: SearchRequest, views: Set<string>): Promise<SearchQuery> {
   const { topics, schemas, order, offsets, follow, key, latest, limit, continuation } = request;
-  // The keys of other records choose the partitions, and a fault would show whose key its record has.
+  // `key` would leak what the group's filter hides: the keys of other records choose the partitions, and an error about
+  // a broken record would reveal that record's key.
   if (request.key !== undefined && request.group !== undefined)
     refuse('invalid_request', "`key` can't be combined with `group`. Remove it, or send a filter.", { field: '/key' });
   // A group's grants cover only what its filter selects.
@@ -33,7 +34,7 @@ export async function queryOf(call: RouteCall, request: SearchRequest, views: Se
       // A saved filter runs as it was saved.
       ...((request.group ?? request.revision) === undefined && { validate: 'candidates', takesTextList: true }),
       ...Object.fromEntries(Object.entries(request).filter(([name]) => FILTER_NAMES.has(name))),
-      // A search only reports what this policy passes, so it can still skip the records that can't match.
+      // A search only reports the broken records that `pass` lets through, so it can still skip those that can't match.
       ...(request.validate === 'candidates' && request.foreign_policy === 'pass' && { passesToReport: true }),
     },
     ...(schemas && { schemas }),

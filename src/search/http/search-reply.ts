@@ -1,6 +1,6 @@
 /**
- * Turns the events of a search into the frames of `POST /v1/search` (docs/contract/search.md §3). Workers write those
- * of records.
+ * Turns the events of a search into the frames of `POST /v1/search` (docs/contract/search.md §3). The `record` frames
+ * are written by workers, not here.
  *
  * Invariant: an `end` frame never stops with `end_of_range` if a topic or partition couldn't be read. That is an
  * `error`.
@@ -18,18 +18,21 @@ import type { PartitionReport, SearchEnd, SearchStatus, SearchTotals, TopicRepor
 /** The most topics or partitions that a message names. The frame lists them all. */
 const NAMED_PARTS_MAX = 20;
 
-/** What `progress` frames may take of a link and of the main thread: 250 kB a second. */
+/** Limits the bandwidth and main-thread time that `progress` frames take: 250 kB a second. */
 const PROGRESS_CHARACTERS_PER_MS = 250;
 
 /** Well below the 30 s after which the client gives up on a silent service. */
 const PROGRESS_PAUSE_MS_MAX = 10_000;
 
-/** A frame has a whole continuation and all counts, so that a caller can go on from any. Large ones come less often. */
+/**
+ * The pause after a `progress` frame of this length. Each frame has the whole continuation token and all counts, so
+ * that a caller can resume from any of them. Large frames are therefore sent less often.
+ */
 export function progressPauseMs(characters: number): number {
   return Math.min(Math.max(PROGRESS_MS_DEFAULT, characters / PROGRESS_CHARACTERS_PER_MS), PROGRESS_PAUSE_MS_MAX);
 }
 
-/** Warns of what a request may not mean, apart from its filter. `views` are those that it names. */
+/** Warns of likely mistakes in a request, apart from its filter. `views` are the views that the request names. */
 export function requestWarnings(
   request: SearchRequest,
   views: ReadonlySet<string>,
@@ -68,7 +71,10 @@ export function codecProblem(totals: SearchTotals): Problem | undefined {
   };
 }
 
-/** Returns a problem for each partition that may have more records of the time range, unless the caller must go on. */
+/**
+ * Returns a problem for each partition whose timestamps are out of order, so that it may have more records of the time
+ * range. Returns none if the search stopped early, as at its deadline, and has to be continued anyway.
+ */
 export function unreadProblems({ stop, partitions }: SearchEnd, requestId: string): SearchFrame<'problem'>[] {
   return (stop === 'end_of_range' || stop === 'limit' ? partitions : []).flatMap(({ topic, partition, unread }) => {
     if (unread === undefined) return [];
@@ -136,7 +142,7 @@ export function partitionsOf(reports: readonly PartitionReport[], requestId: str
   );
 }
 
-/** Points a scan's problem at the request of the search, whose filter isn't in a list. */
+/** Rewrites an error's JSON pointers from a scan request to a search request: `/filters/0/x` becomes `/x`. */
 export function inRequest(problem: Problem): Problem {
   const { field, errors } = problem;
   return {

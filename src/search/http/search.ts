@@ -2,9 +2,9 @@
  * Handles `POST /v1/search` (docs/contract/search.md).
  *
  * Invariants:
- * - A search counts as open from its headers until its reply has closed. That bounds what slow readers hold.
- * - The status line is sent with the `begin` frame, so a refusal before it is an HTTP status.
- * - The next event is asked for only when the reader has taken what was written.
+ * - A search counts as open from its request headers until its response has closed. That bounds slow clients' memory.
+ * - The status line is sent with the `begin` frame, so an error before that frame is an HTTP error status.
+ * - The next event is requested only when the response stream has drained (backpressure).
  */
 import { budgetCaps } from '../../config/load.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
@@ -34,14 +34,14 @@ import { type Counting, countingOf, selectionOf, textWithCounts } from '../../se
 import { withWarnings } from '../../server/http/routes/warnings.js';
 
 /**
- * The bad records of one reply that get a `detail`, and after them the first of each topic. Each costs a task, and a
- * wrong codec makes every record bad.
+ * How many broken records of one reply get a `detail`. After that, only the first of each topic gets one. Each `detail`
+ * costs a worker task, and with a wrong codec every record is broken.
  */
 const DETAILS_MAX = 20;
 
 /**
- * A reader that takes nothing for so many times `http.reply_timeout` loses its search. It is long, because a slow
- * reader seems to take nothing until it has emptied the sockets' buffers, which hold megabytes.
+ * A client that reads nothing for this many times `http.reply_timeout` is disconnected. The time is long, because a
+ * slow client seems to read nothing until it has emptied the socket buffers, which hold megabytes.
  */
 const STALLED_TIMEOUTS = 20;
 
@@ -105,7 +105,7 @@ class SearchReply {
   private readonly views = new Set<string>();
   /** The topics of which a bad record has got its `detail`. */
   private readonly detailed = new Set<string>();
-  /** The topics whose codec has got its `problem`. */
+  /** The topics for which a `problem` frame has already said that the codec may be wrong. */
   private readonly doubted = new Set<string | undefined>();
   private begun!: SearchBegin;
   private detailsLeft = DETAILS_MAX;
@@ -160,7 +160,7 @@ class SearchReply {
         examined: budgets.max_examined,
         bytes: budgets.max_examined_bytes,
         deadlineMs: budgets.deadline_ms,
-        // The default deadline only cuts a search into replies, and an election takes longer.
+        // Only an explicit deadline limits this wait. The default just paginates, and an election takes longer.
         leaderWaitMs: this.request.deadline_ms === undefined ? undefined : budgets.deadline_ms,
       },
       keyBudgets: { examined: caps.max_examined, bytes: caps.max_examined_bytes },
@@ -221,7 +221,7 @@ class SearchReply {
       ...heldBackMember({ heldBack }),
       ...requestWarnings(request, this.views),
     } as const;
-    // As in a scan, a group's readers learn nothing about its filter, and going on costs nothing.
+    // No filter warnings for a saved filter, which its readers must not learn, or a continuation, which stays cheap.
     if ((request.group ?? request.revision ?? request.continuation) !== undefined) return frame;
     // Among several topics, a field that one schema lacks is no mistake.
     const source = { ...request.source, ...(topics?.length === 1 && { topic: topics[0]!.topic }) };
@@ -241,7 +241,7 @@ class SearchReply {
     }
   }
 
-  /** Topics with the same schemas share one, so that a task stays large where their records alternate. */
+  /** Topics with the same schemas share a describer, so their interleaved records still go to a worker in one batch. */
   private describerOf(record: FoundRecord): RecordDescriber {
     const spec = record.topic === undefined ? this.begun.spec : this.begun.specOf(record.topic);
     const known = this.describers.get(spec);

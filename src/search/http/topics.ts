@@ -117,7 +117,7 @@ function sourcesOf(config: Config, caller: Caller | undefined): Source[] {
     const address = publicBrokerUrl(brokers[source.name]!);
     return { ...source, address, ...(registry && { schema_registry: publicRegistryUrl(registry) }) };
   };
-  // A reader who was given only this service needn't learn what lies behind it.
+  // Only operators see the addresses. An ordinary client needn't learn which brokers lie behind this service.
   const isOperator = caller === undefined || mayDo(caller, 'filter:admin', undefined);
   const granted = ofKind('broker', brokers);
   return [...(isOperator ? granted.map(withAddresses) : granted), ...ofKind('store', config.stores)];

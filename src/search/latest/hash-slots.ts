@@ -1,4 +1,4 @@
-/** What the hash tables of keys share. They use open addressing, in an `Int32Array` whose length is a power of two. */
+/** Helpers for `KeyTable` and `SeenKeys`: hash tables with open addressing, in an `Int32Array` of 2^n cells. */
 
 /** A slot has two cells: a hash, and what the table keeps under it. No hash is EMPTY. */
 export const SLOT_CELLS = 2;

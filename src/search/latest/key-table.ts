@@ -22,11 +22,11 @@ const PAGE_BYTES = 1 << PAGE_BITS;
 export class KeyTable {
   readonly #account: KeyAccount;
   readonly #seen: SeenKeys | undefined;
-  /** Keeps a producer from choosing keys that all want one slot. */
+  /** A random seed, so that a producer can't choose keys that all collide. */
   readonly #seed = randomInt(2 ** 30);
   readonly #pages: DataView[] = [];
   #pageUsed = PAGE_BYTES;
-  /** Each has a hash, and the address of its entry. */
+  /** Each slot has a key's hash, and the address of its entry. */
   #slots: Int32Array;
   #keys = 0;
   /** The keys whose last record is no tombstone. */
@@ -50,8 +50,8 @@ export class KeyTable {
   }
 
   /**
-   * Returns the offsets of the latest records that are no tombstones, ascending. They stay on the account. Millions take a
-   * second, so it yields whenever other work should get a turn.
+   * Returns the offsets of the latest records that aren't tombstones, ascending. Their memory stays charged to the
+   * account after `close`. Millions take a second, so it yields regularly to let other work run.
    */
   *offsets(): Generator<void, Float64Array, void> {
     this.#account.take(this.#liveKeys * Float64Array.BYTES_PER_ELEMENT);

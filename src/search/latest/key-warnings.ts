@@ -5,7 +5,7 @@ import type { SearchedTopic } from '../searched-topic.js';
 export const SPLIT_KEYS = 'key_in_several_partitions';
 export const UNCOMPARED_KEYS = 'keys_not_compared';
 
-/** Every progress repeats a warning, so it must stay short. */
+/** Every `progress` event repeats the warnings, so they must stay short. */
 const NAMED_TOPICS_MAX = 5;
 
 export function keyWarnings(topics: readonly SearchedTopic[]): Warning[] {

@@ -1,4 +1,4 @@
-/** The offsets of a partition's latest records, as the windows of a search use them. */
+/** For a search with `latest`: the offset of each key's last record in a partition. Scans filter only these. */
 import { bytesDigest } from '../../core/digest.js';
 import { type Problem, Refusal } from '../../core/error-codes.js';
 
@@ -11,7 +11,7 @@ export const RECORDS_REMOVED: Problem = {
 };
 
 export class LatestOffsets {
-  /** Stands for the offsets in a continuation. */
+  /** A hash of the offsets, which a continuation token stores in their place. */
   readonly digest: string;
   readonly #offsets: Float64Array;
 
@@ -31,7 +31,10 @@ export class LatestOffsets {
     return bytesOf(this.#offsets.subarray(first, first + records));
   }
 
-  /** Throws unless a scan of `from`…`to` has `met` all that lie there. A key would otherwise be lost without a word. */
+  /**
+   * Throws unless a scan of `from`…`to` has `met` all of these offsets in that range. Otherwise a key whose record was
+   * deleted meanwhile would be missing silently.
+   */
   confirm(from: number, to: number, met: number): void {
     if (met !== this.#countBelow(to) - this.#countBelow(from)) throw new Refusal(RECORDS_REMOVED);
   }

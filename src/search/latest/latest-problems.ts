@@ -1,4 +1,4 @@
-/** Why a key's latest record can't be told. */
+/** The errors that keep a search with `latest` from finding a key's latest record. */
 import type { Problem } from '../../core/error-codes.js';
 import type { SearchProblem } from '../query.js';
 import { RECORDS_REMOVED } from './latest-offsets.js';

@@ -1,15 +1,15 @@
 /**
  * Finds each key's latest record for a search with `latest`.
  *
- * Before the search judges anything, a search of its own reads the keys of one partition after the other. Only the
- * offsets of the latest records are kept. The windows then judge just those, so order, limits and counts work as ever.
+ * Before the search filters anything, an inner search reads the keys, one partition at a time. Only the offset of each
+ * key's last record is kept. The main search then filters just those, so order, limits and counts work as usual.
  *
  * Invariants:
  * - A partition gives matches only if all keys of its range were read.
- * - A latest record that has gone by its window's turn is a problem of its partition.
- * - A continuation has the digest of the offsets, and goes on only with the same ones.
- * - A topic's `keySpread` covers every partition that gives matches, also in a continuation.
- * - A cancel ends it within one slice or one step of sorting.
+ * - If a latest record is deleted before the main search reads it, its partition gets a problem.
+ * - A continuation token has a digest of the offsets, and resumes only if they are still the same.
+ * - A topic's `keySpread` (keys in several partitions) covers every partition that gives matches, also on resuming.
+ * - Cancelling takes effect within one slice of a scan, or one step of sorting.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Problem, Refusal, refuse } from '../../core/error-codes.js';
@@ -30,13 +30,13 @@ import { OVER_BUDGET, problemOf } from './latest-problems.js';
 import { KeyAccount, PROCESS_KEY_MEMORY } from './memory.js';
 import { SeenKeys } from './seen-keys.js';
 
-/** Each round reads what was written during the one before. The last reads records too young to be compacted. */
+/** Each round of `#readKeys` reads what was written during the one before. The last one's is too new to compact. */
 const ROUNDS_MAX = 4;
 
-/** Spares the continuations of 4 million keys from reading them again. */
+/** Caches the offsets of 4 million keys, so that a continuation needn't read the keys again. */
 const KEPT_BYTES_MAX = 32 * 1024 * 1024;
 
-/** By their digests. */
+/** The cache of offset lists, by their digests. */
 export const KEPT_OFFSETS: RecentlyUsed<LatestOffsets> = new RecentlyUsed(PARTITIONS_MAX, KEPT_BYTES_MAX);
 
 /** Now and then it yields how many records' keys were read so far. */
@@ -63,7 +63,7 @@ export class LatestRecords {
   constructor(query: SearchQuery, signal: AbortSignal, search: InnerSearch) {
     const place = { field: '/latest' };
     if (query.follow === true) refuse('invalid_request', 'A live search has no end, and so no latest records.', place);
-    // Its reader would learn of records that the group's filter hides.
+    // The caller would learn of records that the group's filter hides.
     if (query.filter.group !== undefined) refuse('invalid_request', "`latest` can't be combined with `group`.", place);
     this.#query = query;
     this.#signal = signal;
@@ -85,7 +85,7 @@ export class LatestRecords {
       for (const cursor of all) {
         seen.isLastPartition = cursor === all.at(-1);
         const isFresh = cursor.latestDigest === undefined;
-        // A partition that comes late is compared with the others, so their keys are read again.
+        // If a partition is first read in a continuation, the others' keys are read again to compare it with them.
         const isCompared = all.length > 1 && (isFresh || topic.keySpread === undefined);
         if (!cursor.needsWindow) {
           if (isCompared && !isFresh) yield* this.#compare(cursor, seen);
@@ -106,7 +106,7 @@ export class LatestRecords {
     this.#account.giveBack();
   }
 
-  /** Records without a key are counted only the first time. */
+  /** Finds one partition's latest offsets. Records without a key are counted once, not again in a continuation. */
   async *#findIn(cursor: Cursor, seen: SeenKeys | undefined): Steps<void> {
     const { latestDigest } = cursor;
     const kept = latestDigest === undefined || seen !== undefined ? undefined : KEPT_OFFSETS.get(latestDigest);
@@ -132,7 +132,7 @@ export class LatestRecords {
     }
   }
 
-  /** Lets the event loop run between the steps, or a cancel would not even be heard. */
+  /** Lets the event loop run between the steps. Otherwise a cancellation couldn't be noticed. */
   async *#inTurns<Result>(steps: Generator<void, Result, void>): Steps<Result> {
     for (let step = steps.next(); ; step = steps.next()) {
       if (step.done === true) return step.value;
@@ -141,7 +141,7 @@ export class LatestRecords {
     }
   }
 
-  /** Reads the keys of a partition that has no more to give, only to compare them. */
+  /** Reads the keys of a finished partition, only to detect keys that are in several partitions. */
   async *#compare(cursor: Cursor, seen: SeenKeys): Steps<void> {
     const table = new KeyTable(this.#account, seen);
     try {
@@ -152,8 +152,8 @@ export class LatestRecords {
   }
 
   /**
-   * Where offsets are missing, compaction may just have removed a key in favour of a record beyond the range's end. So
-   * unless that end was given, the range grows by what was written meanwhile.
+   * Reads a partition's keys into `table`. If the offsets have gaps, compaction may just have removed a key's record in
+   * favour of one beyond the range's end. So unless that end was given, it also reads what was written meanwhile.
    */
   async *#readKeys(cursor: Cursor, table: KeyTable): Steps<KeysRead | Problem> {
     const { filter, schemas, checkOwner, sinceUs, untilUs, offsets: asked = {}, mayRead } = this.#query;

@@ -1,4 +1,4 @@
-/** The memory that all searches for latest records share. */
+/** Limits the memory for record keys, which all searches with `latest` in the process share. */
 import { refuse } from '../../core/error-codes.js';
 
 const MIB = 1024 * 1024;
@@ -13,9 +13,9 @@ export interface KeyMemory {
 
 export const PROCESS_KEY_MEMORY: KeyMemory = { bytesMax: KEYS_BYTES_MAX, usedBytes: 0 };
 
-/** What one search has taken of it. */
+/** Tracks how much of the shared `KeyMemory` one search uses. */
 export class KeyAccount {
-  /** Gives back what the search can do without, before `take` refuses. */
+  /** Called to free memory that the search can do without, before `take` would throw. */
   onShortage: (() => void) | undefined;
   readonly #memory: KeyMemory;
   #bytes = 0;

@@ -11,7 +11,7 @@ import type { KeyAccount } from './memory.js';
 /** Holds 6 million keys, and leaves most of the memory to other searches. */
 const TABLE_BYTES_MAX = 64 * 1024 * 1024;
 
-/** A slot's cells have two odd hashes. The second loses this bit once its key is counted. */
+/** A slot holds two odd hashes of a key. This bit of the second is cleared once the key is counted in `splitKeys`. */
 const UNCOUNTED = 1;
 
 export interface KeySpread {
@@ -66,7 +66,7 @@ export class SeenKeys implements KeySpread {
     this.#keys = 0;
   }
 
-  /** Returns false if no more keys fit. Those that it has are still compared with all that follow. */
+  /** Returns false if no more keys fit. The stored keys are still compared with all later ones. */
   #makeRoom(): boolean {
     const old = this.#slots;
     if (this.#keys * SLOT_CELLS < old.length * LOAD_MAX) return true;

@@ -3,7 +3,7 @@
 /** The built-in sort takes about 5 ms for so many numbers. */
 export const STEP_NUMBERS = 65_536;
 
-/** The numbers must be distinct, and in no order that an outsider can choose. */
+/** The numbers must be distinct, and not in an order that an attacker can choose, or the sort may be quadratic. */
 export function* sortInSteps(numbers: Float64Array): Generator<void, void, void> {
   if (numbers.length <= STEP_NUMBERS) return void numbers.sort();
   const lower = partition(numbers);

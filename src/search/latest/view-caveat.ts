@@ -1,4 +1,4 @@
-/** A view may reject the record that changes a key, and the tombstone that deletes it. */
+/** The caveat for `latest` on a view: its filter may drop the record that updates a key, or the key's tombstone. */
 export function viewCaveat(view: string): string {
   return (
     `${view} is a view, so these are the last records that it lets through. ` +
