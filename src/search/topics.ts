@@ -1,5 +1,5 @@
 /**
- * Measures the topics of a broker or a store (docs/contract/logs.md §7).
+ * Looks up offsets, record counts and sizes for the topic list of a broker or a store (docs/contract/logs.md §7).
  *
  * Invariant: a figure that isn't known is absent, and so is every sum that it is a part of.
  */
@@ -16,13 +16,13 @@ import type { Range, RemoteView } from '../connectors/remote/remote-log.js';
 import type { Storage } from '../connectors/remote/storage.js';
 import type { TopicEntry, TopicPartition } from '../api/browse/topics.js';
 
-/** The topics that are asked of a broker at once. It hides the round trips without queueing much in front of scans. */
+/** How many topics are looked up at once. That hides the round trips, and queues few requests ahead of scans. */
 const TOPICS_AT_ONCE = 16;
 
 /** How long a list waits for sizes and settings. It is well below the time after which a page of topics ends. */
 const STORAGE_MS_MAX = 3000;
 
-/** A list has no room for the advice that a read of such a topic gets. */
+/** For another Winnow's view. The text is short: a list has no room for the advice that reading the topic gives. */
 const OTHER_VIEW = {
   is_other_view: true,
   problem: { code: 'invalid_request', detail: 'view of another Winnow' },
@@ -71,23 +71,26 @@ export async function* measureTopics(
   }
 }
 
-/** True for a view, and for its empty topic at the broker itself. A broker lists no other name that is refused so. */
+/** True for a view, and for its empty placeholder topic on the broker. No other listed topic gets `invalid_request`. */
 function isViewEntry({ is_view, problem }: TopicEntry): boolean {
   return is_view === true || problem?.code === 'invalid_request';
 }
 
 async function storageOf(log: Log, topics: readonly FoundTopic[]): Promise<Storage[]> {
   const until = AbortSignal.timeout(STORAGE_MS_MAX);
-  // The question to each broker adds a listener.
+  // The request to each broker adds an abort listener.
   setMaxListeners(0, until);
   return log.storage?.(topics, until) ?? [];
 }
 
-/** A view gets nothing: the figures of its empty topic would mislead, and those of its base may be private. */
+/**
+ * Adds size and retention, except to a view: its placeholder topic's would mislead, and its source topic's may be
+ * private.
+ */
 function withStorage(entry: TopicEntry, storage: Storage | undefined): TopicEntry {
   if (storage === undefined || isViewEntry(entry)) return entry;
   const { isCompacted, retentionMs, retentionBytes, sizeBytes } = storage;
-  // Records without bytes are kept elsewhere, as those of a view that is listed through the listener.
+  // Records but no bytes means that they are stored elsewhere, as for a view listed through the Kafka proxy.
   const isElsewhere = sizeBytes === 0 && entry.records !== 0;
   return {
     ...entry,

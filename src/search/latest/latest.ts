@@ -30,7 +30,10 @@ import { OVER_BUDGET, problemOf } from './latest-problems.js';
 import { KeyAccount, PROCESS_KEY_MEMORY } from './memory.js';
 import { SeenKeys } from './seen-keys.js';
 
-/** Each round of `#readKeys` reads what was written during the one before. The last one's is too new to compact. */
+/**
+ * Each round of `#readKeys` reads what was written during the round before. The last round reads records that are too
+ * new to have been compacted.
+ */
 const ROUNDS_MAX = 4;
 
 /** Caches the offsets of 4 million keys, so that a continuation needn't read the keys again. */
