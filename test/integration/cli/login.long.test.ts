@@ -235,9 +235,11 @@ it("a search gives each record once across a token's expiry, under the person's 
     await untilExpired(file.read().bearer);
   }
   expect(offsets).toEqual(RECORDS.map(({ offset }) => offset));
-  // The reply in which the token expired counts as forbidden.
-  for (const outcome of ['ok', 'forbidden'])
-    expect(auditLines()).toContainEqual(expect.objectContaining({ caller: 'analyst', topic: 'orders', outcome }));
+  // The reply in which the token expired counts as forbidden. Its audit line may take a second to be written.
+  for (const outcome of ['ok', 'forbidden']) {
+    const line = expect.objectContaining({ caller: 'analyst', topic: 'orders', outcome });
+    await vi.waitFor(() => expect(auditLines()).toContainEqual(line), PATIENT);
+  }
 });
 
 it('grep --follow outlasts a token, and ends with advice after logout', async () => {
