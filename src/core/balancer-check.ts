@@ -2,10 +2,10 @@
 
 /** What the shipped HAProxy files say in each health check. */
 export interface BalancerCheck {
-  /** Our number among the `replicas`. We are the first replica of the brokers whose number leaves this remainder. */
+  /** This replica's number. It is the first choice for each broker with `broker number % replicas === replica`. */
   readonly replica: number;
   readonly replicas: number;
-  /** How many replicas get new connections, and whether we do. */
+  /** How many replicas HAProxy sends new connections to, and whether this replica is one of them. */
   readonly ready: number;
   readonly isChosen: boolean;
 }
@@ -22,9 +22,10 @@ const STATE = /^(UP|NOLB|DOWN)\b.*; name=winnow-checks\/replica-(\d{1,4});/;
 /** The ready replicas and all of them, as in `2/3`. */
 const COUNTS = /^(\d{1,4})\/(\d{1,4})$/;
 
-/** Returns undefined for any other request. */
+/** Returns undefined unless the request is such a health check from HAProxy. */
 export function readBalancerCheck(headers: Readonly<Record<string, unknown>>): BalancerCheck | undefined {
-  // A check names no host. What an ingress or a sidecar passes on does, and comes from an address that clients share.
+  // HAProxy's check has no Host header. A request forwarded by an ingress or sidecar has one, and is ignored because it
+  // comes from an address that clients share.
   if (headers['host'] !== undefined) return undefined;
   const state = STATE.exec(String(headers['x-haproxy-server-state']));
   const counts = COUNTS.exec(String(headers['winnow-replicas']));

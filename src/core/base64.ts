@@ -15,7 +15,7 @@ export function decodeBase64(
 ): Buffer | undefined {
   const last = text.slice(-4);
   if (text.length % 4 !== 0 || !LAST_GROUP.test(last)) return undefined;
-  // Node would take the alphabet for URLs, and the low byte of a character beyond ASCII.
+  // Node would also accept the URL-safe alphabet, and would use the low byte of a non-ASCII character.
   if (text.includes('-') || text.includes('_') || Buffer.byteLength(text) !== text.length) return undefined;
   const length = Buffer.byteLength(text, 'base64');
   const bytes = allocate(length);

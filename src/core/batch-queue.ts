@@ -1,6 +1,6 @@
 /**
- * Runs one batch at a time. All that is asked meanwhile shares the next, in its order. So a slow server costs each
- * caller a few round trips, and not one for every caller before it.
+ * Combines requests into batches and runs one batch at a time. Requests that arrive meanwhile go into the next batch,
+ * in order. So a slow server costs each caller a few round trips, and not one for every caller before it.
  */
 
 interface Waiting<Part, Answer> {
@@ -14,13 +14,13 @@ export class BatchQueue<Part, Answer> {
   readonly #partsMax: number;
   readonly #waiting: Waiting<Part, Answer>[] = [];
 
-  /** `run` answers its parts in their order. */
+  /** `run` sends one batch of up to `partsMax` requests ("parts"), and returns their answers in the same order. */
   constructor(run: (parts: readonly Part[]) => Promise<readonly Answer[]>, partsMax: number) {
     this.#run = run;
     this.#partsMax = partsMax;
   }
 
-  /** If a batch fails, so do all parts behind it. So none overtakes another, and an outage builds no queue. */
+  /** If a batch fails, all queued requests fail too. So none overtakes another, and an outage builds no queue. */
   ask(part: Part): Promise<Answer> {
     return new Promise((resolve, reject) => {
       if (this.#waiting.push({ part, resolve, reject }) === 1) void this.#drain();

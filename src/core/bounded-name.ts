@@ -1,4 +1,4 @@
-/** Shortens a name from outside for a log, so that it can't pass for another. */
+/** Shortens an untrusted name for logging, in such a way that two different names never look the same. */
 import { bytesDigest } from './digest.js';
 import { isWellFormed } from './json/json-node.js';
 

@@ -1,4 +1,4 @@
-/** How messages call a broker. */
+/** The name of a broker in messages to the user. */
 
 /** The names that Winnow gives a broker itself: the one behind the listener, and that of an address on a command line. */
 const TITLES: ReadonlyMap<string, string> = new Map([

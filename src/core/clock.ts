@@ -9,7 +9,7 @@ export interface Clock {
   nowMs(): number;
 }
 
-// Both are getters, and a scan reads the clock around every read of a file.
+// Cached, because `performance` and `timeOrigin` are getters, and a scan reads the clock around every file read.
 const timer = performance;
 const { timeOrigin } = timer;
 

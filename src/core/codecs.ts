@@ -30,14 +30,14 @@ export type CodecName = PayloadCodec | 'headers_only';
 export const PAYLOAD_CODECS = Object.keys(CODECS) as readonly PayloadCodec[];
 export const CODEC_NAMES: readonly CodecName[] = [...PAYLOAD_CODECS, 'headers_only'];
 
-/** The codecs of `laser` and `iii`. Only `cel` has the others. */
+/** The codecs that the filter languages `laser` and `iii` support. Only `cel` supports the others. */
 export const COMMON_CODECS = ['json', 'cbor', 'avro', 'protobuf'] as const satisfies readonly PayloadCodec[];
 
 export function needsSchema(codec: CodecName): codec is SchemaCodec {
   return codec !== 'headers_only' && CODECS[codec].needsSchema;
 }
 
-/** The values of `agdx.ct` whose records are not foreign to the codec. */
+/** The values of the content type header `agdx.ct` that this codec accepts. */
 export function contentTypesOf(codec: CodecName): readonly string[] {
   return codec === 'auto' ? ['json'] : codec === 'text' ? ['raw', 'json'] : [codec];
 }

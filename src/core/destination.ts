@@ -3,6 +3,6 @@
 export interface Destination {
   readonly host: string;
   readonly port: number;
-  /** The broker's own name, if `host` only leads to it. It is the TLS server name. The certificate may have either. */
+  /** The broker's own name, if `host` only forwards to it. Sent as TLS server name. The certificate may name either. */
   readonly advertisedHost?: string;
 }

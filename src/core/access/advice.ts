@@ -1,10 +1,12 @@
 /**
- * Ends a refusal with what to ask for, as words that can be pasted into `auth.keys` or `auth.groups`.
+ * Builds the last sentence of a `forbidden` error, which names the role or grants to ask an administrator for. For
+ * example: "Ask for the role operator:shop/orders or the grant filter:read:shop/orders/billing to do this." Roles and
+ * grants are written so that they can be pasted into `auth.keys` or `auth.groups`.
  *
- * Invariants:
- * - The advice is whole: it works whatever the caller holds already, unless a denial stands in its way. It never says
- *   only `broker:…`, which beside a role would do nothing.
- * - It is made only from names that the caller sent, so it tells nothing of what exists.
+ * The advice lists every grant needed, so it works whatever the caller already has, unless a `deny:` applies. For
+ * example, it never names only a `broker:` grant, which would have no effect next to a role.
+ *
+ * The advice uses only names that the caller sent, so it doesn't reveal which topics or groups exist.
  */
 import { isViewKey, viewKey } from '../view-key.js';
 import type { Scope } from './grant.js';
@@ -12,7 +14,7 @@ import { escapedName } from './grant-pattern.js';
 import type { Action, Resource } from './permission.js';
 import { ACTIONS_OF, roleFor } from './role.js';
 
-/** Without `topic`, it stands for all of the stream. */
+/** Without `topic`, this means all topics of the stream. */
 interface Topic {
   readonly stream: string;
   readonly topic?: string;
@@ -27,18 +29,20 @@ interface Place {
 
 export function askFor(grants: readonly string[], role?: string): string {
   const words = `the grant${grants.length > 1 ? 's' : ''} ${grants.join(' ')}`;
-  // Nothing touches a word, so that no full stop is copied with it.
+  // The sentence doesn't end with a grant, so that nobody copies the full stop along with the grant.
   return `Ask for ${role === undefined ? words : `the role ${role} or ${words}`} to do this.`;
 }
 
-/** Advice for one of `actions`, the first by choice. Without a resource, it is for all groups. */
+/** Advice when any of `actions` would do. It names the grant for the first, on all groups if there is no `resource`. */
 export function askForAction(actions: readonly Action[], resource: Resource): string {
   const isIn = (role: 'operator' | 'owner'): boolean => actions.some((action) => ACTIONS_OF[role].includes(action));
   const role = actions[0] === 'source:read' ? 'searcher' : (['operator', 'owner'] as const).find(isIn);
   return askFor([actionGrant(actions[0]!, resource)], role && roleFor(role, resource ?? {}));
 }
 
-/** Advice for a route that takes any of these scopes and actions. `params` are the names in its path. */
+/**
+ * Advice for an HTTP route that requires any one of the `asked` scopes or actions. `params` are its path parameters.
+ */
 export function askForRoute(asked: readonly (Scope | Action)[], params: unknown, streamOfViews?: string): string {
   const { name, stream = streamOfViews, topic = name, group } = params as Partial<Record<string, string>>;
   const resource = stream && topic ? { ...viewKey(stream, topic), ...(group && { group }) } : undefined;

@@ -25,10 +25,10 @@ export interface Caller {
   readonly endsAtMs?: number;
 }
 
-/** Any of these shows a view, and with it the listener's address. */
+/** Any of these actions lets a caller see a view, including the Kafka listener's address. */
 export const SEE_VIEW: readonly Action[] = ['source:read', 'filter:read', 'filter:admin'];
 
-/** Any of these shows who may read a private view. */
+/** Any of these actions lets a caller see who may read a private view. */
 export const MANAGE_VIEW: readonly Action[] = ['filter:read', 'filter:admin'];
 
 /** Throws `forbidden` unless one of `actions` is allowed on `resource`. */
@@ -99,7 +99,7 @@ export function mayDo({ grant }: Pick<Caller, 'grant'>, action: Action, resource
   );
 }
 
-/** A status tells of the base, such as its name and faults. So the right to read a private view doesn't show that view. */
+/** A view's status reveals its source topic's name and faults, so the right to read a private view isn't enough. */
 export function maySeeView(
   caller: Caller | undefined,
   view: { readonly stream: string; readonly name: string; readonly topic: string; readonly private?: boolean },

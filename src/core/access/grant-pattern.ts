@@ -1,4 +1,4 @@
-/** Reads and matches the patterns of grants. Workers need them too, to check where a link in a store leads. */
+/** Parses and matches grant patterns such as `shop/orders*`. Workers use them to check the targets of symlinks. */
 
 /** One half of a pattern, split at its wildcards. For example, `a*b` is `['a', 'b']`. */
 type Parts = readonly string[];

@@ -27,9 +27,9 @@ export interface Grant {
   readonly brokers: readonly GrantPattern[];
   /** The allowed and denied actions on consumer groups and their filters. */
   readonly permissions: readonly Permission[];
-  /** The roles that it was made from, as they were written. */
+  /** The roles that this grant was expanded from, as they were written. */
   readonly roles?: readonly string[];
-  /** The grants that it was joined from. The members above then list what any of them has. */
+  /** The grants that this one was joined from. The fields above then hold the union of all parts. */
   readonly parts?: readonly Grant[];
 }
 
@@ -37,12 +37,12 @@ export interface Grant {
 const PATTERN_KINDS = ['stream', 'store', 'broker'] as const;
 
 /**
- * A `broker:` word with a `*` inside a name, such as `broker:iggy/shop*`, is always about topics. Keys of 0.4.0 may have
- * one with three parts, and must not come to delete groups with it.
+ * A `broker:` grant with a `*` inside a name, such as `broker:iggy/shop*`, always grants topics. An API key from 0.4.0
+ * may have one with three segments, which must not be read as the action `broker`: that would allow deleting groups.
  */
 const BROKER_PATTERN = /^broker:.*(?:[^/]\*|\*[^/])/;
 
-/** Reads words that are no roles. Returns the place of the first that is no grant either. */
+/** Parses grants such as `scan` or `stream:shop/orders`, but no roles. If a word is invalid, returns its index. */
 export function readGrant(words: readonly string[]): Grant | number {
   const scopes: Scope[] = [];
   const given: Record<(typeof PATTERN_KINDS)[number], GrantPattern[]> = { stream: [], store: [], broker: [] };
@@ -87,12 +87,12 @@ export function hasRoles({ roles = [] }: Grant): boolean {
   return roles.length > 0;
 }
 
-/** Returns at least one. */
+/** Returns the grants that `grant` was joined from, or else `grant` itself. */
 export function partsOf(grant: Grant): readonly Grant[] {
   return grant.parts ?? [grant];
 }
 
-/** Returns the stores that a link may lead to. Whoever may send a filter must not reach those of a part that may not. */
+/** Returns the store paths that a symlink may lead to. If any part has `scan`, only the parts with `scan` count. */
 export function storesBehindLinks(grant: Grant): readonly GrantPattern[] {
   const scanning = partsOf(grant).filter(({ scopes }) => scopes.includes('scan'));
   return scanning.length === 0 ? grant.stores : scanning.flatMap(({ stores }) => stores);

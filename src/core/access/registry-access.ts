@@ -16,13 +16,13 @@ export interface RegistryUser {
 
 export interface RegistryUsers {
   readonly users: readonly RegistryUser[];
-  /** Only for the default registry: those that have their own. */
+  /** Only for the default registry: the brokers and stores that have a registry of their own. */
   readonly others?: readonly RegistryUser[];
 }
 
 /**
- * Returns undefined if the caller may not use the registry. The default also serves callers that only send records, so
- * it is closed only to one whose grants all lead to other registries.
+ * Returns the grants that count for this registry, or undefined if the caller may not use it. The default registry also
+ * serves callers that only send records, so it is refused only if a caller's grants all lead to other registries.
  */
 export function grantOnRegistry(grant: Grant, { users, others }: RegistryUsers): Grant | undefined {
   return others !== undefined && grantOn(grant, others) === undefined ? grant : grantOn(grant, users);

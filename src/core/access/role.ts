@@ -12,8 +12,8 @@ export type Role = (typeof ROLES)[number];
 /**
  * Each role's actions on all groups and views of its topics.
  *
- * None has `source:read`, which opens a group's topic on every broker and store. Whoever may scan has it for the places
- * that it may scan. An operator lacks `filter:admin`, because taking a group's filter away shows its consumers more.
+ * No role has `source:read`, which opens a group's topic on every broker and store. `scan` implies it wherever a caller
+ * may scan. An operator lacks `filter:admin`, because removing a group's filter shows its consumers more records.
  */
 export const ACTIONS_OF: Readonly<Record<Role, readonly Action[]>> = {
   searcher: [],
@@ -34,7 +34,8 @@ export function grantsOfRole(word: string): string[] | undefined {
   const actions = ACTIONS_OF[role].map((action) => `${action}:${topics}/*`);
   if (role !== 'operator') return [...grantsToSearch(topics, source), ...actions];
   if (source !== undefined) return undefined;
-  // Metrics name every topic, and `index` drops the columns of any.
+  // Only an operator of all topics gets these scopes: metrics name every topic, and `index` can drop any topic's
+  // columns.
   return topics === ALL_TOPICS ? ['admin', 'index', ...actions] : actions;
 }
 

@@ -33,7 +33,7 @@ const NO_GROUP = '';
 
 const NO_SCAN: Lack = { what: 'sending a filter, which requires the scope `scan`' };
 
-/** A topic that opens no real one. */
+/** A placeholder topic for the advice when a request names none. A grant on it opens no real topic. */
 const ANY_LABEL = { stream: 'files', topic: 'files' };
 
 /** `STREAM/TOPIC/PARTITION/FILE`. In other layouts, only the store knows which topic a file belongs to. */
@@ -73,7 +73,7 @@ interface Brokers {
   kafkaClusters(): readonly string[];
 }
 
-/** What a grant doesn't allow, and the member of the request that asks for it. */
+/** What a grant doesn't allow, in words for the error message, and the JSON Pointer of the request's field. */
 interface Lack {
   readonly what: string;
   readonly field?: string;
@@ -87,7 +87,7 @@ export function scanAccess({ caller, permit, listenersBroker }: Asking, request:
   // Denying all groups of a topic must deny the topic itself, so a scan without a group is checked as NO_GROUP.
   const resourceOf = (group = NO_GROUP): Resource => ({ stream, topic, group });
   for (const group of groups) {
-    // No advice helps against a denial, so that is told first.
+    // Report a denial first, because no further grant could override it.
     if (isRuledOut(caller.grant.permissions, 'source:read', resourceOf(group)))
       refuseDenied('source:read', resourceOf(group));
     const lack = lackOfAll(partsOf(caller.grant), caller.grant, (one) =>
@@ -109,7 +109,7 @@ export function isRestricted(asking: Asking, place: Omit<WantedScan, 'filters'>)
 }
 
 /**
- * `broker:BROKER/TOPIC` names no stream, so it covers only the one that has the broker's name. Other streams need
+ * `broker:BROKER/TOPIC` names no stream, so it covers only the stream that has the broker's name. Other streams need
  * `*` as the topic, and then `stream:` grants choose among them.
  */
 export function isBrokerGranted(grant: Grant, broker: string, { stream, topic }: WantedLog['source']): boolean {
@@ -138,8 +138,8 @@ export function topicAccess(
 }
 
 /**
- * Throws `forbidden` if the caller's grants can cover no topic of the stream in this log. Call it before the topics are
- * listed, because a failure of that tells whether the log exists, and where.
+ * Throws `forbidden` if the caller's grants can't cover any topic of the stream in this store or broker. Call it before
+ * listing the topics, because an error from the listing would reveal whether the store or broker exists, and where.
  */
 export function checkSomeTopic(caller: Caller | undefined, { source: { stream }, store, broker }: WantedLog): void {
   if (caller === undefined) return;
@@ -203,7 +203,7 @@ export function granted<W extends Wanted>(caller: Caller | undefined, wanted: W)
   return refuseLack(lack, askFor([...grantsToSearch({ source: source ?? ANY_LABEL }), ...files]));
 }
 
-/** Returns `undefined` if one of the parts lacks nothing. Otherwise it names what even all together lack. */
+/** Returns `undefined` if one part alone allows the request. Otherwise returns what is missing, for the error. */
 function lackOfAll(
   parts: readonly Grant[],
   whole: Grant,
@@ -252,8 +252,8 @@ function segmentsLack(grant: Grant, caller: Caller, segments: Segments): Lack | 
 }
 
 /**
- * A role's `store:` grant can't tell alone. It knows no denial, and its `*` matches slashes too: a role for the topic `1`
- * of any stream would get every topic below Iggy's `streams/1/`.
+ * True if the file belongs to a topic of the role. The role's `store:` pattern isn't enough: it ignores denials, and
+ * its `*` matches slashes, so a role for the topic `1` of any stream would get every topic below Iggy's `streams/1/`.
  */
 function isFileOfRole({ streams }: Grant, { grant: { permissions } }: Caller, path: string): boolean {
   const [, stream, topic] = TOPIC_FILE.exec(path) ?? [];
@@ -269,7 +269,7 @@ function isFileOfRole({ streams }: Grant, { grant: { permissions } }: Caller, pa
   );
 }
 
-/** A role has only the folders of its topics, so files that are named by their path get grants as advice. */
+/** A role covers only its topics' folders, so if the request names files by path, the advice names only grants. */
 function scanAdvice(request: WantedScan, group: string | undefined, listenersBroker?: string): string {
   const { source, segments = [], broker } = request;
   const files = storeGrantsFor(segments);
@@ -293,7 +293,7 @@ function refuseLack({ what, field }: Lack, advice: string): never {
   refuse('forbidden', `Your API key or token does not allow ${what}. ${advice}`, field === undefined ? {} : { field });
 }
 
-/** True if the grant has `source:read` on the group, which opens its topic in every log but the listener's. */
+/** True if the grant has `source:read` on the group. That opens the topic everywhere but on the listener's broker. */
 function isOpened({ permissions }: Grant, resource: NonNullable<Resource>): boolean {
   return resource.group !== NO_GROUP && isPermitted(permissions, 'source:read', resource);
 }

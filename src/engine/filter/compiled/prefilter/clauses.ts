@@ -1,8 +1,9 @@
 /**
  * Derives what a record must contain for a filter to match it, whatever its codec.
  *
- * A *clause* is a list of wanted things, of which every match has at least one. `table == "orders" && qty > 5` has two
- * clauses, and a record that lacks either can't match. `a == "x" || b == "y"` has one clause with two texts. `not` has none.
+ * A *clause* is a list of texts, numbers or keys, and every matching record contains at least one of them. `table ==
+ * "orders" && qty > 5` has two clauses, and a record that lacks either can't match. `a == "x" || b == "y"` has one
+ * clause with two texts. `not` has none. A *leaf* is a single condition, such as `qty > 5`.
  */
 import type { ValueRead } from '../../../codec/schema-source.js';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../../../core/limits/limits.js';
@@ -17,7 +18,7 @@ export interface WantedText extends RequiredText {
   readonly kind: 'text';
   /** The text is in a string at or below this path. */
   readonly path: Path;
-  /** What the leaf that wants the text reads. */
+  /** The values that the condition with this text reads. */
   readonly reads: readonly ValueRead[];
   /** The key whose value begins with the text, if that is known. */
   readonly key?: string | undefined;
@@ -25,7 +26,7 @@ export interface WantedText extends RequiredText {
   readonly search?: SearchInput;
 }
 
-/** A number whose integer part, or the next integer, is in a range. `x > 5` wants 6 to infinity, which 5.5 touches. */
+/** A number that is in the range when rounded down or up. `x > 5` gives 6 to infinity, and 5.5 rounds up to 6. */
 export interface WantedNumber {
   readonly kind: 'number';
   readonly key: string;
@@ -38,7 +39,7 @@ export type Wanted = WantedText | WantedNumber | { readonly kind: 'key'; readonl
 export type Clause = readonly Wanted[];
 
 export function clausesOf(filter: LoweredFilter): Clause[] {
-  // An undecided leaf could deliver the record.
+  // With `pass`, a record may be delivered because a condition can't be decided, whatever bytes the record contains.
   if (filter.mismatchPolicy === 'pass') return [];
   return filter.validate === 'candidates' ? clausesOfNode(filter.root) : exactClausesOf(filter.root);
 }
@@ -63,7 +64,10 @@ function clausesOfNode(node: Predicate): Clause[] {
   }
 }
 
-/** Returns up to two clauses for "one of these matches": each joins one clause of every choice. */
+/**
+ * Returns up to two clauses for an OR of `choices`. The first joins the first clause of every choice, and the second
+ * joins their second clauses. A choice with only one clause gives it to both.
+ */
 export function joinClauses<Item>(choices: readonly (readonly (readonly Item[])[])[]): Item[][] {
   const ranks = choices.some((clauses) => clauses.length > 1) ? [0, 1] : [0];
   return ranks.map((rank) => choices.flatMap((clauses) => clauses[rank] ?? clauses[0]!));
@@ -78,7 +82,7 @@ function exactClausesOf(root: Predicate): Clause[] {
   let mayFault = false;
   const paths = new Set<string>();
   forEachLeaf(root, (leaf) => {
-    // A header of Kafka can be of any length.
+    // A Kafka header can have any length, so it may be too long for a regex.
     mayFault ||= leaf.node === 'text' && leaf.kind === 'regex' && leaf.source.from === 'header';
     mayFault ||= leaf.node === 'expression' && expressionMayFault(leaf, REGEX_SUBJECT_BYTES_FLOOR);
     paths.add(leaf.node === 'compare' && leaf.source.from === 'payload' ? pathKey(leaf.source.path) : '');
@@ -109,13 +113,13 @@ function textClauseOf(leaf: Leaf): Clause[] {
     return [
       search.texts.map((text) => ({ kind: 'text', text, isStart: false, isEnd: false, path: [], reads, search })),
     ];
-  // A linear term reads no JSON in a text, so each text that it finds is a string of the payload.
+  // A linear expression (`isLinear`) parses no JSON inside a string, so each text it finds is a string of the payload.
   const paths = leaf.inputs.flatMap((input) => (input.from === 'payload' ? [input.path] : []));
   if (paths.length < leaf.inputs.length || !isLinear(leaf.term)) return [];
   return [textsOf(leaf).map((text) => ({ kind: 'text', ...text, path: paths.length === 1 ? paths[0]! : [], reads }))];
 }
 
-/** Takes only literals that every rule for numbers compares by value with a payload's number of up to 15 digits. */
+/** Uses only literals that are compared by value with numbers of up to 15 digits, whatever `leaf.numbers` says. */
 function numberClauseOf(leaf: CompareLeaf): Clause[] {
   const { op, literals, numbers, undecided } = leaf;
   const key = keyOf(leaf);
@@ -133,7 +137,7 @@ function numberClauseOf(leaf: CompareLeaf): Clause[] {
   ];
 }
 
-/** A leaf that can't match without its field wants at least the key. */
+/** If a condition can't match without its field, the record must at least contain the field's key. */
 function keyClauseOf(leaf: Leaf): Clause[] {
   const key = keyOf(leaf);
   const needsField = leaf.node === 'presence' ? leaf.wanted : 'undecided' in leaf && !mayMatchUndecided(leaf.undecided);

@@ -1,4 +1,8 @@
-/** One filter's part in a prefilter: its clauses as probes for the current record, and whether that record lacks them. */
+/**
+ * Turns one filter's clauses into probes for the current record's format, and checks whether the record lacks them. A
+ * *clause* lists values of which every match contains at least one (`clauses.ts`). A *probe* is the byte pattern of
+ * such a value in one encoding (`probes.ts`). The prefilter skips a record that has no probe of some clause.
+ */
 import type { ValueRead } from '../../../codec/schema-source.js';
 import { FILTER_WORK_MAX, PRINT_WORK } from '../../../../core/limits/expression-limits.js';
 import { REGEX_SUBJECT_BYTES_FLOOR } from '../../../../core/limits/limits.js';
@@ -25,10 +29,10 @@ export class FilterProbes {
   /** True if the filter wants every record validated. */
   readonly validates: boolean;
   readonly depthMax: number;
-  /** Larger payloads and header blocks are always judged. */
+  /** A record with a larger payload or header block is never skipped. */
   readonly payloadBytesMax: number;
   readonly headerBytesMax: number;
-  /** Its `search` calls, and the probes for them in a header block. */
+  /** The filter's `search` calls, and the probes that look for their texts in a header block. */
   readonly searches: SearchInput[] = [];
   readonly inHeaders: readonly Probe[];
   private readonly payload: Payload;
@@ -37,7 +41,7 @@ export class FilterProbes {
   private readonly reads: readonly ValueRead[];
   private readonly record: ProgramRecord;
   private readonly deps: ProgramDeps;
-  /** By schema, or by the filter itself for payloads without one. */
+  /** Caches of `clausesIn`. The key is the schema, or `this` for payloads without a schema. */
   private readonly known = new WeakMap<object, Probe[][]>();
   private readonly knownIfBroken = new WeakMap<object, Probe[][]>();
 
@@ -80,16 +84,17 @@ export class FilterProbes {
   }
 
   /**
-   * Returns the walk that finds every fault that counts in payloads of this schema, or null if there is none. A datum's
-   * size doesn't bound the work of an expression, because one byte may stand for a long symbol or many defaults.
+   * Returns the walk (the kernel's traversal of a payload) that finds every reportable fault under this schema, or null
+   * if there is none. A payload's size doesn't bound an expression's work: one byte may stand for a long enum symbol or
+   * for many defaults.
    */
   validatingWalk(schema: FamilySchema): Walk | null {
     return this.validates && this.mayFault ? null : this.payload.walkOf(schema);
   }
 
   /**
-   * Returns the clauses that have probes in payloads with this payload format. A broken payload may have more, since
-   * nothing in it is unpacked.
+   * Returns the probes of each clause that can be searched for in this payload format. A malformed payload (`isBroken`)
+   * may have more such clauses, because no packed value inside it is unpacked.
    */
   clausesIn({ encoding, schema, reader }: PayloadFormat, isBroken = false): Probe[][] {
     const { deps } = this;
@@ -117,8 +122,8 @@ export class FilterProbes {
   }
 
   /**
-   * True if a fault on the current record doesn't count, because a prefilter could have ruled the record out. So the verdict
-   * is the same whether or not one did, and whichever clauses it chose.
+   * True if a fault on the current record is to be ignored, because a prefilter could have skipped the record. This
+   * keeps the result the same whether or not a prefilter ran, and whichever clauses it chose.
    */
   excuses(fault: Reason): boolean {
     const { bytes, payloadStart, payloadEnd, headersStart, headersEnd } = this.record;
@@ -139,8 +144,8 @@ export class FilterProbes {
   }
 
   /**
-   * Returns the prefix of the current record's key, if each key behind it has the bytes of any wanted text that it shows.
-   * Only for a filter with `searches`.
+   * Returns the prefix of the current record's key, if keys with that prefix can be searched as raw bytes: their
+   * encoding can't hide a wanted text, as an enum would. Only for a filter with `searches`.
    */
   plainKeyPrefix(): Uint8Array | undefined {
     const { deps } = this;

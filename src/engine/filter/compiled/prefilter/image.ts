@@ -1,4 +1,7 @@
-/** Writes what the kernel's prefilter reads. `workers/kernel/prefilter/` has the layouts. */
+/**
+ * Serializes a prefilter into its *image*, the bytes that the WebAssembly kernel reads. `workers/kernel/prefilter/` has
+ * the layouts. A *probe* is a byte pattern to search for, and a *clause* is a list of probes of which one must occur.
+ */
 import type { SchemaFamily } from '../../../codec/value.js';
 import { KEY_PREFIXES_MAX } from './limits.js';
 import { type Encoding, hidersOf, type Probe } from './probes.js';
@@ -21,7 +24,7 @@ const PROBE_BYTES = 128;
 const BUCKETS = 8;
 const TEDDY_BYTES = 3;
 
-/** Of a probe's rarest bytes, so many are tried in pairs. */
+/** How many of a probe's rarest bytes `rarestPair` combines into pairs. */
 const BYTES_TRIED = 4;
 
 export interface PrefilterHead {
@@ -29,7 +32,7 @@ export interface PrefilterHead {
   readonly depthMax: number;
   readonly payloadBytesMax: number;
   readonly headerBytesMax: number;
-  /** The clause that `search` looks for in header blocks, and the length of its shortest text that a number may have. */
+  /** The clause for `search` in header blocks, and the length of the shortest text that could be part of a number. */
   readonly headerClause: Uint8Array | undefined;
   readonly numberLengthMin: number;
 }
@@ -45,7 +48,7 @@ export interface ApprovedFormat {
   readonly schema?: { readonly family: SchemaFamily; readonly index: number } | undefined;
 }
 
-/** A key behind one of the `keyPrefixes` is searched as its bytes. */
+/** A record key that starts with one of the `keyPrefixes` is searched as raw bytes, without decoding. */
 export function prefilterImage(
   head: PrefilterHead,
   approved: readonly ApprovedFormat[],
@@ -69,7 +72,7 @@ export function prefilterImage(
   words[6] = keyPrefixes.length;
   for (const [at, prefix] of keyPrefixes.entries())
     image.set([prefix.length, ...prefix], KEY_PREFIXES + at * KEY_PREFIX_BYTES);
-  // The kernel takes the first that fits, and a payload format without a prefix may fit all.
+  // Longest prefix first: the kernel takes the first format that fits, and one without a prefix may fit any payload.
   const ordered = approved.toSorted((one, other) => other.prefix.length - one.prefix.length);
   for (const [index, { names, prefix, allows, clauses, schema }] of ordered.entries()) {
     const at = HEAD_BYTES + index * FORMAT_BYTES;
@@ -82,7 +85,7 @@ export function prefilterImage(
   return image;
 }
 
-/** `sample` is like the bytes that will be searched. It decides only which bytes of a probe are looked for first. */
+/** `sample` holds typical payloads. It decides only which bytes of a probe are looked for first. */
 export function clauseImage(probes: readonly Probe[], encoding: Encoding, sample: Uint8Array): Uint8Array {
   const image = new Uint8Array(PROBES + probes.length * PROBE_BYTES);
   const words = new Uint32Array(image.buffer);
@@ -111,7 +114,7 @@ export function clauseImage(probes: readonly Probe[], encoding: Encoding, sample
   return image;
 }
 
-/** Any byte may follow a short probe. These have every low half and every high one. */
+/** 0x00, 0x11 … 0xff cover every low and high nibble. They stand for "any byte" past the end of a short probe. */
 const EVERY_HALF = Array.from({ length: 16 }, (_, half) => half * 0x11);
 
 function writeProbe(row: Uint8Array, probe: Probe): void {
@@ -126,12 +129,12 @@ function writeProbe(row: Uint8Array, probe: Probe): void {
   if (afterKey) row.fill(0xff, 128 - afterKey.length).set(afterKey, 112 - afterKey.length);
 }
 
-/** The bits of a byte that count. */
+/** Returns the bits to compare. To ignore case, the bit 0x20 of a letter is left out. */
 function maskOf({ ignoresCase }: Probe, byte: number): number {
   return ignoresCase && byte >= 0x61 && byte <= 0x7a ? 0xdf : 0xff;
 }
 
-/** Returns the places of the two bytes that the sample has least often at their distance. */
+/** Returns the indexes of the two probe bytes that occur together least often in the sample, at the same distance. */
 function rarestPair(bytes: Uint8Array, sample: Uint8Array): number[] {
   const counts = new Uint32Array(256);
   for (let at = 0; at < sample.length; at++) counts[sample[at]!]! += 1;

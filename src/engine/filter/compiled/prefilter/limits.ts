@@ -1,19 +1,19 @@
 /** The bounds of a prefilter. PREFILTER_BYTES in `workers/kernel/layout.ts` has room for the first two. */
 
-/** With more probes in a clause, Teddy's eight buckets let nearly every place through. */
+/** Byte patterns per clause. With more, the 8 buckets of Teddy, the SIMD search, match at nearly every position. */
 export const PROBES_MAX = 64;
 
-/** The kernel tries payload formats one by one. A log rarely mixes more schemas, and the others are merely parsed. */
+/** The kernel tries payload formats one by one. A log rarely mixes more schemas; further ones are parsed as usual. */
 export const FORMATS_MAX = 16;
 
-/** A topic's keys have one schema, or a few versions of it. Keys with others are merely decoded. */
+/** A topic's keys have one schema, or a few versions of it. Keys with further schemas are decoded as usual. */
 export const KEY_PREFIXES_MAX = 8;
 
-/** Of one filter. Two are used, and each of the others costs a search of the sample. */
+/** Clauses kept per filter. Only the two rarest are used, and ranking each costs a search of the sampled payloads. */
 export const CLAUSES_MAX = 6;
 
-/** A payload's size times its filter's probes. One filter then searches a broken record in tens of milliseconds. */
+/** Limits payload size times a filter's probes, so that searching a malformed record takes tens of milliseconds. */
 export const OBVIOUS_SEARCH_BYTES_MAX = 8 * 1024 * 1024;
 
-/** The sets of filters of one program whose prefilters are kept. A listener's passes have few different ones. */
+/** Prefilters cached per program, one per set of filters that run together. The Kafka listener has few such sets. */
 export const PREFILTERS_MAX = 64;

@@ -1,6 +1,7 @@
 /**
  * A record's *payload format* is what decides how its payload is read: the headers that name a codec or a schema, a prefix
- * such as Confluent's, and the byte after that. Records with the same payload format have the same probes.
+ * such as Confluent's, and the byte after that. Records with the same payload format have the same probes, which are
+ * the byte patterns that the prefilter searches for.
  */
 import type { EncryptedFields } from '../../../codec/schema-source.js';
 import { GLUE_MARK, isLikelyGlueFrame } from '../../../../core/record/glue-frame.js';
@@ -15,7 +16,7 @@ export interface PayloadFormat {
   readonly encrypted?: EncryptedFields | null;
   /** Where the prefix ends in the record's bytes. */
   readonly datumStart: number;
-  /** For each byte: true if a payload that goes on with it is read in the same way. */
+  /** Indexed by byte value: true if a payload with that byte after the prefix has this format. */
   readonly allows: readonly boolean[];
 }
 
@@ -29,12 +30,12 @@ export const CONTAINER_START = bytesWhere(/[[{]/);
 /** JSON may begin with a byte order mark, whose first byte is 0xef. */
 export const NO_JSON_OBJECT = bytesWhere(/[^{ \t\r\n\xef]/);
 export const NO_PREFIX = bytesWhere(/[^\0\x01\x03\xc3]/);
-/** `auto` tries JSON as well. No text can be in a payload that begins like another JSON value. */
+/** For `auto`, which also tries JSON. Numbers, `true`, `false` and `null` are allowed, as they hold no string. */
 export const NEITHER_PREFIX_NOR_JSON = bytesWhere(/[^\0\x01\x03\xc3[{" \t\r\n\xef]/);
 
 /**
- * True if the payload that ends at `end` is read in the way of `format`. The kernel sees only `allows`, so it lets all
- * through that begins with Glue's mark. If that is no frame, it is a payload like any other.
+ * True if the payload that ends at `end` has this format. The kernel checks only `allows`, so it never skips a payload
+ * that starts with AWS Glue's marker byte. Here such a payload has the format unless it looks like a Glue frame.
  */
 export function hasFormat({ allows, datumStart }: PayloadFormat, bytes: Uint8Array, end: number): boolean {
   if (datumStart >= end) return false;

@@ -1,17 +1,18 @@
 /**
- * Decides what the kernel's prefilter looks for in a pass, and whether it is worth it (docs/internals/architecture.md).
+ * Decides what the kernel's prefilter searches for in a pass over records, and whether that pays off
+ * (docs/internals/architecture.md). The prefilter skips ("rules out") records that lack bytes which every match needs.
  *
  * It learns from the records that the kernel lets through. Their payload formats are approved one by one, and a sample
- * of their payloads shows which clauses and bytes are rare. It rests while it rules out too few records, or while the
- * filters decide without reading payloads. All that may outlive a scan, since it changes no verdict.
+ * of their payloads shows which clauses (`clauses.ts`) and bytes are rare. A periodic review turns the prefilter off
+ * ("at rest") if it rules out too few records, and on ("awake") only if the filters read enough payloads. This state
+ * may outlive a scan, since it changes no result.
  *
- * A format is never approved if its schema could hide the wanted text, as an enum does. The same goes for
- * the schemas of keys, in which only `search` looks. With `validate: "all"`, the
- * kernel rules out only valid records. It can't validate Avro or Protobuf for that if an expression or a pattern could
- * fault, or if a path may lead into an `Any`.
+ * A format is never approved if its schema could hide the wanted text, as an enum does. The same goes for the schemas
+ * of keys, in which only `search` looks. With `validate: "all"`, the kernel rules out only valid records. It can't
+ * validate Avro or Protobuf for that if an expression or a pattern could fault, or if a path may lead into an `Any`.
  *
- * It may search only for what a match requires. Negations are unsafe, and so is a plain search for a number's digits,
- * or for `"op":"u"`, which a space would break. Escapes can hide a string too.
+ * The prefilter may search only for what a match requires. Negations are unsafe, and so is a plain search for a
+ * number's digits, or for `"op":"u"`, which a space would break. Escapes can hide a string too.
  */
 import type { Kernel, Prefilter, SchemaValidator } from '../../../../core/kernel.js';
 import { SoughtText } from '../../text/sought-text.js';
@@ -32,26 +33,25 @@ import { joinClauses } from './clauses.js';
 import { FORMATS_MAX, KEY_PREFIXES_MAX, PROBES_MAX } from './limits.js';
 import { holdsSome, type Probe } from './probes.js';
 
-/**
- * Records before the first review, so that a short scan pays nothing. Then those between reviews, awake and at rest.
- */
+/** Records before the first review, so that a short scan pays nothing; then between reviews while on and off. */
 const FIRST_RECORDS = 64;
 const AWAKE_RECORDS = 4096;
 const RESTING_RECORDS = 65_536;
 /**
- * Some of a program's filters may run together only once, as when readers catch up with each other. Learning takes
- * about as long as judging this many records for each filter, so it begins only after that.
+ * A subset of a program's filters may run together only once, as when readers catch up with each other. Learning costs
+ * about as much as evaluating this many records per filter, so a subset's first review waits that long.
  */
 const PART_RECORDS_PER_FILTER = 256;
-/** Of the records that the kernel lets through, one in so many is asked for its payload format, unless that was new. */
+/** Records let through between two checks for a new payload format. After a new one, the next record is checked too. */
 const LOOK_EVERY = 128;
-/** A sample ends with either. */
+/** A sample of payloads is complete when it reaches either limit. */
 const SAMPLE_RECORDS = 24;
 const SAMPLE_BYTES = 16 * 1024;
 
 /**
- * The least share of records whose payloads must be spared, and the least share that must be read without the
- * prefilter. Searching a payload costs a tenth of validating it, but validating is three quarters of judging it.
+ * The prefilter stays on if it rules out the share `ruledOut` of the records. It is turned on if the filters read the
+ * payloads of the share `read`. Searching a payload costs a tenth of validating it, but validating is three quarters of
+ * evaluating a filter, so `validate: "all"` needs higher shares.
  */
 const SHARES_MIN = { candidates: { ruledOut: 0.2, read: 0.25 }, all: { ruledOut: 0.5, read: 0.9 } };
 
@@ -98,8 +98,8 @@ export class PassPrefilter implements Prefilter {
   }
 
   /**
-   * True if the pass may skip records without calling `letThrough` for each. A prefilter that is awake learns from them.
-   * One that doesn't validate has to count every call, because the moment at which it wakes shows in `unvalidated`.
+   * True if the pass may skip records without calling `letThrough` for each. Not while the prefilter is on, because it
+   * learns from them. Nor if it doesn't validate: the record at which it turns on then affects the `unvalidated` count.
    */
   get isIdle(): boolean {
     return this.validates && !this.isAwake;
@@ -160,7 +160,7 @@ export class PassPrefilter implements Prefilter {
     return true;
   }
 
-  /** The kernel validates no key, so a filter that wants every fault gets all those with a schema. */
+  /** Approves the current key's prefix for a raw search. Not with `validate: "all"`: the kernel validates no keys. */
   private lookAtKey(): void {
     const { keyPrefixes } = this;
     if (this.validates || keyPrefixes.size === KEY_PREFIXES_MAX) return;
@@ -178,8 +178,9 @@ export class PassPrefilter implements Prefilter {
   }
 
   /**
-   * Returns the walk with which the kernel can validate a schema's payloads for all filters. The kernel holds the image
-   * of one walker, so the first whose sample is full is used until the prefilter rests.
+   * Returns the walk (traversal of a payload) with which the kernel can validate this schema for all filters. The
+   * kernel holds only one walker's tables, so the first walker with a complete sample is used until the prefilter is
+   * off.
    */
   private validatingWalk(schema: FamilySchema): Walk | undefined {
     const [walk, ...others] = this.filters.map((filter) => filter.validatingWalk(schema));
@@ -199,7 +200,7 @@ export class PassPrefilter implements Prefilter {
     return first && formats.every(isSame) ? formats : null;
   }
 
-  /** Returns the record's naming headers as the kernel sees them, or null if it sees none. */
+  /** Returns the headers that name the record's codec or schema, as the kernel reads them. Null if it can't. */
   private names(): Uint8Array | null {
     const { exports, readBuffer, buffer } = this.kernel;
     const { bytes, headersStart, headersEnd } = this.record;

@@ -1,9 +1,9 @@
 /**
- * A *probe* is a wanted thing in one encoding: some bytes, and a check of their neighbours. For `mode == "safe"` it is
- * `"safe"` after `"mode":` in JSON, and `safe` after the length 4 in Avro.
+ * A *probe* is the byte pattern of a text, number or key that a filter needs, in one encoding, with a check of the
+ * bytes around it. For `mode == "safe"` it is `"safe"` after `"mode":` in JSON, and `safe` after the length 4 in Avro.
  *
- * This file also has the obvious search for probes. The kernel's (`workers/kernel/prefilter/clauses.ts`) finds all that it
- * finds, so a record that the kernel rules out lacks the probes here too.
+ * This file also has a simple search for probes. The kernel's fast search (`workers/kernel/prefilter/clauses.ts`) finds
+ * everything that the simple one finds, so a record that the kernel rules out lacks the probes here too.
  */
 import type { PayloadCodec } from '../../../../core/codecs.js';
 import { FIELD_MARKS } from '../../../../core/record/compression.js';
@@ -22,7 +22,7 @@ export interface Probe {
   readonly afterKey?: Uint8Array;
   /** In JSON: `bytes` is a key, and its value must be in this range, unless it is neither null nor a number. */
   readonly range?: { readonly low: number; readonly high: number };
-  /** In binary: the up to four bytes in which the text's length can end. */
+  /** In binary encodings: up to four values that the last byte of the text's length prefix can have. */
   readonly afterLength?: readonly number[];
   /** In JSON: the characters whose `\u` escapes could hide the probe. */
   readonly characters?: string;
@@ -30,7 +30,7 @@ export interface Probe {
   readonly hiders?: number;
 }
 
-// The hiders: what may show a filter a text that the bytes don't have in one piece.
+// A *hider* is an encoding feature by which a filter can see a text that the raw bytes don't contain in one piece.
 const JSON_ESCAPE = 1;
 const TEXT_CHUNKS = 2;
 const BYTE_CHUNKS = 4;
@@ -50,11 +50,11 @@ export function hidersOf(probes: readonly Probe[], encoding: Encoding): number {
   return probes.reduce((sum, { hiders = 0 }) => sum | hiders, TEXT_CHUNKS);
 }
 
-/** The kernel compares two vectors of a probe, and one of its key. */
+/** The kernel compares two 16-byte SIMD vectors of a probe, and one of its key. */
 const PROBE_BYTES_MAX = 32;
 const KEY_BYTES_MAX = 16;
 
-/** U+FFFD and halves of pairs stand for other bytes. In JSON, so do characters with short escapes such as `\n`. */
+/** U+FFFD and lone surrogates may come from other bytes. In JSON, so may characters with escapes such as `\n`. */
 const NOT_IN_BINARY = /[\p{Cs}\ufffd]/u;
 // oxlint-disable-next-line no-control-regex
 const NOT_IN_JSON = /[\p{Cs}\ufffd"\\/\0-\x1f]/u;
@@ -63,7 +63,7 @@ const NOT_FOLDED_PLAINLY = /[^ -~]|[iks]/i;
 
 const utf8 = new TextEncoder();
 
-/** Returns null if the encoding has no bytes that the wanted thing needs. Whether a schema hides a text isn't asked. */
+/** Returns null if `wanted` has no fixed bytes in this encoding. The caller checks if a schema could hide the text. */
 export function probeOf(wanted: Wanted, encoding: Encoding): Probe | null {
   if (encoding !== 'json') return wanted.kind === 'text' ? binaryProbeOf(wanted, encoding) : null;
   const key = wanted.key === undefined || NOT_IN_JSON.test(wanted.key) ? undefined : utf8.encode(`"${wanted.key}"`);
@@ -90,7 +90,7 @@ export function uuidProbesOf(wanted: Wanted): Probe[] {
   return bytes === undefined ? [] : [{ bytes }];
 }
 
-/** A search also looks into the fields of bytes that begin with one of these. */
+/** `search` also looks inside compressed bytes fields, which begin with one of these magic numbers. */
 export const COMPRESSION_PROBES: readonly Probe[] = FIELD_MARKS.map((bytes) => ({ bytes }));
 
 function binaryProbeOf(wanted: WantedText, encoding: Exclude<Encoding, 'json'>): Probe | null {
@@ -148,7 +148,7 @@ function holds(probe: Probe, bytes: Buffer): boolean {
   const { afterKey, afterLength, range } = probe;
   // Only a `search` ignores case, and its probe has no neighbours to check.
   if (probe.ignoresCase) return new LiteralSearch(probe.bytes, LOWER_ASCII).test(bytes, 0, bytes.length);
-  // The kernel gives up no later than this.
+  // After too many false hits, assume that the probe is there. The kernel gives up no later than this loop.
   for (let from = 0, triesLeft = 64 + (bytes.length >> 4); triesLeft >= 0; triesLeft--) {
     const at = bytes.indexOf(probe.bytes, from);
     if (at < 0) return false;

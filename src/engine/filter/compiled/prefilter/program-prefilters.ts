@@ -1,4 +1,8 @@
-/** The prefilters of one program: one for each set of its filters that runs in a pass. Each is made when it is first needed. */
+/**
+ * Creates and caches the prefilters of a program (filters that are compiled together). A prefilter lets the WebAssembly
+ * kernel skip records that lack bytes which every match must contain: `mode == "safe"` needs `safe`. One pass over the
+ * records may run only some of the filters, so each such set gets its own prefilter on first use.
+ */
 import type { Kernel } from '../../../../core/kernel.js';
 import { RecentlyUsed } from '../../../../core/recently-used.js';
 import { isDataFault, type Reason, SCHEMA_PENDING } from '../../../../core/record/verdict.js';
@@ -36,7 +40,10 @@ export class ProgramPrefilters {
     this.kernel = kernel;
   }
 
-  /** Returns null if one of the filters has no clause, or if they have too many probes. By default all filters run. */
+  /**
+   * Returns the prefilter for the filters whose indexes are in `running`, by default all. Null if there is no kernel, a
+   * filter requires nothing that can be searched for, or there are too many probes (byte patterns to search for).
+   */
   of(running?: readonly number[]): PassPrefilter | null {
     const { kernel, prefilters } = this;
     const count = (running ?? this.filters).length;
@@ -52,7 +59,10 @@ export class ProgramPrefilters {
     return prefilter;
   }
 
-  /** True if the filter validates only candidates, and the current record, which has this fault, is none. */
+  /**
+   * True if `fault`, such as malformed JSON, is to be ignored for the current record: the filter has `validate:
+   * "candidates"`, and the record lacks bytes that every match needs, so a prefilter could have skipped it.
+   */
   excuses(filter: number, fault: Reason): boolean {
     if (this.filters[filter]!.validate !== 'candidates' || !isDataFault(fault) || fault === SCHEMA_PENDING)
       return false;
