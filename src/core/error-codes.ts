@@ -59,7 +59,7 @@ export interface Problem {
   /** For a catalog change that was rejected for good: the catalog's position at that time. */
   readonly catalog_position?: number;
   readonly errors?: readonly Problem[];
-  /** For a view that `views.strict` refuses: all that its checks found, notes too. */
+  /** For a view that `views.strict` refuses: every finding of the checks, including mere notes. */
   readonly findings?: readonly RefusedFinding[];
 }
 

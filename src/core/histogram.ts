@@ -1,11 +1,11 @@
 /**
  * Counts examined and matched records by time.
  *
- * Invariant: a bucket is a millisecond times a power of two wide, and starts at a multiple of that. So any two histograms
- * can be added. Only buckets with records are kept, so one record with a wrong time doesn't widen them all.
+ * Invariant: a bucket is 1, 2, 4, 8 … ms wide, and starts at a multiple of its width. So any two histograms can be
+ * added. Only buckets with records are kept, so one record with a wrong time doesn't widen them all.
  */
 
-/** About as many bars as a chart has room for. One more doubles their width. */
+/** About as many bars as a chart has room for. With more buckets than this, the bucket width is doubled. */
 const BUCKETS_MAX = 256;
 
 export interface Bucket {

@@ -1,4 +1,4 @@
-/** Gathers what is asked within one turn of the event loop into few requests. */
+/** Combines the calls ("parts") made within one turn of the event loop into a few batched requests. */
 
 interface OpenRequest<Part, Answer> {
   readonly parts: Part[];
@@ -14,7 +14,7 @@ export class JointRequests<Part, Answer> {
     this.#hasRoom = hasRoom;
   }
 
-  /** Parts with the same `key` may share a request. The `send` of its first part answers them all, in their order. */
+  /** Parts with the same `key` may share a request. The first part's `send` is used, and answers all in order. */
   async ask(key: string, part: Part, send: (parts: readonly Part[]) => Promise<readonly Answer[]>): Promise<Answer> {
     let request = this.#open.get(key);
     if (request === undefined || !this.#hasRoom(request.parts, part)) {

@@ -17,7 +17,9 @@ export interface KernelPlace {
 }
 
 /**
- * What the module exports. Places are bytes from the start of the memory; positions are bytes from `READ_BUFFER_AT`.
+ * What the module exports. A `KernelPlace` named `…_AT` is a byte offset from the start of the memory. A *position* is
+ * a byte offset from `READ_BUFFER_AT`. An *image* is a table that TypeScript writes for the kernel, such as the paths
+ * to find. *Slots* receive the values found. The *tape* holds a whole decoded value as a flat list of cells.
  */
 export interface KernelExports {
   readonly memory: WebAssembly.Memory;
@@ -104,9 +106,9 @@ export interface KernelExports {
   writeJsonTape(start: number, first: number): number;
   /** Chooses the valid JSON container at `start` of the read buffer for `writeJsonTapePart`. */
   beginJsonValue(start: number): void;
-  /** Writes its next cells to PART, to be copied to cell `base` of a tape. Returns how many, or 0 after the last. */
+  /** Writes that value's next cells to PART, for cell `base` of a tape. Returns how many, or 0 after the last. */
   writeJsonTapePart(base: number): number;
-  /** These serve the rewriting of JSON: see `workers/kernel/json/json-skips.ts`. The first returns 1 or 0. */
+  /** For rewriting JSON: see `workers/kernel/json/json-skips.ts`. `mapJson` returns 1 or 0. */
   mapJson(start: number, end: number, maxDepth: number, isLenientJson: boolean): number;
   skipJsonValue(start: number): number;
   skipJsonMembers(start: number, names: number): number;
@@ -117,7 +119,7 @@ export interface KernelExports {
    * after filling AVRO_SLOTS.
    */
   walkAvro(start: number, end: number, schema: number): number;
-  /** Like the three functions for JSON. An Avro value is given by the range and the low word of its slot. */
+  /** Like `writeJsonTape` and the two functions after it. A value is given by its slot's range and low word. */
   writeAvroTape(start: number, end: number, type: number, first: number): number;
   beginAvroValue(start: number, end: number, type: number): void;
   writeAvroTapePart(base: number): number;
@@ -129,7 +131,7 @@ export interface KernelExports {
   walkLenientCbor(start: number, end: number): number;
   /** Writes the chunked text or the integer key at `start` to JSON_TEXT. Returns its length. */
   unescapeCbor(start: number): number;
-  /** Like the three functions for JSON. */
+  /** Like `writeJsonTape`, `beginJsonValue` and `writeJsonTapePart`. */
   writeCborTape(start: number, first: number, isLenient: number): number;
   beginCborValue(start: number, isLenient: number): void;
   writeCborTapePart(base: number): number;
@@ -152,7 +154,7 @@ export interface KernelExports {
   siftRows(count: number): void;
   /** Counts the rows after `model`, at most `most`, that are valid JSON objects with its marks and naming headers. */
   countAlikeRows(model: number, most: number, payloadBytesMax: number): number;
-  /** Copies the naming headers of the block at these addresses to NAMES_AT. Returns their length, or −1. */
+  /** Copies the headers that name a codec or schema from this block to NAMES_AT. Returns their length, or −1. */
   readNames(start: number, end: number, isStored: number): number;
   /** Returns 1 if the XxHash3-64 of `length` bytes at memory address `at` is `high` × 2^32 + `low`, otherwise 0. */
   hasXxh3(at: number, length: number, high: number, low: number): number;
@@ -170,7 +172,7 @@ export interface KernelExports {
    * end. The batch fields say which records (`segment/kafka/batch-records.ts`).
    */
   writeKafkaRecords(at: number, end: number): number;
-  /** Does the same for a run of whole batches at the addresses `at`…`end`: see `workers/kernel/kafka-batches.ts`. */
+  /** Like `writeKafkaRecords`, for whole batches at addresses `at`…`end` (`workers/kernel/kafka-batches.ts`). */
   writeKafkaBatches(
     at: number,
     end: number,
@@ -249,7 +251,7 @@ export class FrameTable {
 class BatchMemory {
   /** The output buffer for one batch. */
   readonly unpacked: Uint8Array;
-  /** How far its records were read (`segment/kafka/batch-records.ts`). */
+  /** How far the batch's records have been read (`segment/kafka/batch-records.ts`). */
   readonly fields: Float64Array;
 
   constructor(places: KernelExports) {
@@ -259,9 +261,12 @@ class BatchMemory {
   }
 }
 
-/** Rules out records while their frames are read (`filter/engine/prefilter/`). */
+/** Skips records that can't match while their frames are read (`engine/filter/compiled/prefilter/`). */
 export interface Prefilter {
-  /** For PREFILTER_AT, or null while the prefilter is off. An image never changes; it is replaced by one with the same depth limit. */
+  /**
+   * The bytes to copy to PREFILTER_AT, or null while the prefilter is off. An image never changes; it is replaced by
+   * one with the same depth limit.
+   */
   readonly image: Uint8Array | null;
   /** The walker whose schemas the image refers to, if it does. */
   readonly validator?: SchemaValidator | undefined;
@@ -273,7 +278,7 @@ export interface SchemaValidator {
   loadImage(): void;
 }
 
-/** The image of no prefilter. */
+/** A prefilter image without payload formats, which rules out nothing. */
 const NO_FORMATS = new Uint8Array(4);
 
 /** One instance of the kernel, with views of its memory. */
@@ -319,7 +324,7 @@ export class Kernel {
     this.prefilterShapes = new ShapeStates(this.buffer, PREFILTER_SHAPES_AT.value, PREFILTER_SHAPES_BYTES.value);
   }
 
-  /** Call it before the kernel makes frames or sifts rows. */
+  /** Loads the prefilter into the kernel. Call it before the kernel reads or writes frames, and before `siftRows`. */
   usePrefilter(prefilter: Prefilter | null): void {
     prefilter?.validator?.loadImage();
     const image = prefilter?.image ?? NO_FORMATS;

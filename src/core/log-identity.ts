@@ -26,7 +26,7 @@ export interface RecordStamp {
   readonly position: number;
 }
 
-/** The offsets from `first` to `last` were written in this leader epoch. A log that was cut has another one there. */
+/** Offsets `first` to `last` were written in this leader epoch. After a truncation they have another epoch. */
 export interface EpochRun {
   readonly epoch: number;
   readonly first: number;
@@ -42,7 +42,7 @@ export function markOfIdentity(identity: string | null | undefined): EpochRun | 
   return parts === null ? undefined : { epoch: Number(parts[1]), first: Number(parts[2]), last: Number(parts[3]) };
 }
 
-/** Programs compare the `log_identity` of two Kafka pages, so the epoch goes only into `log_mark`. */
+/** Returns a page's identity fields. Clients compare `log_identity` between pages, so only `log_mark` has the epoch. */
 export function identityMembers(identity: string | undefined): { log_identity?: string; log_mark?: string } {
   if (identity === undefined) return {};
   if (markOfIdentity(identity) === undefined) return { log_identity: identity };

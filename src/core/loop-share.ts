@@ -4,7 +4,7 @@
  */
 import type { Clock } from './clock.js';
 
-/** Short beside the delay of a record, and long enough for dozens of lookups in an embedded catalog. */
+/** Short compared with a record's latency, and long enough for dozens of lookups in an embedded catalog. */
 const SHARE_MS = 5;
 
 export class LoopShare {

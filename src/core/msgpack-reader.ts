@@ -1,5 +1,5 @@
 /**
- * Reads MessagePack one head at a time. Request bodies and payloads build their values on it, each by its own rules.
+ * Reads MessagePack one token (`Head`) at a time. The decoders of request bodies and of payloads extend this class.
  *
  * The library `msgpackr` can't serve either: it reads 5.0 and 5 as the same number, repairs invalid text, renames the
  * key `__proto__`, runs its own extensions, and has no limit on depth.

@@ -1,8 +1,9 @@
 /**
- * The fallback for what older services say only in words, such as the `cause` of a fault up to 0.5.0.
+ * Recognizes errors of older Winnow services by their message text, where they send no field for it. For example, a
+ * fault has no `cause` up to 0.5.0.
  *
- * Invariant: these phrases are what those releases wrote, so they never change. Their clients look for the same ones, so
- * our messages keep them too (test/core/released-phrases.test.ts).
+ * Invariant: these phrases are what those releases wrote, so they never change. Their clients look for the same
+ * phrases, so our messages keep them too (test/core/released-phrases.test.ts).
  */
 import type { Cause } from './record/diagnosis.js';
 

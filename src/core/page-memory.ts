@@ -1,7 +1,8 @@
 /**
- * The page buffers that all threads share. A worker writes a page into one, and the socket sends it from there.
+ * Buffers for pages of scan results, shared by all threads. A worker writes a page into a buffer, and the socket sends
+ * it from there. A *run* is a scan in progress, which workers execute in steps called slices.
  *
- * PERF: a buffer that is handed over instead is new memory for every page, and its size counts toward the main thread's
+ * PERF: transferring buffers instead would take new memory for every page, which counts toward the main thread's
  * next full collection. Those collections were the slowest 1 % of pages.
  *
  * Each buffer has a cell that says who holds it:

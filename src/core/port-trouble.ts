@@ -1,6 +1,6 @@
 /** Says why a port can't be opened, and what to do about it. */
 
-/** Returns undefined for any other error. `setting` is the one that chooses the port. */
+/** Returns undefined unless `listen` failed with EADDRINUSE or EACCES. `setting` names the port's setting. */
 export function portTrouble(thrown: unknown, setting: string): string | undefined {
   const { syscall, code, address, port } = (thrown ?? {}) as Partial<Record<string, string | number>>;
   if (syscall !== 'listen') return undefined;

@@ -26,7 +26,7 @@ class Entry<T> extends Link {
   readonly key: string;
   readonly value: T;
   readonly weight: number;
-  /** Since the last `dropUnused`. */
+  /** True if the entry was used since the last `dropUnused`. */
   isUsed = true;
 
   constructor(key: string, value: T, weight: number) {
@@ -60,7 +60,7 @@ export class RecentlyUsed<T> {
     return entry.value;
   }
 
-  /** It doesn't count as a use. */
+  /** Unlike `get`, this doesn't make the entry the most recently used. */
   has(key: string): boolean {
     return this.entries.has(key);
   }

@@ -1,7 +1,7 @@
 /** Advice that differs between a terminal and the console. */
 import { commandText } from './shell-word.js';
 
-/** Travels beside a message, which is whole without it. */
+/** Sent along with a message, so that the web console can replace a command in it. The message is complete as is. */
 export interface Remedy {
   /** The part of the message that names a command or flag, exactly as it stands there. */
   readonly cli: string;

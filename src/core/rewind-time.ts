@@ -1,4 +1,7 @@
-/** Says how far a group goes back after a schema drift. The drift's status, `view change` and `apply` print this time. */
+/**
+ * Computes the time to which a consumer group should rewind after a schema drift (a change in the records' structure).
+ * The drift's status, `view change` and `apply` print this time.
+ */
 import { WALL_CLOCK } from './clock.js';
 
 /** Partitions and producers don't all change at once, and their clocks differ, so a group goes back this much further. */

@@ -1,12 +1,12 @@
 /**
- * Makes text safe to show. The ways out call it: a command's lines, the log, problem replies and metric labels. So a
- * message may quote what it was given. Valid JSON stays valid.
+ * Escapes control characters and masks passwords. This is applied at every output: command line output, the log, error
+ * responses and metric labels. So a message may quote its input. Valid JSON stays valid.
  */
 
-/** What moves a cursor, starts a line or turns text around: C0, DEL, C1, line separators and the controls of direction. */
+/** Characters that move the cursor, start a line or reverse text: C0, DEL, C1, line separators and bidi controls. */
 const UNSAFE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 
-/** A request's path has a URL percent-encoded, a JSON pointer has `~1` for a slash, and a resolved path has one slash. */
+/** A URL may be percent-encoded (request path), have `~1` for `/` (JSON pointer), or `/` for `//` (resolved path). */
 const COLON = '(?::|%3[Aa])';
 const USER = String.raw`${COLON}(?:/|%2[Ff]|~1){1,2}(?:(?!${COLON})[^\s/"\\[]){0,256}${COLON}(?!PASSWORD@)`;
 /** A quote before an operator or a bracket ends a string. A password that ran past it would hide terms of a filter. */
@@ -16,7 +16,8 @@ const NO_PORT = String.raw`(?!\d{1,5}(?![\w!$*+^-])|PORT\b)`;
 const PASSWORD = [
   String.raw`(?:${IN_STRING}\S){1,512}(?=@|%40)`,
   String.raw`${NO_PORT}(?:${IN_STRING}[^@\n]){1,64}(?=@)`,
-  // Messages cut a long value off, maybe before its `@`. A short one is whole, so it has a wrong port and no password.
+  // Messages truncate long values, maybe before the `@`. A short value is complete, so there the text after the colon
+  // is a wrong port and no password.
   String.raw`${NO_PORT}[^\s"'\\]+(?<=\S{32})`,
 ].join('|');
 /** `USER:PASSWORD@HOST:PORT`, without a scheme. */

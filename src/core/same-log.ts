@@ -28,7 +28,7 @@ export interface LogState {
   readonly topicId?: string | undefined;
   /** For a log that is identified by its records: the current stamps of the records that this scan's readers know. */
   readonly stamps?: readonly RecordStamp[] | undefined;
-  /** Those of their offsets that lie in a gap, which Iggy leaves after a crash. */
+  /** The offsets of those known records that now lie in a gap, which Iggy leaves after a crash. */
   readonly lost?: readonly number[] | undefined;
   /** For a broker's log: the leader epochs of the offsets that are known so far, ascending. */
   readonly epochs?: readonly EpochRun[] | undefined;
@@ -56,7 +56,7 @@ export interface LeadersLog {
   readonly epochEnd: number;
 }
 
-/** Returns the offset from which the log differs from the one that had `run`. It is past the run if that holds. */
+/** Returns the offset at which the log diverges from the log that had `run`. It is past `run` if `run` is intact. */
 export function cutOf(run: EpochRun, { epoch, end }: EpochEnd): number {
   return epoch === run.epoch ? end : Math.min(end, run.first);
 }
@@ -111,7 +111,10 @@ export function checkContinued(log: LogState, place: ReaderPlace, field: string)
   );
 }
 
-/** Returns where the log was cut, if the reader had got that far. Its identity may end before or after its offset. */
+/**
+ * Returns the offset at which the log was truncated, if the reader had read that far. The epoch range in the reader's
+ * identity may end before or after the reader's offset.
+ */
 function cutBefore({ epochEnds }: LogState, { offset, log_identity }: ReaderPlace): number | undefined {
   const run = markOfIdentity(log_identity);
   const found = epochEnds?.find(({ asked }) => asked === run?.epoch);

@@ -9,8 +9,8 @@ import { isUtf8 } from 'node:buffer';
 const SAVE = 'Save it as UTF-8';
 
 /**
- * Returns the text of UTF-8, or of UTF-16 with a byte order mark, without the mark. A fault reads on from the file's
- * name, and has no full stop.
+ * Decodes UTF-8, or UTF-16 with a byte order mark, and drops the mark. A `fault` is the rest of a sentence that starts
+ * with the file's name, such as "is damaged UTF-16. Save it as UTF-8". It has no final full stop.
  */
 export function savedText(bytes: Uint8Array): string | { readonly fault: string } {
   const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -14,7 +14,7 @@ export function isSchemaStream(name: unknown): name is string {
   );
 }
 
-/** Returns a filter's canonical text as it would have been saved then. */
+/** Returns a filter's canonical text as Winnow 0.5 would have saved it. */
 export function withoutSchemaStream(canonical: string): string {
   return canonical.replace(WITH_STREAM, '$1}');
 }

@@ -9,7 +9,7 @@
 /** The word that counts the payloads that the fast path has found valid. */
 const HITS = 5;
 
-/** One place in the kernel's memory for a state, and the states that take turns in it. */
+/** The kernel's memory has room for one state here. This class swaps the owners' states in and out. */
 export class ShapeStates {
   private readonly inKernel: Uint32Array;
   private readonly states = new WeakMap<object, Uint32Array>();

@@ -1,7 +1,7 @@
 /**
- * Has threads collect their garbage in time. A thread keeps shared memory alive until it does, and shared memory doesn't
- * make V8 collect. Ordinary buffers do count, so a large one is allocated to start a collection. It is never written,
- * and so takes no memory itself.
+ * Triggers garbage collection in threads that receive shared memory. A thread keeps a SharedArrayBuffer alive until its
+ * next collection, but V8 doesn't count shared memory when it decides to collect. V8 does count ordinary buffers, so a
+ * large one is allocated to start a collection. That buffer is never written, and so takes no physical memory.
  */
 import { getHeapStatistics } from 'node:v8';
 
@@ -32,7 +32,7 @@ export async function collectingHeapGrowth<T>(work: () => T | Promise<T>): Promi
   }
 }
 
-/** The shared memory that another thread was sent. Memory that is reused counts once. */
+/** Counts the shared memory sent to another thread, and asks that thread to collect. Reused memory counts once. */
 export class SentMemory {
   readonly #seen = new WeakSet<ArrayBufferLike>();
   readonly #askToCollect: () => void;

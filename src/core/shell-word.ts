@@ -4,7 +4,7 @@ import { escaped } from './safe-text.js';
 /** Returns `text` as one word of a POSIX shell, in quotes only if it needs them. */
 export function shellWord(text: string): string {
   if (/^[\w.:/-]+$/.test(text)) return text;
-  // What can't be printed is spelt in bytes, because a shell would take our `\u` escape as plain text.
+  // Unprintable characters are written as `$'\xNN'`, because a shell would take a `\u` escape as plain text.
   const spelt = (one: string): string =>
     escaped(one) === one ? one : `'$'${encodeURIComponent(one).replaceAll('%', '\\x')}''`;
   return `'${Array.from(text.replaceAll("'", `'\\''`), spelt).join('')}'`;

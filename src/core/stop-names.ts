@@ -18,7 +18,7 @@ export const STOP_NAMES = [
 
 export type StopName = (typeof STOP_NAMES)[number];
 
-/** The stops that a reader meets again if it merely continues. */
+/** The stops that recur if a reader simply continues from where the page ended. */
 export const STUCK_STOPS = ['fault', 'oversized_record', 'corrupt'] as const satisfies readonly StopName[];
 
 export function isStuckStop(stop: string): boolean {

@@ -1,4 +1,4 @@
-/** Writes a suggested correction into a message, and finds it there again. No other code knows the words. */
+/** Writes "Did you mean …?" into a message, and parses it back out. No other code depends on the wording. */
 
 const SENTENCE = 'Did you mean';
 const CLAUSE = 'did you mean';

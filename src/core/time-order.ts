@@ -1,20 +1,21 @@
-/** How well the times of some records are in order, as a search with `until` judges it. Times are microseconds. */
+/** Measures how far record timestamps are out of order, for a search with `until`. Times are microseconds. */
 
-/** Of consecutive records. Those without a time don't count. */
+/** A summary of consecutive records. Records without a timestamp are ignored. */
 export interface TimeOrder {
   /** Infinity if there is no record. */
   lowestUs: number;
   /** 0 if there is no record. */
   highestUs: number;
-  /** The most that one of them is late, by {@link latenessOf}. */
+  /** The largest lateness of any record, by {@link latenessOf}. */
   lateUs: number;
-  /** The offset of the last one that is older than `until`, or −1. */
+  /** The offset of the last record that is older than `until`, or −1. */
   lastOlder: number;
 }
 
 /**
- * Returns how late a record of `timeUs` is behind one of `earlierUs`, or a number up to 0 if they are in order. A step
- * back across `until` counts as the largest, however small it is: it shows that no offset divides the log at that time.
+ * Returns how much older a record's `timeUs` is than `earlierUs`, the time of a record before it in the log. At most 0
+ * if they are in order. Any step back across `until` returns the maximum, because then no offset splits the log into
+ * records before and after `until`.
  */
 export function latenessOf(earlierUs: number, timeUs: number, untilUs: number): number {
   return timeUs < untilUs && untilUs <= earlierUs ? Number.MAX_SAFE_INTEGER : earlierUs - timeUs;

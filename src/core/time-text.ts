@@ -1,11 +1,11 @@
-/** Reads the times that users give for the ends of a search, on the command line and in the console's links. */
+/** Parses the start and end times that users give for a search, on the command line and in the console's links. */
 
 export interface UserTime {
   /** Since 1970. */
   readonly us: bigint;
   /** False if the text is a date or time without a zone. It was then read as UTC. */
   readonly hasZone: boolean;
-  /** False for a time of day. It was then read as one of today, in its zone. */
+  /** False if the text is only a time of day. It was then read as that time today, in its zone. */
   readonly hasDay: boolean;
 }
 

@@ -1,6 +1,7 @@
 /**
- * A view's filter is bound to the group without a name on the view's own topic: every reader of that topic gets it. So
- * revisions, faults, skips and counts work for a view as they do for a group. No user can make a group with this name.
+ * A view's filter is stored as the filter of a consumer group with an empty name on the view's own topic, and applies
+ * to every reader of that topic. So revisions, faults, skips and counts work for a view as they do for a group. No user
+ * can create a group with this name.
  */
 const EVERY_READER = '';
 

@@ -1,4 +1,4 @@
-/** Bounds a search whose answer may be "can't tell". */
+/** Limits the work of an algorithm that may give up and answer "can't tell". */
 export class WorkBudget {
   private left: number;
 

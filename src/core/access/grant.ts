@@ -92,7 +92,10 @@ export function partsOf(grant: Grant): readonly Grant[] {
   return grant.parts ?? [grant];
 }
 
-/** Returns the store paths that a symlink may lead to. If any part has `scan`, only the parts with `scan` count. */
+/**
+ * Returns the store paths that a symlink may lead to. If any part has `scan`, only the parts with `scan` count: a
+ * caller that may send a filter must not reach the stores of a part that doesn't allow filters.
+ */
 export function storesBehindLinks(grant: Grant): readonly GrantPattern[] {
   const scanning = partsOf(grant).filter(({ scopes }) => scopes.includes('scan'));
   return scanning.length === 0 ? grant.stores : scanning.flatMap(({ stores }) => stores);
