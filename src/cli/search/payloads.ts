@@ -1,11 +1,10 @@
 /**
- * Decodes single records for the output and the messages of `winnow grep` and `winnow scan`, and fetches the schemas
- * that they name from the registry.
+ * Decodes single records so that `winnow grep` and `winnow scan` can print them or describe them in a message. Schemas
+ * that a record refers to are fetched from the schema registry.
  *
  * Invariants:
- * - A registry that is down never holds back a record that was selected. The record stays undecoded, and `trouble` says
- *   so.
- * - The event loop turns between records that are slow to decode, so Ctrl-C works while a page of them is printed.
+ * - A matching record is printed even if the registry is down. The record stays undecoded, and `trouble` says why.
+ * - Slow decoding yields to the event loop between records, so Ctrl-C works while a page of records is printed.
  */
 import { setImmediate } from 'node:timers/promises';
 import type { SchemaAnswers, SchemaName } from '../../engine/codec/schema-source.js';
@@ -32,7 +31,7 @@ import { base64Of } from '../../engine/segment/header-reply.js';
 import type { GivenFilter } from '../filter-options.js';
 import type { CompilingEngine, LocalDeps } from '../local-engine.js';
 
-/** After decoding for this long, the event loop gets a turn. It is as long as a slice on this thread. */
+/** Yield to the event loop after decoding for this long. A scan on the main thread yields equally often. */
 const TURN_AFTER_MS = 50;
 
 /** True if decoding or printing a record was refused, because the result wouldn't fit in memory. */
@@ -42,7 +41,7 @@ export function isTooLarge(thrown: unknown): boolean {
 
 export type Found = Undecoded & { readonly broker?: string | undefined };
 
-/** Decodes the records of one registry. */
+/** The decoder and the schema cache for all records that use the same schema registry. */
 interface Reader extends Pick<OpenRegistry, 'client'> {
   readonly compiler: ScanCompiler;
   readonly decoder: RecordDecoder;
@@ -52,12 +51,12 @@ interface Reader extends Pick<OpenRegistry, 'client'> {
 
 export class Payloads {
   readonly filter: LoweredFilter;
-  /** All that the filter reads. */
+  /** The parts of a record that the filter's conditions read, such as the key or a payload field. */
   readonly sources: ReturnType<typeof sourcesOf>[number][] = [];
   readonly dialect: string;
   readonly regex: RegexEngine;
   readonly limits: EvaluationLimits;
-  /** Set once a registry has failed. */
+  /** The warning for the user, set when the first registry lookup fails. */
   trouble: string | undefined;
   private readonly readers: ReadonlyMap<OpenRegistry, Reader>;
   private readonly first: Reader;
@@ -66,8 +65,8 @@ export class Payloads {
   private turnAtMs: number;
 
   /**
-   * `brokers` has the broker of each input, or undefined for a file. If their registries differ, a record must name its
-   * `broker`. Refuses a filter that doesn't compile.
+   * The last argument lists the broker name of each input, or undefined for a file. If the inputs use different
+   * registries, each record passed in later must have `broker` set. Throws if the filter doesn't compile.
    */
   static async of(
     engine: CompilingEngine,
@@ -118,7 +117,9 @@ export class Payloads {
     return this.read(found, 'payloads', ({ decoder }) => decoder.readable(found, padsTimes));
   }
 
-  /** Like `readable`, but returns undefined if it has to wait: for a schema, or for the event loop's turn. */
+  /**
+   * Synchronous `readable`. Returns undefined if a schema must be fetched, or it is time to yield to the event loop.
+   */
   readableNow(found: Found): Readable | undefined {
     if (this.clock.nowMs() >= this.turnAtMs) return undefined;
     const { decoder, compiler } = this.readerOf(found);
@@ -126,7 +127,10 @@ export class Payloads {
     return compiler.schemaCache.takeWanted().length === 0 ? readable : undefined;
   }
 
-  /** Binary keys can look like prefixes. Their misses must not use up the requests that payloads need. */
+  /**
+   * A binary key can look as if it began with a schema id. Lookups for keys are counted separately, so that such false
+   * ids don't use up the registry requests that payloads need.
+   */
   decodedKey(found: Found, padsTimes?: boolean): Promise<ReadableKey | undefined> {
     return this.read(found, 'keys', ({ decoder }) => decoder.readableKey(found, padsTimes));
   }
@@ -135,7 +139,10 @@ export class Payloads {
     return (await this.decodedKey(found, padsTimes))?.json;
   }
 
-  /** Returns the line of `winnow grep --json`. It begins with the members of `first`. `addsBytes` is `--raw`. */
+  /**
+   * Returns the record's line for `winnow grep --json`. The properties of `first` come first in the JSON object.
+   * `addsBytes` (`--raw`) adds the raw key and payload as base64.
+   */
   async objectText(found: Found, first: object, addsBytes: boolean = false): Promise<string> {
     const { members, written } = describe(found, await this.readable(found), await this.decodedKey(found));
     if (!addsBytes) return objectText(Object.assign({}, first, members), written);
@@ -144,12 +151,12 @@ export class Payloads {
     return objectText({ ...first, ...members, key }, { ...written, payload_base64: payload });
   }
 
-  /** Returns the schema that a key names, if the expression decodes keys and has no registry to get it from. */
+  /** Returns the schema that the key refers to, if the filter decodes keys but can't for lack of a registry. */
   missingKeySchema(found: Found): SchemaName | undefined {
     const decodesKey = this.sources.some(({ from }) => from === 'key' || from === 'search');
     const { decoder, client } = this.readerOf(found);
     const datum = decodesKey && client === undefined ? decoder.readingOf(found).keyDatum : null;
-    // Every small integer of 8 bytes seems to name schema 0.
+    // Ignore id 0: a small 8-byte integer key begins with five zero bytes, which look like the prefix of schema 0.
     return datum?.decoded.ok === false && datum.name !== 0 ? datum.name : undefined;
   }
 
@@ -158,7 +165,10 @@ export class Payloads {
     return this.read(found, 'payloads', ({ decoder, isDown = false }) => decoder.faultOf(found, reason, isDown));
   }
 
-  /** Returns why a match doesn't decode, if it doesn't. An expression such as `true` selects such records too. */
+  /**
+   * Returns why a matching record can't be decoded, or undefined if it can. A filter such as `true` also matches
+   * records that can't be decoded.
+   */
   async decodingFault(found: Found): Promise<NamedFault | undefined> {
     const { decoded, name } = (await this.readingOf(found)).datum ?? {};
     if (decoded?.ok !== false) return undefined;
@@ -174,7 +184,10 @@ export class Payloads {
     return this.readers.size === 1 ? this.first : this.readers.get(this.registries.of(broker))!;
   }
 
-  /** Calls `take`, and once more if it met a schema that the registry had to be asked for. */
+  /**
+   * Calls `take`. If `take` needed schemas that aren't cached, fetches them and calls `take` again. The registry client
+   * limits failed lookups separately for each `asker`.
+   */
   private async read<T>(found: Found, asker: string, take: (reader: Reader) => T): Promise<T> {
     if (this.clock.nowMs() >= this.turnAtMs) {
       await setImmediate();
@@ -196,7 +209,8 @@ export class Payloads {
     }
     schemaCache.learn(told);
     const second = take(reader);
-    // A flood must not make the next record's schema unknown too.
+    // `isFlooded` means that lookups were paused after too many unknown ids, so uncached schemas count as unknown.
+    // Clear the flag, so that the next record's schema is still requested.
     if (told.isFlooded) schemaCache.learn({ answers: told.answers, isFlooded: false });
     return second;
   }

@@ -24,7 +24,7 @@ export class ProgressLine {
     return (this.stream.columns || Infinity) - 1;
   }
 
-  /** Shows the figures, unless they were just shown. */
+  /** Shows the record counts, the bytes read and the rate, at most once every UPDATE_MS. */
   show(examined: number, matched: number, bytes: number): void {
     const now = PROCESS_CLOCK.nowMs();
     if (!this.stream.isTTY || now - this.shownAt < UPDATE_MS) return;
@@ -37,15 +37,15 @@ export class ProgressLine {
     );
   }
 
-  /** Cuts the text to the terminal's width, because a line that wraps can't be taken away. */
+  /** Truncates the text to the terminal's width, because a line that wraps can't be erased. */
   showText(text: string): void {
-    // Each write wipes what else is on the line, such as a pager's prompt.
+    // Skip needless writes: each one erases whatever else is on the line, such as a pager's prompt.
     if (text === this.shown) return;
     this.shown = text;
     this.stream.write(`\r\u001b[K${text.slice(0, this.width)}`);
   }
 
-  /** Takes the line away, so that other output starts on a clean one. */
+  /** Erases the progress line, so that other output starts on an empty line. */
   clear(): void {
     if (this.shown === undefined) return;
     this.shown = undefined;

@@ -1,4 +1,4 @@
-/** Times on the command line, and the `--until` option of `scan` and `grep`. */
+/** Parses times and durations on the command line, and defines the `--until` option of `scan` and `grep`. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { refuse } from '../../core/error-codes.js';
 import { readDurationMs, readUserTime } from '../../core/time-text.js';
@@ -9,7 +9,7 @@ export interface UntilArgument {
   readonly until?: string;
 }
 
-/** By their digits: counts since 1970 in other units than milliseconds. */
+/** The likely unit of a Unix timestamp that isn't in milliseconds, by its number of digits. */
 const OTHER_UNITS: Readonly<Record<number, string>> = { 10: 'seconds', 16: 'microseconds', 19: 'nanoseconds' };
 
 export function untilOption(command: Command, help = 'stop before the first record of this time or later'): Command {
@@ -32,12 +32,15 @@ export function timeoutMsOf(text: string): number {
   throw new InvalidArgumentError('Give a length with its unit, such as 30s, 5m or 1h, or 0 for no wait.');
 }
 
-/** Returns microseconds as decimal text. */
+/** Returns `--until` in microseconds since 1970, as a decimal string. */
 export function untilOf({ until }: UntilArgument): string | undefined {
   return until === undefined ? undefined : String(microsOf(until, '--until'));
 }
 
-/** A time without a zone is in UTC, so that it means the same on every machine, and as in the output. */
+/**
+ * Parses a time into microseconds since 1970. A time without a zone is read as UTC, so that it means the same on every
+ * machine and agrees with the times in the output.
+ */
 export function microsOf(text: string, option: string, nowMs = performance.timeOrigin): bigint {
   const time = readUserTime(text, nowMs);
   if (time !== undefined) return time.us;
@@ -52,8 +55,8 @@ export function microsOf(text: string, option: string, nowMs = performance.timeO
 }
 
 /**
- * Says how the times were read where the user may have meant another: without a zone on a machine that isn't on UTC, or
- * a `--since` of today that is still to come.
+ * Returns notes on how `--since` and `--until` were interpreted, where the user may have meant something else: a time
+ * without a zone on a machine that isn't on UTC, or a `--since` without a date that lies in the future.
  */
 export function timeNotes(
   options: UntilArgument & { readonly since?: string },
@@ -73,7 +76,7 @@ export function timeNotes(
   });
 }
 
-/** Returns the machine's zone, such as `+01:00`, at the moment when its clocks show what `time` shows in UTC. */
+/** Returns the machine's UTC offset, such as `+01:00`. If `time` is 14:30 UTC, it is the offset at 14:30 local time. */
 function zoneOf(time: Date): string {
   const minutes = -new Date(time.toISOString().slice(0, -1)).getTimezoneOffset();
   return (minutes < 0 ? '-' : '+') + new Date(Math.abs(minutes) * 60_000).toISOString().slice(11, 16);

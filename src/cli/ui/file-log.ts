@@ -1,10 +1,11 @@
 /**
- * Makes a file or a pipe a log that scans can start anywhere in. It is read when it is first asked for, and again once it
- * has changed. Plain lines stay in their file. All other records are copied to a private folder.
+ * Indexes a file or a pipe, so that a scan can start at any record offset. A pipe is read at once. A file is read on
+ * first use, and again after it has changed. Uncompressed lines are scanned in the original file. All other records are
+ * copied to a private temporary folder.
  *
  * Invariants:
- * - The records are those of `winnow grep`. Once a file has grown, they are those of `winnow grep --follow`.
- * - A file is listed only when it has been read to its end, so a search never takes a part for the whole.
+ * - The records are the same that `winnow grep` reads, or `winnow grep --follow` once the file has grown.
+ * - Scans get a file only after it has been read to its end, so a search never mistakes a part for the whole file.
  */
 import { isUtf8 } from 'node:buffer';
 import { appendFileSync, renameSync, rmSync, statSync } from 'node:fs';
@@ -30,10 +31,10 @@ import { checkRoom, freeBytesIn } from '../input/spool.js';
 import { ICONV_ADVICE } from '../input/text-kind.js';
 import { troubleText } from '../input/trouble.js';
 
-/** The store of the private folder, and the stream of all topics. */
+/** Names both the store (a folder that scans may read) that holds the copies, and the stream of all file topics. */
 export const FILES = 'files';
 
-/** A pipe may never end, so it is shown as far as it has come after this time. */
+/** A pipe may never end, so after this time scans get the records that have arrived so far. */
 const PIPE_WAIT_MS = 1000;
 
 /** What all inputs share. */
@@ -44,11 +45,11 @@ export interface Surroundings {
   warn(text: string): void;
 }
 
-/** Records that follow each other in one file. */
+/** A run of consecutive records in one file: either the original file or the copy. */
 interface Piece extends Pick<SegmentSpec, 'format' | 'place'> {
   readonly isCopy: boolean;
   readonly identity: string;
-  /** Where scans may begin. At least one record follows each. */
+  /** A sparse index: the byte positions where a scan may begin, each with the offset of the record there. */
   readonly marks: { readonly startsAt: number; readonly baseOffset: number }[];
   length: number;
   endsBefore: number;
@@ -66,9 +67,12 @@ export class FileLog implements InputReader {
   private readonly around: Surroundings;
   private readonly copyName = randomUUID();
   private pieces: Piece[] = [];
-  /** Tells readers that the file is another one now. It is the same in the next run, for the offsets of groups. */
+  /**
+   * Acts as the topic id: it changes when the file is replaced. It is derived from the first record, so it stays the
+   * same across restarts, and the committed offsets of consumer groups stay valid.
+   */
   private logId: string | undefined;
-  /** The file as it was when its latest reading began. */
+  /** The file's size and version (inode, size, ctime) when it was last checked for changes. */
   private seen: { readonly size: number; readonly version?: string };
   private follows = false;
   private hasToldOfTail = false;
@@ -76,7 +80,7 @@ export class FileLog implements InputReader {
   private isReading = false;
   private isCopyingLog = false;
   private rotations = 0;
-  /** Set while the records that are known are only a part of those that the input has. */
+  /** Set while the input is only partly indexed. Calling `end` resolves `done`. */
   private pending: { readonly done: Promise<void>; readonly end: () => void } | undefined;
 
   constructor(input: Exclude<Input, { kind: 'partition' }>, around: Surroundings) {
@@ -88,7 +92,7 @@ export class FileLog implements InputReader {
     void setTimeout(PIPE_WAIT_MS).then(() => this.isCopyingLog || this.settle());
   }
 
-  /** It can turn false at any `await`, because the file is read anew. */
+  /** True if indexing has caught up with the input. Can become false across any `await`, if the file is read again. */
   get isWhole(): boolean {
     return this.pending === undefined;
   }
@@ -97,7 +101,7 @@ export class FileLog implements InputReader {
     return this.pieces.length > 0 || this.segment !== undefined;
   }
 
-  /** Resolves when all that the input has now was read. */
+  /** Resolves once the input's current content is indexed. Throws `unavailable` if that takes too long. */
   async update(): Promise<void> {
     if (!this.isReading && this.hasChanged()) void this.read();
     if (this.pending === undefined) return;
@@ -107,7 +111,7 @@ export class FileLog implements InputReader {
       refuse('unavailable', `${this.input.name} is large, and is still being read. Try again.`, { field: '/store' });
   }
 
-  /** Returns what a scan needs that begins at offset `from`. */
+  /** Returns the segments (byte ranges of files) that a scan must read to start at offset `from`. */
   listFrom(from: number): PlannedPartition {
     if (this.segment !== undefined)
       return { segments: planSegments(this.segment.segments!).segments.map((one) => ({ ...one, isListed: true })) };
@@ -138,7 +142,8 @@ export class FileLog implements InputReader {
       if (piece === undefined && around.options.each === undefined) this.adviseOn(chunk.text(0));
       this.checkEncoding(chunk);
       const position = (next?.position ?? 0) - bytes.length;
-      // Scans know a byte order mark only at a file's start, so the rest is copied after a gap that may be one.
+      // A scan skips a byte order mark only at the start of a file. A gap of 3 bytes or more between chunks may be such
+      // a mark, so everything after the gap is copied.
       const isPlain = next !== undefined && (piece ? !piece.isCopy && position - piece.length < 3 : this.isInPlace());
       const startsAt = isPlain ? position : piece?.isCopy ? piece.length : 0;
       if (!isPlain) {
@@ -158,7 +163,7 @@ export class FileLog implements InputReader {
         piece.marks.push({ startsAt, baseOffset: firstOffset });
       [piece.length, piece.endsBefore] = [startsAt + bytes.length, firstOffset + lines.length];
       chunk.release();
-      // Files are read without waiting, which would keep the service from answering.
+      // File reads are synchronous. Yield to the event loop, so that the service can still answer requests.
       await setImmediate(undefined, { signal: around.signal });
     }
   }
@@ -211,7 +216,7 @@ export class FileLog implements InputReader {
     this.isReading = true;
     this.forget();
     try {
-      // Scans open the file by its path, so a link that moves is not followed.
+      // Scans open the resolved path. Read that path too, so that retargeting a symlink doesn't switch files.
       const named = input.kind === 'file' ? { ...input, name: input.path } : input;
       await readInput(named, { ...around.options, follow: this.follows }, this, around.signal);
     } catch (thrown) {
@@ -241,12 +246,15 @@ export class FileLog implements InputReader {
     return this.input.kind === 'file' && wrappingOf(headOfFile(this.input.path)) === undefined;
   }
 
-  /** A store refuses a name with a backslash, such as systemd's `a\x2db.log`. */
+  /**
+   * True if scans can read the original file. They can't if it must first be decompressed or converted, or if its name
+   * has a backslash (such as systemd's `a\x2db.log`), which a store rejects.
+   */
   private isInPlace(): boolean {
     return this.input.kind === 'file' && !basename(this.input.path).includes('\\') && this.isUnpacked();
   }
 
-  /** Also notes whether the file has grown. */
+  /** True if the file has changed since the last call. If it has grown, it is followed from now on, like `tail -f`. */
   private hasChanged(): boolean {
     const { input, seen } = this;
     if (input.kind !== 'file') return false;

@@ -1,8 +1,9 @@
 /**
- * Shows files, pipes and partitions' folders as the topics of one store. Nothing else can be reached through it.
+ * Presents a command's inputs (files, pipes, and partition folders of a broker) as the topics of a store named `files`.
+ * A store is a named source of files for scans. This store gives access to nothing but those inputs.
  *
- * If an input breaks off, its records are partition 0, and a partition 1 refuses every scan with the reason. So a search
- * finds those records, and never claims to have read everything.
+ * If reading an input fails midway, the records read so far become partition 0, and an extra partition 1 fails every
+ * scan with the error. A search thus finds the readable records, but never claims to have read everything.
  */
 import { refuse } from '../../core/error-codes.js';
 import { SOURCE_NAME_BYTES_MAX } from '../../core/limits/limits.js';
@@ -16,12 +17,15 @@ import type { SchemaInput } from '../../api/scan-request.js';
 import { type Input, logOf, type TopicInput } from '../input/list.js';
 import { FileLog, FILES, type Surroundings } from './file-log.js';
 
-/** The schemas of Avro files that go with a tested record, which doesn't say where it is from. Each is compiled. */
+/**
+ * A request to test a filter on one record doesn't say which file the record is from, so it gets the schemas of the
+ * most recently used Avro files. Their number is limited because each one is compiled.
+ */
 const TESTED_SCHEMAS_MAX = 16;
 
 export class FileTopics implements CommandInputs {
   private readonly topics = new Map<string, FileLog | SearchedLog>();
-  /** Those of the Avro files, by their text. The one that was used last is last. */
+  /** The schemas embedded in Avro files, keyed by schema text. The most recently used schema is last. */
   private readonly ownSchemas = new Map<string | undefined, SchemaInput>();
   private readonly continuationKeys: readonly Uint8Array[];
 
@@ -32,7 +36,7 @@ export class FileTopics implements CommandInputs {
       else {
         const log = input.kind === 'topic' ? input.log : logOf(input.place);
         const { stream, topic } = log.source;
-        // Iggy's folders have only numbers for names.
+        // Iggy names its topic folders by number only, so such a topic is named after the input's path instead.
         const own = stream === log.store ? [topic] : /^\d+$/.test(topic) ? [] : [`${stream}/${topic}`];
         this.add([...own, input.name], log);
       }
@@ -69,7 +73,7 @@ export class FileTopics implements CommandInputs {
     if (log instanceof FileLog && !log.isWhole) return this.open(wanted, call, storeOf);
     if (!idsOf(log).includes(partition)) refuse('not_found', `${topic} has no partition ${partition}.`);
     if (!(log instanceof FileLog)) {
-      // The user has named this folder, so the key's grants don't limit where its links may lead.
+      // The user named this folder on the command line, so the API key's grants don't limit where its symlinks lead.
       const inFolder = { ...wanted, place: { ...place, source: log.source } };
       return storeOf(log.store!).open(inFolder, { ...call, rights: undefined });
     }
@@ -81,7 +85,7 @@ export class FileTopics implements CommandInputs {
     return log.listFrom(offset);
   }
 
-  /** Returns none for an unknown topic. */
+  /** Returns the schema embedded in the topic's Avro file. The list is empty for any other or unknown topic. */
   private async schemasOf(name: TopicName): Promise<SchemaInput[]> {
     const { ownSchemas } = this;
     const log = name.stream === FILES && this.topics.has(name.topic) && (await this.updated(name));
@@ -99,7 +103,10 @@ export class FileTopics implements CommandInputs {
     return log;
   }
 
-  /** Takes the first of the names that is free. Lists of topics hide a name that begins with `__`. */
+  /**
+   * Adds a topic under the first unused name in `names`, or else under the last name plus a number. Topic lists hide
+   * names that begin with `__`, so `__a` becomes `./__a`.
+   */
   private add(names: readonly string[], log: FileLog | SearchedLog): void {
     const free = [...names, `${names.at(-1)} (${this.topics.size + 1})`].map((name) =>
       fitted(name.replace(/^__/, './__')),
@@ -116,7 +123,7 @@ function idsOf(log: FileLog | SearchedLog): readonly number[] {
   return log.trouble !== undefined && log.hasRecords ? [0, 1] : [log.segment?.partition_id ?? 0];
 }
 
-/** Keeps the end of a long path. */
+/** Shortens a path that is too long for a topic name, keeping its end. */
 function fitted(name: string): string {
   const bytes = Buffer.from(name);
   return bytes.length <= SOURCE_NAME_BYTES_MAX ? name : `…${String(bytes.subarray(16 - SOURCE_NAME_BYTES_MAX))}`;

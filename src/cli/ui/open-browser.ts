@@ -1,4 +1,7 @@
-/** Opens a URL that holds a secret. Every user can see command lines, so the browser gets a private file that leads there. */
+/**
+ * Opens a URL that contains a secret in the browser. Every user of the machine can see command lines, so the browser is
+ * given a private HTML file that redirects to the URL.
+ */
 import { spawn } from 'node:child_process';
 import { existsSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -10,7 +13,7 @@ import { privateFolder } from './private-folder.js';
 /** Long enough for a browser to start on a slow machine. */
 const FILE_KEPT_MS = 60_000;
 
-/** Over SSH, macOS and Windows would open it on a screen that the user doesn't see. */
+/** Over SSH only `$BROWSER` counts, because macOS and Windows would open a browser on the remote screen. */
 export function hasBrowser(): boolean {
   const { BROWSER, SSH_CONNECTION } = process.env;
   return Boolean(SSH_CONNECTION ? BROWSER : findOpener());
@@ -26,7 +29,7 @@ function findOpener(): string | undefined {
 export async function openBrowser(url: string): Promise<void> {
   const opener = findOpener();
   if (!opener) return;
-  // A browser from a snap sees neither the temporary folder nor hidden ones.
+  // A browser installed as a snap package can read neither the temporary folder nor hidden folders.
   const folder = privateFolder(existsSync(join(homedir(), 'snap')) ? homedir() : tmpdir());
   setTimeout(() => rmSync(folder, { recursive: true, force: true }), FILE_KEPT_MS).unref();
   const [file, link] = [join(folder, 'open.html'), url.replaceAll('&', '&amp;')];

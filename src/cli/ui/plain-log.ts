@@ -8,7 +8,7 @@ export function plainLog(say: (text: string) => void): Logger {
   return { debug: () => undefined, info: () => undefined, warn, error: warn };
 }
 
-/** Such as `view is stuck (view eu, partition 1, offset 7): malformed`. */
+/** Formats a log entry as one line, such as `view is stuck (view eu, partition 1, offset 7): malformed`. */
 export function loggedText(fields: Readonly<Record<string, unknown>>, message: string): string {
   const { view, group, topic, partition_id: partition, offset, reason, detail, fault } = fields;
   const known = Object.entries({ view, group, topic, partition, offset }).filter(([, value]) => value !== undefined);

@@ -1,4 +1,6 @@
-/** Turns the files among a command's inputs into the stores and topics of its service. */
+/**
+ * Turns the files given to `winnow ui` or `winnow mcp` into the stores and topics of the command's embedded service.
+ */
 import { tmpdir } from 'node:os';
 import type { Config } from '../../config/load.js';
 import { refuse } from '../../core/error-codes.js';
@@ -8,7 +10,7 @@ import { FileTopics } from './file-topics.js';
 import { privateFolder } from './private-folder.js';
 import type { UiArguments, UiConfig } from './ui-config.js';
 
-/** Refuses a named file that can't be read. Without files, the configured stores stay. */
+/** Throws if a file named on the command line can't be read. Without files, returns the configured stores. */
 export function servedFiles(
   { files, config }: UiConfig,
   options: UiArguments,

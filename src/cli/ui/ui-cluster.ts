@@ -1,4 +1,4 @@
-/** What `winnow ui` needs to know of a broker before it starts: that it answers, and whether it can have views. */
+/** Startup checks of `winnow ui`: whether each broker answers, and whether views (filtered topics) can be served. */
 import type { BrokerSettings } from '../../config/broker-url.js';
 import type { RemoteSettings } from '../../config/remote-url.js';
 import { Cluster } from '../../connectors/kafka/client/cluster.js';
@@ -13,7 +13,7 @@ import { openRemoteLog } from '../../connectors/open-remote-log.js';
 import { BrokerFault } from '../../connectors/remote/retries.js';
 import { type BrokerArgument, refuseNoTopic } from '../input/broker-argument.js';
 
-/** A broker that is starting gets a moment, and a wrong address is told at once. */
+/** Retry only briefly: long enough for a broker that is just starting, yet a wrong address is reported quickly. */
 const RETRY_MS_MAX = 1000;
 
 const LENDS =
@@ -21,11 +21,11 @@ const LENDS =
 const TOO_OLD = 'the broker gives its topics no ids, as Kafka 3.0 and later do';
 
 export interface VisitedCluster extends ClusterOutline {
-  /** Why the Kafka listener must not run for it. */
+  /** Why the Kafka listener (the proxy that serves views) must not run for this cluster. Undefined if it may. */
   readonly obstacle: string | undefined;
 }
 
-/** Refuses a broker that can't be reached or turns the login down, and a named stream or topic that it doesn't have. */
+/** Throws if the broker is unreachable, rejects the login, or lacks a stream or topic named on the command line. */
 export async function visitBroker(
   name: string,
   settings: RemoteSettings,
@@ -35,7 +35,8 @@ export async function visitBroker(
   const named = all.filter(({ broker }) => broker === name);
   const isWhole = named.length === 0 || named.some(({ topic }) => topic === undefined);
   try {
-    // Any topic's name shows whether the broker answers, and spares a large cluster the whole list.
+    // Without streams (Kafka), ask for one arbitrary topic name. That shows whether the broker answers, and saves a
+    // large cluster from listing all its topics.
     const listed = isWhole ? await remote.topics(remote.hasStreams ? undefined : name, signal) : [];
     for (const { stream, topic } of named) {
       if (stream === undefined) continue;
@@ -51,7 +52,7 @@ export async function visitBroker(
   }
 }
 
-/** Asks the cluster behind the Kafka listener. */
+/** Fetches the metadata of the cluster that the Kafka listener would proxy, and checks that it can have views. */
 export async function visitCluster(name: string, settings: BrokerSettings): Promise<VisitedCluster> {
   const [cluster, { signal }] = [new Cluster(name, settings), new AbortController()];
   const send: SendRequest = (request) => cluster.settled(signal, () => cluster.send(undefined, request), RETRY_MS_MAX);

@@ -26,7 +26,7 @@ export interface UiArguments extends InputOptions, SchemasArgument, ClusterArgum
   readonly open?: boolean;
 }
 
-/** The sections that say what a service reads. Named inputs take their place. */
+/** The configuration sections that say what a service reads. They are ignored if inputs are given as arguments. */
 const SOURCE_SECTIONS = ['stores', 'brokers', 'registries', 'kafka', 'catalog'];
 
 const HOST = '127.0.0.1';
@@ -34,12 +34,15 @@ const PORT_MAX = 65_535;
 
 export interface UiConfig {
   readonly config: Config;
-  /** The arguments that are no broker's address. */
+  /** The input arguments that aren't brokers. */
   readonly files: readonly string[];
   readonly brokers: readonly BrokerArgument[];
-  /** True if `brokers` are all of the user's clusters. One that fails then leaves the others usable. */
+  /**
+   * True if no input was given and `brokers` holds the user's named clusters. One may then fail without stopping the
+   * rest.
+   */
   readonly hasAllClusters: boolean;
-  /** The command that serves the same views, but for its catalog. */
+  /** The `winnow serve` command line that serves the same views. The caller appends `--catalog`. */
   readonly serve: string;
 }
 
@@ -58,7 +61,7 @@ const UI: ServingCommand = {
   },
 };
 
-/** `secret` becomes the only API key. It may do everything, but only with the named inputs. */
+/** `secret` becomes the only API key. The key may perform every action, but can read only the command's inputs. */
 export async function uiConfigOf(
   names: readonly string[],
   options: UiArguments,
@@ -68,7 +71,7 @@ export async function uiConfigOf(
   const { port = '0', listenerPort, format, baseOffset = '0' } = options;
   checkPort(port, '--port');
   if (listenerPort !== undefined) checkPort(listenerPort, '--listener-port');
-  // Files are read much later.
+  // Validate these options now, because the files they apply to are read much later.
   if (format !== undefined) checkSegmentFormat(format, '--format');
   countOf(baseOffset, '--base-offset');
   const given = await readGiven(options);
@@ -90,12 +93,14 @@ export async function uiConfigOf(
   const { brokers, files } = hasAllClusters
     ? { brokers: await usableClusters(options, command.name), files: [] }
     : sortInputs(inputs, options);
-  // Views change a cluster, so the order of a file mustn't choose which one has them.
+  // Pick the broker that the Kafka listener proxies. Creating a view writes to the cluster, so with several named
+  // clusters none is picked: their order in the configuration file must not decide that.
   const listened = hasAllClusters && clusters.names.length > 1 ? undefined : brokers.find((one) => !one.hasStreams);
   set('kafka', 'broker', listened?.givenAs === 'url' ? listened.url : listened?.broker);
   set('kafka', 'stream', listened?.broker);
   const urlOf = (name: string): string => String(given.value('brokers', name));
-  // A configured catalog may be in use, and must not be given a listener that it was not meant for.
+  // The only configured Kafka broker gets a listener by default, unless a catalog (the database of views) is
+  // configured: another service may be using that catalog, and it wasn't set up for this listener.
   const [only, ...others] = [...section('brokers').keys()].filter((name) => mayHaveListener(urlOf(name)));
   if (!hasListener && isAsConfigured && others.length === 0 && !hasCatalog) set('kafka', 'broker', only);
   for (const key of ['advertised_host', 'advertised_ports', 'ports', 'server_names', 'tls_cert', 'tls_key', 'tls_ca'])
@@ -116,11 +121,11 @@ export async function uiConfigOf(
   set('http', 'host', HOST);
   set('http', 'port', port);
   for (const key of ['tls_cert', 'tls_key', 'tls_ca']) section('http').delete(key);
-  // Refusing the only user protects nobody, and on a slow machine the event loop is always late.
+  // Turn off load shedding. Rejecting the only user protects nobody, and a slow machine's event loop always lags.
   set('admission', 'loop_delay_max', '0ms');
   set('admission', 'scans_per_caller', 0);
   set('columns', 'enabled', false);
-  // A configured audit is the service's, and this user may not even be allowed to open its file.
+  // A configured audit log belongs to `winnow serve`, and this user may not even be allowed to open its file.
   set('audit', 'enabled', false);
   set('console', 'enabled', true);
   set('schemas', 'folder', options.schemas && resolve(options.schemas));
@@ -131,11 +136,12 @@ export async function uiConfigOf(
     brokers: Object.fromEntries(listed.flatMap((one) => Object.entries(one.brokers))),
     registries: Object.fromEntries(brokers.flatMap((one) => Object.entries(one.registries))),
   });
-  // Other users can see command lines, so a URL with a password goes in a variable.
+  // Build the equivalent `winnow serve` command. Other users can see command lines, so a URL that may contain a
+  // password goes in an environment variable.
   const variables = [...section('schemas')].flatMap(([key, { origin, value }]) =>
     origin === command.name ? `WINNOW_SCHEMAS_${key.toUpperCase()}=${shellWord(String(value))}` : [],
   );
-  // The shell that started this command may have had these variables for that one line only.
+  // Repeat these variables, because they may have been set for this one command only (`VAR=x winnow ui`).
   for (const { origin, value } of [...section('brokers').values(), ...section('kafka').values()])
     if (/^WINNOW_(BROKERS_\w+|KAFKA_BROKER)$/.test(origin)) variables.push(`${origin}=${shellWord(String(value))}`);
   if (listened?.givenAs === 'file') variables.push(`WINNOW_BROKERS_KAFKA=${shellWord(listened.url)}`);
@@ -160,7 +166,10 @@ function mayHaveListener(url: string): boolean {
   return schemeOf(url)?.hasStreams !== true;
 }
 
-/** Returns the grants on the files and on what the addresses name. Where a broker has streams, those narrow it down. */
+/**
+ * Returns the API key's grants for the files and for the topics that the broker addresses name. If a broker has streams
+ * (Iggy), the `stream:` grants are limited to the named streams, instead of covering all of them.
+ */
 function grantsOn(brokers: readonly BrokerArgument[], files: readonly string[]): string[] {
   const grants = brokers.flatMap(({ broker, hasStreams, stream, topic }) => {
     const [head, tail] = [stream, topic].map((name) => (name === undefined ? '*' : escapedName(name)));

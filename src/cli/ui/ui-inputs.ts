@@ -6,14 +6,15 @@ import { type BrokerArgument, brokerOf, wholeCluster } from '../input/broker-arg
 import type { ClusterArguments } from '../input/cluster-option.js';
 import { namedClusters } from '../input/named-clusters.js';
 
-/** Tells brokers from files. Addresses of the same broker get the same name. */
+/** Splits the inputs into brokers and files. Addresses of the same broker get the same broker name. */
 export function sortInputs(
   inputs: readonly string[],
   options: ClusterArguments,
 ): { brokers: BrokerArgument[]; files: string[] } {
   const read = inputs.map((input) => brokerOf(input, options));
   const unnamed = read.filter((one) => one !== undefined).filter(({ givenAs }) => givenAs !== 'name');
-  // Kafka comes first, so that the listener's stream has its usual name.
+  // Brokers given by address are named in this order. Kafka goes first, so that the broker behind the Kafka listener
+  // gets the default name.
   unnamed.sort((a, b) => Number(a.hasStreams) - Number(b.hasStreams));
   const urls = [...new Set(unnamed.map(({ url }) => url))];
   return {
@@ -22,7 +23,7 @@ export function sortInputs(
   };
 }
 
-/** Returns the user's clusters, and reports those whose entries are broken. Refuses if none is left. */
+/** Returns the user's named clusters, and warns about each one whose settings are invalid. Throws if none is usable. */
 export async function usableClusters(options: ClusterArguments, command: string): Promise<BrokerArgument[]> {
   const { names, fault, file } = namedClusters(options);
   if (fault !== undefined) refuse('invalid_request', fault);
@@ -30,7 +31,7 @@ export async function usableClusters(options: ClusterArguments, command: string)
   for (const name of names) {
     try {
       const cluster = wholeCluster(name, options);
-      // This reads the files that the entry names, and doesn't connect.
+      // Opening the client validates the files that the cluster's settings refer to. It doesn't connect.
       await openRemoteLog(name, cluster.brokers[name]!).close();
       usable.push(cluster);
     } catch (thrown) {

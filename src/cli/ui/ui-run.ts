@@ -24,7 +24,7 @@ import { servedFiles } from './served-files.js';
 import { visitBroker, visitCluster, type VisitedCluster } from './ui-cluster.js';
 import { type UiArguments, type UiConfig, uiConfigOf } from './ui-config.js';
 
-/** The time in which running searches get their last frame. Somebody who pressed Ctrl-C is waiting. */
+/** How long running searches get to send their final frame at shutdown. Short, because the user has pressed Ctrl-C. */
 const GRACE_MS = 500;
 
 const PORT_TAKEN =
@@ -34,7 +34,7 @@ function say(text: string): void {
   STANDARD_OUTPUT.error(`winnow ui: ${text}`);
 }
 
-/** Returns the exit code if the service can't start. Otherwise the process ends with 0 at a signal. */
+/** Returns 0 once the service runs, and throws if it can't start. A signal later ends the process with exit code 0. */
 export async function runUi(names: readonly string[], options: UiArguments): Promise<number> {
   const stopping = new AbortController();
   let service: Service | undefined;
@@ -74,7 +74,7 @@ export async function runUi(names: readonly string[], options: UiArguments): Pro
   }
 }
 
-/** Checks every broker, and returns the listener's. */
+/** Checks that every broker answers. Returns the cluster that the Kafka listener proxies, if there is one. */
 async function visitAll({ config, brokers, hasAllClusters }: UiConfig): Promise<VisitedCluster | undefined> {
   const cluster = config.kafka && (await visitCluster(config.kafka.stream, config.kafka.broker));
   const visits = Object.entries(readableBrokers(config)).map(([name, one]) => visitBroker(name, one, brokers));
@@ -83,12 +83,16 @@ async function visitAll({ config, brokers, hasAllClusters }: UiConfig): Promise<
   return cluster;
 }
 
-/** A view leaves a topic on the broker, so its catalog must outlive the run. Each cluster has its own. */
+/**
+ * Chooses the catalog, the database of views and saved filters. A view leaves a topic on the broker, so the catalog
+ * must outlive this process. By default, each cluster has its own file in the user's state folder.
+ */
 function catalogOf({ config, brokers: [first] }: UiConfig, cluster: VisitedCluster | undefined): Config['catalog'] {
   const { catalog, kafka } = config;
   if (catalog.file !== '' || catalog.url !== '') return catalog;
   const { XDG_STATE_HOME, LOCALAPPDATA } = process.env;
-  // Groups are named by stream and topic, so those of two servers must not share their offsets.
+  // The catalog identifies a consumer group by stream and topic, not by server. So each server gets its own catalog
+  // file, or two servers would share committed offsets.
   const other = first
     ? `${first.broker}-${encodeURIComponent(first.name.split('//')[1]?.split('/')[0] ?? 'named')}`
     : FILES;
@@ -103,7 +107,10 @@ function catalogOf({ config, brokers: [first] }: UiConfig, cluster: VisitedClust
   }
 }
 
-/** Unless its port is chosen, the listener takes its usual ports if all of them are free, and otherwise any. */
+/**
+ * Starts the service. Without `--listener-port`, the Kafka listener uses its default ports if all of them are free, and
+ * otherwise any free ports.
+ */
 async function started(
   config: Config,
   cluster: VisitedCluster | undefined,
@@ -134,7 +141,7 @@ async function started(
   });
 }
 
-/** Returns the page's path and the start of its query. */
+/** Returns the console's first page and the start of its query: the search for a single topic, else the topic list. */
 function pageOf({ brokers }: UiConfig, inputs: FileTopics | undefined): string {
   const topics = new Set([
     ...brokers.map(({ broker, stream = '', topic }) => topic && String(new URLSearchParams({ broker, stream, topic }))),

@@ -1,23 +1,38 @@
-/** Limits on how `winnow scan` and `winnow grep` share a file of lines between threads, each with its reason. */
+/**
+ * Limits on how `winnow scan` and `winnow grep` split a file of lines between threads. The file is cut at line starts,
+ * about one "stride" apart. A "span" is a run of strides that one thread scans. Results come back in "pages".
+ */
 
 const MIB = 1024 * 1024;
 
-/** A place to cut is looked for this often. It is half of the largest reply, so two cuts rule out a longer line. */
+/**
+ * The length of a stride. It is half of the largest reply (8 MiB), so the distance between two neighbouring cuts
+ * normally proves that no line between them is too long for a reply.
+ */
 export const CUT_STRIDE_BYTES = 4 * MIB;
 
 /** Strides in a span. A span of 32 MiB takes about 50 ms, so the 2 ms that start its scan don't matter. */
 export const SPAN_STRIDES = 8;
 
-/** `winnow grep` shows nothing of a span before its end. So it cuts spans that take about this long, beside the others. */
+/**
+ * `winnow grep` prints a span's matches only when the span is done, so it sizes spans to take about this long while the
+ * other spans are scanned too.
+ */
 export const SPAN_MS = 400;
 
-/** A pause, as for a pager, says nothing about the filter, and must not leave spans of one line. */
+/**
+ * The smallest size that SPAN_MS may lead to. A pause, such as waiting for a pager, makes the filter look slow, and
+ * would otherwise shrink spans to a single line.
+ */
 export const SPAN_BYTES_MIN = 64 * 1024;
 
-/** `winnow grep` holds a span's matches as objects. So short lines get a stride of about this many lines. */
+/** `winnow grep` keeps a span's matches in memory as objects, so it limits a stride to about this many lines. */
 export const STRIDE_LINES = 8192;
 
-/** Its pages are long, because each costs 0.5 ms. It gives up a span with eight times as many matches as expected lines. */
+/**
+ * Records per page, and pages per span, in `winnow grep`. Pages are large because each costs 0.5 ms. The scan of a span
+ * is abandoned at 32,768 x 16 matches, eight times the expected SPAN_STRIDES x STRIDE_LINES lines.
+ */
 export const SPAN_BUDGETS = { count: 32_768, pages: 16 } as const;
 
 /** How many bytes are searched for a cut: few at first, then enough for two lines of the default payload limit. */
@@ -26,11 +41,16 @@ export const CUT_SEARCH_BYTES: readonly number[] = [4096, 64 * 1024, 2 * MIB];
 /** A span that is read ahead stops once its pages take this much. That is enough to print all of its bytes as base64. */
 export const HELD_PAGES_BYTES_MAX = 48 * MIB;
 
-/** A file gets one more thread for each of these. Starting a thread costs as much as scanning that many bytes. */
+/** One more thread is started per this many bytes of input. Starting a thread costs as much as scanning them. */
 export const BYTES_PER_THREAD = 64 * MIB;
 
-/** The same for `winnow grep` with a quick expression. A thread's start and warm-up cost as much as a third of them. */
+/**
+ * Replaces BYTES_PER_THREAD in `winnow grep` if the filter is cheap to evaluate. Starting and warming up a thread then
+ * costs as much as scanning a third of this many bytes.
+ */
 export const BYTES_PER_THREAD_IF_QUICK = 1024 * MIB;
 
-/** Most threads. Eight read over 4 GB/s, which few disks deliver, and each may hold the pages of a span. */
+/**
+ * The maximum number of threads. Eight read over 4 GB/s, which few disks deliver, and each may buffer a span's pages.
+ */
 export const SCAN_THREADS_MAX = 8;

@@ -1,9 +1,10 @@
 /**
- * Cuts a file of lines into spans that can be scanned apart.
+ * Cuts a file of lines into spans: byte ranges that threads can scan independently.
  *
- * Invariant: every span but the first begins with a whole, short line whose text starts with an ASCII character. A scan
- * that starts there meets no byte order mark and no damage before its first record, so it reads what a scan of the
- * whole file would. A scan that numbers lines treats them all alike, so `textSpans` cuts before any line.
+ * Invariant: in `lineSpans`, every span but the first begins with a whole, short line whose text starts with an ASCII
+ * character. A scan that starts there meets no byte order mark and no damage before its first record, so it reads the
+ * same records as a scan of the whole file. A scan that numbers lines treats all lines alike, so `textSpans` may cut
+ * before any line.
  */
 import { CUT_SEARCH_BYTES, CUT_STRIDE_BYTES, SPAN_STRIDES } from './limits.js';
 import type { SegmentSource } from '../../../engine/source/segment-source.js';
@@ -11,7 +12,7 @@ import type { SegmentSource } from '../../../engine/source/segment-source.js';
 export interface LineSpan {
   readonly start: number;
   readonly end: number;
-  /** No line of the span is longer. */
+  /** An upper bound on the length of the span's lines. */
   readonly lineBytesMax: number;
   /** The identity of the file when it was cut. */
   readonly identity: string;
@@ -19,12 +20,15 @@ export interface LineSpan {
 
 const BEFORE_PLAIN_LINE = /\n[ \t]*[!-~][^\n]*\n/;
 
-/** Yields spans that cover the file, in order. There is at least one. The file is read only as they are asked for. */
+/** Yields at least one span. The spans cover the file, in order. The file is read lazily, as spans are requested. */
 export function lineSpans(source: SegmentSource, strideBytes: number = CUT_STRIDE_BYTES): Generator<LineSpan, void> {
   return spansOf(source, 0, strideBytes, BEFORE_PLAIN_LINE);
 }
 
-/** The same from the line at `from` on, for a scan that numbers lines. `wantedBytes` may shorten the next span. */
+/**
+ * Like `lineSpans`, for a scan that numbers lines. Starts at byte position `from`, which must be the start of a line.
+ * `wantedBytes` is called before each span, and may ask for a shorter span.
+ */
 export function textSpans(
   source: SegmentSource,
   from: number,

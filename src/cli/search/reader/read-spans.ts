@@ -1,8 +1,9 @@
 /**
- * Reads the spans of a file on several threads, and hands them to `winnow scan` or `winnow grep` in the file's order.
+ * Scans the spans (byte ranges) of a file on several threads, and hands their pages of results to `winnow scan` or
+ * `winnow grep` in file order.
  *
- * Invariant: reading ahead never decides how a command ends. A span that is refused or breaks off only has fewer pages.
- * The command reads the rest in the span's turn, and meets the cause then if it is still there.
+ * Invariant: an error during read-ahead never ends the command. A span whose scan fails only yields fewer pages. The
+ * command reads the rest itself when it reaches that span, and gets the error then if the cause persists.
  */
 import { Refusal } from '../../../core/error-codes.js';
 import type { PlainPage } from '../../../engine/scan/pages/plain-page.js';
@@ -14,15 +15,15 @@ import { type SourceRead, readOnce } from './read.js';
 
 export interface SpanPlan {
   readonly spans: Iterator<LineSpan, void>;
-  /** How many spans are read beyond the one that is due. One for each thread keeps all of them busy. */
+  /** How many spans to read ahead of the span that is yielded next. One per thread keeps all threads busy. */
   spansAhead(): number;
-  /** Returns the scan of a span, or undefined to leave it unread. A span `isDue` if no other is before it. */
+  /** Returns the scan request for a span, or undefined to leave it unread. `isDue` is true if it is yielded next. */
   readingOf(span: LineSpan, isDue: boolean): SourceRead | undefined;
-  /** A span's scan stops once its pages take this much. Default: only its budgets stop it. */
+  /** A span's scan stops once its buffered pages take this many bytes. By default only the query's budgets stop it. */
   readonly heldBytesMax?: number;
 }
 
-/** What one scan got of a span. */
+/** The buffered pages from one scan of a span. */
 export interface HeldPages {
   readonly pages: readonly PlainPage[];
   /** True if the scan reached the span's end. */
@@ -56,7 +57,7 @@ export async function* readSpans(
   }
 }
 
-/** Runs one scan, and keeps its pages. It ends early if `stop` aborts, or once they take `bytesMax`. */
+/** Runs one scan and buffers its pages. The scan ends early if `stop` aborts, or once the pages take `bytesMax`. */
 export async function holdPages(
   engine: LocalEngine,
   reading: SourceRead | undefined,
@@ -82,8 +83,8 @@ export async function holdPages(
 }
 
 /**
- * True if a filter might read `record.offset`, which is not known ahead. Filters are only compiled in workers, so this
- * looks for the name `record`, which CEL can write in no other way.
+ * True if a filter might read `record.offset`, which is unknown until all earlier spans have been read. Filters are
+ * only compiled in workers, so this searches the text for the name `record`, which CEL can't spell in any other way.
  */
 export function mayReadOffsets(filters: readonly QueryFilter[]): boolean {
   return filters.some(

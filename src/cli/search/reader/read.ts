@@ -1,6 +1,6 @@
 /**
- * Reads records for `winnow scan` and `winnow grep`: runs a scan on the local engine, hands its pages to a sink, and goes
- * on from its continuation.
+ * Reads records for `winnow scan` and `winnow grep`: runs a scan in this process, passes its pages of results to a sink
+ * (the consumer), and starts the next scan from the continuation token that the last one returned.
  *
  * Invariant: a scan waits for its sink, so a slow reader of the output slows the command.
  */
@@ -25,26 +25,26 @@ export const BUDGETS = {
   deadline_ms: 60_000,
 } as const;
 
-/** These stops end only one scan. The next scan goes on from there. */
+/** Stop reasons that mean that one scan hit its own limit. The next scan continues where that scan stopped. */
 const GOES_ON: readonly string[] = ['filled', 'budget', 'deadline'];
 
-/** The stops that are no trouble: the end of one scan, or of what was asked for. */
+/** Stop reasons that aren't errors: one scan hit its limit, or the end of the data or `--until` was reached. */
 export const NORMAL_STOPS: readonly string[] = [...GOES_ON, 'end_of_visible', 'until'];
 
 export type SourceRead = Pick<RunRequest, 'query' | 'span' | 'search'>;
 
 export interface ReadSink extends Omit<PlainSink, 'end' | 'error'> {
-  /** How many more records it takes. No scan asks for more, so that `--limit` is met exactly. Default: all. */
+  /** How many more records the sink accepts. No scan asks for more, so that `--limit` is met exactly. Default: all. */
   readonly left?: number;
   /** False to get a page before it is full, if matches are rare. Default true. */
   readonly wantsWholePages?: boolean;
 }
 
-/** It has neither member if the reading was cancelled, or the sink wanted nothing. */
+/** How a read ended. Neither property is set if the read was cancelled, or the sink wanted no records. */
 export interface ReadEnding {
   /** How the filter stopped. */
   end?: FilterEnd | undefined;
-  /** Why the scan broke off after its pages. */
+  /** The error, if the scan failed after it had begun to deliver pages. */
   failure?: Refusal;
 }
 
@@ -53,7 +53,7 @@ export function queryOf({ place, schemas }: Records, filter: QueryFilter): ScanQ
   return { place, schemas, filters: [filter], budgets: BUDGETS, largeRecords: true };
 }
 
-/** Runs one scan after another, until the filter stops for good or the sink has enough. Throws a scan's refusal. */
+/** Runs scans until one stops for a reason outside GOES_ON, or the sink has enough. Throws if a scan is rejected. */
 export async function readAll(engine: LocalEngine, reading: SourceRead, sink: ReadSink): Promise<ReadEnding> {
   const { query } = reading;
   let { filters } = query;
@@ -74,17 +74,20 @@ function budgetsFor(records: number): { count: number; pages: number } {
   return { count, pages: Math.min(BUDGETS.pages, Math.floor(records / count)) };
 }
 
-/** The latest requests of the process. */
+/** The promises of this process's most recent scans, oldest first. */
 const latest: Promise<unknown>[] = [];
 
-/** Makes a request wait for an earlier one, so that many inputs that are read at once don't use up the scan slots. */
+/**
+ * Limits concurrent scans: once `latest` is full, each new scan waits for the oldest one in it. Otherwise, reading many
+ * inputs at once would exceed the engine's limit on running scans.
+ */
 function inTurn<T>(send: () => Promise<T>): Promise<T> {
   const sent = latest.length > SCAN_THREADS_MAX ? latest.shift()!.then(send, send) : send();
   latest.push(sent);
   return sent;
 }
 
-/** Runs one scan, until `disconnected` aborts. Throws its refusal. */
+/** Runs one scan, which `disconnected` can cancel. Throws if the scan is rejected. */
 export async function readOnce(
   { runner, clock }: LocalEngine,
   reading: SourceRead,
