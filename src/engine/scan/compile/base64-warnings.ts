@@ -1,6 +1,7 @@
 /**
- * Warns if a filter tests a member as text, and the request seems to give that member as text where base64 belongs
- * (`core/record/unencoded-text.ts`). A filter that tests bytes, as `hex(record.key) == "ff00"` does, gets no warning.
+ * Warns if a request seems to have plain text in a record's key, payload or header where base64 is expected, and the
+ * filter tests that value as text. `core/record/unencoded-text.ts` finds these "doubted" values. A filter that tests
+ * bytes, as `hex(record.key) == "ff00"` does, gets no warning.
  */
 import { RECORD_KEY_HEADER } from '../../../core/record/record-marks.js';
 import type { DoubtedMember } from '../../../core/record/unencoded-text.js';
@@ -10,7 +11,7 @@ import type { Warning } from '../../../api/warnings.js';
 
 const FUNCTIONS_OF_BYTES: ReadonlySet<string> = new Set(['hex', 'bigEndian', 'base64.encode', 'bytes', 'size']);
 
-/** `search()` is right for binary values too, so it needs more evidence: real base64 hardly ever has only hex digits. */
+/** `search()` also suits binary values, so it warns only for values like a hex id. Real base64 is rarely all hex. */
 const HEX_ID = /^[\da-f]{8,}$/i;
 
 export function base64Warnings(filter: LoweredFilter, doubted: readonly DoubtedMember[]): Warning[] {
@@ -46,7 +47,7 @@ function isMember(source: ValueSource | TermInput, member: DoubtedMember): boole
   return member.part === 'key' && source.from === 'record' && (source.field === 'key' || source.field === 'stored_key');
 }
 
-/** `index` is that of one of the leaf's sources. */
+/** True if the condition `leaf` treats its input `sourcesOf(leaf)[index]` as text. */
 function takesText(leaf: Leaf, index: number): boolean {
   if (leaf.node === 'compare') return leaf.literals.some(({ kind }) => kind === 'string');
   return leaf.node === 'expression' ? usesAsText(leaf.term, index) : leaf.node === 'text' || leaf.node === 'coerce';

@@ -1,4 +1,7 @@
-/** Compiled entries are shared by scans of any source, so a continuation's binding is built only when it is needed. */
+/**
+ * A continuation (the token that resumes a scan) is valid only for the same source and filter: its "binding". Scans of
+ * different sources share compiled filters, so the binding is built on demand and isn't stored with the filter.
+ */
 import { dialectNamed } from '../../filter/dialect/dialects.js';
 import type { ContinuationBinding } from '../../../api/continuation.js';
 import type { ScanSpec } from '../plan/spec.js';

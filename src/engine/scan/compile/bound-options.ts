@@ -1,4 +1,4 @@
-/** The options of a filter that continuations and saved definitions are bound to. */
+/** Lists the filter options that are stored with continuation tokens and saved filters, to detect later changes. */
 import { FILTER_OPTION_LIST, type OptionName } from '../../../core/options/filter-options.js';
 import { savedValues } from '../../filter/dialect/filter-options.js';
 import type { LoweredFilter } from '../../filter/ir.js';
@@ -6,8 +6,8 @@ import type { FilterTextSpec } from '../plan/spec.js';
 import type { SeenSchemas } from './schema-cache.js';
 
 /**
- * The text of {@link optionsOf} is stored, so these options keep their places in it, and this list never grows.
- * `validate` has no place, because it doesn't change which records match.
+ * The options with a fixed position in the result of {@link optionsOf}. That result is stored, so never add to this
+ * list. `validate` is listed only to leave it out of the result: it doesn't change which records match.
  */
 const OPTIONS_BY_PLACE: readonly OptionName[] = [
   'codec',
@@ -21,7 +21,7 @@ const OPTIONS_BY_PLACE: readonly OptionName[] = [
   'validate',
 ];
 
-/** Any other is added with its name, and only if it is set. So a new option leaves saved filters and tokens valid. */
+/** Other options are stored by name, and only if set, so that a new option leaves saved filters and tokens valid. */
 const OPTIONS_BY_NAME = FILTER_OPTION_LIST.filter(
   ({ name, saved }) => saved !== 'never' && !OPTIONS_BY_PLACE.includes(name),
 );

@@ -1,6 +1,6 @@
 /**
- * Refuses a view with `as_table` whose readers' tables could not be right
- * (docs/guides/copy-part-of-a-table.md "Limits").
+ * Validates a view with `as_table`, whose consumers build a table from its records. Refuses filters and options that
+ * would leave wrong rows in that table (docs/guides/copy-part-of-a-table.md "Limits").
  */
 import { refuse } from '../../../core/error-codes.js';
 import type { TableForm } from '../../../core/options/filter-options.js';
@@ -46,7 +46,7 @@ function keyProblem({ paths, rules: { key } }: ParsedLists): string | undefined 
   return key.action === 'hash' || key.keepsUnlisted ? undefined : `${need} Add record.key to \`keep\`.`;
 }
 
-/** These filters would take a record that they can't judge for no match, and so delete its row. */
+/** With "upsert", a non-matching record deletes its row. Refuses filters that treat missing data as a non-match. */
 function upsertProblem({ codec, root }: LoweredFilter): string | undefined {
   if (REWRITTEN_CODECS.includes(codec) && readsWholePayload(root))
     return (
@@ -88,7 +88,7 @@ function eventProblem({ root }: LoweredFilter, payload: FieldRule): string | und
     return action === 'hide' || action === 'hash';
   };
   const events = eventPathsOf(root);
-  // If the filter doesn't say where the event is, `keep` does.
+  // The filter may allow several paths for the Debezium event. With a `keep` list, check only a path that is kept.
   const meant = payload.keepsUnlisted ? events : [events.findLast((event) => !isLost(event)) ?? events[0]!];
   const [operation] = DEBEZIUM.updateMark.path;
   const lost = meant

@@ -1,9 +1,11 @@
 /**
- * Turns the encoded spec of a scan into a program that a slice can run. Each worker has its own compiler.
+ * Compiles the encoded spec of a scan into a program, which evaluates all of the scan's filters in one pass. Each
+ * worker thread has its own compiler.
  *
- * User input is compiled only here, in a worker. A slice may land on any worker, which either finds the scan under its
- * key or compiles it from the same bytes. There are three steps, each with a cache: decoding the spec and its list of
- * filters, compiling each filter (`filter-compiler.ts`), and linking the filters into one program.
+ * User input is compiled only here, in a worker. A scan runs in short tasks (slices), and each may go to any worker,
+ * which finds the scan in its cache or compiles it from the same bytes. There are three steps, each with a cache:
+ * decoding the spec and its list of filters, compiling each filter (`filter-compiler.ts`), and linking the filters into
+ * one program. An "entry" is one item of that list. In a "sparse" scan, an invalid entry fails alone.
  *
  * Invariants: the `field` of a refusal points into the request, not just into the filter. All caches are bounded, and
  * only the cache of programs keeps a program alive.
@@ -73,7 +75,7 @@ export interface CompiledFilterSet {
   /** Times the decoding inside `program`. */
   readonly stages: StageClock;
   readonly columns: FilterColumns;
-  /** Set if the spec has `countBy`, and the program's slots can give its rows. */
+  /** Set if the spec has `countBy`, and the values to count can be taken from the fields that the program reads. */
   readonly slotRows: SlotRows | undefined;
 }
 
@@ -110,7 +112,7 @@ export class ScanCompiler {
   private readonly scans = new RecentlyUsed<DecodedScan>(SCANS_CACHED_MAX, DECODED_SPECS_BYTES_MAX);
   private readonly lists = new RecentlyUsed<FilterList>(SCANS_CACHED_MAX, DECODED_SPECS_BYTES_MAX);
   private readonly programs = new ProgramCache<ScanProgram, CompiledFilterSet>();
-  /** For the Kafka proxy: the key of the last program of each series. */
+  /** For the Kafka proxy: the key of the latest program of each `FilterSetSpec.series`, to free it when replaced. */
   private readonly lastFetches = new RecentlyUsed<string>(SHARED_TOPICS_MAX, Infinity);
   private sweptAtMs = -Infinity;
   /** Shared by all programs of the worker. Only one of them runs at a time. */
@@ -123,8 +125,8 @@ export class ScanCompiler {
   readonly limits: EvaluationLimits;
 
   /**
-   * Programs use `kernel` if it is given, otherwise the adapter. `registered` are the writer schemas that
-   * every request can use.
+   * Programs use the WebAssembly `kernel` if it is given, otherwise the TypeScript implementation. `registered` are the
+   * writer schemas that every request can use.
    */
   constructor(
     regex: RegexEngine,
@@ -176,9 +178,7 @@ export class ScanCompiler {
     }
   }
 
-  /**
-   * Like {@link compiled}, for a `FilterSetSpec`. A fetch has no source, pages or continuations to bind its filters to.
-   */
+  /** Like {@link compiled}, for the filters of a Kafka Fetch, which need no source, pages or continuation tokens. */
   compiledFilters(key: string, specBytes: SharedArrayBuffer): CompiledFilterSet {
     const known = this.programs.getFetch(key);
     if (known !== undefined) return known;
@@ -288,7 +288,7 @@ export class ScanCompiler {
   ): (key: string, entry: FilterSpec, linked?: CompileResult) => CompileResult {
     const schemaShare = Math.ceil(schemaBytes(spec) / spec.filters.length);
     return (key, entry, linked) => {
-      // Looking it up also keeps it cached for the next join.
+      // The lookup also marks the filter as recently used, so it is still cached when the list gains another filter.
       const cached = this.filters.find(key, schemas);
       const known = linked ?? cached;
       counters[known === undefined ? 'filterCacheMisses' : 'filterCacheHits'] += 1;
@@ -342,7 +342,7 @@ export class ScanCompiler {
   }
 }
 
-/** In a sparse scan, what an entry expects decides whether its filter is linked, so that is part of the key. */
+/** A sparse scan leaves out a filter whose expected digest or saved options differ, so the key includes both. */
 function programKeyOf({ filters, isSparse, countBy }: ScanSpec, keys: readonly string[], schemas: SeenSchemas): string {
   const expected =
     isSparse &&
@@ -402,12 +402,12 @@ function policyOf({ dialect, resolved }: FilterEntrySpec, digest: string): PageP
   return { mode: 'filtered', dialect, digest, ...resolved.revision, ...resolved.group };
 }
 
-/** Returns the filter for the program. A view of faults must see each one, also where its policies would reject it. */
+/** Returns the filter to link. A view that delivers unreadable records gets `pass` policies, so none is dropped. */
 function asJudged({ lowered, deliversFaults }: RunnableFilter): LoweredFilter {
   return deliversFaults === true ? { ...lowered, faultPolicy: 'pass', foreignPolicy: 'pass' } : lowered;
 }
 
-/** It copies first, because text can't be decoded from shared memory. */
+/** Copies the bytes first, because text can't be decoded from shared memory. */
 function decoded(bytes: SharedArrayBuffer): unknown {
   return decodeFromThread(new Uint8Array(bytes).slice());
 }

@@ -53,12 +53,12 @@ function literalCount(literals: Iterable<Literal>): number {
   return count;
 }
 
-/** A problem may quote parts of the text, and V8 keeps the whole text for such a substring. */
+/** Counts the whole filter text: an error message may quote a substring, for which V8 keeps the whole string. */
 export function problemMemory({ text }: FilterSpec, problem: Problem): FilterMemory {
   return { ...NO_MEMORY, compiledBytes: COMPILED.filter + 2 * (text.length + JSON.stringify(problem).length) };
 }
 
-/** A program keeps its filters and schemas alive, also after their own caches have dropped them. So it counts them. */
+/** Includes the program's filters and schemas, which it keeps alive even after their own caches evict them. */
 export function programBytes(
   spec: FilterSetSpec,
   results: readonly ({ readonly memory: FilterMemory } | undefined)[],
@@ -81,7 +81,7 @@ export function decodedBytes(packed: SharedArrayBuffer): number {
   return packed.byteLength * DECODED.packedByte;
 }
 
-/** The memory of the decoded and the compiled entries of a list, beside their texts and filters. */
+/** The overhead of `count` entries in a list of filters, excluding the filter texts and the compiled filters. */
 export function entriesBytes(count: number): number {
   return count * DECODED.entry;
 }

@@ -1,4 +1,7 @@
-/** Checks a compiled filter against what its entry expects, and points a compiler's problem at that entry. */
+/**
+ * Checks that a compiled filter has the digest and options that the request or the saved definition expects. Also
+ * rewrites compile errors so that their `field` points to the filter's place in the request.
+ */
 import { type ErrorCode, type Problem, Refusal, refuse } from '../../../core/error-codes.js';
 import { type CompiledFilter, OPTION_FIELD } from '../../filter/dialect/compiled-filter.js';
 import type { FilterTextSpec } from '../plan/spec.js';

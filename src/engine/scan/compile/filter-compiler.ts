@@ -45,7 +45,7 @@ export type CompileResult = { readonly memory: FilterMemory } & (
   | { readonly problem: Problem }
 );
 
-/** Cached under the key of a filter that lists schemas. The result is under that key plus the digest of these schemas. */
+/** Cached under the plain key of a filter that names schemas. Its result is under that key plus their digest. */
 interface ListedSchemas {
   readonly schemaIds: readonly number[];
 }
@@ -56,7 +56,7 @@ const LISTED_BYTES = { entry: 300, id: 8 };
 /** A group without a filter. */
 const UNFILTERED: RunnableFilter = { lowered: EVERYTHING, digest: NO_DIGEST, options: '', patterns: [] };
 
-/** Takes the place of a refused entry in a sparse scan. */
+/** Matches nothing. Replaces an invalid filter in a sparse scan, where the other filters still run. */
 export const REFUSED: RunnableFilter = { ...UNFILTERED, lowered: NOTHING };
 
 export class FilterCompiler {
@@ -81,13 +81,13 @@ export class FilterCompiler {
   }
 
   /**
-   * Compiles a filter and caches the result for all requests that agree in the schemas that it depends on.
-   * `schemaBytes` is the filter's share of the memory of `schemas`.
+   * Compiles a filter and caches the result. Requests share the result if the schemas that the filter depends on are
+   * the same. `schemaBytes` is the filter's share of the memory of `schemas`.
    */
   add(key: string, entry: FilterSpec, schemas: SeenSchemas, schemaBytes: number): CompileResult {
     const result = this.resultOf(entry, schemas);
     const bytes = result.memory.compiledBytes;
-    // Only rewriters keep a reference to the schemas. Other filters find those of records through their program.
+    // Only rewriters keep a reference to `schemas`. Other filters look up a record's schema through their program.
     const keepsSchemas = 'filter' in result && (result.filter.rewriter ?? result.filter.table) !== undefined;
     if ('problem' in result || keepsSchemas || needsAnySchema(result.filter.lowered, schemas)) {
       this.cache.set(key + schemas.digestOf(), result, bytes + (keepsSchemas ? schemaBytes : 0));
@@ -127,7 +127,7 @@ export class FilterCompiler {
     return compiled;
   }
 
-  /** Adds all that the filter's `Output` needs. */
+  /** Adds what is needed to run the filter and deliver its records: rewriters, regex patterns and saved options. */
   runnableOf(
     filter: FilterTextSpec,
     { lowered, digest, formerDigest }: CompiledFilter,
@@ -206,7 +206,7 @@ export class FilterCompiler {
   }
 }
 
-/** True if the filter compiles only because the request or the folder has some schema, whichever that is. */
+/** True if the codec needs schemas but the filter names none and there is no registry, so any local schema counts. */
 function needsAnySchema({ codec, schemaRefs }: LoweredFilter, { options }: SeenSchemas): boolean {
   return needsSchema(codec) && schemaRefs.length === 0 && !options.hasRegistry;
 }
@@ -230,7 +230,10 @@ export function isUnfiltered({ resolved }: FilterSpec): boolean {
   return resolved !== undefined && resolved.revision === undefined;
 }
 
-/** Applies the entry's `validate`. A `pass` policy delivers records whatever they hold, so it needs all validated. */
+/**
+ * Applies the entry's `validate` option. "candidates" is ignored under a `pass` policy, which delivers unreadable
+ * records and so must validate every record to find them.
+ */
 function withValidation(
   { validate, passesToReport, isOfTenant }: FilterTextSpec,
   lowered: LoweredFilter,

@@ -52,7 +52,7 @@ export function validateFilter(compiler: ScanCompiler, task: Omit<ValidateTask, 
   };
 }
 
-/** Warns if the filter can't read what the usual producers of its payloads write. */
+/** Warns if the filter's dialect decodes so strictly that it can't read what common producers write. */
 function stricterRules({ isLenient, codec, root }: LoweredFilter): FilterWarning[] {
   if (isLenient === true || !readsPayload(root) || codec === 'json') return [];
   const rule =

@@ -1,4 +1,7 @@
-/** Checks that a filter can have its `keep`, `hide` and `hash`, and makes its rewriter (docs/contract/hidden-fields.md). */
+/**
+ * Validates a filter's field lists (`keep`, `hide` and `hash`), and builds the rewriter that removes or hashes fields
+ * in the delivered records (docs/contract/hidden-fields.md).
+ */
 import { randomBytes } from 'node:crypto';
 import type { CodecName } from '../../../core/codecs.js';
 import { refuse } from '../../../core/error-codes.js';
@@ -21,10 +24,10 @@ export const REWRITTEN_CODECS: readonly CodecName[] = ['auto', 'json', 'avro', '
 
 const SETTING = 'views.hash_secret (WINNOW_VIEWS_HASH_SECRET)';
 
-/** Half of a surrogate pair has no UTF-8, so two such contexts would share their hashes. */
+/** A lone surrogate can't be encoded as UTF-8, so two `hash_context` values with one could give the same hashes. */
 const UNFIT_FOR_CONTEXT = /[\p{Control}\p{Surrogate}]/u;
 
-/** The parsed lists that a worker keeps, and their paths in all. A path takes about a kilobyte. */
+/** Limits of a worker's cache of parsed field lists: its entries, and their total paths (about 1 KB each). */
 const LISTS_CACHED_MAX = 64;
 const PATHS_CACHED_MAX = 8192;
 
@@ -49,7 +52,7 @@ export class Hiding {
     this.secrets = secrets;
   }
 
-  /** Refuses lists that the filter can't have. */
+  /** Throws if the field lists are invalid, conflict with the filter's other options, or need a missing secret. */
   check(filter: FilterTextSpec, lowered: LoweredFilter): void {
     checkContext(filter);
     if (!hidesFields(filter)) return;
@@ -76,19 +79,19 @@ export class Hiding {
       );
   }
 
-  /** Refuses a saved view whose hashes would differ from those that its consumers have got so far. */
+  /** Throws `conflict` if a view was saved with another hash secret, since its consumers would get other hashes. */
   checkSecret(filter: FilterTextSpec): void {
     const { savedOptions, pointer } = filter;
     const problem = savedOptions && hashes(filter) ? secretProblem(savedOptions, this.secrets.ofViews) : undefined;
     if (problem !== undefined) refuse('conflict', problem, { field: pointer });
   }
 
-  /** Takes a filter that was checked. Returns what its `options` say about the secret. */
+  /** Returns the item that identifies the hash secret in the filter's saved options, if any. Call `check` first. */
   secretOptions(filter: FilterTextSpec): unknown[] {
     return hashes(filter) ? [secretOption(this.secrets.ofViews!)] : [];
   }
 
-  /** Takes a filter that was checked. Returns undefined if it hides nothing. */
+  /** Returns undefined if the filter has no field lists. Call `check` first. */
   rewriterOf(filter: FilterTextSpec, lowered: LoweredFilter, finder: SeenSchemas): RecordRewriter | undefined {
     if (!hidesFields(filter)) return undefined;
     const { ofViews, ofTrials } = this.secrets;
@@ -103,7 +106,10 @@ export class Hiding {
     });
   }
 
-  /** Views with the same lists share their rules. A thousand tenants that keep 200 columns would take half the heap. */
+  /**
+   * Parses the field lists, with a cache so that views with equal lists share the result. Without sharing, a thousand
+   * tenants that each keep 200 columns would take half the heap.
+   */
   listsOf(filter: FilterTextSpec): ParsedLists {
     const key = JSON.stringify(FIELD_LIST_NAMES.map((name) => filter[name]));
     let parsed = this.lists.get(key);
@@ -115,7 +121,10 @@ export class Hiding {
   }
 }
 
-/** Returns the end of a refusal if a policy is `pass`, which no view that rewrites records can have. */
+/**
+ * A view that rewrites records can't have the policy `pass`, which delivers unreadable records. If a policy is `pass`,
+ * returns the error message without its subject: the caller puts the option's name in front.
+ */
 export function passProblem(filter: FilterTextSpec, lowered: LoweredFilter): string | undefined {
   const { faultPolicy, foreignPolicy, mismatchPolicy } = lowered;
   const policies = { fault_policy: faultPolicy, foreign_policy: foreignPolicy, mismatch_policy: mismatchPolicy };

@@ -20,7 +20,7 @@ const READER_FIELD = `${OPTION_FIELD}reader_schema`;
 export function checkOptionSchemas(options: FilterOptions, known: Schemas): readonly FilterWarning[] {
   const { codec, schemaRefs, readerSchema } = options;
   if (needsSchema(codec) && schemaRefs.length === 0 && !known.mayLack) checkAnySchema(codec, known);
-  // What was fetched but has no compiled form is a JSON Schema.
+  // A schema from the registry that has no compiled form is a JSON Schema.
   const isJson = (id: number): boolean => known.fetched.has(id) && known.find(id) === undefined;
   const fieldOf = (id: number): string =>
     schemaRefs.includes(id) ? `${OPTION_FIELD}schema_refs/${schemaRefs.indexOf(id)}` : READER_FIELD;

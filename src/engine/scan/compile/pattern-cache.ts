@@ -1,6 +1,6 @@
 /**
- * One worker's compiled patterns. A filter needs its patterns once for its check and again to run, and callers send
- * the same filters over and over. An evicted pattern lives as long as a program uses it.
+ * One worker's cache of compiled regex patterns. A filter needs its patterns once for validation and again to run, and
+ * callers send the same filters over and over. An evicted pattern lives as long as a program uses it.
  */
 import { PATTERNS_PER_WORKER_MAX } from '../../../core/limits/limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
@@ -12,7 +12,7 @@ const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 export class PatternCache implements RegexEngine {
   private readonly engine: RegexEngine;
   private readonly kept = new RecentlyUsed<CompiledRegex>(PATTERNS_PER_WORKER_MAX, Infinity);
-  /** Finds trimmed patterns that a program still has. Otherwise each further program would get its own copies. */
+  /** Weak references to patterns that `trim` evicted, so that new programs share those that are still in use. */
   private readonly trimmed = new RecentlyUsed<WeakRef<CompiledRegex>>(PATTERNS_PER_WORKER_MAX, Infinity);
 
   constructor(engine: RegexEngine) {
@@ -32,7 +32,10 @@ export class PatternCache implements RegexEngine {
     return this.engine.compileBriefly(pattern);
   }
 
-  /** Call this between programs. A weak reference holds its pattern until the task ends, so this bounds how many. */
+  /**
+   * Evicts patterns down to `KEPT_BYTES_MAX`. Call it only between compiling programs: a new `WeakRef` keeps its
+   * pattern alive until the current task ends, so trimming on every insert would pin too many patterns.
+   */
   trim(): void {
     for (const key of this.kept.keys()) {
       if (this.kept.totalWeight <= KEPT_BYTES_MAX) return;
@@ -41,7 +44,7 @@ export class PatternCache implements RegexEngine {
     }
   }
 
-  /** Patterns kept now. */
+  /** The number of cached patterns, not counting those that `trim` evicted. */
   get size(): number {
     return this.kept.size;
   }

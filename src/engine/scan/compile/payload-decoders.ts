@@ -1,6 +1,7 @@
 /**
- * Gives the obvious evaluator its payload decoders, which `filter/` knows only as interfaces. Each decoder remembers its
- * last result, so that a record isn't decoded twice.
+ * Builds the payload decoders for the reference evaluator (`filter/reference/`), the simple interpreter that explains
+ * verdicts. `filter/` knows decoders only as interfaces. Each decoder caches its last result, so that a record isn't
+ * decoded twice.
  */
 import { decodersOfSchema, plainDecoder, type WriterSchema } from '../../codec/codecs.js';
 import { fittingCodec } from '../../codec/fitting-codec.js';

@@ -1,9 +1,10 @@
 /**
- * The linked programs of one worker. Scans and the Kafka proxy share one bound on their memory.
+ * One worker's cache of programs (lists of filters, compiled together). Scans and the Kafka proxy share its memory.
  *
- * Most programs of scans are never used again, because their list of filters has changed. So they start in a small
- * share of the memory. A program that was evicted and has to be linked again is evidently in use, and may use all of it.
- * So programs that fit together are linked twice at most, while the old versions of a list stay within the small share.
+ * Most programs of scans are never used again, because their list of filters has changed. So new programs are limited
+ * to a small share of the memory. A program that is needed again after eviction becomes "established", and may use all
+ * of the memory. Programs that fit into the cache together are thus built at most twice, while outdated versions of a
+ * list stay within the small share.
  */
 import {
   EVICTED_KEYS_MAX,
@@ -14,7 +15,7 @@ import {
 import { SHARED_TOPICS_MAX } from '../../../core/limits/fetch-filter-limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 
-/** How many of a cached program's filters are looked up in a new list, to tell whether that is its next version. */
+/** How many of a cached program's filters are sampled. A new list that has most of them supersedes the program. */
 const SAMPLE_SIZE = 16;
 
 interface Entry<Program> {
@@ -50,7 +51,7 @@ export class ProgramCache<ScanProgram, FetchProgram> {
 
   /** Makes room for `bytes`, and only then calls `link`, so that the heap needn't hold the evicted programs too. */
   addScan(key: string, filterKeys: readonly string[], bytes: number, link: () => ScanProgram): ScanProgram {
-    // A list that comes back is no new version of another list.
+    // A program that returns after eviction is established, and doesn't supersede other programs.
     const isEstablished = this.evictedScans.has(key) || this.supersede(filterKeys);
     const inSmallShare = [...this.scans.values()].filter((entry) => !entry.isEstablished || entry.isSuperseded);
     this.evict(inSmallShare, Infinity, NEW_PROGRAMS_BYTES_MAX - (isEstablished ? 0 : bytes));
@@ -89,7 +90,7 @@ export class ProgramCache<ScanProgram, FetchProgram> {
     return entry.program;
   }
 
-  /** Marks the earlier versions of a list. Returns true if one was established, which the new version inherits. */
+  /** Marks programs with mostly the same filters as superseded. Returns true if one of them was established. */
   private supersede(filterKeys: readonly string[]): boolean {
     const listed = new Set(filterKeys);
     let wasEstablished = false;

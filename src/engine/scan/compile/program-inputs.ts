@@ -40,7 +40,7 @@ export function programInputs(
   };
 }
 
-/** For tables. SAFETY: a program with these inputs has no other schemas. */
+/** Describes a schema's fields for views with `as_table`. SAFETY: with `programInputs`, each is a `WriterSchema`. */
 export const outlineOf: OutlineOf = (schema) => ({
   describe: (path) => describeSchemaPath(schema as WriterSchema, path, true),
   rootNames: rootNamesOf(schema as WriterSchema),

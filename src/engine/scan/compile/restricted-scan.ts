@@ -47,7 +47,10 @@ export function checkRestricted(
   }
 }
 
-/** A schema that the filter lists is safe: its hash was saved with the filter. Keys are read with any schema. */
+/**
+ * True if the filter might decode with schema `id` without listing it. A listed schema is safe, because its hash was
+ * saved with the filter. Record keys are decoded with whichever schema they name.
+ */
 function mayUseUnlisted(filter: LoweredFilter, id: number): boolean {
   if (schemaIdsOf(filter).includes(id)) return false;
   if (followsSchemas(filter) && readsPayload(filter.root)) return true;

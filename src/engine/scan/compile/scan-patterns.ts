@@ -6,7 +6,7 @@ import { PATTERNS_PER_SCAN_MAX } from '../../../core/limits/limits.js';
 export class ScanPatterns {
   private readonly accepted = new Set<string>();
 
-  /** Adds one filter's different patterns. If they don't all fit, it adds none and returns the problem at `field`. */
+  /** Adds one filter's distinct patterns. If that would exceed the limit, adds none and returns an error at `field`. */
   add(patterns: readonly string[], field: string): Problem | undefined {
     if (patterns.length === 0) return undefined;
     const added = patterns.filter((pattern) => !this.accepted.has(pattern));

@@ -1,10 +1,11 @@
 /**
  * Finds the warnings for the reply of a scan (docs/contract/scan-protocol.md §2 "Warnings").
  *
- * Only a filter that the request itself sends gets them, and not when it continues. So paging costs nothing, and a
- * group's readers learn nothing about its filter. The registry isn't asked: a scan waits for it only if a record needs it.
+ * Warnings about a filter are given only if the request contains the filter, and not when it resumes from a
+ * continuation token. So paging costs nothing, and a group's readers learn nothing about the group's filter. The schema
+ * registry isn't asked for warnings: a scan waits for the registry only if a record needs a schema.
  *
- * The first warning about a segment goes to every filter, since it concerns the records of all.
+ * The first warning about a segment goes to every filter, since all filters read that segment's records.
  */
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import { hintWarning } from '../../../api/findings.js';
@@ -18,7 +19,7 @@ import { validateFilter } from './filter-tasks.js';
 /** A scan with more filters gets no warnings. Each filter is compiled once more for them, within the first slice. */
 export const WARNED_FILTERS_MAX = 8;
 
-/** The filters whose warnings a worker keeps, and their total text. A reader that polls by offset sends the same ones. */
+/** Limits of a worker's cache of warnings: filters, and their total text. Polling clients resend the same filters. */
 const KEPT_MAX = 1024;
 const KEPT_TEXTS_MAX = 2 * 1024 * 1024;
 
@@ -66,7 +67,7 @@ export class ScanWarnings {
     return warnings.length === 0 ? {} : { warnings };
   }
 
-  /** Takes the filter's hints out of `hints`, so that only one page has them. */
+  /** Returns the warnings for one page. Removes the filter's hints from `hints`, so that only one page has them. */
   ofPage(
     scan: CompiledScan,
     index: number,

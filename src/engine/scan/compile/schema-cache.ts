@@ -1,12 +1,12 @@
 /**
  * The writer schemas of one worker: those in the schema folder, those sent with requests, and those that the main
- * thread got from a schema registry because records named them.
+ * thread got from a schema registry because records named them. A schema's "name" is its id or GUID.
  *
- * A schema is compiled on first use. The folder's schemas are kept for the life of the worker. Request schemas go into a
- * bounded cache by hash, because groups send the same ones with every request, and the registry's into one by name.
+ * A schema is compiled on first use. The folder's schemas are kept for the life of the worker. Request schemas are in a
+ * bounded cache by hash, because groups resend them with every request. Registry schemas are in another, by name.
  *
- * Invariants: an id means one schema. What a task was told or has used stays until the next task begins. A refusal
- * points at the schema in the request, and reveals nothing about the folder but the id.
+ * Invariants: an id means one schema. Registry answers that a task has received or used aren't evicted until the next
+ * task begins. A refusal points at the schema in the request, and reveals nothing about the folder but the id.
  */
 import {
   type EncryptionRules,
@@ -71,7 +71,7 @@ export interface SeenSchemas extends SchemaFinder<WriterSchema> {
   find(id: number): CachedSchema | undefined;
   /** The ids of the request whose schemas come from a schema registry. */
   readonly fetched: ReadonlySet<number>;
-  /** The ids of the request whose schemas only the caller vouches for: neither the folder nor a registry has them. */
+  /** The ids of schemas that only the request supplies: they are not from the schema folder or a registry. */
   readonly brought: readonly number[];
   /** Equal, in any worker, for requests whose own schemas and folder are the same. */
   readonly localKey: string;
@@ -79,7 +79,7 @@ export interface SeenSchemas extends SchemaFinder<WriterSchema> {
   readonly key: string;
   /** Like `key`, but short, and only for the schemas with these ids. Without `ids`, it covers all schemas. */
   digestOf(ids?: readonly number[]): string;
-  /** Only in a sparse scan: why fetched schemas don't compile, by id. The other members treat them as not listed. */
+  /** Compile errors of registry schemas, by id, if `seenBy` got `isSparse`. Other members ignore these schemas. */
   readonly unusable: ReadonlyMap<number, Problem>;
 }
 
@@ -101,7 +101,7 @@ interface Learned {
 }
 
 export class SchemaCache {
-  /** Those of the current task's registry. */
+  /** The options of the schema registry that the current task uses. */
   options: SchemaOptions;
   private readonly folder: ReadonlyMap<number, Registered>;
   /** The schemas of the folder that the current task may use. */
@@ -111,14 +111,14 @@ export class SchemaCache {
   private readonly brought = new RecentlyUsed<CachedSchema>(SCHEMAS_PER_SCAN_MAX, SCHEMAS_CACHED_BYTES_MAX);
   private readonly learned = new RecentlyUsed<Learned>(SCHEMAS_PER_SCAN_MAX, SCHEMAS_CACHED_BYTES_MAX);
   private readonly fromFolder = new Map<number, Found>();
-  /** What the current task was told or has used. Null means that the registry has no such schema. */
+  /** Registry answers that the current task has received or used. Null: the registry has no such schema. */
   private readonly pinned = new Map<SchemaName, Pick<Learned, 'found'> | null>();
   private readonly wanted = new Set<SchemaName>();
   private readonly namesWithKind = {
     globalId: new Map<SchemaName, string>(),
     contentId: new Map<SchemaName, string>(),
   };
-  /** Set in a flood, to the names that are still worth asking for. */
+  /** Set when records name too many unknown schemas. Only `cached` names and ids up to `idMax` are then requested. */
   private flood: { readonly cached: ReadonlySet<string>; readonly idMax: number } | undefined;
 
   constructor(registered: readonly IdentifiedSchema[], options: SchemaOptions = NO_REGISTRY) {
@@ -133,7 +133,7 @@ export class SchemaCache {
     this.options = options;
   }
 
-  /** Begins a task with the registry's answers. Of earlier answers, only the schemas that were found still count. */
+  /** Begins a task with the registry's answers. Schemas found earlier stay cached; "not found" answers don't. */
   learn(told: SchemaAnswers | undefined): void {
     // PERF: it is called for each pass, and `clear` makes a new table.
     if (this.pinned.size > 0) this.pinned.clear();
@@ -155,12 +155,12 @@ export class SchemaCache {
     }
   }
 
-  /** True if the task was told not to ask for every unknown name. */
+  /** True if records have named so many unknown schemas that the task no longer requests all of them. */
   get isFlooded(): boolean {
     return this.flood !== undefined;
   }
 
-  /** True if `takeWanted` has a name. */
+  /** True if `takeWanted` would return at least one name. */
   get hasWanted(): boolean {
     return this.wanted.size > 0;
   }
@@ -265,7 +265,7 @@ export class SchemaCache {
     return learned;
   }
 
-  /** Registries have different schemas under the same name. */
+  /** Includes the registry's origin, because two registries may have different schemas under the same id. */
   private keyOf(name: SchemaName): string {
     return `${this.options.origin} ${name}`;
   }
@@ -275,7 +275,7 @@ export class SchemaCache {
     let learned = this.pinned.get(name);
     if (learned === undefined) {
       if (!hasRegistryFor(name, this.options)) return UNKNOWN_SCHEMA;
-      // The task may not use what this worker has learned for others.
+      // A caller with limited access to schemas must not use those that this worker has cached for other callers.
       learned = this.limit === undefined ? this.learned.get(this.keyOf(name)) : undefined;
       if (learned === undefined) return this.want(name);
       this.pinned.set(name, learned);
@@ -283,7 +283,7 @@ export class SchemaCache {
     return learned === null ? UNKNOWN_SCHEMA : learned.found();
   }
 
-  /** Keeps the names, so that a record doesn't allocate one. */
+  /** Returns a name such as `globalId:7`. The strings are cached, to avoid an allocation for each record. */
   private withKind(id: SchemaName, kind: IdKind): string {
     const names = this.namesWithKind[kind];
     if (!names.has(id)) {
@@ -360,7 +360,7 @@ function ofJson(schema: Pick<RegistrySchema, 'id' | 'jsonSchema' | 'jsonReferenc
   return { id, schema: null, ...(text !== undefined && { jsonSchema: { text, references } }) };
 }
 
-/** A payload that is ciphertext as a whole can't be read at all. */
+/** Adds the schema's encryption rules. If they encrypt the whole payload, marks its records as unreadable. */
 function withRules(found: Found, rules: EncryptionRules | undefined): Found {
   if (rules === undefined) return found;
   if (!rules.isWhole) return { ...found, encryption: new SchemaEncryption(rules) };
@@ -373,7 +373,7 @@ function once(find: () => Found): () => Found {
   return () => (found ??= find());
 }
 
-/** No filter has listed this schema, so a mistake in it is a fault of its records, not a refusal. */
+/** For a schema that no filter lists. A compile error fails only the records that use it, not the request. */
 function tryToCompile(name: SchemaName, id: number | undefined, compile: () => WriterSchema): Found {
   try {
     return { id, schema: compile() };
