@@ -232,7 +232,7 @@ export function isUnfiltered({ resolved }: FilterSpec): boolean {
 
 /**
  * Applies the entry's `validate` option. "candidates" is ignored under a `pass` policy, which delivers unreadable
- * records and so must validate every record to find them.
+ * records and so must validate every record to find them. `passesToReport` lifts that rule.
  */
 function withValidation(
   { validate, passesToReport, isOfTenant }: FilterTextSpec,

@@ -1,4 +1,7 @@
-/** Lets the service write a filter of its own, and recognise a tenant's, without naming a language. */
+/**
+ * Helpers to build filter expressions and to recognise a tenant's filter, so that callers needn't name a dialect. A
+ * tenant's filter begins with the condition that selects the tenant's records, such as `org == "acme"`.
+ */
 import { refuse } from '../../../core/error-codes.js';
 import type { Path } from '../../../core/record/path.js';
 import type { TenantFilter } from '../../filter/dialect/compiled-filter.js';
@@ -9,7 +12,7 @@ export function expressionEntry(filter_text: string): Record<'dialect' | 'filter
   return { dialect: EXPRESSIONS.name, filter_text };
 }
 
-/** Writes a text as it stands in an expression. */
+/** Returns `text` as a quoted string literal for an expression. */
 export function textLiteral(text: string): string {
   return EXPRESSIONS.writing!.literalText(text);
 }
@@ -19,7 +22,7 @@ export function fieldLiteral(path: Path, owner: string): string {
   return EXPRESSIONS.writing!.fieldText(path, owner);
 }
 
-/** Returns undefined unless the filter begins as `winnow apply` writes a tenant's. It must have proved valid. */
+/** Returns the tenant condition that begins a filter, as `winnow apply` writes it, if any. The filter must be valid. */
 export function tenantIn({
   dialect,
   filter_text,
@@ -35,7 +38,7 @@ export function tenantCondition({ field, value }: TenantFilter): string {
   return EXPRESSIONS.tenancy!.filtersOf(field, undefined)(value);
 }
 
-/** True if the filter begins with this canonical condition. It must have proved valid. */
+/** True if the filter begins with this canonical condition. The filter must be valid. */
 export function beginsWith(filter: Parameters<typeof tenantIn>[0], condition: string): boolean {
   const found = tenantIn(filter);
   return found !== undefined && tenantCondition(found) === condition;
@@ -49,8 +52,9 @@ export function checkedCondition(text: string): string {
 }
 
 /**
- * Returns the text that a tenant's view stores for a valid filter. The engine and replicas of 0.7.0 take the first
- * condition for the tenant's. A filter that doesn't keep to the tenant stays as it is.
+ * Returns a valid filter with the tenant's `condition` moved to the front, for storing in the tenant's view. The
+ * engine, and replicas that run 0.7.0, treat the first condition as the tenant's. A filter that isn't restricted to the
+ * tenant is returned unchanged.
  */
 export function withTenantFirst(
   { dialect, filter_text }: Record<'dialect' | 'filter_text', string>,

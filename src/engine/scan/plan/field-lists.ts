@@ -26,7 +26,7 @@ const { fieldOf, fieldText, meantField } = EXPRESSIONS.writing!;
 
 const ROOTS: Readonly<Record<RecordPart, string>> = { key: 'record.key', headers: 'headers', payload: 'payload' };
 
-/** The `*` and `**` in one list. Each adds to the work for a name. `users.*.name` and `users.*.id` share theirs. */
+/** The most `*` and `**` in one list, since each slows name lookups. `users.*.name` and `users.*.id` count as one. */
 export const LISTED_WILDCARDS_MAX = 64;
 
 /** CEL's parser takes 64 levels, of which the root is one. */
@@ -65,7 +65,7 @@ export function covers(outer: RecordPath, inner: RecordPath): boolean {
   return inner.steps.some((_, at) => begins(stretched(outer.steps, at + 1)));
 }
 
-/** True if `path` names the `kept` value, or may name one around it or inside it, as `**.pin` does for `user`. */
+/** True if `path` may overlap `kept`: the same field, a parent or a child. For example, `**.pin` overlaps `user`. */
 export function touches(path: RecordPath, kept: RecordPath): boolean {
   const at = path.steps.indexOf(ANY_DEPTH);
   const beginning = at < 0 ? path : { ...path, steps: path.steps.slice(0, at) };
@@ -82,7 +82,7 @@ export function rulesOf(paths: readonly RecordPath[]): RecordRules {
   return { payload: ruleOf('payload'), key: ruleOf('key'), headers: ruleOf('headers') };
 }
 
-/** Writes a path as the lists take it. */
+/** Formats a path in the syntax of `keep`, `hide` and `hash`. */
 export function listedText(part: RecordPart, steps: readonly Step[]): string {
   return stepsText(ROOTS[part], steps);
 }
@@ -110,7 +110,7 @@ function pathOf(list: ListName, text: string): RecordPath {
   }
   if (root === 'headers') {
     if (steps.length === 0 && list === 'hash') refusePath('Name each header, as in headers.user.');
-    // Other languages see the key under this name. As a header's path it would leave the key visible.
+    // Other dialects expose the record key as this header. Hiding only the header would leave the key visible.
     if (stretched(steps, 0)[0] === RECORD_KEY_HEADER) refusePath('For the key, write record.key.');
     return { list, text, part: 'headers', steps };
   }
@@ -130,7 +130,10 @@ function anyDepthProblem(list: ListName, steps: readonly Step[]): string | undef
     : undefined;
 }
 
-/** CEL has no wildcards. So the path is read twice with an index for each: first 0, and then the number of its stars. */
+/**
+ * Parses a path with wildcards, which CEL lacks. The path is parsed twice with list indexes in their place: `a.*.b`
+ * becomes `a[0].b` and then `a[1].b` (`[2]` for `**`). The steps that differ are the wildcards.
+ */
 function fieldWithWildcards(text: string): { root: string; path: (Step | number)[] } | undefined {
   const [one, other] = [0, 1].map((factor) =>
     fieldOf(
@@ -140,7 +143,7 @@ function fieldWithWildcards(text: string): { root: string; path: (Step | number)
     ),
   );
   if (one === undefined || other === undefined) return undefined;
-  // In a raw text, a `*` may only seem to be outside of the quotes.
+  // In a CEL raw string, the regex may mistake a quoted `*` for a wildcard. Reject the path in that case.
   if (one.path.some((step, at) => step !== other.path[at] && step !== 0)) return undefined;
   const path = other.path.map((step, at) => (step === one.path[at] ? step : step === 1 ? EVERY_KEY : ANY_DEPTH));
   return { root: one.root, path };

@@ -62,14 +62,16 @@ export function checkAbortedCount(segments: readonly SegmentInput[]): void {
   );
 }
 
-/** What a request's earlier segments show of the transactions that are listed without their end. */
+/** Tracks transactions across a request's segments, for aborted transactions listed without a `last_offset`. */
 export class EarlierSegments {
-  /** Each producer's last marker, and the first offset of its aborted transaction that has none yet. */
+  /**
+   * By producer: the offset of its last commit or abort marker, and the start of its still open aborted transaction.
+   */
   readonly #markers = new Map<bigint, number>();
   readonly #unended = new Map<bigint, number>();
   #nextOffset = 0;
 
-  /** Returns `listed` without those that have ended before these batches, and with those that reach into them. */
+  /** Returns the aborted transactions open in `bytes`: `listed`, minus those already ended, plus those carried over. */
   openIn(bytes: Uint8Array, listed: readonly AbortedFrom[]): AbortedFrom[] {
     const isUnended = ({ producerId, firstOffset }: AbortedFrom): boolean =>
       (this.#markers.get(BigInt(producerId)) ?? -1) < firstOffset;
@@ -91,7 +93,10 @@ export class EarlierSegments {
   }
 }
 
-/** Ends the listed transactions at their markers, and compares the list with those. `bytes` are inline Kafka batches. */
+/**
+ * Finds the end marker of each aborted transaction listed without `last_offset`, and warns if the list contradicts the
+ * markers. `bytes` are the segment's Kafka batches, if the request contains them.
+ */
 export function planAborted(
   listed: readonly Listed[],
   segment: SegmentSpec,
@@ -114,10 +119,10 @@ export function planAborted(
   return { ...(aborted.length > 0 && { aborted }), ...(warning && { warning }) };
 }
 
-/** Warns of the first marker that aborts records which the list shows, or commits records which it hides. */
+/** Warns about the first marker that aborts records missing from the list, or commits records listed as aborted. */
 function contradiction(batches: FetchedBatches, segment: SegmentSpec, field: string): Warning | undefined {
   const { logStart = 0, lastOffset = OFFSET_MAX } = segment;
-  // The first such batch of each producer, since its last marker.
+  // By producer: the offset of its first delivered and its first left-out batch since its last marker.
   const shown = new Map<bigint, number>();
   const hidden = new Map<bigint, number>();
   for (let at = 0; at < batches.bytes.length; at = batches.endOf(at)) {

@@ -1,10 +1,10 @@
 /**
  * Plans the entries of a scan's `filters` (docs/contract/scan-protocol.md §1 "A filter entry").
  *
- * A broker sends the same thousand filters with every request. The reader of request bodies recognises such a list, and
+ * A broker sends the same thousand filters with every request. The request body parser recognises such a list, and
  * returns the same frozen array each time. The plan of a frozen list is cached.
  *
- * Invariant: a cached plan follows from the list alone. It has no answer of the catalog, and nothing about the caller.
+ * Invariant: a cached plan depends only on the list. It holds nothing from the catalog, and nothing about the caller.
  */
 import { type Problem, Refusal, refuse } from '../../../core/error-codes.js';
 import { FILTER_TEXTS_BYTES_MAX } from '../../../core/limits/limits.js';
@@ -38,11 +38,13 @@ interface CachedPlan {
   readonly usesRequestStart: boolean;
 }
 
-/** A plan lives as long as its list is remembered. */
+/** A plan stays cached as long as the request body parser keeps its list. */
 const cachedPlans = new WeakMap<ScanQuery['filters'], CachedPlan>();
 let cachedPlanCount = 0;
 
-/** Throws a `Refusal` for a wrong entry, unless the scan is sparse. The entry's plan has the `refusal` then. */
+/**
+ * Throws a `Refusal` for an invalid entry. With `isSparse`, sets that entry's `refusal` instead, and the others run.
+ */
 export function planEntries(
   query: ScanQuery,
   segments: readonly SegmentSpec[],
@@ -71,7 +73,10 @@ export function startSpecOf({ filters, start }: Pick<ScanSpec, 'filters' | 'star
   return start !== undefined && own.pointer === REQUEST_START ? start : own;
 }
 
-/** Returns the spec with these entries refused, by their index. Its list is then no longer the remembered one. */
+/**
+ * Returns the spec with these entries refused, by index. Drops `filtersKey`, as the list now differs from the cached
+ * one.
+ */
 export function withRefusedEntries(spec: ScanSpec, refusals: ReadonlyMap<number, Problem>): ScanSpec {
   if (refusals.size === 0) return spec;
   const { filtersKey: _filtersKey, ...rest } = spec;
@@ -87,7 +92,7 @@ export function plannedStarts(query: ScanQuery, resolved: CatalogAnswers['resolv
   return query.filters.map((entry, index) => resolvedStart(query, entry, index, resolved.get(index)));
 }
 
-/** Refuses what only a catalog can answer. */
+/** Refuses a request that names a group or a saved filter, when the service has no catalog. */
 export function refuseWithoutCatalog(field: string): never {
   refuse(
     'unsupported',

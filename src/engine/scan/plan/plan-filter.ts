@@ -118,7 +118,7 @@ export function namedSchemaIds({ filterOptions, text }: FilterTextSpec): readonl
   }
 }
 
-/** The same for its `schema_stream`. An escape may hide that name. */
+/** Like `namedSchemaIds`, for `schema_stream`. Also parses a text with `\u00` escapes, which could spell that key. */
 export function namedSchemaStream({ filterOptions, text }: FilterTextSpec): string | undefined {
   if (filterOptions !== undefined || !/"schema_stream"|\\u00/.test(text)) return undefined;
   try {
@@ -129,7 +129,7 @@ export function namedSchemaStream({ filterOptions, text }: FilterTextSpec): stri
   }
 }
 
-/** Plans a filter that only says how payloads are read: with these options, or else each as it needs. */
+/** Plans a trivial filter that only decodes payloads: with these options, or else by detecting each one's format. */
 export function planReading(options: ReadingOptions): FilterTextSpec {
   return planFilterText({ ...options, dialect: EXPRESSIONS.name, filter_text: 'payload != null' }, '');
 }

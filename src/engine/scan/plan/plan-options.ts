@@ -60,8 +60,8 @@ function checkCodec(language: string, { codecs }: OptionRules, wanted: CodecName
 }
 
 /**
- * The same rules as for the `schema_refs` inside a filter (docs/contract/laser-filter.md §1). But if a language finds
- * schemas by itself, the list is optional and may have any order. The result ascends.
+ * Validates `schema_refs` by the same rules as inside a filter (docs/contract/laser-filter.md §1). If the dialect finds
+ * schemas by itself, the list is optional and may have any order. Returns the ids in ascending order.
  */
 function planSchemaRefs(
   { findsSchemas }: OptionRules,

@@ -24,7 +24,7 @@ export interface RangeInput {
   readonly arrivedAtMs: number;
   /** The configured caps. */
   readonly caps: Budgets;
-  /** Takes the place of the default deadline and its cap. */
+  /** Overrides both the default deadline and its cap. */
   readonly deadlineMs?: number;
 }
 
@@ -52,7 +52,7 @@ export function planDiff(request: DiffRequest, input: RangeInput): ExplainPlan<E
   return { job: { kind: 'diff', other: planEntry(request.b, '/b'), found: null }, scan: planRange(request, a, input) };
 }
 
-/** Plans the budgets and the request's `segments`. A sample brings the records of a store or a broker. */
+/** Plans the budgets and the request's `segments`. Records of a store or a broker come from a sample instead. */
 export function planRange(
   request: RangeRequest,
   filter: FilterTextSpec,

@@ -37,13 +37,13 @@ export interface ResolvedEntry {
   /** The filter of the policy's revision, or null if the group has no filter. */
   readonly definition: SavedDefinition | null;
   /**
-   * Set if the entry is a view that is read on its own base: what it delivers. For `faults`, `definition` is that of
-   * the view whose faults they are.
+   * Set if the entry is a view that is read on its own source topic: whether the view delivers matching records or
+   * faults (records that can't be evaluated). For `faults`, `definition` is the filter that produces the faults.
    */
   readonly view?: 'matches' | 'faults';
-  /** True if that view is a tenant's. */
+  /** With `view`: true if the view belongs to a tenant. */
   readonly isOfTenant?: true;
-  /** True if that view is private. Only a table's verdict depends on it. */
+  /** With `view`: true if the view is private. Affects which records are delivered only if the view has `as_table`. */
   readonly isPrivate?: true;
   /** The group's stored offset, null if there is none. Absent if the scan doesn't need it. */
   readonly stored?: ReaderPlace | null;
@@ -125,7 +125,7 @@ export function planResolvedFilter(
   };
 }
 
-/** Only a view's own filter takes `as_table`, and its policy has the time at which the view first had that filter. */
+/** Returns undefined unless the filter has `as_table`. `sinceMicros` is when the view first had this filter. */
 export function tableTermsOf({ definition, isPrivate }: ResolvedEntry): FilterEntrySpec['table'] {
   if (definition === null || tableFormOf(definition.beside) === undefined) return undefined;
   return { sinceMicros: definition.created_at_micros ?? 0, isPrivate: isPrivate === true };

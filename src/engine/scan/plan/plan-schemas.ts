@@ -37,7 +37,10 @@ export function planSchemas(inputs: readonly SchemaInput[] = []): readonly Schem
   });
 }
 
-/** True if a restricted caller reads records that it didn't send itself. Its `schemas` could then widen a filter. */
+/**
+ * True if a caller that may read only through its groups reads records that it didn't send itself. Schemas in its
+ * request could then make a filter match more records.
+ */
 export function distrustsSchemas({ isRestricted, segments }: ScanSpec): boolean {
   return isRestricted === true && (segments.length === 0 || segments.some(({ place }) => !('inline' in place)));
 }

@@ -76,7 +76,7 @@ function planSegment(input: SegmentInput, field: string, inline: Uint8Array[]): 
   };
 }
 
-/** Warns of a time that is a date since 2001 in seconds, milliseconds or nanoseconds. Tests of time would miss it. */
+/** Warns if a timestamp looks like a date since 2001 in seconds, milliseconds or nanoseconds, not in microseconds. */
 function doubtOfTime(time: number, field: string): Pick<SegmentSpec, 'warning'> {
   if ((time < 1e9 || time >= 1e13) && time < 1e18) return {};
   const hint =
@@ -96,7 +96,10 @@ export function endingAt(end: number, segments: readonly SegmentSpec[]): Segment
     }));
 }
 
-/** Returns the segment's records, if it is a list. An empty one beside another form is a generated client's "unset". */
+/**
+ * Returns the segment's `records`, if it has any. An empty list next to another source, such as `bytes`, is ignored,
+ * because generated clients send an unset list as an empty one.
+ */
 function listOf(input: SegmentInput, field: string): Pick<FramedList, 'bytes' | 'firstTime' | 'doubted'> | undefined {
   const { records } = input;
   if (records === undefined) return undefined;

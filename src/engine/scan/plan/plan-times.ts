@@ -23,8 +23,8 @@ export function planTime(given: number | string, format: SegmentFormatName | und
 }
 
 /**
- * Refuses a start or an end in time if a segment turns out to be in a format without timestamps. `startField` points at
- * a start that is a time.
+ * Refuses a scan that starts or ends at a timestamp, if a segment turns out to have no timestamps. `startField` is the
+ * JSON pointer of a start by timestamp, if there is one.
  */
 export function checkTimestamps(
   spec: ScanSpec,

@@ -1,8 +1,8 @@
 /**
- * What a scan is asked to read. Searches, samples, lag and commands write a query themselves, and the scan route makes
- * one of its request (`http/scan-query.ts`).
+ * The input for planning a scan. Searches, samples, lag measurements and commands build a query in code. The HTTP scan
+ * route converts its request into a query (`http/scan-query.ts`).
  *
- * A refusal names the member at fault as that request would, such as `/filters/0/start`.
+ * A refusal names the invalid member by its JSON pointer in that HTTP request, such as `/filters/0/start`.
  */
 import type { GivenOptions, ViewOptionName } from '../../../core/options/filter-options.js';
 import type { TopicName } from '../../source/files/listed-partition.js';
@@ -42,24 +42,24 @@ export interface ScanQuery {
   readonly schemas?: readonly SchemaInput[] | undefined;
   /** For inline segments: the broker or store whose schema registry reads them. */
   readonly registry?: string | undefined;
-  /** For a scan of nothing, which only checks its filters: the log that they are meant for. It tells the registry. */
+  /** For a scan that reads no records and only validates its filters: the log whose schema registry to use. */
   readonly meantFor?: LogName;
   /** For the filters that have no start of their own. Default `first`. */
   readonly start?: StartInput | undefined;
   /** Filters stop before their first record of this time or later. Times above 2^53 are decimal text. */
   readonly untilUs?: number | string | undefined;
-  /** The log seems to end before this offset. */
+  /** The scan treats the log as ending just before this offset. */
   readonly end?: number | undefined;
   /** What is kept of a match. Default `records`. */
   readonly reply?: ReplyForm | undefined;
   /**
-   * For one filter and plain pages: matches are counted by their rows, and come as the `runs` of a page. Faults, and
-   * matches that have no row, are still kept as `reply` says.
+   * Counts matches, grouped by these fields, and returns the counts as a page's `runs`. Needs a single filter and the
+   * `plain` encoding. Faults, and matches for which no row can be built, are still returned as `reply` says.
    */
   readonly countBy?: RowSpec | undefined;
-  /** One that is missing has its default, and one above its cap is lowered. */
+  /** A missing budget gets its default, and a budget above its cap is lowered to the cap. */
   readonly budgets?: { readonly [Name in keyof Budgets]?: number | undefined };
-  /** True for a sparse reply. It needs `place.segments`, and a stream. */
+  /** True to sum up the filters that have nothing unusual to report. Needs `place.segments` and a streamed reply. */
   readonly isSparse?: boolean | undefined;
   /** True if one record may exceed `max_reply_bytes`. */
   readonly largeRecords?: boolean | undefined;
@@ -69,7 +69,7 @@ export interface ScanQuery {
   readonly catalogPositionMin?: number | undefined;
 }
 
-/** Stands in place of a topic, for records that are in none. A request can't give empty names, so no topic has them. */
+/** The placeholder topic of records that belong to no topic. Requests can't give empty names, so it can't collide. */
 export const NO_TOPIC: TopicName = { stream: '', topic: '' };
 
 /** Returns the place of segments that belong to no topic, such as a command's files. */
@@ -77,7 +77,7 @@ export function placeOfSegments(segments: readonly SegmentInput[], partitionId =
   return { source: NO_TOPIC, partition_id: partitionId, segments };
 }
 
-/** The ids on pages that nobody acknowledges. */
+/** Placeholder group ids for pages that are never acknowledged. */
 export const NO_GROUP = { group_id: 0, policy_generation: 0 };
 
 /** Stands in place of a filter, and selects every record without reading its payload. */

@@ -1,4 +1,4 @@
-/** A planned scan: what to read, with which filters and budgets. It is plain data, and the same for every slice. */
+/** A planned scan: what to read, with which filters and budgets. Plain data, the same for each of its worker tasks. */
 import type { DoubtedMember } from '../../../core/record/unencoded-text.js';
 import type { TableTerms } from '../../filter/ir.js';
 import type { Warning } from '../../../api/warnings.js';
@@ -26,7 +26,7 @@ export interface Budgets {
   readonly max_examined: number;
   readonly max_examined_bytes: number;
   readonly deadline_ms: number;
-  /** 0 means no limit: the scan goes on until a stop other than `filled`. */
+  /** The most pages to send. 0 means no limit: the scan goes on until it stops for a reason other than `filled`. */
   readonly pages: number;
   readonly progress_ms: number;
 }
@@ -56,21 +56,23 @@ export interface FilterSpec extends OutsideOptions {
   readonly text: string;
   /** The options given next to the filter. Absent if the dialect keeps them inside. */
   readonly filterOptions?: FilterOptions;
-  /** True if a `pass` policy only brings broken records to a command that reports them. It doesn't imply `all` then. */
+  /** True if `pass` only serves a command that reports broken records. `pass` then doesn't force `validate: all`. */
   readonly passesToReport?: true;
   /** As in `CompileOptions`. Only a search sets it. */
   readonly takesTextList?: true;
-  /** True if it runs as the filter of its saved view, on that view's base. Only then does `hash` use the real secret. */
+  /**
+   * True if the filter runs as its saved view, on the view's source topic. Only then does `hash` use the real secret.
+   */
   readonly isOfView?: true;
-  /** True if that view is a tenant's. */
+  /** With `isOfView`: true if the view belongs to a tenant. */
   readonly isOfTenant?: true;
-  /** Set if that view has `as_table`. */
+  /** With `isOfView`: set if the view has `as_table`. */
   readonly table?: TableTerms;
-  /** True if its faults are delivered as they are stored, in place of its matches. */
+  /** True to deliver the records that the filter can't evaluate (faults), unchanged, instead of its matches. */
   readonly deliversFaults?: true;
   /** JSON pointer of the text in the request: `/filters/0/filter` or `/filters/0/filter_text`. */
   readonly pointer: string;
-  /** True when the user sent `filter_text`: faults then carry `position` and `filter_field`. */
+  /** True when the user sent `filter_text`. Compile errors then carry `position` and `filter_field`. */
   readonly asText: boolean;
   readonly expectDigest?: string;
   readonly strict: boolean;
@@ -80,19 +82,19 @@ export interface FilterSpec extends OutsideOptions {
 export interface FilterEntrySpec extends FilterSpec {
   readonly id: string;
   readonly start: StartSpec;
-  /** Only in a sparse scan: why the planner has refused this entry. Its `text` and `dialect` are empty then. */
+  /** Only if `ScanSpec.isSparse`: why the planner has refused this entry. Its `text` and `dialect` are empty then. */
   readonly refusal?: Problem;
 }
 
 /** A writer schema from the request's `/schemas`. Only workers compile it. */
 export interface SchemaSpec {
   readonly id: number;
-  /** Null for a JSON Schema. Only a schema registry gives those, and GUIDs. */
+  /** Null for a JSON Schema. JSON Schemas and GUIDs come only from a schema registry. */
   readonly source: SchemaSource | null;
   readonly guid?: string;
   /** The size of the source in bytes, as counted against the limit. */
   readonly bytes: number;
-  /** True if it comes from a schema registry instead. */
+  /** True if the schema comes from a schema registry, not from the request. */
   readonly isFetched?: boolean;
 }
 
@@ -105,7 +107,7 @@ export interface SegmentSpec {
   readonly isListed?: boolean;
   /** The file's identity and the length to read, if they were fixed before the scan, as by a listing. */
   readonly listed?: OpenedBefore;
-  /** For a path from the request: where its links may lead. */
+  /** For a path from the request: where symbolic links in the path may lead. */
   readonly grants?: StoreGrants;
   /** For a broker's own file: the first offset, according to the file name. */
   readonly firstOffset?: number;
@@ -123,10 +125,10 @@ export interface SegmentSpec {
     | { readonly store: string; readonly path: string }
     | { readonly broker: string };
   readonly baseOffset: number;
-  /** True for a list in which no record has a time. */
+  /** True for a segment sent as a list of `records` in which no record has a timestamp. */
   readonly lacksTimes?: boolean;
   readonly lastOffset?: number;
-  /** The last visible offset of the log, if `lastOffset` only ends a window of it. */
+  /** The last visible offset of the log. Set if `lastOffset` was lowered to read only a part of the log. */
   readonly lastVisible?: number;
   readonly sealed: boolean;
   readonly verifyChecksums: boolean;
@@ -134,7 +136,7 @@ export interface SegmentSpec {
   readonly mayLackChecksums?: boolean;
   /** What the caller should know about a segment that it has sent. */
   readonly warning?: Warning;
-  /** The members of a list that may be text, although they were read as base64. */
+  /** For a list of `records`: the keys, payloads and headers that were read as base64 but look like plain text. */
   readonly doubted?: readonly DoubtedMember[];
   /** The log's start offset. Records below it count as deleted, even if the segment still has them. */
   readonly logStart?: number;
@@ -144,12 +146,14 @@ export interface SegmentSpec {
 
 export type RowField = NestedField;
 
-/** Says which values of a record make its row (`scan/count/row.ts`). */
+/**
+ * Says which values of a record form its row: the tuple that records are grouped and counted by (`scan/count/row.ts`).
+ */
 export interface RowSpec {
   readonly fields: readonly RowField[];
-  /** True if all times of a type have one width. */
+  /** True to pad times, so that all times of one type have the same width. */
   readonly padsTimes: boolean;
-  /** With it, a counted row begins with the interval of this length in which the record's time lies. */
+  /** If set, records are also grouped by timestamp into intervals of this length. The interval comes first in a row. */
   readonly everyMs?: number | undefined;
   /** More fields, each of which is counted by itself in the same pass. */
   readonly each?: readonly RowField[] | undefined;
@@ -159,7 +163,7 @@ export interface RowSpec {
 export interface FilterSetSpec {
   readonly filters: readonly FilterSpec[];
   readonly schemas: readonly SchemaSpec[];
-  /** The same for all versions of one program of the listener. A worker keeps only the last that it got. */
+  /** Identifies a set of the Kafka proxy's filters across changes. A worker keeps only the version it compiled last. */
   readonly series?: string;
   /** See `ScanQuery`. */
   readonly countBy?: RowSpec;
@@ -167,27 +171,27 @@ export interface FilterSetSpec {
 
 export interface SearchSpec {
   readonly isInverted: boolean;
-  /** True if the next window starts by its offset, so that this one's continuations may be empty. */
+  /** True if the search starts its next scan at an offset, so that this scan's continuation tokens may be empty. */
   readonly resumesByOffset?: boolean;
   /** The scan stops with `budget` after the record at which its work reaches this (`SliceControl.work`). */
   readonly workMax?: number;
-  /** With it, the scan makes a histogram. */
+  /** If set, the scan builds a histogram with buckets of this many microseconds. */
   readonly bucketUs?: number | undefined;
-  /** Records with a time outside this half-open range are rejected without being judged. */
+  /** Records with a time outside this half-open range are rejected without evaluating the filter. */
   readonly sinceUs?: number | undefined;
   readonly untilUs?: number | undefined;
-  /** True if all records are rejected that way, because only their times are wanted. */
+  /** True to reject all records without evaluating the filter, because only their timestamps are needed. */
   readonly readsOnlyTimes?: boolean;
-  /** The same if only their keys are wanted. */
+  /** Like `readsOnlyTimes`, when only the keys are needed. */
   readonly readsOnlyKeys?: boolean;
-  /** Records with another key are rejected that way too. */
+  /** Records with a different key are rejected without evaluating the filter. */
   readonly onlyKey?: string | undefined;
-  /** So are those at other offsets. These are the bytes of ascending doubles. */
+  /** Records at other offsets are rejected without evaluating the filter. The bytes of an ascending Float64Array. */
   readonly onlyOffsets?: Uint8Array | undefined;
 }
 
 export interface HintReader {
-  /** Scans share their samples only if this is equal. It stands for a caller with its grants, or for one search. */
+  /** Identifies a caller with its grants, or one search. Scans share sampled records only if this value is equal. */
   readonly caller: string;
   /** The indexes of the entries that name a group whose filter the caller may read. */
   readonly readableGroups: readonly number[];
@@ -206,7 +210,7 @@ export interface ScanSpec extends FilterSetSpec {
   readonly log?: LogState;
   readonly filters: readonly FilterEntrySpec[];
   /**
-   * Set if the request's list of filters is remembered. Equal keys mean equal `filters` within the process, so a worker
+   * Set if the request's list of filters is cached. Equal keys mean equal `filters` within the process, so a worker
    * unpacks and compiles the list only once (`SliceTask.packedFilters`).
    */
   readonly filtersKey?: string;
