@@ -1,8 +1,8 @@
 /**
- * Reads a stored value of Avro or Protobuf, and edits it on its way to a splice. All that is read is kept unless it is
- * cut, and is copied only then, so kept neighbours take one copy.
+ * Reads a stored Avro or Protobuf value and copies it, with edits, to an output buffer (a `Splice`). Every byte read is
+ * kept unless `cut` drops it. Copying waits for the next `cut` or `flush`, so adjacent kept fields take one copy.
  *
- * Invariant: `at` never passes `end`. A read that would is the fault `malformed`.
+ * Invariant: `at` never passes `end`. A read beyond `end` throws the fault `malformed`.
  */
 import { malformed } from './fault.js';
 import type { Splice } from './splice.js';
@@ -16,12 +16,12 @@ export class BinaryCursor {
   bytes = NO_BYTES;
   at = 0;
   end = 0;
-  /** Where the kept bytes begin that aren't copied yet. */
+  /** The start of the bytes that are kept but not yet copied to the output. */
   private keptFrom = 0;
   private readonly out: Splice;
   private readonly subject: string;
 
-  /** `subject` begins the detail of a fault, such as "the Avro datum". */
+  /** `subject` is the start of each error message, such as "the Avro datum". */
   constructor(out: Splice, subject: string) {
     this.out = out;
     this.subject = subject;
@@ -34,12 +34,14 @@ export class BinaryCursor {
     this.end = end;
   }
 
-  /** A rewriter is cached, and must not keep a batch of records alive. */
+  /**
+   * Drops the input buffer. Rewriters are cached, and must not keep a batch of records from being garbage collected.
+   */
   release(): void {
     this.bytes = NO_BYTES;
   }
 
-  /** Reads a varint, which may be longer than it needs to be. It is inexact beyond 2^53, where no length is valid. */
+  /** Reads a varint, even one with padding. The result is inexact above 2^53, but no valid length is that large. */
   varint(): number {
     if (this.at < this.end && this.bytes[this.at]! < 0x80) return this.bytes[this.at++]!;
     const start = this.skipVarint();
@@ -48,7 +50,7 @@ export class BinaryCursor {
     return value;
   }
 
-  /** Returns where it starts. */
+  /** Skips a varint and returns its start position. */
   skipVarint(): number {
     const { bytes, at: start, end } = this;
     let last = start;
@@ -73,13 +75,13 @@ export class BinaryCursor {
     return this.at + count;
   }
 
-  /** Leaves out what was read from `start` on. What is written to the splice next takes its place. */
+  /** Drops the bytes from `start` to `at`. Whatever is written to the output next replaces them. */
   cut(start: number): void {
     if (start > this.keptFrom) this.out.copy(this.bytes, this.keptFrom, start);
     this.keptFrom = this.at;
   }
 
-  /** Brings the splice up to `at`. */
+  /** Copies the pending kept bytes, up to `at`, to the output. */
   flush(): void {
     this.cut(this.at);
   }

@@ -1,8 +1,12 @@
-/** Bounds what a view remembers between records. When it is full, it forgets all, which is made again when needed. */
+/**
+ * Limits the total size of the caches that a view's rewriter keeps between records. When the limit is reached, all
+ * entries are evicted at once, and each is rebuilt when it is next needed.
+ */
 
 /**
- * The nodes, links and plans that it may hold, at about 300 bytes each. The widest lists of plain columns need 10,000.
- * Paths with `*` and `**` can combine in far more ways, and records choose among those.
+ * The most cached items (path nodes, links between rules, and plans for schemas), at about 300 bytes each. The longest
+ * lists of plain column names need 10,000. Paths with `*` and `**` can combine in far more ways, and the field names in
+ * the records decide which combinations get cached.
  */
 const REMEMBERED_MAX = 32_768;
 
@@ -20,7 +24,7 @@ export class BoundedMemory {
     this.forgetters.push(forget);
   }
 
-  /** Puts a value into the map until it is forgotten, and returns it. */
+  /** Caches the value in `map` until the next eviction, and returns the value. */
   put<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, size: number = 1): Value {
     this.add(size, () => map.delete(key));
     map.set(key, value);

@@ -1,8 +1,9 @@
 /**
- * The types that Debezium gives to columns, by the name that Kafka Connect's converters write into a schema. A sink
- * parses their values, so a hidden one can't be just an empty text, and most can't be a hash.
+ * Replacement values for hidden columns of Debezium's logical types, by the type name that Kafka Connect's converters
+ * write into a schema. A sink connector parses these values, so a hidden timestamp, for example, can't become "". Most
+ * of these types can't hold a hash either.
  *
- * The types that aren't here take the plain empty values: 0 is a valid count of days, and "" a valid path of `Ltree`.
+ * Types not listed here get the ordinary empty values: 0 is a valid count of days, and "" a valid path of `Ltree`.
  */
 
 export const NIL_UUID = '00000000-0000-0000-0000-000000000000';
@@ -23,7 +24,7 @@ const EMPTY_TEXTS: ReadonlyMap<string, string> = new Map([
   [UUID, NIL_UUID],
 ]);
 
-/** The types of texts and bytes for which a UUID is no value. */
+/** The string and bytes types that can't hold a hash, because a hash has the form of a UUID. */
 const UNFIT_FOR_HASH: ReadonlySet<string> = new Set([
   ...[...EMPTY_TEXTS.keys()].filter((name) => name !== UUID),
   ENUM,
@@ -31,10 +32,10 @@ const UNFIT_FOR_HASH: ReadonlySet<string> = new Set([
   'io.debezium.data.Bits',
 ]);
 
-/** By the name of a field. Bytes are in base64, as in JSON. */
+/** The replacement values for a hidden struct, by field name. Bytes are in base64, as in JSON. */
 export type EmptyMembers = ReadonlyMap<string, number | string>;
 
-/** Well-known binary: the mark of little-endian, the kind of shape, and its count of parts or its coordinates. */
+/** A geometry in well-known binary (WKB): 1 for little-endian, the shape's type, then a zero count or coordinates. */
 const shape = (kind: number, zeros: number): EmptyMembers =>
   new Map([['wkb', Buffer.concat([Buffer.of(1, kind, 0, 0, 0), Buffer.alloc(zeros)]).toString('base64')]]);
 
@@ -54,8 +55,8 @@ const EMPTY_MEMBERS: ReadonlyMap<string, EmptyMembers> = new Map([
 ]);
 
 /**
- * Returns the text that a hidden value of this type gets, unless the empty text fits. `allowed` is the parameter of an
- * enum, such as `small,large`. A backslash in it escapes a comma or itself.
+ * Returns the string that replaces a hidden value of this type, or undefined if "" will do. An enum gets the first
+ * symbol of its parameter `allowed`, such as `small,large`. There, a backslash escapes a comma or a backslash.
  */
 export function emptyTextOf(name: string | undefined, allowed = ''): string | undefined {
   if (name !== ENUM) return EMPTY_TEXTS.get(name ?? '');

@@ -1,6 +1,6 @@
 /**
- * Counts the strings that this thread has emptied because they may hold a name that `**` seeks. Every task reads the
- * count, so it stands apart from the rewriters, which are loaded on demand.
+ * Counts the string values that this thread has emptied because they might contain a field that a path such as
+ * `**.password` looks for. Every task reads the count, so it is kept apart from the rewriters, which load on demand.
  */
 
 let emptied = 0;

@@ -1,7 +1,10 @@
-/** Why a record can't be rewritten. Invariant: a detail may name a listed path, but quotes nothing of the record. */
+/**
+ * The errors thrown when a record can't be rewritten.
+ * Invariant: an error's `detail` may name a path from `keep`, `hide` or `hash`, but never quotes the record's content.
+ */
 import { Fault, MALFORMED, NOT_REWRITABLE, type Reason, TOO_DEEP } from '../../core/record/verdict.js';
 
-/** What a detail needs of a `FieldRule`. */
+/** The part of a `FieldRule` that error messages need. */
 interface Listed {
   readonly path: string;
 }

@@ -1,13 +1,14 @@
 /**
- * Decides what `keep`, `hide` and `hash` do with one value, and with each of its members
- * (docs/contract/hidden-fields.md "Paths"). All codecs ask here, so a path means the same in each.
+ * Decides what a view's `keep`, `hide` and `hash` paths do with one value, and with each of its members
+ * (docs/contract/hidden-fields.md "Paths"). All codecs use these rules, so a path means the same in each codec.
  *
- * A list has no step of its own: its rule is that of each element. The same holds for the branches of a union.
+ * An array takes no step in a path: its rule applies to each element. The same holds for the branches of a union.
+ * A flattened name is a single field name with dots, such as "user.email", which the path `user.email` also matches.
  *
  * Invariants:
- * - A flattened name and `**` only take away. They never bring back what `keep` leaves out, not even as a hash.
- * - Under a flattened name, a value that doesn't fit is no fault.
- * - Rules are made when a record first needs them. Under `**` they form cycles, so a walk over them must end itself.
+ * - A match by a flattened name or `**` only removes data. It never restores what `keep` omits, not even as a hash.
+ * - Under a flattened name, a value that can't be entered or hashed doesn't make the record fail.
+ * - Rules are created when a record first needs them. Under `**` they form cycles, so a traversal must limit itself.
  */
 import { BoundedMemory } from './bounded-memory.js';
 import { FlattenedNames, type NamePart, NameState } from './flattened-names.js';
@@ -16,26 +17,26 @@ import { NameTable, type TableName } from './name-table.js';
 import { afterName, endsHere, keyOf, namesAfter, type PathNode, treeOf } from './path-tree.js';
 import { spend } from './work.js';
 
-/** `enter`: some path goes on below the value, so it is rewritten member by member. */
+/** `enter`: some path continues inside the value, so the value is rewritten member by member. */
 export type FieldAction = 'keep' | 'hide' | 'hash' | 'enter';
 
 export type RecordPart = 'payload' | 'key' | 'headers';
 
 export type RecordRules = Readonly<Record<RecordPart, FieldRule>>;
 
-/** How far the paths have come at a value. */
+/** The nodes of the path tries (path-tree.ts) that are reached by the field names leading to a value. */
 interface Progress {
-  /** Null if `keep` leaves nothing of the value out. */
+  /** The nodes of `keep`, or null if `keep` omits nothing of the value. */
   readonly keep: readonly PathNode[] | null;
-  /** Of `hide` and `hash`, where each step took one whole name. */
+  /** The nodes of `hide` and `hash` that were reached by matching one whole field name per step. */
   readonly direct: readonly PathNode[];
-  /** Of `hide` and `hash`, where some steps took the parts of a flattened name. */
+  /** The nodes of `hide` and `hash` that were reached only by splitting a flattened name at its dots. */
   readonly flattened: readonly PathNode[];
 }
 
-/** What the rules of one part share. */
+/** The state shared by all rules for one part of a record: the payload, the key or the headers. */
 interface Family {
-  /** All names in the paths. Exact ones come first. */
+  /** All names in the paths. The case-sensitive names, those of `keep`, come first. */
   readonly names: NameTable;
   readonly flattenedNames: FlattenedNames;
   readonly rules: Map<string, FieldRule>;
@@ -46,19 +47,19 @@ const ALL_BITS = -1;
 
 export class FieldRule {
   readonly action: FieldAction;
-  /** A listed path that leads to this value or through it, for the detail of a fault. Empty if there is none. */
+  /** A listed path that ends at this value or passes through it, for error messages. Empty if there is none. */
   readonly path: string;
-  /** True if only a wildcard or a flattened name led here. Nobody has said what the value is, so ask `ifUnfit`. */
+  /** True if only a wildcard or a flattened name matched, so the value may be of any type. See `ifUnfit`. */
   readonly isLenient: boolean;
-  /** True if `*` or `**` can take the next name. */
+  /** True if `*` or `**` can match the name of a member. */
   readonly hasWildcard: boolean;
-  /** True if only `**` led here, so that a value without any of `names` in it has nothing to hide. */
+  /** True if only paths with `**` matched, so a value that contains none of `names` has nothing to hide. */
   readonly onlySeeksNames: boolean;
-  /** Where the paths of `hide` and `hash` are before the first part of a flattened name. */
+  /** The start state for matching a member's flattened name against the paths of `hide` and `hash`. */
   readonly beforeParts: NameState;
   private readonly progress: Progress;
   private readonly family: Family;
-  /** By a listed name, or by what a flattened name led to. */
+  /** Caches the members' rules, by a name from the paths or by the state that a flattened name ended in. */
   private readonly members = new Map<TableName | NameState, FieldRule>();
   private ofUnnamed: FieldRule | undefined;
   private nextNames: readonly string[] | undefined;
@@ -80,7 +81,10 @@ export class FieldRule {
       action === 'enter' && nodes.every(({ followsAnyDepth, next }) => followsAnyDepth && !next.has(EVERY_KEY));
   }
 
-  /** With `staysThere`, a value of which `keep` lists nothing is entered and not hidden. That is so for a payload. */
+  /**
+   * Returns the root rule. If `keep` lists nothing, the root is hidden, unless `staysThere` is set, as it is for a
+   * payload: then the root is entered, and its members are hidden.
+   */
   static of({ keep, hide, hash }: ListedPaths, staysThere: boolean = false): FieldRule {
     const all: PathNode[] = [];
     const direct = [...treeOf('hide', hide, all), ...treeOf('hash', hash, all)];
@@ -98,7 +102,7 @@ export class FieldRule {
     return this.progress.keep === null;
   }
 
-  /** The paths of `hide` and `hash` that name this value. */
+  /** The paths of `hide` and `hash` that end at this value. */
   get endingPaths(): ListedPath[] {
     return this.beforeParts.nodes.flatMap(({ ending }) => ending);
   }
@@ -118,8 +122,8 @@ export class FieldRule {
   }
 
   /**
-   * Has a bit for each name that a path may match next: the sum of its first byte and its length up to the first dot,
-   * modulo 32. Letters of both cases give the same.
+   * A 32-bit mask for quickly skipping members that no path can match. Each of `names` sets the bit (first byte + byte
+   * length up to the first dot) modulo 32, which is the same in upper and lower case. A wildcard sets all bits.
    */
   get nameBits(): number {
     return (this.bits ??= this.hasWildcard
@@ -137,15 +141,15 @@ export class FieldRule {
     return this.memberAt(bytes, 0, bytes.length);
   }
 
-  /** Like `member`, for a name in a record: its UTF-8, without escapes. Only the first name of a kind allocates. */
+  /** Like `member`, for a name as unescaped UTF-8 in a record. It allocates only if the result isn't cached yet. */
   memberAt(bytes: Uint8Array, start: number, end: number): FieldRule {
-    // PERF: it runs for each name that a path may match, so the rare cases have methods of their own.
+    // PERF: this runs for each name that a path may match, so the rare cases are moved into separate methods.
     const { names, flattenedNames } = this.family;
     const found = names.find(bytes, start, end) ?? flattenedNames.afterName(this.beforeParts, bytes, start, end);
     return found === undefined ? this.unnamed : this.memberFor(found);
   }
 
-  /** Like `member`, for a listed name, or for any other whose parts lead from `beforeParts` to this state. */
+  /** Like `member`, for a name from the paths, or for the state that a flattened name reaches from `beforeParts`. */
   memberFor(found: TableName | NameState): FieldRule {
     return this.members.get(found) ?? this.rememberMember(found);
   }
@@ -155,8 +159,9 @@ export class FieldRule {
   }
 
   /**
-   * Returns the rule for a value that can't be entered or hashed, as this one asks. That is this rule itself if the
-   * record is a fault. A number can't hold fields, but bytes or broken JSON may.
+   * Returns the fallback rule for a value that this rule would enter or hash, but whose type doesn't allow that.
+   * Returns this rule itself if there is no fallback and the record must fail. `mayHoldFields` says whether the value
+   * could conceal fields: a number can't, but bytes or broken JSON can.
    */
   ifUnfit(mayHoldFields: boolean): FieldRule {
     if (!this.isLenient) return this;
@@ -165,7 +170,7 @@ export class FieldRule {
     return this.progress.direct.length > 0 ? this : HIDDEN;
   }
 
-  /** For whoever holds on to `size` rules below this one. It must let go of them when `forget` is called. */
+  /** Counts a caller's cache of `size` rules against the memory limit. `forget` must drop that cache. */
   remember(size: number, forget: () => void): void {
     this.family.memory.add(size, forget);
   }
@@ -174,7 +179,7 @@ export class FieldRule {
     return [...(this.progress.keep ?? []), ...this.beforeParts.nodes];
   }
 
-  /** `keep` takes the `exact` names. The other lists take the `names`, whole and part by part. */
+  /** Returns a member's rule. `keep` matches `exact`. `hide` and `hash` match `names`, whole and split at dots. */
   private named(exact: readonly string[], names: readonly string[]): FieldRule {
     const byParts = names
       .map((name) => Buffer.from(name))
@@ -189,7 +194,7 @@ export class FieldRule {
     );
   }
 
-  /** Values that the paths can't tell apart share a rule, and so share the plans of Avro and Protobuf. */
+  /** Values that reach the same nodes share a rule, and so also share the rule's cached Avro and Protobuf plans. */
   private ruleFor(progress: Progress): FieldRule {
     const { keep, direct, flattened } = progress;
     const size = (keep?.length ?? 0) + direct.length + flattened.length;
@@ -234,7 +239,7 @@ function progressOf(keep: PathNode[] | null, direct: PathNode[], flattened: Path
   };
 }
 
-/** Returns what becomes of a value, and the nodes that ask for it. */
+/** Returns the action for a value, and the path nodes that cause this action. */
 function decide({ keep, direct, flattened }: Progress): [FieldAction, readonly PathNode[]] {
   const masks = [...direct, ...flattened];
   const hiding = masks.filter((node) => node.list === 'hide' && endsHere(node));
@@ -243,7 +248,7 @@ function decide({ keep, direct, flattened }: Progress): [FieldAction, readonly P
   const hashes = direct.filter(({ list, countsAsKept }) => list === 'hash' && (keep === null || countsAsKept));
   if (hashes.some(endsHere)) return ['hash', hashing];
   if (hashing.length > 0) {
-    // A hash of the whole would tell something about a part that the lists leave out.
+    // Hide rather than hash if the lists omit part of the value: the hash would leak something about that part.
     const lacksParts = keep !== null || direct.some((node) => node.list === 'hide' && !node.followsWildcard);
     return [lacksParts ? 'hide' : 'hash', hashing];
   }

@@ -1,19 +1,19 @@
 /**
- * Follows the paths of `hide` and `hash` through a name such as "user.email", with a step for each part. After the first
- * part, a path may also stay where it is:
+ * Matches the paths of `hide` and `hash` against a flattened name: a single field name with dots, such as "user.email".
+ * Each part between dots takes one step of a path. After the first part, a path may also skip a part:
  *
  *   items.note         "items.0.note"            a number may be the index of a list
  *   users.*.password   "users.a@b.org.password"  the key may have dots of its own
  *   user               "user.email"              the rest is inside what the path names
  *
- * It is a lazy DFA over the parts. So a part costs one lookup and allocates nothing, however many paths are under way.
+ * The matcher is a lazily built DFA. Once cached, a part costs one lookup and no allocation, however many paths match.
  */
 import type { BoundedMemory } from './bounded-memory.js';
 import { inLowerCase } from './listed-path.js';
 import type { NameTable } from './name-table.js';
 import { afterName, endsHere, keyOf, type PathNode } from './path-tree.js';
 
-/** These stand for the parts that no path names. */
+/** The DFA's inputs for a part that appears in no path: all digits, or anything else. */
 export const OTHER_NUMBER = 0;
 export const OTHER_WORD = 1;
 
@@ -21,7 +21,7 @@ export type NamePart = string | typeof OTHER_NUMBER | typeof OTHER_WORD;
 
 const DOT = 0x2e;
 
-/** How far the paths have come after some parts of a name. */
+/** A state of the DFA: the nodes of the path tries that are reached after some parts of a name. */
 export class NameState {
   readonly nodes: readonly PathNode[];
   /** True before the first part. */
@@ -44,7 +44,7 @@ export class FlattenedNames {
     this.memory = memory;
   }
 
-  /** Takes the UTF-8 of a whole name. Returns undefined if it has no dot, or if no path gets through it. */
+  /** Returns the state after a whole name, given as UTF-8. Undefined if the name has no dot or matches no path. */
   afterName(from: NameState, bytes: Uint8Array, start: number, end: number): NameState | undefined {
     let state = from;
     let at = start;

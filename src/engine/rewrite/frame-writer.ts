@@ -1,6 +1,7 @@
 /**
- * Writes a frame that takes the place of a stored one, in its layout: a plain frame (`segment/plain-frame.ts`), or a
- * line, which is only a payload. Call `begin`, write the payload, call `endPayload`, write the headers, and call `end`.
+ * Writes the frame (the encoded bytes) of a rewritten record, in the same layout as the stored record: either a plain
+ * frame (`segment/plain-frame.ts`), or a line of text, which is only a payload.
+ * Call `begin`, write the payload, call `endPayload`, write the headers, and call `end`.
  */
 import { TEXT_KEY_KIND } from '../../core/record/header-value.js';
 import { MARK_KEY_LAST, MARK_NO_TIMESTAMP, MARK_ODD_HEADERS } from '../../core/record/record-marks.js';
@@ -12,7 +13,7 @@ import { Splice } from './splice.js';
 /** A header's name and its value are a *field* each: a kind, a length of four bytes, and the content. */
 export const FIELD_HEAD_BYTES = 5;
 
-/** A longer field makes its header block odd. */
+/** A longer field sets MARK_ODD_HEADERS, the flag for records with an empty or long header name or value. */
 const FIELD_BYTES_MAX = 255;
 
 const CARRIAGE_RETURN = Uint8Array.of(0x0d);
@@ -26,7 +27,7 @@ export function fieldEnd(bytes: Uint8Array, at: number): number {
   return at + FIELD_HEAD_BYTES + readU32(bytes, at + 1);
 }
 
-/** Returns where the headers end and the entry of the record's key begins, if it has one. */
+/** Returns the start of the record's key, which is the header block's last entry. Without a key, the block's end. */
 export function keyEntryStart(bytes: Uint8Array, { headersStart, headersEnd, marks }: Frame): number {
   if ((marks & MARK_KEY_LAST) === 0) return headersEnd;
   let last = headersStart;
@@ -36,12 +37,12 @@ export function keyEntryStart(bytes: Uint8Array, { headersStart, headersEnd, mar
 
 export class FrameWriter {
   readonly out = new Splice();
-  /** It lies in `out.bytes`, until the next one begins. */
+  /** Where the new record lies in `out.bytes`. Valid until the next `begin`. */
   readonly frame = new Frame();
   /** True if the frame of a line has a carriage return after its payload. */
   private hasReturn = false;
 
-  /** The new frame has the stored one's offset, time and marks. */
+  /** Starts a new frame with the stored record's offset, timestamp and flags (`marks`). */
   begin(bytes: Uint8Array, stored: Frame): void {
     const { out, frame } = this;
     out.begin(Infinity);
@@ -77,14 +78,14 @@ export class FrameWriter {
     if (this.hasReturn) out.copy(CARRIAGE_RETURN);
     frame.frameEnd = frame.next = out.length;
     if (this.isLine) return;
-    // The stored checksum would be wrong, and would confirm guesses of what is hidden.
+    // Zero the stored checksum. It no longer matches, and a consumer could use it to verify guesses of hidden values.
     for (let at = 0; at < CHECKSUM_BYTES; at++) out.bytes[at] = 0;
     writeU32(out.bytes, HEADERS_LENGTH_AT, frame.headersEnd - frame.headersStart);
     writeU32(out.bytes, PAYLOAD_LENGTH_AT, frame.payloadEnd - frame.payloadStart);
     writeU32(out.bytes, PLAIN_MARKS_AT, frame.marks);
   }
 
-  /** Writes the stored record with one more header, the last. A line can't have one. */
+  /** Writes the stored record with one header appended. A line has no headers, so it is written unchanged. */
   writeWithHeader(bytes: Uint8Array, stored: Frame, name: string, value: string): void {
     const { out } = this;
     const keyStart = keyEntryStart(bytes, stored);

@@ -1,11 +1,11 @@
-/** The keyed hash of `hash` (docs/contract/hidden-fields.md "Hashes"). */
+/** Computes the HMAC that replaces each field in a view's `hash` list (docs/contract/hidden-fields.md "Hashes"). */
 import { createHmac, createSecretKey, hkdfSync, type KeyObject } from 'node:crypto';
 import type { Splice } from './splice.js';
 import { spend } from './work.js';
 
 export const HASH_BYTES = 16;
 
-/** A UUID with its hyphens. */
+/** The length of a hash as text: a UUID with its hyphens. */
 export const HASH_TEXT_BYTES = 36;
 
 const HEX_DIGITS = Buffer.from('0123456789abcdef');
@@ -18,17 +18,17 @@ const CONTEXT_KEY_BYTES = 32;
 export class Hasher {
   private readonly key: KeyObject;
 
-  /** An empty context is the same as none. */
+  /** Each `context` derives a different key from the secret. With an empty context, the secret itself is the key. */
   constructor(secret: Uint8Array, context: string = '') {
     this.key = createSecretKey(context === '' ? secret : keyOfContext(secret, context));
   }
 
-  /** Appends the hash of some bytes. The caller leaves an empty value and a placeholder as they are. */
+  /** Appends the hash as raw bytes. Callers don't hash an empty value or Debezium's placeholder for a missing value. */
   writeBytes(out: Splice, bytes: Uint8Array, start: number, end: number): void {
     out.copy(this.uuidOf(bytes, start, end), 0, HASH_BYTES);
   }
 
-  /** Appends the hash of a text's UTF-8, as a text. */
+  /** Appends the hash of a string's UTF-8, formatted as a UUID. */
   writeText(out: Splice, bytes: Uint8Array, start: number, end: number): void {
     const uuid = this.uuidOf(bytes, start, end);
     let to = out.reserve(HASH_TEXT_BYTES);
@@ -50,8 +50,9 @@ export class Hasher {
 }
 
 /**
- * An HMAC of the context under the secret would not do. A reader who may write to a base can have any bytes hashed by
- * a view without a context, and would see half of that key. HKDF takes the secret as its message, not as its key.
+ * Derives the key with HKDF, because HMAC(secret, context) would leak. A consumer who can also write to a view's source
+ * could have a view without a context hash the context string, and would see half of the derived key. HKDF avoids this
+ * by using the secret as the HMAC's message, not as its key.
  */
 function keyOfContext(secret: Uint8Array, context: string): Uint8Array {
   return new Uint8Array(hkdfSync('sha256', secret, CONTEXT_SALT, context, CONTEXT_KEY_BYTES));

@@ -1,4 +1,4 @@
-/** A path of `keep`, `hide` or `hash`, once it is read (docs/contract/hidden-fields.md "Paths"). */
+/** A parsed field path from a view's `keep`, `hide` or `hash` list (docs/contract/hidden-fields.md "Paths"). */
 
 /** The step `*`. The step `["*"]` is a name like any other. */
 export const EVERY_KEY = null;
@@ -11,12 +11,12 @@ export type Step = string | typeof EVERY_KEY | typeof ANY_DEPTH;
 export interface ListedPath {
   /** As the user wrote it. */
   readonly text: string;
-  /** From the payload, the key or the headers down. Without steps, it names that whole part. */
+  /** Relative to the payload, the key or the headers. A path without steps means that whole part of the record. */
   readonly steps: readonly Step[];
 }
 
 export interface ListedPaths {
-  /** Null if all is kept that the other lists don't name. */
+  /** Null if there is no `keep` list, so that every field is kept unless `hide` or `hash` names it. */
   readonly keep: readonly ListedPath[] | null;
   readonly hide: readonly ListedPath[];
   readonly hash: readonly ListedPath[];
@@ -28,7 +28,10 @@ export function isName(step: unknown): step is string {
   return typeof step === 'string';
 }
 
-/** Repeats `**` once for each name that it stands for in a path of this length. Other paths stay as they are. */
+/**
+ * Repeats `**` until the path has `length` steps: `a.**.b` becomes `a.**.**.b` for 4, and `a.b` for 2 or less. A path
+ * without `**` is returned unchanged.
+ */
 export function stretched(steps: readonly Step[], length: number): readonly Step[] {
   const at = steps.indexOf(ANY_DEPTH);
   return at < 0

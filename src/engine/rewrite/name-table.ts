@@ -1,8 +1,8 @@
-/** Finds a name by its UTF-8 in a record, without making a text of it. */
+/** A hash table that looks up a field name by its UTF-8 bytes in a record, without allocating a string. */
 
 export interface TableName {
   readonly name: string;
-  /** If true, `name` is in lower case, and stands for all its spellings. */
+  /** If true, `name` is in lower case, and matches in any ASCII letter case. */
   readonly ignoresCase: boolean;
 }
 
@@ -14,9 +14,9 @@ interface Link {
 
 export class NameTable {
   private readonly buckets: (Link | null)[];
-  /** Leaves as many bits of a hash as choose a bucket. At most half of the buckets are in use. */
+  /** `hash >>> shift` is the bucket index. At most half of the buckets are in use. */
   private readonly shift: number;
-  /** Has a bit for the length of each name, modulo 32. Most other names need no hash then. */
+  /** Has a bit set for each name's byte length, modulo 32, so most misses are rejected without hashing. */
   private lengthBits = 0;
 
   constructor(entries: readonly TableName[]) {
@@ -39,7 +39,7 @@ export class NameTable {
   }
 }
 
-/** Letters of both cases give the same. Its high bits are the best mixed. */
+/** A case-insensitive hash. Its high bits are the best mixed. */
 function hashOf(bytes: Uint8Array, start: number, end: number): number {
   let hash = 0;
   for (let at = start; at < end; at++) hash = Math.imul(hash ^ (bytes[at]! | 0x20), 0x9e37_79b1);

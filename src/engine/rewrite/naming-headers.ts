@@ -1,4 +1,4 @@
-/** The headers that name a codec or a schema. No deserializer could read the record without them. */
+/** The headers that identify a record's codec or schema. Views always keep them, because deserializers need them. */
 import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../core/record/header-value.js';
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../core/record/schema-headers.js';
 import { ProgramRecord } from '../filter/compiled/record.js';
@@ -16,16 +16,16 @@ const NAMING_HEADERS: readonly string[] = [
 export const HEADER_SLOTS = new Map(NAMING_HEADERS.map((name, slot) => [name, slot]));
 export const ALWAYS_KEPT = FieldRule.keeping(NAMING_HEADERS);
 
-/** These name the class of a record's key. `keep` and `hide` treat them like any header. */
+/** Headers that name the class of a record's key. Unlike the headers above, `keep` and `hide` can remove them. */
 export const KEY_CLASS_HEADERS = {
   spring: ['__Key_TypeId__', '__Key_ContentTypeId__', '__Key_KeyTypeId__'],
   apicurio: ['apicurio.key.msgType'],
 } as const;
 
-/** What stays when a table removes a row. Its key must still be readable. */
+/** The headers kept when a view with `as_table` removes a row. Consumers must still be able to deserialize the key. */
 export const KEPT_IN_REMOVALS = FieldRule.keeping([...NAMING_HEADERS, ...Object.values(KEY_CLASS_HEADERS).flat()]);
 
-/** Returns a record that reads these headers into `HEADER_SLOTS`. */
+/** Returns a reusable record reader that locates the codec and schema headers, at their indexes in `HEADER_SLOTS`. */
 export function namingRecord(): ProgramRecord {
   const headers = new HeaderWalker(NAMING_HEADERS);
   return new ProgramRecord(headers, HEADER_SLOTS.get(CONTENT_TYPE_KEY)!, HEADER_SLOTS.get(SCHEMA_ID_KEY)!, true);

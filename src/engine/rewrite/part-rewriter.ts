@@ -1,9 +1,10 @@
 /**
- * Rewrites the payloads, or the keys, of one view with the codec and schema that each needs. The filters' own
- * `SchemaReading` chooses those, so a record is rewritten as it was judged. Its prefix stays.
+ * Rewrites one part of a view's records, either the payload or the key. The codec and schema are chosen by the same
+ * `SchemaReading` that filters use, so the rewriter decodes a record just as the filter did. The prefix with the schema
+ * id is copied unchanged.
  *
- * A frame of Glue's with zlib is unpacked, and leaves as a plain one. Packing it again would make its bytes depend on the
- * version of zlib, so that two replicas could deliver different keys for one stored key.
+ * A zlib-compressed value in AWS Glue's wire format (a Glue frame) is delivered uncompressed. Compressing it again
+ * would make its bytes depend on the zlib version, so two replicas could deliver different keys for one stored key.
  */
 import type { WriterSchema } from '../codec/codecs.js';
 import { SchemaPrefix } from '../codec/schema-prefix.js';
@@ -34,7 +35,7 @@ interface PartCodecs extends Pick<RewriteTools, 'out'> {
   protobuf(schema: Extract<WriterSchema, { family: 'protobuf' }>): ValueRewriter;
 }
 
-/** Returns those that hide fields by a rule. */
+/** Returns the codecs whose rewriters hide fields according to `rule`. */
 export function codecsOf(rule: FieldRule, tools: PartTools): PartCodecs {
   return {
     out: tools.out,
@@ -46,25 +47,25 @@ export function codecsOf(rule: FieldRule, tools: PartTools): PartCodecs {
 
 export interface PartSetting {
   readonly isKey: boolean;
-  /** Says how the part is read. */
+  /** The filter whose codec settings say how the part is decoded. */
   readonly filter: LoweredFilter;
   readonly codecs: PartCodecs;
   readonly record: ProgramRecord;
-  /** The slots of the headers that name the part's schema. */
+  /** The indexes in `record.headerSlots` of the headers that identify the part's schema. */
   readonly headers: SchemaHeaders<number>;
   readonly finder: SchemaFinder<WriterSchema>;
   readonly maxPayloadBytes: number;
 }
 
 export class PartRewriter {
-  /** What was wrong in the last try, if a codec could say. */
+  /** Why the last attempt failed, if the codec gave a description. */
   detail: string | undefined;
-  /** True if the last part was a frame with zlib, and what it holds was read. */
+  /** True if the last part was a zlib-compressed Glue frame and was decompressed. */
   wasUnpacked = false;
   readonly names: SchemaPrefix;
   readonly reading: SchemaReading<WriterSchema, ValueRewriter>;
   private readonly setting: PartSetting;
-  /** A filter reads JSON without its schema, so `reading` doesn't always look that up. */
+  /** Looks up JSON Schemas. A filter reads JSON without its schema, so `reading` doesn't always look the schema up. */
   private readonly jsonNames: SchemaPrefix;
   private readonly plainJson: ValueRewriter;
   private readonly bySchema = new WeakMap<object, ValueRewriter>();
@@ -87,7 +88,10 @@ export class PartRewriter {
     });
   }
 
-  /** Appends the new part to `out`. Returns why it can't be read, and throws a `RewriteFault` if the rule doesn't fit it. */
+  /**
+   * Appends the rewritten part to `out` and returns NO_REASON, or returns why the part can't be decoded. Throws a
+   * `RewriteFault` if the rule can't be applied, such as a path that continues inside a number.
+   */
   rewrite(start: number, end: number): Reason {
     const { codecs, filter, record } = this.setting;
     this.outStart = codecs.out.length;
@@ -99,8 +103,9 @@ export class PartRewriter {
   }
 
   /**
-   * For a while, the record is the plain frame. As for a filter, a payload has the stored headers, and loses any bytes
-   * after its zlib. A key has no headers, and those bytes are read as the end of its body.
+   * Decompresses a Glue frame and rewrites it, with `record` pointing at the decompressed bytes meanwhile. As in a
+   * filter, a payload keeps the stored headers, and any bytes after its zlib stream are dropped. A key is read without
+   * headers, and bytes after its zlib stream count as the end of its body.
    */
   private readUnpacked(start: number, end: number): Reason {
     const { record, maxPayloadBytes, isKey } = this.setting;
@@ -125,7 +130,9 @@ export class PartRewriter {
     return readsNames(filter) ? this.reading.read(start, end) : this.tryJson(start, end);
   }
 
-  /** Some records get a second try with another schema, so each try begins anew. */
+  /**
+   * Some records are retried with another schema, so each attempt first discards the output of the previous attempt.
+   */
   private tryWith(rewriter: ValueRewriter, datumStart: number, end: number): Reason {
     const { codecs, record } = this.setting;
     codecs.out.length = this.outStart;
@@ -151,7 +158,7 @@ export class PartRewriter {
     return this.tryWith(bySchema.get(schema)!, datumStart, end);
   }
 
-  /** Only a registry has JSON Schemas. */
+  /** True if the prefix or the headers have a schema id. False without a registry, the only source of JSON Schemas. */
   private namesJsonSchema(datumStart: number, end: number): boolean {
     const { record, headers, finder } = this.setting;
     if (!finder.options.hasRegistry) return false;

@@ -1,33 +1,35 @@
 /**
- * The paths of one list as a tree, in which paths that begin alike share their first nodes. A name leads from some nodes
- * to others, so its cost doesn't grow with the number of paths.
+ * Stores the field paths of one of a view's lists (`keep`, `hide` or `hash`) as a trie: `user.name` and `user.email`
+ * share the node for `user`. Matching a field name moves from one set of nodes to the next, so its cost doesn't grow
+ * with the number of paths.
  *
- * `**` may stand for no name, so its node is reached together with the one before it. Every name then leads back to it.
+ * A step of a path is a name, `*` (any one name) or `**` (any number of names). Since `**` also matches zero names,
+ * reaching a node reaches its `**` child too. A `**` node then stays in the set for every further name.
  */
 import { ANY_DEPTH, EVERY_KEY, inLowerCase, isName, type ListedPath, type ListName, type Step } from './listed-path.js';
 import { spend } from './work.js';
 
 export class PathNode {
   readonly list: ListName;
-  /** Tells it from the other nodes of all three lists. */
+  /** Unique across the tries of `keep`, `hide` and `hash`. */
   readonly id: number;
-  /** The first path that leads to it or through it. */
+  /** The first listed path that ends at this node or passes through it. */
   readonly path: ListedPath;
-  /** True if its own step is `*`. */
+  /** True if the step into this node is `*`. */
   readonly isWildcard: boolean;
-  /** True if its own step is `**`. */
+  /** True if the step into this node is `**`. */
   readonly isAnyDepth: boolean;
-  /** True if its own step or an earlier one is `*` or `**`. */
+  /** True if any step from the root to this node is `*` or `**`. */
   readonly followsWildcard: boolean;
-  /** True if its own step or an earlier one is `**`. */
+  /** True if any step from the root to this node is `**`. */
   readonly followsAnyDepth: boolean;
-  /** True if a path of `hash` without `**` leads to it or through it. Such a path counts as listed in `keep`. */
+  /** True if this node is on a `hash` path without `**`. Such a path counts as if `keep` listed it too. */
   countsAsKept = false;
   readonly ending: ListedPath[] = [];
-  /** For `hide` and `hash`, the names are in lower case. */
+  /** The child nodes by step. `hide` and `hash` ignore case, so their names are in lower case. */
   readonly next = new Map<Step, PathNode>();
 
-  /** `path` gets here after `depth` steps. */
+  /** Creates the node for the first `depth` steps of `path`. */
   constructor(list: ListName, path: ListedPath, id: number, depth: number) {
     const steps = path.steps.slice(0, depth);
     this.list = list;
@@ -40,7 +42,10 @@ export class PathNode {
   }
 }
 
-/** Returns the nodes at which the paths begin. It adds each new node to `all`, in which its id is its index. */
+/**
+ * Builds the trie and returns its start nodes: the root, and the root's `**` child if there is one. Appends each new
+ * node to `all`, and uses the index there as the node's id.
+ */
 export function treeOf(list: ListName, paths: readonly ListedPath[], all: PathNode[]): PathNode[] {
   if (paths.length === 0) return [];
   const newNode = (path: ListedPath, depth: number): PathNode => {
@@ -67,7 +72,10 @@ export function endsHere({ ending }: PathNode): boolean {
   return ending.length > 0;
 }
 
-/** Takes one step, which is a wildcard or one of the `names`. Returns those nodes and the `others`, in order of id. */
+/**
+ * Advances `nodes` by one field, following wildcards and any of `names` (the field's name and its aliases). Returns the
+ * nodes reached together with `others`, sorted by id.
+ */
 export function afterName(
   nodes: readonly PathNode[],
   names: readonly string[],
@@ -79,7 +87,7 @@ export function afterName(
     for (const name of names) reach(node.next.get(name), reached);
     reach(node.next.get(EVERY_KEY), reached);
   }
-  // This also pays for the rule or state that is made of them.
+  // This charge to the record's work limit also covers the rule or state that the caller builds from the nodes.
   spend(2 + nodes.length + reached.size);
   return [...reached].toSorted((a, b) => a.id - b.id);
 }

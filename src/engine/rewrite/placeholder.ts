@@ -1,6 +1,7 @@
 /**
- * Debezium writes a placeholder for a large column that an update didn't touch, and a sink then keeps the value that it
- * has. Like null it is no data, so it is neither hashed nor entered (docs/contract/hidden-fields.md "Hashes").
+ * Debezium writes a placeholder for a large column that an update didn't change, and a sink then keeps its old value.
+ * Like null, the placeholder is not data, so it is never hashed or parsed for nested fields
+ * (docs/contract/hidden-fields.md "Hashes").
  */
 import { PLACEHOLDER_FORMS as FORMS } from '../../core/record/placeholder.js';
 

@@ -39,7 +39,9 @@ import { codecsOf, PartRewriter, type PartTools } from './part-rewriter.js';
 import { isPlaceholder } from './placeholder.js';
 import { beginWork, endWork } from './work.js';
 
-/** All rewriters of a thread share it, because each record is copied before the next is written. */
+/**
+ * Shared by all RecordRewriters of a thread, which is safe because each record is copied before the next is written.
+ */
 const writer = new FrameWriter();
 const { out } = writer;
 
@@ -50,14 +52,16 @@ export interface RewriterSetting {
   readonly finder: SchemaFinder<WriterSchema>;
   readonly limits: EvaluationLimits;
   readonly hasher: Hasher;
-  /** It speeds up JSON that lies in its read buffer. */
+  /** The WebAssembly kernel, which skips through JSON faster if the record is in the kernel's read buffer. */
   readonly kernel?: Kernel | undefined;
 }
 
 export class RecordRewriter {
-  /** The rewritten record, in `bytes`. It lasts until any rewriter is called again. */
+  /**
+   * Where the rewritten record lies in `bytes`. Valid until the next `rewrite` of any RecordRewriter on this thread.
+   */
   readonly frame: Frame = writer.frame;
-  /** After a fault: where it is, and what is wrong if the rewriter can say. */
+  /** After `rewrite` has failed: the part of the record that failed, and a description if there is one. */
   part: RecordPart = 'payload';
   detail: string | undefined;
   private readonly setting: RewriterSetting;
@@ -75,7 +79,8 @@ export class RecordRewriter {
     this.setting = setting;
     this.record = record;
     this.tools = toolsFor(keyLimitsFor(filter, setting.limits), setting);
-    // A release never changes a hash. A key such as "a\ud83d" has always been hashed as plain text, and not as JSON.
+    // Hashes must stay stable across releases, so a hashed key is parsed as strict JSON. A key such as "a\ud83d" then
+    // fails to parse and is hashed as plain text, whereas lenient parsing would give it a different hash.
     const strictLimits = keyLimitsFor({ ...filter, codec: 'json' }, setting.limits);
     const keyTools = rules.key.action === 'hash' ? toolsFor(strictLimits, setting) : this.tools;
     this.payloads = new PartRewriter({
@@ -102,7 +107,10 @@ export class RecordRewriter {
     return out.bytes;
   }
 
-  /** Returns NO_REASON, or why the record can't be rewritten. That may be SCHEMA_PENDING, or the reason of a foreign record. */
+  /**
+   * Returns NO_REASON on success, or else the reason for the failure. That may be SCHEMA_PENDING (a schema is still
+   * loading), or a reason why the record can't be decoded, such as MALFORMED.
+   */
   rewrite(bytes: Uint8Array, stored: Frame): Reason {
     const { payloadStart, payloadEnd, headersStart, headersEnd, marks } = stored;
     const keyStart = keyEntryStart(bytes, stored);
@@ -137,7 +145,8 @@ export class RecordRewriter {
     out.limit = out.length + limits.maxPayloadBytes;
     const reason = this.payloads.rewrite(start, end);
     if (reason === NO_REASON) return;
-    // A filter may have matched what it holds, but its consumers expect it compressed, in their producer's way.
+    // A filter can match inside a compressed payload, but the payload can't be rewritten: consumers expect it to be
+    // compressed the way the producer did it.
     if (reason === MALFORMED && !this.payloads.wasUnpacked && compressionOf(bytes, start, end) !== undefined)
       cannotEnter(rules.payload, 'a compressed payload');
     throw new RewriteFault(reason, this.payloads.detail);
@@ -170,11 +179,11 @@ export class RecordRewriter {
     const emptiedBefore = stringsEmptied();
     if (rule.action === 'hide') writer.frame.marks &= ~MARK_KEY_LAST;
     else this.entry(rule, bytes, entryStart, end);
-    // The keys of different rows would become equal.
+    // Fail if a string in the key was emptied, because the keys of different rows could then become equal.
     if (stringsEmptied() > emptiedBefore) cannotEnter(rule, 'a string that is no JSON object or list');
   }
 
-  /** Writes an entry of the header block: a header or the key. A null or empty value and a placeholder stay. */
+  /** Writes one header or the key. A null value, an empty value and Debezium's placeholder are copied unchanged. */
   private entry(rule: FieldRule, bytes: Uint8Array, entryStart: number, end: number): void {
     const valueAt = fieldEnd(bytes, entryStart);
     const start = valueAt + FIELD_HEAD_BYTES;
@@ -196,7 +205,8 @@ export class RecordRewriter {
     if (!record.hasHeaders()) malformed('its headers are malformed');
     const first = bytes[start]!;
     const isJson = first === OPEN_OBJECT || first === OPEN_LIST || first === QUOTE;
-    // Without Glue, a frame names no schema. Its JSON can still be entered, but a hash takes the key as a text.
+    // If no AWS Glue registry is configured, a key in Glue's wire format identifies no schema. Paths can still reach
+    // into its JSON, but a `hash` of the whole key treats the key as plain text.
     const mayBeEntered =
       rule.action === 'enter' && (isLikelyGlueFrame(bytes, start, end) || isCompressedKey(bytes, start, end));
     if (isJson || mayBeEntered || keys.reading.namesSchema(start, end)) {
@@ -204,13 +214,13 @@ export class RecordRewriter {
       const reason = keys.rewrite(start, end);
       if (reason === NO_REASON) return;
       const { name } = keys.names;
-      // A text such as `{tenant=a}` only begins like JSON. Nothing of it stays in its hash.
+      // A key such as `{tenant=a}` only starts like JSON. Hashing it as plain text is safe, as none of it remains.
       if (reason === MALFORMED && rule.action === 'hash' && !keys.reading.namesSchema(start, end)) {
         out.length = outStart;
         return this.text(rule, bytes, start, end);
       }
       const isFault = reason === MALFORMED || isKeyFault(reason, name, finder.options.hasRegistry);
-      // A long or a UUID only seems to name a schema. Waiting for that would stall the partition for good.
+      // A binary long or UUID can look like a schema id. Waiting for that schema would stall the partition forever.
       const isBinaryId = mayBeBinaryId(reason, bytes, start, end) && finder.isUnasked?.(name) !== true;
       if (isFault && !isBinaryId) throw new RewriteFault(reason, keys.detail);
     } else if (first > 1) {

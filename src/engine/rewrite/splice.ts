@@ -1,20 +1,20 @@
-/** The buffer that a rewritten record is put together in, of stored bytes and new ones. It is used again and again. */
+/** A reusable, growing buffer in which a rewritten record is assembled from stored bytes and new bytes. */
 import { TOO_LARGE } from '../../core/record/verdict.js';
 import { copyChunk } from '../segment/copy-chunk.js';
 import { RewriteFault } from './fault.js';
 
-/** Most records fit. */
+/** The initial capacity, which is enough for most records. */
 const FIRST_BYTES = 4096;
 
 /** A buffer that one large record has grown beyond this isn't kept for the next. */
 const KEPT_BYTES_MAX = 256 * 1024;
 
 export class Splice {
-  /** Any write may replace it. */
+  /** Any write may replace this array with a larger one, so don't hold a reference across writes. */
   bytes: Uint8Array = new Uint8Array(FIRST_BYTES);
-  /** Lower it to take back what was written last. */
+  /** The number of bytes written. Reduce it to undo the latest writes. */
   length = 0;
-  /** A write that would end beyond it is the fault `too_large`. */
+  /** The maximum `length`. A write beyond the limit throws the fault `too_large`. */
   limit = 0;
 
   begin(limit: number): void {
@@ -23,7 +23,7 @@ export class Splice {
     this.limit = limit;
   }
 
-  /** PERF: copy neighbours that are kept in one call. */
+  /** PERF: callers should copy adjacent kept fields in one call. */
   copy(from: Uint8Array, start: number = 0, end: number = from.length): void {
     const to = this.reserve(end - start);
     copyChunk(from, start, end - start, this.bytes, to);
@@ -34,7 +34,7 @@ export class Splice {
     this.bytes[at] = value;
   }
 
-  /** Appends `count` bytes, and returns where they start. They hold an earlier record, so write every one of them. */
+  /** Appends `count` bytes and returns their start. They may still hold an earlier record, so overwrite all of them. */
   reserve(count: number): number {
     const start = this.length;
     const end = start + count;
@@ -48,7 +48,7 @@ export class Splice {
     return start;
   }
 
-  /** Like `reserve`, but in front of `at`. It is for a length that is known only after what it counts. */
+  /** Like `reserve`, but opens a gap at `at`. Used for a length prefix whose size is known only after the content. */
   insert(at: number, count: number): void {
     const end = this.reserve(count);
     this.bytes.copyWithin(at + count, at, end);

@@ -1,4 +1,4 @@
-/** What the rewriter of each codec is given, and what it does. */
+/** The interface that the JSON, Avro and Protobuf rewriters implement, and the tools that they are given. */
 import type { FieldRule } from './field-rule.js';
 import type { Hasher } from './hash.js';
 import type { Splice } from './splice.js';
@@ -9,14 +9,14 @@ export interface RewriteTools {
   /** How deep values may be nested, as the codec's decoder counts. */
   readonly maxDepth: number;
   /**
-   * For a path that goes on below a text: takes its UTF-8, and appends that of the rewritten text. An empty text stays
-   * empty. Any other that is no whole JSON object or list is the fault `not_rewritable`.
+   * Rewrites JSON that is embedded in a string, for a path that continues inside the string. Takes and appends UTF-8.
+   * An empty string stays empty. Any other string must be a whole JSON object or array, or `not_rewritable` is thrown.
    */
   enterText(rule: FieldRule, bytes: Uint8Array, start: number, end: number): void;
 }
 
-/** Rewrites the payloads or keys of one schema by one rule. Its action is `enter`, or for a key also `hash`. */
+/** Applies one rule to the payloads or keys of one schema. The rule's action is `enter`, or for a key also `hash`. */
 export interface ValueRewriter {
-  /** Appends to `out` what becomes of the value that fills `start`…`end`, or throws a `RewriteFault`. */
+  /** Appends the rewritten form of the value at `start`…`end` to `out`, or throws a `RewriteFault`. */
   rewrite(bytes: Uint8Array, start: number, end: number): void;
 }

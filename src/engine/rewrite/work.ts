@@ -1,10 +1,11 @@
 /**
- * Bounds the work of rewriting one record, so that an odd record becomes a fault before it costs a worker.
+ * Limits the CPU work of rewriting one record, so that a pathological record fails before its worker is killed.
  *
- * A plain walk isn't counted, because the limit of payloads bounds it. Steps that cost far more than their bytes are:
- * making a rule, entering a text, and hashing. A thread rewrites one record at a time, so it has one counter.
+ * Plain parsing isn't counted, because the payload size limit bounds it. Only steps that cost far more than their bytes
+ * are counted: creating a rule, parsing JSON inside a string, and hashing. A thread rewrites one record at a time, so
+ * one counter is enough.
  *
- * These exceed the bound, while the length of a name and the number of its dots don't count:
+ * The length of a field name and the number of its dots don't count. Examples that exceed the limit:
  * - a MiB of JSON inside six strings, one within the other;
  * - with 1,000 names under `**`, 90 kB of strings such as `User{id=7}`, each of which is searched for every name;
  * - thousands of names that each combine the paths with wildcards in a new way.
@@ -13,14 +14,14 @@ import { TOO_LARGE } from '../../core/record/verdict.js';
 import { RewriteFault } from './fault.js';
 
 /**
- * A unit takes about 1 µs, and a slice is killed after 2 s for each MiB of its largest record. A MiB of the smallest JSON
- * texts needs 630,000.
+ * A unit takes about 1 µs, and a worker's task (a slice of a scan) is killed after 2 s for each MiB of its largest
+ * record. A MiB of the smallest strings with JSON in them needs 630,000 units.
  */
 const WORK_PER_MIB = 700_000;
 
 let left = Infinity;
 
-/** Counts from here to `endWork`. A record below a MiB gets as much as one of a MiB. */
+/** Sets the budget for one record, until `endWork`. A record smaller than 1 MiB gets the budget of 1 MiB. */
 export function beginWork(recordBytes: number): void {
   left = WORK_PER_MIB * Math.max(1, recordBytes / 2 ** 20);
 }
@@ -35,7 +36,9 @@ export function spend(units: number): void {
   if (left < 0) throw new RewriteFault(TOO_LARGE, 'hiding its fields takes too much work; use fewer or narrower paths');
 }
 
-/** For a check that asks rules about a record. If `look` takes more than a MiB may, it ends and gives undefined. */
+/**
+ * Runs `look`, a check that queries field rules, with the budget of 1 MiB. Returns undefined if the budget runs out.
+ */
 export function withinWork<Result>(look: () => Result): Result | undefined {
   beginWork(0);
   try {

@@ -1,4 +1,7 @@
-/** Edits a change event in Avro, so that its writer's schema still reads it. Lengths and indexes are written doubled. */
+/**
+ * Edits a Debezium change event in Avro, so that the result is still valid for the writer's schema. String lengths and
+ * union indexes are doubled when written, which is Avro's zigzag encoding of a non-negative number.
+ */
 import type { RootedAvro } from '../../codec/schema-roots.js';
 import { type Plan, planOf } from '../avro/plan.js';
 import { AvroReader } from '../avro/reader.js';

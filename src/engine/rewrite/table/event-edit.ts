@@ -1,17 +1,21 @@
-/** What turns an update into a create or a delete, for every codec. */
+/** Describes the edits that turn a Debezium update into a create or a delete, for JSON, Avro and Protobuf alike. */
 import { CONNECTORS, DEBEZIUM } from '../../../core/record/change-feeds.js';
 import { NOT_CHANGE_EVENT } from '../../../core/record/verdict.js';
 import { RewriteFault } from '../fault.js';
 
 /**
- * What becomes of a field. `dropRow` makes a row null, and `clear` a text. `c` and `d` are the letter that replaces
- * it. A map has the edits of its own fields, of which all others stay byte for byte.
+ * The edit of one field. `dropRow` sets a row (`before` or `after`) to null, and `clear` makes a string null or empty.
+ * `c` (create) and `d` (delete) replace the value with that letter. A map edits the nested fields that it names, and
+ * leaves the other nested fields unchanged, byte for byte.
  */
 export type Edit = 'dropRow' | 'clear' | Operation | FieldEdits;
 export type FieldEdits = ReadonlyMap<string, Edit>;
 export type Operation = 'c' | 'd';
 
-/** A statement can have the values of the row that is dropped. Connectors without one have no member of such a name. */
+/**
+ * Clears the SQL statement in `source`, such as MySQL's `query`, because it can contain values of the dropped row. The
+ * names of all connectors are cleared: a connector without a statement has no field with any of these names.
+ */
 const OF_SOURCE: FieldEdits = new Map(
   [...CONNECTORS.values()].flatMap(({ statement }) => (statement === undefined ? [] : [[statement, 'clear']])),
 );

@@ -1,4 +1,7 @@
-/** Edits a change event in JSON. Nothing is printed anew, so large numbers and Connect's `schema` stay as they are. */
+/**
+ * Edits a Debezium change event in JSON. Unedited bytes are copied and not serialized again, so large numbers and Kafka
+ * Connect's `schema` stay exactly as they are.
+ */
 import { CLOSE_OBJECT, type JsonLimits, JsonTokens, OPEN_OBJECT } from '../json/tokens.js';
 import type { Splice } from '../splice.js';
 import type { ValueRewriter } from '../value-rewriter.js';

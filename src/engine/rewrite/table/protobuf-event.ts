@@ -1,4 +1,6 @@
-/** Edits a change event in Protobuf. Parsers merge the occurrences of a field, so each one is edited. */
+/**
+ * Edits a Debezium change event in Protobuf. Parsers merge a field that occurs twice, so every occurrence is edited.
+ */
 import { WIRE_BYTES } from '../../codec/protobuf/kernel-codes.js';
 import type { ProtobufMessage, ProtobufSchema } from '../../codec/protobuf/message.js';
 import { fillVarint, writeVarint } from '../binary-cursor.js';
@@ -16,7 +18,7 @@ export function protobufEventEditor(
   const reader = new ProtobufReader({ out, maxDepth });
 
   const message = (type: ProtobufMessage, fields: FieldEdits, depth: number): void => {
-    // A filter sees into a map, a `Struct` and an `Any`, whose members are no fields.
+    // A filter can read inside a map, a `Struct` or an `Any`, but their members aren't fields that this code can edit.
     if (type.isMapEntry || type.name.startsWith('google.protobuf.')) cannotEdit(type.name);
     while (reader.at < reader.end) field(type, fields, depth);
     reader.flush();

@@ -1,8 +1,10 @@
 /**
- * Makes the records of a view with `as_table`: creates, deletes and tombstones (docs/guides/copy-part-of-a-table.md).
- * Each has the offset, time and key of the stored one. Fields are hidden afterwards.
+ * Rewrites change events for a view with `as_table`, which copies the matching rows of a database table
+ * (docs/guides/copy-part-of-a-table.md). For example, an update that moves a row into the filter becomes a create, and
+ * an update that moves a row out becomes a delete or a tombstone. The new record has the offset, timestamp and key of
+ * the stored record. The view's fields are hidden in a later step.
  *
- * Invariant: it fails closed. Unless `rewrite` returns NO_REASON, there is no record to deliver.
+ * Invariant: rewriting fails closed. Unless `rewrite` returns NO_REASON (success), there is no record to deliver.
  */
 import { pastByteOrderMark } from '../../../core/record/byte-order-mark.js';
 import { compressionOf } from '../../../core/record/compression.js';
@@ -40,7 +42,9 @@ const NULL = Buffer.from('null');
 const ENVELOPE_START = Buffer.from('{"schema":{');
 const NULL_IN_ENVELOPE = Buffer.from('},"payload":null}');
 
-/** All tables of a thread share them, because each record is copied before the next is written. */
+/**
+ * Shared by all TableRewriters of a thread. That is safe because callers copy each record before the next is written.
+ */
 const writer = new FrameWriter();
 const { out } = writer;
 const record = namingRecord();
@@ -50,10 +54,10 @@ const NO_BYTES = new Uint8Array(0);
 type TableSetting = Pick<RewriterSetting, 'filter' | 'finder' | 'limits'>;
 
 export class TableRewriter {
-  /** The new record, in `bytes`. It lasts until any table's rewriter is called again. */
+  /** Where the new record lies in `bytes`. Valid until the next `rewrite` of any TableRewriter on this thread. */
   readonly frame: Frame = writer.frame;
   readonly part = 'payload';
-  /** After a fault: what is wrong, if the rewriter can say. */
+  /** After `rewrite` has failed: a description of the problem, if there is one. */
   detail: string | undefined;
   private readonly setting: TableSetting;
   private readonly editors: Partial<Record<Operation, PartRewriter>> = {};
@@ -66,7 +70,7 @@ export class TableRewriter {
     return out.bytes;
   }
 
-  /** False if a record that was selected with this outcome can leave as it is stored. */
+  /** True if the record needs `rewrite`, false if it can be delivered as stored. `outcome` is the filter's result. */
   changes(outcome: Outcome, bytes: Uint8Array, stored: Frame): boolean {
     const { headersStart, headersEnd } = stored;
     if (outcome === AS_CREATE || removesRow(outcome) || this.isFlattenedDelete(bytes, stored)) return true;
@@ -75,7 +79,9 @@ export class TableRewriter {
     return false;
   }
 
-  /** Returns NO_REASON, or why the record can't be made. That may be SCHEMA_PENDING. */
+  /**
+   * Returns NO_REASON on success, or else the reason for the failure. SCHEMA_PENDING means a schema is still loading.
+   */
   rewrite(bytes: Uint8Array, stored: Frame, outcome: Outcome): Reason {
     try {
       writer.begin(bytes, stored);
@@ -92,12 +98,15 @@ export class TableRewriter {
       this.detail = thrown.detail;
       return thrown.reason;
     } finally {
-      // It must not keep a batch of records alive.
+      // `record` outlives this call, and must not keep the batch's buffer from being garbage collected.
       record.bytes = NO_BYTES;
     }
   }
 
-  /** A filter such as `record.key.id < 7` matches such a delete, which readers would then store as a value. */
+  /**
+   * In `upsert` mode, detects a delete that `ExtractNewRecordState` has flattened to a JSON null. A filter such as
+   * `record.key.id < 7` matches that delete. Unless it becomes a tombstone, consumers would store it as a value.
+   */
   private isFlattenedDelete(bytes: Uint8Array, { payloadStart, payloadEnd: end }: Frame): boolean {
     const { asTable, codec } = this.setting.filter;
     if (asTable !== 'upsert' || (codec !== 'auto' && codec !== 'json')) return false;
@@ -121,7 +130,8 @@ export class TableRewriter {
 }
 
 function editorOf(op: Operation, { filter, finder, limits }: TableSetting): PartRewriter {
-  // Only a filter that reads the row can tell its two versions apart, and such a filter has one path.
+  // An update only becomes a create or a delete if the filter reads the row. For such a filter, `eventPathsOf` returns
+  // exactly one location of the event in the payload.
   const edits = eventEdit(op, eventPathsOf(filter.root)[0]!);
   const { maxDepth, isLenientJson = false, maxPayloadBytes } = limitsFor(filter, limits);
   return new PartRewriter({
@@ -140,7 +150,11 @@ function editorOf(op: Operation, { filter, finder, limits }: TableSetting): Part
   });
 }
 
-/** If the row is removed, the stored headers describe a version that the reader may not see. */
+/**
+ * Copies the key and the headers, except Debezium's headers with the row's other key, which may be another tenant's. If
+ * the row is removed, only the headers needed for deserializing are copied: the others describe a version of the row
+ * that the consumer isn't allowed to see.
+ */
 function copyHeadersAndKey(bytes: Uint8Array, stored: Frame, isRemoved: boolean): void {
   const keyStart = keyEntryStart(bytes, stored);
   for (let at = stored.headersStart; at < keyStart;) {
