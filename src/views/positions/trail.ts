@@ -21,7 +21,10 @@ interface Look {
   readonly commit: number | undefined;
   /** True if a commit of 0 was made on purpose. */
   readonly isReset?: boolean | undefined;
-  /** True if the group may have got to its commit without the filters of the view's history. */
+  /**
+   * True if the group may have reached this commit without reading through the view's recorded filters: the commit was
+   * copied to the view, or made while Winnow wasn't watching. A higher commit is then recorded as a jump.
+   */
   readonly isUnwatched?: boolean | undefined;
   /** Where the group was seen to start. */
   readonly began?: number | undefined;

@@ -1,5 +1,7 @@
 /**
- * Prepares newly assigned filtered partitions, before their member hears of them (docs/contract/kafka-progress.md).
+ * Prepares the commits of newly assigned filtered partitions, while the reply with the assignment is held back
+ * (docs/contract/kafka-progress.md). A *floor* is the saved offset at which a group without a commit began. A *resume
+ * offset* is a floor that the client is told in place of the log's end. The *base* is a view's source topic.
  *
  * | The partition has                        | It gets                                                             |
  * |------------------------------------------|---------------------------------------------------------------------|
@@ -11,7 +13,8 @@
  *
  * Invariants:
  * - A commit that is written here skips no record: it is a floor, the log's start, or the same offset again.
- * - A returning member hears of its partitions only once its notes are stored, so any replica can answer it next.
+ * - A returning member gets its assignment only once the catalog has its *notes* (how and where it starts), so that any
+ *   replica can answer its next request.
  * - After any other failure the assignment goes on, and the failure is reported.
  */
 import { randomUUID } from 'node:crypto';
@@ -42,7 +45,7 @@ import {
 import type { Assigned, Member } from './membership.js';
 import { NOT_STORED } from './start-notes.js';
 
-/** The group has moved on, and the member's next assignment gets another try. */
+/** Commit errors that mean the group is rebalancing or has done so. Winnow tries again at the next assignment. */
 const SUPERSEDED: ReadonlySet<number> = new Set([
   KAFKA_ERRORS.illegalGeneration,
   KAFKA_ERRORS.unknownMember,
@@ -50,7 +53,7 @@ const SUPERSEDED: ReadonlySet<number> = new Set([
   KAFKA_ERRORS.staleMemberEpoch,
 ]);
 
-/** A member that has left already has nothing to renew. */
+/** Errors that mean the member has already left, so it has no commits to renew. */
 const GONE: ReadonlySet<number> = new Set([KAFKA_ERRORS.unknownMember, KAFKA_ERRORS.groupNotFound]);
 
 export interface Assigning extends Required<Pick<StartNote, 'recovery' | 'asksForEnd'>> {
@@ -64,7 +67,7 @@ export interface Assigning extends Required<Pick<StartNote, 'recovery' | 'asksFo
 /** One topic of an assignment. */
 interface Preparing extends Assigning, Assigned {
   readonly topic: string;
-  /** Aborts when the assignment can be held no longer. */
+  /** Aborts when the reply with the assignment can't be delayed any longer. */
   readonly late: AbortSignal;
 }
 
@@ -75,7 +78,7 @@ export async function prepareAssignment(assigning: Assigning, assigned: Assigned
   const { floors, call, send, client } = assigning;
   const { member } = assigned;
   const late = AbortSignal.timeout(assigned.heldMsMax);
-  // Each topic's questions add a listener.
+  // The requests for each topic add abort listeners, which could exceed Node's warning limit.
   setMaxListeners(0, late);
   const partitions = await filteredOf(floors, client, assigned, late);
   if (partitions.size === 0) return true;
@@ -98,7 +101,7 @@ export async function prepareAssignment(assigning: Assigning, assigned: Assigned
   return commits.size === bases.size;
 }
 
-/** For a KIP-848 member that leaves. It has stopped reading, and still owns its partitions. */
+/** Rewrites a leaving KIP-848 member's commits, so they don't expire. It is idle, but still owns its partitions. */
 export async function renewCommits(
   { floors, send, client, views }: Pick<Assigning, 'floors' | 'send' | 'client'> & { readonly views: ViewRequests },
   named: Pick<Member, 'group' | 'member'>,
@@ -135,8 +138,8 @@ async function filteredOf(
 }
 
 /**
- * Returns the topics that have the records. A floor shows an offset, so it is undefined for a view whose offsets the
- * client isn't told now.
+ * Maps each topic to the topic that holds its records: a view's base, or else itself. The value is undefined for a view
+ * whose offsets the client can't be told now, because a floor would reveal an offset.
  */
 async function basesOf(
   call: ViewCall,
@@ -222,14 +225,15 @@ async function forFloor(
   if (floor === undefined) return format.commit(baseCommit ?? end, start);
   if (becomesCommit(note, floor, start) || (floor < start && (await isRejected(preparing, partition, floor, start))))
     return { offset: BigInt(start), metadata: '' };
-  // It may have the other format, or name a start that retention has passed.
+  // Rewrite the floor if it is in the other release's format, or if retention has moved the log's start.
   const current = format.commit(floor, start);
   return current.offset === stored.offset ? undefined : current;
 }
 
 /**
- * A client that compares its commit with the log's start itself never sends the Fetch that would lead it there. Any other
- * may want an error, so its commit is raised only if no match is gone.
+ * Returns a commit at the log's start if the stored commit is below it and must be raised. Some clients compare the two
+ * offsets themselves, and never send the Fetch that would lead them to the log's start. Other clients may want
+ * OFFSET_OUT_OF_RANGE, so their commit is raised only if retention has deleted no match.
  */
 async function raised(preparing: Preparing, stored: FoundCommit, { start }: Range): Promise<Commit | undefined> {
   const [committed = Infinity, partition] = [commitOf(stored), stored.index];
@@ -249,7 +253,7 @@ async function isRejected(preparing: Preparing, partition: number, from: number,
   return (await ifTold(late, () => floors.options.isRejected(range))) === true;
 }
 
-/** By partition. A floor counts as a commit, but only as one of 0 if it may be another cluster's. */
+/** Returns the group's commits on the base. A floor counts as a commit, or as 0 if it may be another cluster's. */
 async function commitsOnBase(preparing: Preparing, base: string, found: Found): Promise<Commits | undefined> {
   const places = await placesOnBase(preparing, base, found);
   if (!places?.floors.size) return places?.commits;
@@ -260,7 +264,7 @@ async function commitsOnBase(preparing: Preparing, base: string, found: Found): 
   return commits;
 }
 
-/** The member of a private view may not ask for them, so Winnow's own client does. */
+/** Reads commits and floors on the base. A private view's member may not read them, so Winnow's own client does. */
 async function placesOnBase(preparing: Preparing, base: string, found: Found): Promise<StoredGroupOffsets | undefined> {
   const { floors, topic, member, late } = preparing;
   if (!floors.viewNamed(topic)?.private) {
@@ -276,7 +280,7 @@ async function placesOnBase(preparing: Preparing, base: string, found: Found): P
   return undefined;
 }
 
-/** By partition. One whose leader doesn't answer in time has none. */
+/** Returns each partition's start and end offsets, or undefined for one whose leader doesn't answer in time. */
 async function rangesOf({ floors, late }: Preparing, topic: string): Promise<readonly (Range | undefined)[]> {
   const { rangesOf: ask, settings } = floors.options;
   const found = await ifTold(late, () =>
@@ -312,7 +316,8 @@ async function noteAssignment(
     );
   // A leader that is down may have used up the time, and must not keep the member from its other partitions.
   const noteLate = late.aborted ? AbortSignal.timeout(UNWRITTEN_NOTES_AWAITED_MS) : late;
-  // Only the catalog can prove a floor on a topic. Without its answer, the floor would be given up for good.
+  // Only the catalog can show that a floor on a plain topic is this cluster's. Without its answer the floor would be
+  // lost for good, so wait even during `catalog.grace`.
   const hasGrace = !uncommitted.some(({ stored }) => stored !== undefined && mayBeMirrored(stored, undefined));
   const writing =
     returning.size > 0 ? floors.notes.insist(write, noteLate, mayStartAtEnd, hasGrace) : floors.notes.write(write);

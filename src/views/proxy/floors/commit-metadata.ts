@@ -1,10 +1,13 @@
 /**
- * Sets Winnow's metadata in a client's OffsetCommit: the mark of a reset, and a floor that the commit would erase.
+ * Rewrites the metadata in a client's OffsetCommit request, in two cases:
+ * - A tool resets a group to offset 0 on a view. The commit gets `RESET_MARK`, to tell it from an accidental 0, which a
+ *   client commits after it has read the view's empty placeholder topic directly at the broker.
+ * - A commit of −1 would erase the group's *floor*: the saved offset at which it began. The floor is written instead.
  *
  * Invariants:
  * - A message that can't be read here passes unchanged.
- * - Only a 0 from outside a group's generation keeps the mark. With a later commit, a client could take it to the broker,
- *   and repeat it when it falls to 0 there.
+ * - Only a commit of 0 with a negative generation, as admin tools send, keeps the mark. Otherwise a client could copy
+ *   the mark into its later commits, and an accidental 0 among them would look deliberate.
  */
 import { type Commit, RESET_MARK } from '../../../connectors/kafka/floor.js';
 import { OFFSET_COMMIT } from '../../../connectors/kafka/protocol/commit-messages.js';
@@ -34,7 +37,7 @@ export async function setCommitMetadata(call: CommitCall): Promise<Uint8Array | 
   return commit === sent ? undefined : OFFSET_COMMIT.request.write(commit, version);
 }
 
-/** Only a view has an empty topic, at which a group can fall to 0. So the commits on other topics get no mark. */
+/** Adds and removes `RESET_MARK`. Only commits on views get it, as only there can a group commit 0 by accident. */
 async function withMarks(call: CommitCall, commit: CommitRequest): Promise<CommitRequest> {
   const resets = ({ offset }: Commit): boolean => commit.generation < 0 && offset === 0n;
   const lacksMark = (one: Commit): boolean => resets(one) && !one.metadata;
@@ -52,7 +55,10 @@ async function withMarks(call: CommitCall, commit: CommitRequest): Promise<Commi
   return { ...commit, topics };
 }
 
-/** The tool's earlier requests may have passed another replica, so this one may know neither an id nor a new view. */
+/**
+ * Returns the topics that are views. Asks the broker and the catalog first: the tool's earlier requests may have gone
+ * through another Winnow replica, so this replica may not know a topic id or a new view yet.
+ */
 async function viewsAmong(call: CommitCall, topics: CommitRequest['topics']): Promise<CommitRequest['topics']> {
   if (call.views === undefined || topics.length === 0) return [];
   const ids = topics.flatMap(({ id }) => (id === NO_UUID ? [] : { id }));

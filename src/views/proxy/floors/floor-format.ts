@@ -1,4 +1,7 @@
-/** Writes floors as release 0.6.0 does, for as long as one of its replicas may serve (docs/operating/upgrade.md). */
+/**
+ * Chooses the format in which a *floor*, the offset at which a group began, is committed to Kafka. Uses the format of
+ * release 0.6.0 while a replica of that release may still be running (docs/operating/upgrade.md).
+ */
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
 import { EARLIER_REPLICAS_PROBE_MS } from '../../../core/limits/start-limits.js';
 import { earlierFloorCommit, floorCommit } from '../../../connectors/kafka/floor.js';

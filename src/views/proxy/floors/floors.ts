@@ -1,6 +1,10 @@
 /**
- * Keeps a group's place in filtered partitions (docs/contract/kafka-progress.md). This file has what all connections
- * share, and `place-keeper.ts` what each does.
+ * Keeps a consumer group from skipping matches in filtered partitions (docs/contract/kafka-progress.md). Most clients
+ * commit only after a record, so a partition without matches has no commit. Winnow therefore saves the offset at which
+ * the group began, its *floor*. When a `latest` group returns and asks for the log's end, it is told the floor instead,
+ * as a *resume offset*. *Notes* in the catalog record how each group started.
+ *
+ * This file has the state that all connections share. `place-keeper.ts` has the logic for one connection.
  */
 import { randomUUID } from 'node:crypto';
 import { type NotedClient, noteDigest, type StartNote } from '../../../server/catalog/groups/start-note.js';
@@ -18,9 +22,9 @@ import { StartNotes, type StartNotesOptions } from './start-notes.js';
 export interface FloorsOptions extends StartNotesOptions, Pick<FilteringOptions, 'rangesOf'> {
   readonly settings: Pick<ListenerSettings, 'stream' | 'clients'>;
   readonly policies: Pick<Policies, 'withStarts' | 'lastKafkaTopics' | 'resolveKafkaGroup'>;
-  /** Asks with the principal in `kafka.broker`. */
+  /** Reads the group's commits and floors as Winnow's own principal, the one in `kafka.broker`. */
   placesOf(group: string, topic: string): Promise<StoredGroupOffsets>;
-  /** True if it is known that nothing in the range was for this reader. */
+  /** True if the reader's filter is known to reject every record in the range. */
   isRejected(range: ReaderRange): Promise<boolean>;
   onLost(reason: LostPlaceReason): void;
   /** The same reason is logged only now and then. */
@@ -41,14 +45,14 @@ export interface ReaderRange {
 export interface ClientOfConnection {
   readonly clientId: string;
   readonly software: string | undefined;
-  /** Undefined if its login doesn't show it. */
+  /** Undefined if Winnow can't tell the principal from the login, as with Kerberos. */
   readonly principal: string | undefined;
   /** True if its other connections show the same principal. */
   readonly isSteady: boolean;
   readonly hasAskedVersions: boolean;
 }
 
-/** What a broker allows. A name goes into the catalog, which can't store every text. */
+/** The topic names that Kafka allows. Checked because names go into the catalog, which can't store every string. */
 const TOPIC_NAME = /^[\w.-]{1,249}$/;
 
 const ADVICE = 'With auto.offset.reset=earliest, a group skips nothing';
@@ -65,8 +69,8 @@ export class Floors {
   }
 
   /**
-   * Call it once for a connection. One whose principal isn't known is a client of its own, so no resume offset leaves
-   * it.
+   * Returns the client's identity in the catalog's notes. Call it once per connection: an unknown principal is replaced
+   * by a random id, so that no other connection gets this connection's resume offsets.
    */
   noted({ clientId, software, principal = randomUUID() }: ClientOfConnection): NotedClient {
     return { client: this.digest(principal, clientId), software: software === undefined ? '' : this.digest(software) };
@@ -76,13 +80,13 @@ export class Floors {
     return noteDigest(this.options.settings.stream, ...texts);
   }
 
-  /** By partition. Returns undefined unless the catalog answers soon. */
+  /** Returns the group's notes by partition, or undefined if the catalog fails or times out. */
   async notesOf(group: string, topic: string): Promise<ReadonlyMap<number, StartNote> | undefined> {
     const notes = await this.notes.read((starts) => starts.ofGroup(this.digest(group), topic));
     return notes && new Map(notes.map((note) => [note.partition, note]));
   }
 
-  /** It goes by the catalog's last answer. */
+  /** Uses the cached list of views, without asking the catalog. */
   viewNamed(topic: string): StoredView | undefined {
     return this.options.policies.lastKafkaTopics(this.options.settings.stream)?.viewNamed(topic);
   }
@@ -97,7 +101,7 @@ export class Floors {
     return typeof clientEntry(this.options.settings.clients, clientId)?.[1] === 'string';
   }
 
-  /** False if the topic is surely whole for this client. It goes by the catalog's last answer. */
+  /** False if this client certainly reads the topic unfiltered. Uses the catalog's cached answer. */
   mayBeFiltered(topic: string, hasNamedFilter: boolean): boolean {
     const topics = this.options.policies.lastKafkaTopics(this.options.settings.stream);
     if (topics?.viewNamed(topic) !== undefined) return true;

@@ -1,10 +1,11 @@
 /**
- * Takes floors and the marks of resets out of a reply to OffsetFetch. A program may parse or repeat the metadata of its
- * commits, and must find none of ours.
+ * Removes Winnow's commit metadata from an OffsetFetch reply, because a program may parse that metadata or commit it
+ * again. There are two kinds: the mark of a deliberate reset to 0, and a *floor*, which records where a group began in
+ * a partition for which it has no real commit.
  *
- * A consumer names its partitions, and a floor is "no commit" to it. A tool asks for all of a group's commits, and gets
- * a plain one. Left out, that partition would be missing from `--all-topics`, and `--to-current` would take its end.
- * Both get a plain commit for a floor that may be another cluster's.
+ * A consumer asks for specific partitions, and sees a floor as "no commit". An admin tool asks for all of a group's
+ * commits, and sees a floor as a plain commit. Otherwise the partition would be missing from `--all-topics`, and
+ * `--to-current` would move it to the log's end. Both see a plain commit if the floor may come from another cluster.
  */
 import { FLOOR_PREFIX, floorOf, NO_OFFSET, RESET_MARK } from '../../../connectors/kafka/floor.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
@@ -17,7 +18,7 @@ type Reply = ValueOf<typeof OFFSET_FETCH_FULL.reply>;
 type Topic = Reply['topics'][number];
 type Stored = ReturnType<Topic['partitions']['decode']>[number];
 
-/** A group's partitions that have only a floor. A version has either the topic's name or its id. */
+/** A group's partitions with a floor but no real commit. The API version decides whether `name` or `id` is set. */
 export interface Floored extends Pick<Topic, 'name' | 'id'> {
   readonly group: string;
   readonly partitions: readonly number[];
@@ -31,11 +32,14 @@ export type ShowsFloor = (stored: Stored) => bigint;
 export interface FloorReader {
   /** Returns false if the member must ask again, because its resume offsets aren't stored yet. */
   noteAsked(call: ViewCall, floored: readonly Floored[]): Promise<boolean>;
-  /** Returns one for each topic. */
+  /** Returns one function for each entry of `floored`. */
   showing(call: ViewCall, floored: readonly Floored[]): Promise<ShowsFloor[]>;
 }
 
-/** Returns undefined if the reply has neither. Without `reader`, floors mean nothing, and lists leave them out. */
+/**
+ * Returns the rewritten reply, or undefined if it has no floor and no reset mark. Without `reader`, a floor is shown as
+ * "no commit", and is left out of a list of all commits.
+ */
 export async function hideFloors(call: ViewCall, body: Buffer, reader?: FloorReader): Promise<Uint8Array | undefined> {
   const { version } = call.request;
   const reply = body.includes(FLOOR_PREFIX) ? ifReadable(() => OFFSET_FETCH_FULL.reply.read(body, version)) : undefined;
@@ -62,7 +66,7 @@ export async function hideFloors(call: ViewCall, body: Buffer, reader?: FloorRea
   return OFFSET_FETCH_FULL.reply.write(hidden, version);
 }
 
-/** Versions 0 and 1 have only the partitions' errors, and some clients read only those in later ones too. */
+/** Makes the client retry. Each partition gets the error too: some clients, and versions 0 and 1, see no other. */
 function askAgain(reply: Reply, version: number): Uint8Array {
   const error = KAFKA_ERRORS.coordinatorLoading;
   const failed = withCommits(reply, (stored) => [{ ...plain(stored, NO_OFFSET), error }]);

@@ -1,6 +1,6 @@
 /**
- * Answers ListOffsets for the latest offset with a resume offset, so that a client which resets to the end goes on at
- * its place (docs/contract/kafka-progress.md).
+ * Rewrites the reply to a ListOffsets request for the latest offset. The client is told its *resume offset*, where its
+ * group left off, so that `auto.offset.reset=latest` skips no matches (docs/contract/kafka-progress.md).
  *
  * Invariant: an answer is only ever lowered, and never below the log's start.
  */
@@ -19,7 +19,7 @@ type Listed = ValueOf<typeof LIST_OFFSETS.reply>['topics'][number]['partitions']
 export interface EndsCall {
   readonly request: Request;
   readonly reads: ResumedReads;
-  /** True if the client's library is out of range on one connection, and resets on another. */
+  /** True if the client's library gets OFFSET_OUT_OF_RANGE on one connection, but sends ListOffsets on another. */
   readonly resetsElsewhere: boolean;
   /** The client's resume offsets by {@link keyOf}, or undefined if they can't be known now. */
   resumeOffsetsOf(topics: readonly string[]): Promise<ReadonlyMap<string, readonly StartNote[]> | undefined>;
@@ -75,7 +75,7 @@ export async function lowerEnds({ request, reads, ...call }: EndsCall, body: Buf
     }
     const offset = Math.min(Math.max(Math.min(...applying.map(({ floor }) => floor)), start), end);
     reads.noteTold(name, index, applying, offset);
-    // The leader's epoch is that of the end, so it is left out.
+    // The broker's leader epoch belongs to the true end offset, so it is left out.
     if (offset < end) changed.set(key, { index, offset, offsets: [BigInt(offset)] });
   }
   const lowered = reply.topics.map((topic) => ({

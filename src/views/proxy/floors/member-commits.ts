@@ -18,7 +18,7 @@ export interface PartitionCommit extends Commit {
 }
 
 export interface FoundCommit extends PartitionCommit {
-  /** True if a transaction is about to replace it, so that it must not be written to. */
+  /** True if an open transaction is about to replace this commit. Winnow must not overwrite the commit then. */
   readonly isPending: boolean;
 }
 
@@ -69,7 +69,7 @@ export async function readCommits(
 }
 
 /**
- * Writes those of the commits whose partitions are still as `before`, since reading that may have been seconds ago.
+ * Writes the commits, except where the stored commit is pending or differs from `before`, which may be seconds old.
  * Returns the first error of each topic that has one.
  */
 export async function replaceCommits(
@@ -104,8 +104,8 @@ export async function replaceCommits(
 }
 
 /**
- * Returns the same commit or floor, to be written again. With KIP-848, Kafka counts its age from then. An old one is
- * removed as soon as the group is empty, and without matches no client renews it.
+ * Returns the stored commit unchanged, to be written again. With KIP-848, Kafka counts a commit's age from its last
+ * write, and removes an expired commit once the group is empty. A client that gets no matches never commits again.
  */
 export function renewed(stored: FoundCommit): PartitionCommit[] {
   const { index, offset, metadata, leaderEpoch = -1 } = stored;

@@ -1,7 +1,7 @@
 /**
  * Follows the group requests of one connection, to tell which partitions a reply newly assigns.
  *
- * Invariant: a partition that the member goes on reading is never among them. Its own commits could race with ours.
+ * Invariant: a partition that the member keeps is never reported as new. The member's commits could race with Winnow's.
  */
 import { ASSIGNMENT_HELD_MS_MAX } from '../../../core/limits/start-limits.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
@@ -10,7 +10,7 @@ import * as messages from '../../../connectors/kafka/protocol/member-messages.js
 import type { MemberSigns } from '../libraries.js';
 import type { Request } from '../request.js';
 
-/** Who commits. With KIP-848, `generation` is the member's epoch. */
+/** The group member in whose name Winnow commits. With KIP-848, `generation` is the member's epoch. */
 export interface Member {
   readonly group: string;
   readonly generation: number;
@@ -36,7 +36,7 @@ export type ReadsAssignment = (reply: Buffer) => Assigned | undefined;
 
 const NONE: Partitions = new Map();
 
-/** Give a method its request before its memory is given back. It and its result throw `BrokenMessage`. */
+/** Call a method before the request's buffer is released. Methods and their callbacks may throw `BrokenMessage`. */
 export class Membership {
   signs: Partial<MemberSigns> = {};
   /** Set by the heartbeat with which a KIP-848 member leaves. */
@@ -44,7 +44,7 @@ export class Membership {
   /** Undefined for a classic group whose members are no consumers, such as Connect's workers. */
   #owned: Partitions | undefined = NONE;
   #heldMsMax = ASSIGNMENT_HELD_MS_MAX;
-  /** The first group request tells. */
+  /** True if the member has had no partitions yet. Undefined until the connection's first group request. */
   #isNewcomer: boolean | undefined;
 
   classicHeartbeat(): undefined {
@@ -93,7 +93,7 @@ export class Membership {
     };
   }
 
-  /** The member won't hear of this assignment. */
+  /** Call it if the assignment is withheld from the member, so that a new member still counts as new. */
   withdraw({ isNewcomer }: Assigned): void {
     this.#isNewcomer = isNewcomer;
   }

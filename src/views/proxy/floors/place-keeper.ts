@@ -1,8 +1,9 @@
 /**
- * Keeps groups' places on one connection (docs/contract/kafka-progress.md): it sees each request, and acts on
- * assignments, on questions for commits and for the end, and on commits that would erase a place.
+ * Keeps the consumer groups on one connection from skipping matches (docs/contract/kafka-progress.md). It acts on
+ * assignments, OffsetFetch, ListOffsets, and commits that would erase a floor. `floors.ts` explains *floor*, *resume
+ * offset* and *note*.
  *
- * Invariant: a message that can't be read here passes unchanged. What is wrong with it is for the broker to say.
+ * Invariant: a message that can't be parsed here is forwarded unchanged, so that the broker reports the error.
  */
 import type { NotedClient, StartNote } from '../../../server/catalog/groups/start-note.js';
 import { mayBeMirrored } from '../../../server/catalog/groups/start-rules.js';
@@ -39,7 +40,7 @@ export interface KeeperOptions {
   readonly client: ClientOfConnection;
   /** Resolves once the broker has answered the client's connection, so that its login counts. */
   confirmLogin(): Promise<void>;
-  /** Sends a request in the client's name, and returns the reply's body. The reply to the client's request stays. */
+  /** Sends an extra request as the client, and returns the reply's body. The client's own reply is unaffected. */
   ask(name: ApiName, version: number, body: Uint8Array): Promise<Buffer>;
 }
 
@@ -65,7 +66,7 @@ export class PlaceKeeper implements FloorReader {
     await renewCommits({ ...this.#options, send: this.#send }, leaving);
   }
 
-  /** The reply is held until this is done. Returns another one if the member must join again. */
+  /** The broker's reply waits for this. Returns a replacement reply if the member must join again. */
   async prepareAssignment(call: ViewCall, reply: Buffer): Promise<Uint8Array | undefined> {
     const assigned = ifReadable(() => this.#readsAssignment?.(reply));
     if (assigned === undefined || assigned.partitions.size === 0) return undefined;
@@ -101,7 +102,7 @@ export class PlaceKeeper implements FloorReader {
     );
   }
 
-  /** A member that finds no commit applies its reset policy next, so its notes begin to count. */
+  /** Records that the member has asked for its commits. It applies `auto.offset.reset` next, so its notes now apply. */
   async noteAsked(call: ViewCall, floored: readonly Floored[]): Promise<boolean> {
     const { floors } = this.#options;
     const client = this.#noted;

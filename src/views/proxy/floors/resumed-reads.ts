@@ -1,12 +1,13 @@
 /**
- * Follows one connection's reads of filtered partitions (docs/contract/kafka-progress.md). It tells the catalog where the
- * connection starts, makes a resume offset of a Fetch that is out of range, and knows which resume offsets no longer apply.
+ * Tracks one connection's fetches of filtered partitions (docs/contract/kafka-progress.md), and tells the catalog where
+ * they start. A *resume offset* is what ListOffsets returns in place of the log's end, so that a `latest` client skips
+ * no matches. The offset of a Fetch that gets OFFSET_OUT_OF_RANGE becomes such a resume offset.
  *
- * After such a Fetch, ListOffsets may come from the client's reset, or from a job's `endOffsets`. So it first gets
- * the true end. If the client then fetches there, its policy is `latest`: it gets the error again, and its next answer
- * is lowered.
+ * After that error, a ListOffsets request may be the client's offset reset, or a batch job's `endOffsets`. So the first
+ * answer is the true end. If the client then fetches at the end, its policy is `latest`: it is *sent back*, which means
+ * that it gets OFFSET_OUT_OF_RANGE again, and its next ListOffsets gets the resume offset.
  *
- * Invariant: a connection that has fetched a partition under a resume offset is told that partition's true end.
+ * Invariant: once a connection has fetched a partition, the resume offsets it has met there no longer apply to it.
  */
 import { randomUUID } from 'node:crypto';
 import type { GroupStarts, NotedClient, Start, StartNote } from '../../../server/catalog/groups/start-note.js';
@@ -24,32 +25,32 @@ import { NOT_STORED } from './start-notes.js';
 /** What a connection has done in one partition. */
 interface Reading {
   hasFetched: boolean;
-  /** The ids of the resume offsets that it has fetched under. */
+  /** The ids of the resume offsets that were in force when the connection fetched. They no longer apply to it. */
   passed: readonly string[];
-  /** Present from a lowered answer until the next Fetch. */
+  /** Set when ListOffsets is answered with a resume offset, and cleared by the next Fetch. */
   told?: Told | undefined;
-  /** Present from a Fetch that is out of range until one from elsewhere. */
+  /** Set when a Fetch gets OFFSET_OUT_OF_RANGE, and cleared by a Fetch at another offset. */
   overtaken?: Overtaken | undefined;
-  /** The true end when it last asked for that. */
+  /** The log's true end offset when the connection last asked for it. */
   end?: number;
   askedAtMs?: number;
-  /** Present once it has been sent back to its group's commit on the base. That happens from one offset only. */
+  /** Set once the client is made to reset to its group's commit on the source topic. Only offset `from` does that. */
   sentBack?: { readonly from: number; readonly untilMs: number };
 }
 
 interface Told {
   readonly notes: readonly StartNote[];
   readonly offset: number;
-  /** Until then it gets the same answer, also if the resume offsets have ended. */
+  /** Until this time ListOffsets gets the same answer, even if the resume offsets have expired. */
   readonly untilMs: number;
-  /** sarama asks again if a resume offset has sent it back from its commit. That was another group's resume offset. */
+  /** False after a second ListOffsets. sarama sends one if another group's resume offset was below its commit. */
   readonly isOnlyAnswer: boolean;
 }
 
 interface Overtaken {
   /** For the client's other connections: kafkajs and franz-go fetch on one, and ask for the end on another. */
   readonly note: StartNote;
-  /** Where its reset leads, if it has asked for the end or for a time since. */
+  /** The answer to the client's latest ListOffsets since the error, which is where its reset would lead. */
   end?: number;
   stage: 'refused' | 'sent back' | 'refused again';
 }
@@ -82,7 +83,7 @@ export class ResumedReads implements FollowsFetches {
     return this.#options.floors.mayBeFiltered(topic, this.#hasNamedFilter);
   }
 
-  /** PERF: a Fetch that only goes on costs one lookup for each partition. */
+  /** PERF: a Fetch that just continues reading costs one map lookup per partition. */
   noteFetch(call: FetchCall, request: FetchRequest): Promise<void> | undefined {
     const starts: Start[] = [];
     const ended: StartNote[] = [];
@@ -118,7 +119,7 @@ export class ResumedReads implements FollowsFetches {
     return starts.length + ended.length === 0 ? undefined : this.#write(starts, ended);
   }
 
-  /** A client that is out of range asks for the end next, if that is its policy. */
+  /** Records OFFSET_OUT_OF_RANGE errors before the client sees them, since a `latest` client asks for the end next. */
   noteReply(call: FetchCall, request: FetchRequest, reply: readonly ReplyTopic[]): Promise<void> | undefined {
     const isOut = ({ error }: ReplyTopic['partitions'][number]): boolean => error === KAFKA_ERRORS.offsetOutOfRange;
     if (this.#sentBack.size === 0 && !reply.some(({ partitions }) => partitions.some(isOut))) return undefined;
@@ -136,7 +137,7 @@ export class ResumedReads implements FollowsFetches {
     return this.#noteOvertaken(call, refused, reply);
   }
 
-  /** The connection asks for the end. Returns those of its client's resume offsets for the partition that apply to it. */
+  /** Call it on ListOffsets for the end. Returns the client's resume offsets that apply to this connection. */
   applying(topic: string, partition: number, end: number, notes: readonly StartNote[]): readonly StartNote[] {
     const reading = this.#readingOf(topic, partition);
     const { passed, told } = reading;
@@ -148,14 +149,17 @@ export class ResumedReads implements FollowsFetches {
     return applying.length === 0 && isRepeated ? told.notes : applying;
   }
 
-  /** A program's own search by time keeps its answer. Only a connection that was sent back is surely resetting. */
+  /** For ListOffsets by timestamp. Only a connection that was sent back is surely resetting, so no other is changed. */
   applyingToTime(topic: string, partition: number, answer: number): readonly StartNote[] {
     const overtaken = this.#readings.get(topic)?.get(partition)?.overtaken;
     if (overtaken !== undefined) overtaken.end = answer;
     return overtaken?.stage === 'refused again' ? [overtaken.note] : [];
   }
 
-  /** On a young log, a start by time looks like one at the log's start. But it moves on, and floors don't hold it. */
+  /**
+   * Records ListOffsets by timestamp before the first Fetch. On a young log, such a start looks like `earliest`. But
+   * its offset advances with time, and the group's saved start offset (its floor) doesn't hold it back.
+   */
   async noteAskedByTime(asked: readonly { readonly name: string; readonly index: number }[]): Promise<void> {
     const { floors, client } = this.#options;
     const unfetched = new Map<string, number[]>();
@@ -250,7 +254,7 @@ export class ResumedReads implements FollowsFetches {
     if (written === undefined && (await asksElsewhere())) floors.reportCatalogAway(fields);
     if (written !== NOT_STORED) return;
     floors.reportWaiting(fields);
-    // Without its error, the client fetches there again.
+    // The resume offset isn't stored, so hide the error. The client then repeats the same Fetch.
     this.#replace(call, reply, (reading) => {
       if (reading.overtaken?.note.id !== common.id) return undefined;
       reading.overtaken = undefined;
@@ -258,7 +262,7 @@ export class ResumedReads implements FollowsFetches {
     });
   }
 
-  /** Takes records and offsets from each partition for which `errorOf` returns a code. */
+  /** Replaces a partition's reply with just an error code, wherever `errorOf` returns one. */
   #replace(call: FetchCall, reply: readonly ReplyTopic[], errorOf: (reading: Reading) => number | undefined): void {
     for (const topic of reply) {
       const readings = this.#readings.get(nameOf(call, topic));
@@ -285,7 +289,10 @@ export class ResumedReads implements FollowsFetches {
   }
 }
 
-/** Sends a Fetch that has just jumped to the end back to its old offset, for which the broker gives the error again. */
+/**
+ * If the client has just reset to the end, rewrites its Fetch to the old offset, so that the broker returns
+ * OFFSET_OUT_OF_RANGE again. Returns true if the Fetch is now at the old offset.
+ */
 function staysOutOfRange(asked: { offset: bigint }, overtaken: Overtaken): boolean {
   const { note, end, stage } = overtaken;
   const hasJumped = Number(asked.offset) === end && note.floor < end;
@@ -296,7 +303,7 @@ function staysOutOfRange(asked: { offset: bigint }, overtaken: Overtaken): boole
   return Number(asked.offset) === note.floor;
 }
 
-/** Another group with the client's id may have a commit at the end, and must not be made to reset. */
+/** How likely a reset to the end led here. Another group with this client id may simply have its commit there. */
 function jumpOf(call: FetchCall, { end, sentBack }: Reading, offset: number): Start['jump'] {
   if (offset === end) return sentBack ? 'possible' : 'seen';
   if (libraryOf(call.software).resets === 'here') return undefined;

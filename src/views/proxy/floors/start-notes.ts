@@ -1,7 +1,9 @@
 /**
- * Writes the listener's notes to the catalog. While that is away, they wait in memory, and are written in their order.
+ * Writes *notes*, which record where and how consumer groups start, to the catalog. While the catalog is unreachable,
+ * the writes are queued in memory, and are later made in order.
  *
- * Invariant: a resume offset is never guessed. Only the catalog knows which groups are jobs that need the true end.
+ * Invariant: a resume offset (told to a client in place of the log's end) is never guessed. Only the catalog knows
+ * which groups are batch jobs that need the true end.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { GroupStarts, NotedClient, StartNote } from '../../../server/catalog/groups/start-note.js';
@@ -37,7 +39,7 @@ export class StartNotes {
   readonly #options: StartNotesOptions;
   readonly #unwritten: NoteWrite<unknown>[] = [];
   #size = 0;
-  /** True once the catalog takes the unwritten notes. New ones then wait for them, or the queue might never end. */
+  /** True while the queue is being written. New writes then wait instead of queueing, or it might never empty. */
   #isBack = false;
   #catchingUp: Promise<void> | undefined;
   #retries: NodeJS.Timeout | undefined;
@@ -50,15 +52,16 @@ export class StartNotes {
     return this.#unwritten.length > 0;
   }
 
-  /** Returns undefined if the write has to wait. It is dropped if too many do. */
+  /** Returns undefined if the write was queued instead, or was dropped because the queue is full. */
   async write<Result>(write: NoteWrite<Result>): Promise<Result | undefined> {
     const result = await this.#tryNow(write);
     return result instanceof Refusal ? this.#keep(write) : result;
   }
 
   /**
-   * For a note without which the client could skip matches. It is tried until `late`, and then given up, so the client
-   * must ask again. If `isNeeded` says no, or `hasGrace` during `catalog.grace`, this is a plain {@link write}.
+   * Writes a note without which the client could skip matches. Retries until `late` aborts, then returns `NOT_STORED`,
+   * and the client must ask again. Queues the note like {@link write} instead if `isNeeded` returns false, or if
+   * `hasGrace` is set and the `catalog.grace` period is running.
    */
   async insist<Result>(
     write: NoteWrite<Result>,
@@ -84,7 +87,7 @@ export class StartNotes {
     return result instanceof Refusal ? undefined : result;
   }
 
-  /** Returns undefined if they can't be known now, so that the client must ask again. */
+  /** Returns undefined if the catalog is unreachable (outside `catalog.grace`). The client must then ask again. */
   async resumeOffsets(client: NotedClient, topics: readonly string[]): Promise<readonly StartNote[] | undefined> {
     if (this.#unwritten.some((write) => write.client.client === client.client))
       await ifTold(AbortSignal.timeout(UNWRITTEN_NOTES_AWAITED_MS), () => this.#catchUp());
