@@ -22,8 +22,9 @@ interface Look {
   /** True if a commit of 0 was made on purpose. */
   readonly isReset?: boolean | undefined;
   /**
-   * True if the group may have reached this commit without reading through the view's recorded filters: the commit was
-   * copied to the view, or made while Winnow wasn't watching. A higher commit is then recorded as a jump.
+   * True if the group may have reached this commit without reading through the filters in the view's history: the
+   * commit was copied to the view, or a catalog restore may have lost filter changes. A higher commit then counts as a
+   * jump.
    */
   readonly isUnwatched?: boolean | undefined;
   /** Where the group was seen to start. */

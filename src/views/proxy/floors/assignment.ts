@@ -101,7 +101,7 @@ export async function prepareAssignment(assigning: Assigning, assigned: Assigned
   return commits.size === bases.size;
 }
 
-/** Rewrites a leaving KIP-848 member's commits, so they don't expire. It is idle, but still owns its partitions. */
+/** Renews a leaving KIP-848 member's commits. The member has stopped reading, but still owns its partitions. */
 export async function renewCommits(
   { floors, send, client, views }: Pick<Assigning, 'floors' | 'send' | 'client'> & { readonly views: ViewRequests },
   named: Pick<Member, 'group' | 'member'>,

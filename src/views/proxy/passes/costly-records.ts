@@ -1,5 +1,6 @@
 /**
- * Finds the records that cost a filter its worker, so that they become faults, to which policies and skips apply.
+ * Finds records on which a filter crashes or hangs its worker thread, and makes them *faults*: records that the filter
+ * can't evaluate, to which fault policies and skips apply. A *pass* is one walk of a worker over fetched batches.
  *
  * A lost worker can't say where it was. So after a failure, the filter's passes over those batches are *cautious*: they
  * write each record's offset to shared memory while they judge it. For example, a pass over 40 to 59 fails, and then two
@@ -9,7 +10,7 @@
  *
  * Invariants:
  * - One failure proves nothing, because a worker can be lost for other reasons.
- * - A record is known by its batch's checksum too. Another that gets its offset, as after a truncation, is judged.
+ * - A record is identified by offset and batch checksum. A new record at that offset, as after a truncation, is judged.
  */
 import { domainDigest } from '../../../core/digest.js';
 import { FETCH_FILTERS_MAX } from '../../../core/limits/fetch-filter-limits.js';
@@ -38,7 +39,7 @@ interface Failure extends OffsetRange {
 
 export class CostlyRecords {
   readonly #failures = new RecentlyUsed<readonly Failure[]>(FETCH_FILTERS_MAX, Infinity);
-  /** The filters that have given up any record. PERF: a round asks for each of its views. */
+  /** The filters that treat some record as a fault here. PERF: a quick check, as it is made for every view. */
   readonly #affected = new RecentlyUsed<true>(FETCH_FILTERS_MAX, Infinity);
 
   /** True if a pass without caution would lose its worker here. */
@@ -58,7 +59,7 @@ export class CostlyRecords {
     };
   }
 
-  /** Takes note of a pass that failed. Returns true if a record is given up for it, so that the next pass gets further. */
+  /** Records a failed pass. Returns true if this makes a record a fault, so that the next pass gets further. */
   noteFailure(place: FilterPlace, caution: Caution | undefined): boolean {
     const { unjudged } = place;
     if (caution === undefined) this.#add(place, { first: unjudged.next, last: unjudged.batches.lastOffset });
@@ -84,7 +85,7 @@ export class CostlyRecords {
   }
 }
 
-/** It stays the same when the filter is planned again, and a view has it in common with its view of faults. */
+/** Identifies a filter. It is unchanged when the filter is planned again, and equal for a view and its faults view. */
 const digestOf = onceForEach(({ entry: { dialect, text, savedOptions, validate } }: PlannedFilter) =>
   domainDigest('winnow.costly-records', JSON.stringify([dialect, text, savedOptions, validate])),
 );

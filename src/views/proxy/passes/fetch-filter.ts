@@ -11,7 +11,8 @@
  * - The partitions of a fetch travel in one task, and take turns to come first in it.
  * - No worker and no turn is held while a run waits for the schema registry.
  * - A request gets a worker's problem only after it has failed in a task of its own.
- * - Whatever throws, a turn releases its passes. And a run waits for another's pass only until its own time is up.
+ * - A turn releases its passes even if something throws. A run waits for another run's pass only until its own
+ *   deadline.
  */
 import { INTERNAL_FAULT, type Problem, Refusal } from '../../../core/error-codes.js';
 import {
@@ -42,7 +43,7 @@ import { WorkerLosses } from './worker-losses.js';
 export interface FetchFilterOptions extends TurnOptions, Pick<Registry, 'fetched'> {
   /** The memory for results that wait for their readers. */
   readonly keptBytesMax: number;
-  /** Gets what only a mistake in Winnow can throw. */
+  /** Called with unexpected exceptions, which are bugs in Winnow. */
   readonly onFault?: ((fault: unknown) => void) | undefined;
 }
 
@@ -143,7 +144,7 @@ export class FetchFilter implements FiltersFetches {
   }
 
   /**
-   * Waits at most until the fetch is late. After that its runs wait for no pass, but may still wait for the registry.
+   * Waits for `awaited` until the fetch's deadline. Past the deadline, runs wait only for the schema registry.
    */
   private async waitFor(awaited: Promise<void> | undefined, endsAtMs: number): Promise<void> {
     if (awaited === undefined) return;
@@ -212,8 +213,8 @@ export class FetchFilter implements FiltersFetches {
   }
 
   /**
-   * The worker refused this pass, or the whole task of `passCount` passes failed, as when its worker is lost. The owner
-   * is the cause only if nothing else ran with it. Otherwise it tries alone, with caution.
+   * Handles a pass that the worker refused (`passCount` is undefined), or a failed task of `passCount` passes, as after
+   * a crash. The owner is blamed only if it ran alone. Otherwise it retries alone, and tracks its current record.
    */
   private takeFailure(pass: PlannedPass, owner: FilterRun, problem: Problem, passCount: number | undefined): void {
     this.sharing.fail(pass);
@@ -232,7 +233,7 @@ export class FetchFilter implements FiltersFetches {
   }
 }
 
-/** Returns the first, and as many of the next as may join it. */
+/** Returns the leading runs that fit into one worker task. */
 function forOneTask(all: readonly FilterRun[]): FilterRun[] {
   const taken: FilterRun[] = [];
   let bytes = 0;

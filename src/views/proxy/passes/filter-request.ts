@@ -26,7 +26,7 @@ export interface FetchFilterRequest {
   readonly aborted?: readonly AbortedFrom[] | undefined;
   /** A record at one of these offsets is dropped if it would stop the filter. */
   readonly skips?: readonly number[] | undefined;
-  /** The result is no larger, unless its first batch is: that holds only one record then, or is the control batch. */
+  /** The result's size limit. Only a first batch with a single record, or the control batch, may exceed it. */
   readonly bytesMax: number;
   readonly compression: Compression;
   /** The control batch that follows rejected records, if any. The default is `commit`. */
@@ -59,7 +59,7 @@ export interface FiltersFetches {
    * Returns one result for each request. It never rejects, and no worker reads the requests' bytes after it resolves.
    */
   filter(requests: readonly FetchFilterRequest[], disconnected: AbortSignal): Promise<FilterResult[]>;
-  /** Returns the filter that view logs go by, or why it can't run. It never rejects. */
+  /** Returns the planned filter, the key of a view's cached results, or why it can't run. It never rejects. */
   plan(entry: ResolvedEntry, disconnected: AbortSignal): Promise<PlannedFilter | { readonly problem: Problem }>;
   /** Returns the filter if it is planned already. */
   find(entry: ResolvedEntry): PlannedFilter | undefined;

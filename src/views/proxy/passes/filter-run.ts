@@ -1,5 +1,6 @@
 /**
- * One request on its way: it collects results, from its own passes or from shared ones, and ends the reply.
+ * A *run* filters one partition of one Fetch. It collects the results of *passes* (a worker's walks over the batches),
+ * its own or other readers', and builds the partition's reply. Its states:
  *
  *      ┌─ the answer ─┐
  *      ▼              │
@@ -9,8 +10,8 @@
  *      ├─────────────────────► damaged      the next bytes can't be read
  *      └─────────────────────► failed       no worker had time, or its filter can't run; from `asking` too
  *
- * For example, a run over 40 to 59 meets a new schema at 45, asks, and runs on. If 52 is a fault, it is stopped, and its
- * reply has the matches up to 51. A fetch that is late takes the reply of a run that is still running.
+ * For example, a run over offsets 40 to 59 meets a new schema at 45, asks the registry, and continues. If 52 is a fault
+ * (can't be evaluated), the run stops with the matches up to 51. At its deadline, a Fetch takes what a run has so far.
  */
 import { FetchedBatches, type Marker, PROGRESS_BATCH_BYTES } from '../../../connectors/kafka/client/fetched-batches.js';
 import type { Problem } from '../../../core/error-codes.js';
@@ -41,7 +42,7 @@ const DONE: RunState = { is: 'done' };
 export class FilterRun {
   readonly request: FetchFilterRequest;
   readonly filter: PlannedFilter;
-  /** What a pass of its own would read. */
+  /** The fetched batches, and how far this run has filtered them. */
   readonly unjudged: Unjudged;
   #state = RUNNING;
   #isAlone = false;
@@ -108,14 +109,14 @@ export class FilterRun {
   }
 
   /**
-   * True if its passes take some schema for unknown. That may change at any time, so nobody else gets their results.
+   * True if this run treats some schema as unknown. That may change at any time, so its results aren't shared.
    */
   get hasDenials(): boolean {
     const told = this.met?.answers;
     return told !== undefined && (told.isFlooded || told.answers.some(({ schema }) => schema === null));
   }
 
-  /** For its next pass. */
+  /** Returns the limits and skips for this run's next pass. */
   terms(lastOffset: number): OwnerTerms {
     const { batches } = this.unjudged;
     const skips = this.request.skips?.filter((offset) => offset >= this.next && offset <= batches.lastOffset) ?? [];
@@ -139,7 +140,7 @@ export class FilterRun {
     const ready = results.of(index);
     const judged = ready.take(this.next, same.lastOffset, this.#room, this.#counts);
     if (judged === undefined) {
-      // Its batches end inside a joined one. Its next fetch can take that whole, and then needs no pass.
+      // This reader's batches end inside a merged result batch. Its next Fetch can take that whole, without a pass.
       if (this.hasMoved && ready.nextEnd(this.next) > this.unjudged.batches.lastOffset) this.#state = DONE;
       return false;
     }
@@ -161,12 +162,12 @@ export class FilterRun {
     this.#state = { is: 'asking', over };
   }
 
-  /** Gives it tasks of its own, after a failure that may have been another's. */
+  /** Gives this run worker tasks of its own, after a failure that another run may have caused. */
   goAlone(): void {
     this.#isAlone = true;
   }
 
-  /** With a caution, it goes alone. */
+  /** With a `Caution`, the worker reports which record it is at (`costly-records.ts`), and the run shares no task. */
   heed(caution: Caution | undefined): void {
     this.#caution = caution;
     this.#isAlone ||= caution !== undefined;
@@ -219,7 +220,7 @@ export class FilterRun {
     this.#lastKept = judged.lastKept;
   }
 
-  /** Ends at damage, and behind the last batch. No worker sees a batch with a wrong length, so that comes first. */
+  /** Ends the run at a damaged batch or after the last one. A wrong length wins over any state: no worker sees it. */
   #checkBatches(): void {
     const { damage, bytesLeft } = this.unjudged;
     if (damage !== 'length' && !this.isRunning) return;

@@ -1,4 +1,4 @@
-/** What the filters of one pass have made of its batches, in the memory of the worker's reply. */
+/** The output of all filters in one pass (a worker's walk over fetched batches), held in the worker's reply buffer. */
 import { NO_BYTES } from '../../../connectors/kafka/protocol/fields.js';
 import {
   type FetchPassReply,
@@ -76,7 +76,9 @@ export class PassResults {
     };
   }
 
-  /** The filters' batches and pairs follow each other, so a step's own begin where those of the step before end. */
+  /**
+   * Returns where a step's bytes or `leftOut` pairs begin. All are stored in a row, so it is the previous step's end.
+   */
   #endBefore(step: number, cell: typeof STEP_BYTES_END | typeof STEP_LEFT_OUT_END): number {
     const { cells, starts } = this.#reply;
     return step === starts[0] ? 0 : cells[step - STEP_CELLS + cell]!;

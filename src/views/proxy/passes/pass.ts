@@ -1,4 +1,4 @@
-/** A pass and the readers that follow it: what `SharedPasses` keeps track of. */
+/** State of `SharedPasses`. A *pass* is a worker's walk over fetched batches. A *sharer* is a reader that reuses it. */
 import type { FetchedBatches } from '../../../connectors/kafka/client/fetched-batches.js';
 import type { PassResults } from './pass-results.js';
 import type { PlannedFilter } from './planned-filters.js';
@@ -7,7 +7,7 @@ import type { KeptResult } from './result-memory.js';
 /** One reader of one partition. */
 export class Sharer {
   readonly filter: PlannedFilter;
-  /** The passes that run or ran its filter, and that it hasn't got past. Each has the filter's place in the job. */
+  /** The passes with results that this reader has yet to take, each with the index of its filter in the pass. */
   readonly passes = new Map<Pass, number>();
   #next = 0;
   #seenAtMs = 0;
@@ -41,7 +41,7 @@ export class Sharer {
     return pass.results?.of(this.passes.get(pass)!).lastOffset ?? pass.lastOffset;
   }
 
-  /** Returns the offset up to which a pass of its own must go from `from`, before it can follow others again. */
+  /** Returns the last offset that this reader's own pass must cover from `from`, before shared results take over. */
   aloneUntil(from: number): number {
     let last = Infinity;
     for (const [pass, index] of this.passes) {
@@ -84,7 +84,7 @@ export interface Pass extends KeptResult {
   results: PassResults | undefined;
   /** A copy of the batches that it read. */
   batches: FetchedBatches | undefined;
-  /** The memory that it keeps, and how many sharers it had when that was last cut to what they need. */
+  /** The bytes that the pass holds, and its number of sharers when unneeded results were last freed. */
   bytes: number;
   keptFor: number;
   keptAtMs: number;

@@ -18,14 +18,14 @@ export interface FetchProgram {
   readonly compileMs: number;
 }
 
-/** Readers that get the same bytes have the same object. Shared programs, passes and results go by it. */
+/** Readers whose output is identical share this object. Its identity is the key of programs, passes and results. */
 export interface PlannedFilter {
   /** Gives the filters of a pass an order that doesn't depend on their readers. */
   readonly serial: number;
   readonly entry: FilterSpec;
   readonly schemas: readonly SchemaSpec[];
   readonly alone: FetchProgram;
-  /** Set if it failed alone. It is then planned anew, because a schema that was missing may be there now. */
+  /** Set if the filter failed when run alone. It is then planned again, as a missing schema may exist by now. */
   hasFailed: boolean;
   /** Worker time that `load/` hasn't collected yet. */
   spentMs: number;

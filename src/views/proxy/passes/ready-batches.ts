@@ -1,5 +1,7 @@
 /**
- * What one filter has made of the batches of one pass. A reader may take any part that begins and ends at a mark.
+ * One filter's output from one *pass*, a worker's walk over fetched batches. A *mark* records the pass's progress at
+ * the end of a fetched batch. A *step* is a mark of one filter, where it has output or has ended. A reader may take any
+ * part of the output that begins and ends at a mark.
  *
  * For example, a pass reads the batches 0–4, 5–9 and 10–14, and the filter keeps 7. There are marks at 4, 9 and 14, and
  * the filter has steps at 9 and 14. A reader at 5 gets the batch with 7, and a reader at 6 needs a pass of its own.
@@ -85,7 +87,7 @@ export class PassMarks {
     this.cells = cells;
   }
 
-  /** They count once, while any filtered range has them. If memory is short, those filtered ranges are dropped next. */
+  /** Charges the marks to `memory` once, however many cached ranges use them. If evicted, those ranges go next. */
   hold(memory: ResultMemory, keptAtMs: number): void {
     if (this.#holders++ > 0) return;
     this.#kept = { bytes: CELL_BYTES * this.cells.length, keptAtMs, drop: () => void memory.remove(this.#kept!) };
@@ -96,7 +98,7 @@ export class PassMarks {
     if (--this.#holders === 0) this.#kept!.drop();
   }
 
-  /** Returns the last mark that isn't behind `offset`. */
+  /** Returns the position in `cells` of the last mark at or before `offset`, or `START`. */
   upTo(offset: number): number {
     const { cells } = this;
     let low = 0;

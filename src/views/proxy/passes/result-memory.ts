@@ -1,12 +1,12 @@
 /**
- * The memory for results that wait for their readers: the filtered ranges of view logs, and the passes that are kept for
- * readers with their own connections. It is half of `kafka.cache_max`.
+ * Limits the memory of filter results that their readers haven't fetched yet, to half of `kafka.cache_max`.
  *
- * A filtered range (../view-logs/view-log.ts) is held by the view logs that have it, and counts once until the last lets go. A
- * kept pass (shared-passes.ts) is held for its sharers. No reader can pin either: `shrink` drops them all the same.
+ * There are two kinds. A filtered range (../view-logs/view-log.ts) counts once, until the last view log releases it. A
+ * kept pass (shared-passes.ts) holds results for readers that fetch over their own connections. No reader can pin
+ * either kind: `shrink` evicts them even if they are still wanted.
  *
  * Invariants:
- * - The results never take more than that. The oldest go first, and their readers have them made again.
+ * - Results never exceed the limit. The oldest are evicted first, and are computed again if a reader needs them.
  * - A backlog's results are made no faster than readers take them, but readers that take nothing hold nobody up for long.
  */
 import type { Clock } from '../../../core/clock.js';
@@ -27,7 +27,7 @@ export class ResultMemory {
   readonly #clock: Clock;
   /** Oldest first. */
   readonly #results = new Set<KeptResult>();
-  /** Those that were kept before `untilMs`. */
+  /** The total size of the results that were stored before `untilMs`. */
   #old = { untilMs: -Infinity, bytes: 0 };
   #removals = 0;
   #isStalled = false;
@@ -42,7 +42,7 @@ export class ResultMemory {
     return { usedBytes: this.bytes, heldBytes: this.#newBytes, bytesMax: this.bytesMax };
   }
 
-  /** True while it is crowded with results that nobody takes. More are then made only for readers that have none. */
+  /** True while unread results fill over half the memory. Only readers without any result then get new ones. */
   get isStalled(): boolean {
     return this.#isStalled && this.bytes > this.bytesMax / 2;
   }
@@ -52,13 +52,13 @@ export class ResultMemory {
     return !this.#isStalled && this.#isCrowded;
   }
 
-  /** True if new results fill half the memory. With more of them, readers that are behind would drop each other's. */
+  /** True if recent results fill over half the memory. With more, lagging readers would evict each other's results. */
   get #isCrowded(): boolean {
     const half = this.bytesMax / 2;
     return this.bytes > half && this.#newBytes > half;
   }
 
-  /** Those of the results whose readers are still expected. */
+  /** The size of the recent results, whose readers are still expected. */
   get #newBytes(): number {
     const sinceMs = this.#clock.nowMs() - SHARED_LAG_MS_MAX;
     if (sinceMs >= this.#old.untilMs + RESULTS_AGED_MS) {

@@ -36,12 +36,12 @@ export class SchemaQuestion {
     this.#dueAtMs = Infinity;
     const patience = { deadlineAtMs: nowMs + DEADLINE_MS_DEFAULT, signals: [] };
     this.problem = await this.met.fetch(this.names, patience).then(() => undefined, problemOf);
-    // Sooner than a pause ends, so that every new try of a fetch asks.
+    // Half of the pause between a Fetch's retries, so that every retry asks the registry again.
     this.#dueAtMs = nowMs + PAUSE_MS / 2;
   }
 }
 
-/** Returns true if a worker that gets these answers takes the name for unknown. */
+/** Returns true if a worker with these registry answers treats the schema as unknown. */
 function isDenied(name: SchemaName, { answers }: MetSchemas): boolean {
   const answer = answers?.answers.find((one) => one.name === name);
   return answer === undefined ? answers?.isFlooded === true : answer.schema === null;

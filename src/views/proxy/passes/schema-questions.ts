@@ -1,5 +1,5 @@
 /**
- * Asks the schema registry about the record before which a pass ended.
+ * Looks up schemas in the registry when filtering has stopped at a record whose schema the worker lacks.
  *
  * Invariants:
  * - A fetch waits for an answer only briefly, and only once for a record, because its other partitions wait with it.
@@ -21,7 +21,7 @@ const NOT_YET: Problem = { code: 'unavailable', detail: "The schema registry has
 export class SchemaQuestions {
   readonly #clock: Clock;
   readonly #open = new RecentlyUsed<SchemaQuestion>(SCHEMA_QUESTIONS_KEPT, Infinity);
-  /** After a wait in vain, fetches don't wait for a while. Otherwise the waits of many partitions could add up. */
+  /** After a timeout, fetches don't wait until this time. Otherwise the waits of many partitions could add up. */
   #impatientUntilMs = -Infinity;
 
   constructor(clock: Clock) {
@@ -38,7 +38,7 @@ export class SchemaQuestions {
     question.problem = NOT_YET;
     const isPatient = this.#clock.nowMs() >= this.#impatientUntilMs;
     let timer: NodeJS.Timeout | undefined;
-    // Even without patience there is time for an answer from the cache.
+    // Even a timeout of 0 leaves time for an answer from the cache.
     await Promise.race([
       question.ask(),
       new Promise((resolve) => (timer = setTimeout(resolve, isPatient ? SCHEMA_WAIT_MS : 0))),
@@ -53,7 +53,7 @@ export class SchemaQuestions {
     const { next, met, state } = run;
     const fault = state.is === 'stopped' ? state.fault : undefined;
     let question = run.question?.offset === next ? run.question : undefined;
-    // In a flood, a worker takes a new name for unknown without a question.
+    // After too many unknown schemas, lookups are paused, and a worker reports a new one as unknown without asking.
     const name = fault?.schema_id ?? fault?.schema_guid;
     if (name !== undefined && met !== undefined) question ??= new SchemaQuestion(next, [name], met, this.#clock);
     const isLeft = state.is === 'unanswered' || (fault?.reason === 'unknown_schema' && question?.isOpen);

@@ -1,8 +1,8 @@
 /**
  * Lets readers that have fetched the same batches over their own connections share one pass.
  *
- * No pass waits for readers to arrive. It runs the filters of those that are expected at its offsets, as sharers, and
- * their results wait here. A pass begins because a reader needs it, who is then its owner.
+ * A *pass* is a worker's walk over fetched batches. It starts as soon as one reader, its *owner*, needs it. It also
+ * runs the filters of *sharers*: readers that are expected to fetch the same offsets. Their results are cached here.
  *
  * Invariants:
  * - A result belongs to a filter's definition. A reader whose filter has changed leaves all its passes.
@@ -57,7 +57,7 @@ export class SharedPasses {
     this.room = room;
   }
 
-  /** Gives the run what is kept for it, and notes where it is. Returns a running pass that will bring more. */
+  /** Gives the run its cached results, and records its offset. Returns a running pass that will bring more, if any. */
   share(run: FilterRun): Pass | undefined {
     if (run.request.acquired !== undefined) return undefined;
     const sharers = this.sharersOf(run.request);
@@ -178,7 +178,7 @@ export class SharedPasses {
     return pass;
   }
 
-  /** Lets those readers share it whose filters may run with the owner's. */
+  /** Adds the expected readers to the pass, if their filters are in the same program as the owner's. */
   private join(pass: Pass, owner: PlannedFilter, expected: readonly Sharer[], programs: TopicPrograms): ProgramPass {
     const nowMs = this.clock.nowMs();
     const program = programs.programOf(owner, nowMs);

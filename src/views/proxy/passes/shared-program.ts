@@ -1,8 +1,8 @@
 /**
  * Filters that are compiled into one program, so that they can share a pass. `topic-programs.ts` decides which.
  *
- * Workers link the program again only when a pass needs a filter that it lacks. So one that sits a pass out, or leaves,
- * costs nothing.
+ * Workers relink the program only when a *pass* (a walk over fetched batches) needs a filter that the program lacks. So
+ * a filter that skips a pass, or is removed, costs nothing.
  */
 import {
   PROGRAM_REST_FILTERS_MIN,
@@ -19,7 +19,7 @@ interface Compiled {
 }
 
 export class SharedProgram {
-  /** Set if its filters are on trial. They stay apart from the others at least until then. */
+  /** Set if the filters are on trial: isolated as new, slow or failed. They stay isolated at least until this time. */
   readonly trialUntilMs: number | undefined;
   readonly #members = new Set<PlannedFilter>();
   /** By schema: how many members name it. The program has it only once. */
@@ -39,7 +39,7 @@ export class SharedProgram {
     return this.trialUntilMs !== undefined;
   }
 
-  /** False while it is full, or rests after it was compiled. */
+  /** True if filters may be added: the program isn't full, or in its cooldown after a compilation. */
   isOpen(nowMs: number): boolean {
     const { size } = this.#members;
     if (size >= SHARED_FILTERS_MAX || this.#bytes >= SHARED_FILTERS_BYTES_MAX) return false;

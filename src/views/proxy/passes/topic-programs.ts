@@ -1,11 +1,12 @@
 /**
- * Decides which filters of one topic share a program, and so a pass.
+ * Decides which filters of a topic are compiled into one program, and so share a *pass* over the fetched batches.
  *
- * A filter that is new, is slow or has failed is on *trial*: it runs apart until it has had a good pass. Any other is in
- * the first program that is open. For example, the program of 1,000 tenants rests for a second after each change. Tenants
- * that arrive meanwhile share a small second program, and then move up together.
+ * A filter that is new, is slow or has failed is on *trial*: it runs in a separate program until it has had a good
+ * pass. Any other filter joins the first program that accepts filters. For example, a program of 1,000 tenants accepts
+ * none for a second after each change. Tenants that arrive meanwhile share a small second program, and then move
+ * together.
  *
- * Invariant: a trial has one filter only while there are few. No start and no failure makes thousands of passes.
+ * Invariant: filters get a trial each only while trials are few. So no startup or failure causes thousands of passes.
  */
 import {
   SHARED_TOPICS_MAX,
@@ -40,12 +41,12 @@ export interface ProgramPass {
 }
 
 interface Standing {
-  /** Undefined while nobody wants it. */
+  /** Undefined while no reader uses the filter. */
   program: SharedProgram | undefined;
   /** True if its last pass on trial was good. */
   isProved: boolean;
   wantedAtMs: number;
-  /** When its slow passes so far are forgiven. */
+  /** The time spent in slow passes is a debt that shrinks steadily. This is when it reaches 0. */
   forgivenAtMs: number;
 }
 
@@ -54,7 +55,7 @@ const UNTIL_PROVED = -Infinity;
 
 export class TopicPrograms {
   readonly #standings = new WeakMap<PlannedFilter, Standing>();
-  /** Those that are no trials. */
+  /** The regular programs, without the trials. */
   #programs: SharedProgram[] = [];
   /** The trials that new filters have begun in this period. */
   #newTrials: SharedProgram[] = [];
@@ -76,7 +77,7 @@ export class TopicPrograms {
     return this.#move(filter, this.#programs.at(-1)!);
   }
 
-  /** Sets the filters apart whose slow passes add up, and takes the others as proved. */
+  /** Records a finished pass. Filters on trial count as proved, and those that are slow too often go on trial. */
   notePass({ program, filters }: ProgramPass, slow: FetchPassReply['slow'], nowMs: number): void {
     if (program.isTrial)
       for (const filter of filters) if (program.members.has(filter)) this.#standings.get(filter)!.isProved = true;
@@ -97,7 +98,7 @@ export class TopicPrograms {
     else this.#setApart([...program.members], nowMs + SHARING_PAUSE_MS);
   }
 
-  /** One of these filters may have cost a worker. If they are too many to try each, they stay apart until it is found. */
+  /** One of these filters may have crashed a worker. Puts them on trial, for longer if they must share trials. */
   noteLoss({ program, filters }: ProgramPass, nowMs: number): void {
     const suspects = filters.filter((filter) => program.members.has(filter));
     this.#setApart(suspects, suspects.length > TRIALS_MAX ? nowMs + SHARING_PAUSE_MS : UNTIL_PROVED);
@@ -118,7 +119,7 @@ export class TopicPrograms {
       const standing = this.#standings.get(filter)!;
       const { program } = standing;
       standing.isProved = false;
-      // One that is alone keeps its trial, or it would get a second worker.
+      // A filter that is already alone keeps its trial program. With a new one, it could occupy a second worker.
       const isApart = program?.isTrial === true && program.members.size === 1 && program.trialUntilMs! >= untilMs;
       if (!isApart) this.#move(filter, trials[at % trials.length]);
     }

@@ -1,8 +1,10 @@
 /**
- * Runs the listener's tasks on workers. A *turn* is the use of a worker for one task, and is waited for like a slice's.
+ * Runs the Kafka listener's tasks on workers. A *turn* is the use of a worker for one task. Fetches wait for turns in
+ * the same fair queue as HTTP scans, which shares the workers among *shards*.
  *
- * Invariant: all fetches are one shard, so scans keep their share however many consumers there are. Passes at the ends
- * of logs are another, so no backlog delays them. The others take turns by filter, so more consumers buy a view no more.
+ * Invariant: all fetches are one shard, so scans keep their share however many consumers there are. Filtering at the
+ * ends of logs is another shard, so no backlog delays it. Other work is queued by filter, so a view gets no more worker
+ * time by adding consumers.
  */
 import { FairSemaphore, type Permit } from '../../../server/admission/fair-semaphore.js';
 import {
@@ -102,7 +104,7 @@ export class Turns {
   ): Promise<WorkerReply<Reply>> {
     const { pool, bounds, clock } = this.#options;
     const control = this.#spareControls.pop() ?? new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
-    // A long compilation ends the turn, so there is only one.
+    // A long compilation ends the turn, so allow for the longest one, not for their sum.
     const compileMs = programs.reduce((most, program) => Math.max(most, program.compileMs), 0);
     const startMs = clock.nowMs();
     const reply = await pool.run<Reply>(taskOf(control, bounds), compileMs);
@@ -113,7 +115,7 @@ export class Turns {
   }
 }
 
-/** A lost worker has measured nothing, so its filters share the task's time. */
+/** Adds the worker's time to each filter. A lost worker reports no times, so the task's time is split among them. */
 function charge(jobs: readonly PlannedJob<unknown>[], spentMs: Float32Array | undefined, taskMs: number): void {
   let at = 0;
   for (const { filters } of jobs)

@@ -1,4 +1,4 @@
-/** The fetched batches of one partition, and how far they are judged. */
+/** The fetched batches of one partition, with a cursor at the first record that the filter has yet to evaluate. */
 import type { FetchedBatches } from '../../../connectors/kafka/client/fetched-batches.js';
 
 export class Unjudged {

@@ -1,6 +1,7 @@
 /**
- * Runs the passes that fill view logs. No reader owns such a pass, so it knows nothing of skips, limits or the schema
- * registry. A filter that meets anything unusual just ends there.
+ * Runs the *passes* (a worker's walks over fetched batches) that fill *view logs*, the caches of each view's matches.
+ * Such a pass serves no particular reader, so it knows nothing of skips, limits or the schema registry. A filter that
+ * meets anything unusual, such as an unknown schema, just stops at that record.
  */
 import { setMaxListeners } from 'node:events';
 import type { Clock } from '../../../core/clock.js';
@@ -37,9 +38,9 @@ export type PassOutcome =
       readonly rejected: ReadyBatches;
       readonly lastOffset: number;
     }
-  /** The turn was over before it, or another filter may have made it fail. Its filters may try again. */
+  /** The task's time ran out before this pass, or another filter may have made it fail. Its filters may retry. */
   | { readonly is: 'undone' }
-  /** The same would happen again. A reader's own pass finds out why, and reports it. */
+  /** A retry would fail too. A reader's own pass finds the cause, and reports it. */
   | { readonly is: 'failed' };
 
 const UNDONE: PassOutcome = { is: 'undone' };
@@ -87,7 +88,7 @@ export class ViewPasses {
     }
   }
 
-  /** Neighbours with the same filters share a job. */
+  /** Consecutive passes with the same topic, compression and filters share a job. */
   #jobsOf(passes: readonly ViewPass[]): PlannedJob<ViewJob>[] {
     const jobs: PlannedJob<ViewJob>[] = [];
     let before: ViewPass | undefined;
@@ -110,7 +111,7 @@ export class ViewPasses {
     return jobs;
   }
 
-  /** Any filter of the task may have cost its worker. */
+  /** Handles a lost worker. Any filter of the task may be the cause. */
   #loseTask(passes: readonly ViewPass[]): PassOutcome[] {
     const nowMs = this.#clock.nowMs();
     const isOneFilter = new Set(passes.flatMap(({ filters }) => filters)).size === 1;

@@ -1,5 +1,5 @@
 /**
- * Remembers which filter lost a worker on which partition, and at which offset.
+ * Remembers on which partition and offset a filter lost its worker thread, by a crash or a timeout.
  *
  * A consumer fetches that offset again at once, so one bad record could cost a worker for every fetch. The first
  * retry runs in a task of its own. If that loses a worker too, the filter rests on that partition: its fetches fail
@@ -33,7 +33,7 @@ export class WorkerLosses {
     this.losses.set(run.key, { offset: run.next, problem, atMs: nowMs, restMs }, 0);
   }
 
-  /** A run that starts where a worker was lost goes alone. During the rest it fails at once. */
+  /** A run that starts where a worker was lost gets a task of its own. During the backoff it fails at once. */
   apply(run: FilterRun, nowMs: number): void {
     const loss = this.lossAt(run);
     if (loss === undefined) return;
