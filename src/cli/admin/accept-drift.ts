@@ -1,4 +1,7 @@
-/** `winnow view accept-drift` and `winnow group accept-drift`, which end the warning of a schema drift. */
+/**
+ * `winnow view accept-drift` and `winnow group accept-drift` dismiss a warning of schema drift: a change in the
+ * records, such as a renamed field, that may make the filter miss matches.
+ */
 import type { Command } from 'commander';
 import { refuse } from '../../core/error-codes.js';
 import { shown } from '../terminal-text.js';

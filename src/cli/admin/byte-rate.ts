@@ -3,7 +3,7 @@ import { readSize } from '../../config/setting.js';
 import { refuse } from '../../core/error-codes.js';
 import { BYTE_RATE_MIN } from '../../core/limits/catalog-limits.js';
 
-/** Returns bytes a second, or null for `none`. `name` is that of the flag or key. */
+/** Returns bytes per second, or null for `none`. `name` is the flag or key to mention in an error message. */
 export function byteRateOf(given: unknown, name: string): number | null | undefined {
   if (given === undefined) return undefined;
   if (given === 'none') return null;

@@ -16,7 +16,6 @@ import type { RestoreArguments } from './restore.js';
 const EXIT_DONE = 0;
 const EXIT_DAMAGED = 1;
 
-/** Adds the command to the program. */
 export function register(program: Command): void {
   const catalog = program
     .command('catalog')

@@ -1,5 +1,5 @@
 /**
- * The filter that a command gives a view or a group: one of its own, a saved one, or the present one with changes.
+ * Chooses the filter that a command gives a view or group: a new filter, a saved filter, or the current one changed.
  *
  * Invariant: a change loses no option of the present filter, unless `--reset-options` or `--saved` asks for that.
  */
@@ -22,7 +22,7 @@ export interface ChoiceArguments extends FilterArguments, CheckArguments {
   readonly resetOptions?: true;
 }
 
-/** Adds the argument for a file, and the options. */
+/** Adds the `[file]` argument and the options that choose a filter, such as `--where` and `--saved`. */
 export function choiceOptions(command: Command): Command {
   return definitionOptions(command)
     .argument('[file]', 'filter file, - for standard input')
@@ -34,7 +34,7 @@ export function resetOption(): Option {
   return new Option('--reset-options', "give filter options that you leave out their defaults, not the old filter's");
 }
 
-/** `present` is the filter that is replaced, if there is one. */
+/** Returns the filter that the arguments describe. `present` is the filter that it replaces, if any. */
 export async function chosenFilter(
   filters: SavedFilters,
   file: string | undefined,
@@ -59,12 +59,12 @@ export async function chosenFilter(
 }
 
 /**
- * Returns `present` with the text and the options that were given. `--reset-options` keeps a view's lists and
- * `as_table`.
+ * Returns the current filter, `present`, with the text and options from the command line applied. `--reset-options`
+ * drops the old options, except those that shape the delivered records, such as `hide`, `hash` and `as_table`.
  */
 export function changedFilter(present: Revision, file: string | undefined, options: ChoiceArguments): ViewDefinition {
   const given = definitionOf(file, options, present);
-  // A context goes with the last hash, because the service refuses one that does nothing.
+  // `--hash ''` also removes `hash_context`, because the service rejects a context when no field is hashed.
   const { hash_context: _context, ...withoutContext } = present.beside;
   const kept = options.hash === '' ? withoutContext : present.beside;
   if (options.resetOptions === true) return { ...deliveryIn(kept), ...given };

@@ -27,7 +27,10 @@ import { aligned, figure, shown } from '../terminal-text.js';
 
 const EXIT_INCOMPLETE = 1;
 
-/** The service answers at the end of a segment. A compressed one of 1 GiB takes about 20 s if no scan competes. */
+/**
+ * How long `build` waits for a reply. The service replies only at the end of a segment, and a compressed segment of 1
+ * GiB takes about 20 s if no scan runs at the same time.
+ */
 const BUILD_SILENCE_MS = 300_000;
 
 interface BuildArguments extends ServiceArguments, FilterArguments {

@@ -43,7 +43,7 @@ export function registryOption(): Option {
   ).argParser((url) => anchorBrokerUrl(url, process.cwd()));
 }
 
-/** An empty variable is how shells unset one for a single command. */
+/** Returns the path in `--config` or WINNOW_CONFIG. An empty variable, as in `WINNOW_CONFIG= winnow`, is unset. */
 export function configFileOf({ config }: ConfigArguments): string | undefined {
   return config ?? (process.env['WINNOW_CONFIG'] || undefined);
 }
@@ -72,7 +72,7 @@ export async function readGiven(options: ConfigArguments): Promise<GivenSettings
     if (file === undefined && /^[\w-]+$/.test(kafka) && !given.sections.get('brokers')!.has(kafka))
       adviseOnUsersFile(given);
     const stream = String(given.value('kafka', 'stream') ?? 'kafka');
-    // Only an entry of [brokers] brings the registry of a client's file along.
+    // `--kafka file:PATH` becomes an entry of [brokers], since only there is the file's schema registry used too.
     const isEntry = /^file:(?!\d+(,|$))/.test(kafka) && !given.sections.get('brokers')!.has(stream);
     if (isEntry) set('--kafka', 'brokers', stream, NAMED_SECTIONS.brokers.anchor(kafka, process.cwd()));
     if (isEntry && schemaRegistry) set('--schema-registry', 'registries', stream, schemaRegistry);
@@ -83,7 +83,10 @@ export async function readGiven(options: ConfigArguments): Promise<GivenSettings
   return given;
 }
 
-/** A service shares its clusters with its callers, so it doesn't take a person's logins unasked. */
+/**
+ * Adds an error that suggests `--config` if the user has a personal config.toml. The service never reads that file by
+ * default, because all of its callers could then reach the user's clusters with the user's credentials.
+ */
 function adviseOnUsersFile({ faults }: GivenSettings): void {
   const file = join(userFolder(process.env), 'config.toml');
   if (existsSync(file))
@@ -92,7 +95,7 @@ function adviseOnUsersFile({ faults }: GivenSettings): void {
     );
 }
 
-/** Doesn't block, because a running service reads the file again. */
+/** Reads a file asynchronously, because a running service also calls this to reload its configuration. */
 async function textOf(file: string): Promise<string> {
   const unreadable = (thrown: unknown): never => refuse('not_found', `cannot read ${file}: ${messageOf(thrown)}`);
   return file === '-' ? readText(file) : textIn(await readFile(file).catch(unreadable), file);

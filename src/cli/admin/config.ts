@@ -52,7 +52,7 @@ async function check(options: ConfigArguments): Promise<void> {
   });
 }
 
-/** Runs those steps of a start that need no network. */
+/** Runs the startup steps of `winnow serve` that need no network, such as loading certificates. */
 async function checkFiles(config: Config): Promise<void> {
   const { auth, brokers, catalog, http, kafka, schemas, stores } = config;
   const { NO_CATALOG } = await import('../../config/listener-settings.js');
@@ -86,14 +86,14 @@ async function checkFiles(config: Config): Promise<void> {
     if (fault !== undefined) STANDARD_OUTPUT.error(`warning: ${fault}`);
   }
   for (const [name, { folder }] of Object.entries(stores)) {
-    // A service starts without it, because the folder may be mounted later.
+    // Only a warning: the service starts without the folder, because it may be mounted later.
     if (!existsSync(folder)) STANDARD_OUTPUT.error(`warning: stores.${name}: the folder ${folder} does not exist`);
   }
   followBrokers(config, renewals);
   followRegistries(config, renewals);
   const sharing = (await import('../../config/registries.js')).sharedRegistryWarning(config);
   if (sharing !== undefined) STANDARD_OUTPUT.error(`warning: ${sharing}`);
-  // The engine reads the files of brokers and compiles the schemas, as that of a service does.
+  // Starting a local engine reads the files that the brokers' settings name and compiles the schemas, as `serve` does.
   const { withLocalEngine } = await import('../local-engine.js');
   const clusters = { ...brokers, ...(kafka && { 'kafka.broker': kafka.broker }) };
   const folder = schemasOf(schemas.folder === '' ? {} : { schemas: schemas.folder });
@@ -107,14 +107,14 @@ function lineOf(given: GivenSettings, section: string, key: string): string {
   const { value, origin, isInFile } = entry;
   if (isInFile === true) return `${key}_file = ${JSON.stringify(value)} # from ${origin}`;
   if (declared(section, key)?.isSecret && String(value) !== '') return `# ${key} is a secret from ${origin}`;
-  // A variable gives a number, a flag or a list as text.
+  // An environment variable holds numbers, booleans and lists as strings. Print them with their TOML types.
   const read = setting?.read(value, key);
   const isBare = typeof setting?.fallback === 'number' || typeof read === 'boolean';
   const items = Array.isArray(setting?.fallback) ? itemsOf(value) : value;
   return `${key} = ${tomlOf(isBare ? read : items)} # from ${origin}`;
 }
 
-/** JSON is also TOML, except for a table. */
+/** Formats a value as TOML. JSON syntax is valid TOML, except that an object must become an inline table. */
 function tomlOf(value: unknown): string {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return JSON.stringify(value);
   return `{ ${Object.entries(value)

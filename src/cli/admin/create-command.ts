@@ -1,4 +1,4 @@
-/** Writes the `winnow view create` that makes a view again as it is, for a POSIX shell. */
+/** Builds the `winnow view create` command line that recreates an existing view, quoted for a POSIX shell. */
 import { writtenProperties } from '../../server/catalog/views/definition.js';
 import { FILTER_OPTION_LIST } from '../../core/options/filter-options.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
@@ -6,7 +6,7 @@ import type { Revision } from '../../client/change.js';
 import type { ViewStatus } from '../../api/views.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
 
-/** `revision` is the one that the view runs. */
+/** `revision` is the revision of the filter that the view currently uses. */
 export function createCommand(view: ViewStatus, revision: Revision): string {
   const { name, topic, saved_filter, faults_of } = view;
   const { dialect, filter_text, beside } = revision;
@@ -23,7 +23,7 @@ export function createCommand(view: ViewStatus, revision: Revision): string {
   return `printf %s ${text} | ${create([name, '-'], `--dialect ${dialect}`, ...flagsOf(beside))}`;
 }
 
-/** Returns the flags that give a filter these options. It leaves out a default that all languages share. */
+/** Returns the flags that set these filter options. Omits a value that is the default in every filter language. */
 export function flagsOf(options: Readonly<Record<string, unknown>>): string[] {
   return FILTER_OPTION_LIST.flatMap(({ name, flag, value: { kind }, default: byDefault }) => {
     const value = options[name];

@@ -56,7 +56,6 @@ interface DropArguments extends ServiceArguments {
   readonly yes?: boolean;
 }
 
-/** Adds the command to the program. */
 export function register(program: Command): void {
   const filter = program.command('filter').description('manage the saved filters of a running service');
   const command = (name: string, description: string): Command => serviceCommand(filter, name, description);
@@ -136,7 +135,10 @@ export function register(program: Command): void {
     );
 }
 
-/** The clients in `kafka.clients` run the latest revision of their saved filter, so saving one is checked too. */
+/**
+ * Adds the options for saving a filter, including those of the check before saving. The check is needed because the
+ * clients in `kafka.clients` always use the latest revision of their saved filter.
+ */
 function saveOptions(command: Command): Command {
   const registry = definitionOptions(command).options.find(({ long }) => long === '--schema-registry')!;
   registry.flags = '--schema-registry <name>';
@@ -252,7 +254,7 @@ function ownerText({ owner, owner_view }: FilterObject): string {
   return owner === undefined ? '' : shown(`${owner.stream}/${owner.topic}/${owner.group}`);
 }
 
-/** Asks the person at a terminal before it releases groups. Scripts are never asked. */
+/** Drops a filter. If groups use it, they will receive every record, so a user at a terminal must confirm first. */
 async function dropFilter(
   { winnow: { filters }, output }: ServiceAccess,
   id: number,
@@ -260,12 +262,12 @@ async function dropFilter(
 ): Promise<FilterObject> {
   const keyboard = keyboardFor();
   if (unused || yes || keyboard === undefined) return filters.drop(id, { unused });
-  // Looking first would miss a group that is bound between the look and the drop.
+  // Try to drop it only if unused. A separate check would miss a group that starts to use the filter in between.
   const dropped = await unless(filters.drop(id, { unused: true }), 'conflict');
   if (dropped !== undefined) return dropped;
   // A key may be allowed to drop filters but not to read them.
   const filter = await unless(filters.one(id), 'forbidden');
-  // A filter that a view runs is never dropped, so there is nothing to ask. The service says why.
+  // The service refuses to drop a filter that a view uses. So don't ask the user, and let the service explain.
   if (filter?.view_count !== undefined) return filters.drop(id, { unused: true });
   if (filter !== undefined) for (const line of memberLines(groupMembers(filter))) output.error(line);
   if (await confirm(`The groups that run filter ${id} will receive every record. Drop it?`, keyboard))
@@ -273,7 +275,7 @@ async function dropFilter(
   return refuse('conflict', `Filter ${id} was not dropped.`);
 }
 
-/** One row for each group or view that runs the filter, or each group that its drop released. */
+/** One row for each group or view that uses the filter. For a dropped filter, the groups that lost it. */
 function groupMembers({
   state,
   groups = [],

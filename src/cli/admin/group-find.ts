@@ -1,6 +1,7 @@
 /**
- * `winnow group find GROUP` says what a consumer group reads: its views, and the topics on which the catalog has it.
- * A view knows its groups by what Kafka stores of them, so this needs no running consumer, and outlasts a restart.
+ * `winnow group find GROUP` lists the views that a consumer group reads, and the topics for which Winnow's catalog has
+ * the group. A view's groups come from data stored in Kafka, so they are found with no consumer running, and after a
+ * restart.
  *
  * Exit codes: 0 found, 1 not found, 2 the service or the broker didn't tell everything.
  */
@@ -32,7 +33,10 @@ export function findHint(group = 'GROUP'): string {
   );
 }
 
-/** For the commands that know only the groups of the catalog. It says nothing if the caller sees no view. */
+/**
+ * Suggests `winnow group find`, for commands that list only the catalog's groups and so miss those that read views.
+ * Prints nothing if the caller can't see any view.
+ */
 export async function hintAtViews({ connection, output }: ServiceAccess, group: string | undefined): Promise<void> {
   const page = await unless(connection.askAgain<ViewList>({ path: '/v1/views?page_size=1' }));
   if (page?.views.length) output.error(findHint(group));
@@ -40,13 +44,14 @@ export async function hintAtViews({ connection, output }: ServiceAccess, group: 
 
 async function find({ winnow, output }: ServiceAccess, name: string, { json }: ServiceArguments): Promise<number> {
   const listed = await unless(allOf(winnow.views()), 'unsupported', 'forbidden');
-  // Either list will do. Kafka allows names that the catalog doesn't, and a key may be for views only.
+  // If the views could be listed, tolerate a refusal to list the catalog's groups: Kafka allows group names that the
+  // catalog rejects, and an API key may have access to views only.
   const ofCatalog = allOf(winnow.groups({ group: name }));
   const groups = (await (listed ? unless(ofCatalog, 'invalid_request', 'forbidden') : ofCatalog)) ?? [];
   const all = listed ?? [];
   const views: ViewStatus[] = [];
   for (const view of all.filter((one) => one.groups.some(({ group }) => group === name))) {
-    // Only the status of a single view has the members of its groups.
+    // The list of views omits the members of each group, so request this view's own status.
     const readers = [
       ...((await unless(winnow.view(view.name).status({ matchLag: true })))?.groups ?? []),
       ...view.groups,

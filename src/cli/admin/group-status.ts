@@ -1,4 +1,4 @@
-/** Formats the status of a group, and what that of a view has in common with it (docs/contract/catalog.md §8). */
+/** Formats a consumer group's status, and the parts that a view's status shares (docs/contract/catalog.md §8). */
 import type { GroupObject } from '../../client/change.js';
 import { refuse } from '../../core/error-codes.js';
 import { listedPartitions } from '../../api/partition-list.js';
@@ -41,7 +41,7 @@ export function groupSubject({ stream, topic, group }: Pick<GroupObject, 'stream
 
 export const LIST_HEADINGS = ['group', 'partition', 'done up to', 'end', 'lag', 'matches left', 'state'];
 
-/** Returns a row for each partition, also for one of which only a wait is known. */
+/** Returns a table row for each partition, including partitions that appear only in `status.waiting`. */
 export function listRows(status: GroupStatus): string[][] {
   const { partitions, waiting = [] } = status;
   const others = waiting.filter((wait) => !partitions.some(({ partition_id }) => partition_id === wait.partition_id));
@@ -92,7 +92,10 @@ export async function statusOf(
   return (await unless(winnow.groups({ stream, topic, group }).next()))?.value;
 }
 
-/** Says where a partition goes on after a skip. Only the status from before it tells if a whole batch is left out. */
+/**
+ * Says where a partition continues after a skip. `before` is the status from before the skip, which alone shows whether
+ * an oversized batch is skipped as a whole.
+ */
 export function skipText(partition: number, offset: number, before: readonly PartitionStatus[] | undefined): string {
   if (before === undefined) return `partition ${partition} goes on after offset ${offset}`;
   const fault = before.find(({ partition_id }) => partition_id === partition)?.last_fault;
@@ -101,7 +104,7 @@ export function skipText(partition: number, offset: number, before: readonly Par
     : `partition ${partition} goes on at offset ${offset + 1}`;
 }
 
-/** Returns what a group of the Kafka listener has committed, as partitions and their last offsets that are done. */
+/** Returns the commits of a group that keeps its offsets in Kafka, as pairs of partition and last processed offset. */
 export function commitsOf(status: GroupStatus | undefined): [number, number][] {
   if (status?.offsets_in_kafka !== true) return [];
   if (status.partitions.length === 0 && status.problem !== undefined)
@@ -111,7 +114,10 @@ export function commitsOf(status: GroupStatus | undefined): [number, number][] {
   );
 }
 
-/** A partition without a commit has no lag, as Kafka's own tool has it, so it hides no sum. Any other problem does. */
+/**
+ * Sums the partitions' lags. Like kafka-consumer-groups, it ignores partitions without a commit. If another partition's
+ * lag is unknown, or none is left, it returns the total that the service reported, if any.
+ */
 export function knownLag({ lag: whole, partitions }: Omit<ViewReader, 'group'>): number | undefined {
   const lags = partitions.filter(({ problem }) => problem?.code !== 'no_commit').map(({ lag }) => lag ?? NaN);
   return lags.length === 0 || lags.includes(NaN) ? whole : lags.reduce((sum, lag) => sum + lag);
@@ -130,7 +136,7 @@ export function lagText(reader: Omit<ViewReader, 'group'>): string {
   return [lag, ...notes.filter(Boolean)].join('; ');
 }
 
-/** The lines that follow a Kafka group's lag. */
+/** Returns the warnings that a Kafka group may miss matches, and a related note. They are printed below its lag. */
 export function riskLines({ may_miss = [], overtaken }: PlaceRisks): PrintedMember[] {
   return [
     ...may_miss.map(({ reason, detail }): PrintedMember => [
@@ -141,7 +147,7 @@ export function riskLines({ may_miss = [], overtaken }: PlaceRisks): PrintedMemb
   ];
 }
 
-/** The lines about a group's members. A service that doesn't tell them gets none. */
+/** Returns the lines about a group's members, or none if the service doesn't report members. */
 export function membershipLines({
   members,
   members_problem: problem,
@@ -183,9 +189,9 @@ export function statusMembers(
   if (unvalidated !== undefined) members.push(['validated', `${examined! - unvalidated} of ${examined} examined`]);
   if (leftOut !== undefined) {
     const { counts, faults } = leftOutText(leftOut);
-    // A few broken records, such as one that was skipped, are no sign of a wrong codec.
+    // A few malformed records don't suggest a wrong codec, so give advice on them only if most are left out.
     const isTelling = ({ reason }: NamedFault): boolean => reason !== 'malformed' || status.mostly_left_out === true;
-    // A view's problem has the advice already.
+    // These reasons are also reported as problems of the view, with advice. Don't print the advice twice.
     const isProblem = ({ reason }: NamedFault): boolean => Object.hasOwn(CONDITIONS, reason);
     members.push(
       ['left out', `${counts} (of ${judgedText(status)})`],
@@ -212,13 +218,16 @@ export function statusMembers(
   return members;
 }
 
-/** `winnow preview` needs a filter and an input, so the advice names the preview of this group or view. */
+/**
+ * Returns advice on records that were left out. It suggests `winnow group preview` or `winnow view preview` in place of
+ * `winnow preview`, for which the user would have to supply a filter and an input.
+ */
 function leftOutAdvice(faults: readonly NamedFault[], subject: GroupOrView): string[] {
   const hint = `"${commandText(`winnow ${subject.kind} preview`, subject.names)}" shows which one differs.`;
   return groupAdvice(faults, undefined, subject).map((advice) => advice.replace(PREVIEW_HINT, () => hint));
 }
 
-/** The records among which a broken one would have been found. */
+/** Says how many records were checked for being malformed, such as `900 validated` or `1000 examined`. */
 function judgedText({ examined, unvalidated }: Figures): string {
   return unvalidated === undefined ? `${examined} examined` : `${examined! - unvalidated} validated`;
 }
@@ -227,7 +236,10 @@ function adviceMember(advice: string): PrintedMember {
   return ['', advice];
 }
 
-/** Says where a reader is stuck, with advice. `told` collects the records that stop several views, which come once. */
+/**
+ * Says at which records a group or view is stuck, with advice. `told` collects the records that block several views, so
+ * that each is reported only once.
+ */
 export function stuckTexts({ partitions, waiting = [] }: Figures, subject: GroupOrView, told: Set<string>): string[] {
   const { kind, title, topic } = subject;
   const problems: string[] = [];
@@ -235,13 +247,13 @@ export function stuckTexts({ partitions, waiting = [] }: Figures, subject: Group
     if (!stuck || fault === undefined) continue;
     const skip = `To go past it: ${skipCommand(subject, fault)}`;
     const place = `${topic}, partition ${partition}, offset ${fault.offset}`;
-    // Its wait says the same.
+    // `waitTexts` already reports a stalled partition that is in `waiting`.
     if (fault.reason === 'stalled' && waiting.some((wait) => wait.partition_id === partition)) continue;
     let advice = groupAdvice([fault], skip, subject);
     if (fault.other_views !== undefined) {
       if (told.has(`${place} ${fault.reason}`)) continue;
       told.add(`${place} ${fault.reason}`);
-      // A change of this view's policy would leave the others stuck.
+      // Don't suggest changing this view's fault policy, because the other views would stay stuck.
       advice = [faultAdvice(fault), ...advice.filter((text) => text === skip)];
     }
     problems.push(

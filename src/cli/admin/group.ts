@@ -88,7 +88,6 @@ const KAFKA_UNMOVED = 'Consumers that read through the Kafka listener have not m
 /** The first three arguments of every group command. */
 type Names = readonly [stream: string, topic: string, group: string];
 
-/** Adds the command to the program. */
 export function register(program: Command): void {
   const group = program
     .command('group')
@@ -217,7 +216,7 @@ function groupOf(
   [stream, topic, group]: Names,
   flags: TopicOptions = {},
 ): ConsumerGroup {
-  // The client would warn of a command's other flags.
+  // Pass on only these four of the command's flags, because the client warns about options that it doesn't know.
   const { generation = '', store, broker, isolation } = flags;
   return winnow.stream(stream).topic(topic, { generation, store, broker, isolation }).consumerGroup(group);
 }
@@ -347,7 +346,7 @@ async function reset(access: ServiceAccess, names: Names, options: ResetArgument
   return EXIT_DONE;
 }
 
-/** Lists the topic's partitions. While the log can't be read, the status may lack some, so this refuses. */
+/** Lists the topic's partition ids. Throws if no end offset is known, because the list may then be incomplete. */
 async function partitionsOf(access: ServiceAccess, names: Names): Promise<number[]> {
   const { partitions = [], problem } = (await statusOf(access, names)) ?? {};
   if (partitions.some(({ end_offset }) => end_offset !== undefined)) return partitions.map((one) => one.partition_id);
@@ -438,7 +437,7 @@ interface SkipArguments extends ServiceArguments {
   readonly isolation?: 'committed' | 'uncommitted';
 }
 
-/** Completes a command that already takes a stream, a topic and a group. */
+/** Adds the options and action of `group skip` to a command that already takes a stream, a topic and a group. */
 function skipCommand(command: Command): void {
   command
     .requiredOption('--partition <id>', 'the partition')

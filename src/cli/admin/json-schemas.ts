@@ -16,7 +16,7 @@ export function jsonSchemasIn(options: GivenOptions<JsonSchemaName>): JsonSchema
 
 function parseSchema(name: string, text: string): unknown {
   try {
-    // Our reader goes first, so that this accepts the same texts as `validate`, and refuses in the same words.
+    // Parse with `readJson` before `JSON.parse`, to accept the same input as `validate` and give the same errors.
     const document = readJson(text);
     return JSON.parse(document.sourceOf(document.root));
   } catch (thrown) {

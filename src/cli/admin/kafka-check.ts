@@ -1,7 +1,7 @@
 /**
- * Follows a client's way for `winnow kafka check`: to the listener, and on to each address that it advertises. The
- * broker is asked directly too, to tell which of the two is at fault. A step that fails is a finding, and the rest go
- * on.
+ * `winnow kafka check` connects as a Kafka client would: to the listener (Winnow's Kafka proxy), then to each address
+ * that the listener advertises. It also queries the broker directly, to tell which of the two is at fault. A failed
+ * step is reported as a finding, and the remaining steps still run.
  */
 import { Cluster } from '../../connectors/kafka/client/cluster.js';
 import { describeGroups, type KafkaGroup } from '../../connectors/kafka/client/group-members.js';
@@ -32,10 +32,10 @@ import { type CheckReport, KafkaFindings, type ReaderDelivery } from './kafka-re
 import { checkHostAcls, checkLogins } from './kafka-rights.js';
 import type { ServiceAccess } from './service-command.js';
 
-/** With 1,000 partitions each, the reply has 4 MB. */
+/** Topics per Metadata request. If each has 1,000 partitions, the response is 4 MB. */
 const TOPICS_PER_REQUEST = 100;
 
-/** The service doesn't tell `broker`, which may hold a password. Without it, only the listener is asked. */
+/** Settings that come from the service lack `broker`, which may hold a password. Only the listener is checked then. */
 type Settings = Pick<
   ListenerSettings,
   'listen' | 'advertised_host' | 'advertisedPort' | 'server_names' | 'stream' | 'clients' | 'require_filter'
@@ -82,7 +82,8 @@ export async function checkListener(
     const direct = broker && (await orFault(broker.send(undefined, OUTLINE)));
     const seen = await outlineOfListener(listener, entrance.addresses[0]!, settings, findings);
     if (direct instanceof BrokerFault) {
-      // A broker may be closed to this machine, or want a login that only clients have.
+      // Report this only if the listener failed too. A healthy broker may be unreachable from this machine, or require
+      // credentials that only the clients have.
       if (seen === undefined)
         findings.problem('broker_unreachable', `The broker ${direct.message}. Check kafka.broker.`);
     } else if (seen !== undefined && direct !== undefined && seen.id !== direct.id) {
@@ -100,7 +101,7 @@ export async function checkListener(
     const nodes = [...(seen?.nodes ?? [])].sort(([a], [b]) => a - b);
     const groups: (readonly KafkaGroup[])[] = [];
     for (const [nodeId, address] of nodes) groups.push(await visitNode(listener, nodeId, address, settings, findings));
-    // Without the service's file, only the login that is given for the listener hints at the kind of rights.
+    // Without the service's configuration file, infer how the cluster authorizes from the listener's credentials.
     const known = settings.broker ?? entrance;
     const readers = await checkReaders(settings, groups.flat(), access, findings, known);
     if (seen !== undefined) {
@@ -133,7 +134,7 @@ export async function checkListener(
   }
 }
 
-/** A feature that doesn't work is no problem in itself: a view that needs it reports its own. */
+/** Tests which features the cluster supports. A missing one isn't a problem here: a view that needs it reports it. */
 async function checkFeatures(
   cluster: Cluster,
   broker: BrokerSettings,
@@ -151,7 +152,7 @@ async function checkFeatures(
   return found.features;
 }
 
-/** Pass only the clusters that have answered. */
+/** Checks logins and ACLs. Pass undefined for `direct` (the broker) or `listener` if it hasn't answered. */
 async function checkRights(
   { broker, logins_file, certificate_rights: rights }: Settings,
   known: BrokerSettings,
@@ -168,7 +169,7 @@ async function checkRights(
   else if (asked !== undefined) await checkHostAcls(asked, broker, findings);
 }
 
-/** Undefined if the command line names no listener. */
+/** Returns the connection settings for the listener that the command line names, or undefined if it names none. */
 function givenEntrance(
   { tls }: Settings,
   text: string | undefined,
@@ -185,7 +186,10 @@ function givenEntrance(
   return given.addresses.length === 1 ? given : refuse('invalid_request', 'Check one listener at a time.');
 }
 
-/** The login of `kafka.broker` goes only to the configured listener, never to an address from the command line. */
+/**
+ * Returns the connection settings for the configured listener. Only this listener gets the credentials of
+ * `kafka.broker`: they are never sent to an address from the command line.
+ */
 function configuredEntrance({ listen, advertised_host, advertisedPort, tls, broker }: Settings): BrokerSettings {
   const port = advertisedPort ?? listen.port;
   if (port === 0) refuse('invalid_request', "kafka.listen has no fixed port. Give the listener's HOST:PORT.");
@@ -224,7 +228,7 @@ async function outlineOfListener(
   return outline;
 }
 
-/** Connects where clients are sent for one broker, and returns the groups that it coordinates. */
+/** Connects to the address that the listener advertises for one broker. Returns the groups that broker coordinates. */
 async function visitNode(
   listener: Cluster,
   nodeId: number,
@@ -258,7 +262,7 @@ function nodeProblem(fault: BrokerFault, nodeId: number, address: BrokerAddress,
   );
 }
 
-/** For a listener with server names. Returns undefined unless the fault lies in DNS, the certificate or the port. */
+/** With `kafka.server_names`, explains a connection failure due to DNS, the certificate or the port. Else undefined. */
 function nameProblem({ kind }: BrokerFault, { host, port }: BrokerAddress, role: string): string | undefined {
   const subject = `The host ${host} ${role}`;
   if (kind === 'unresolved')
@@ -283,7 +287,7 @@ async function checkTopics(listener: Cluster, topics: readonly string[], finding
   }
 }
 
-/** A broker offers requests that the listener never passes on, such as those between brokers. */
+/** Tells the listener from a real broker by ApiVersions: only a broker offers APIs such as the inter-broker ones. */
 async function isListener(send: SendRequest): Promise<boolean> {
   return [...(await send(VERSIONS)).keys()].every((key) => APIS_BY_KEY.has(key));
 }

@@ -1,4 +1,4 @@
-/** Words the conditions of views and groups for `winnow kafka check`. */
+/** Turns the health conditions of views and groups, such as `stuck`, into the findings of `winnow kafka check`. */
 import { commandText } from '../../core/shell-word.js';
 import { type Condition, conditionsOf } from '../../api/view-health.js';
 import type { GroupStatus } from '../../api/group-status.js';
@@ -7,7 +7,10 @@ import { type GroupOrView, groupSubject, mostlyLeftOutText, stuckTexts, waitText
 import type { KafkaFindings } from './kafka-report.js';
 import { resumeHint, subjectOf } from './view-status.js';
 
-/** All views of one report share `told`. Nothing about a deleted view is a problem. */
+/**
+ * Adds a finding for each of a view's conditions. For a deleted view, all are only warnings. Pass the same `told` for
+ * all views of a report, so that a record that blocks several views is reported once.
+ */
 export function addViewConditions(status: ViewStatus, findings: KafkaFindings, told: Set<string>): void {
   const { name: view, state } = status;
   const subject = subjectOf(status);
@@ -21,7 +24,7 @@ export function addViewConditions(status: ViewStatus, findings: KafkaFindings, t
   }
 }
 
-/** The caller looks at the group's revision, which its status may lack. The check doesn't need its lag. */
+/** Adds a group's conditions as findings, except on lag and on the filter's revision, which the caller checks. */
 export function addGroupConditions(status: GroupStatus, findings: KafkaFindings): void {
   const { revision: _revision, ...facts } = status;
   const { group, may_miss = [] } = status;
@@ -32,7 +35,7 @@ export function addGroupConditions(status: GroupStatus, findings: KafkaFindings)
   }
 }
 
-/** Returns undefined if the condition's own detail says enough, and nothing if another sentence has told of it. */
+/** Returns a condition's messages: undefined if its `detail` is enough, or none if it was already reported. */
 function readerTexts(
   { code, group, detail }: Condition,
   status: ViewStatus | GroupStatus,
@@ -54,7 +57,7 @@ function viewText({ code, group, detail }: Condition, status: ViewStatus): strin
   const { name, access, warnings = [] } = status;
   if (code === 'paused') return `View ${name} is paused. ${resumeHint(status)}`;
   if (code === 'deleted') return `View ${name} is deleted, so any consumer that still reads it waits.`;
-  // This one is about the cluster, so all views share the sentence.
+  // This condition concerns the whole cluster. Without the view's name, the message is printed only once.
   if (code === 'acls_not_enforced') return detail;
   if (group !== undefined) return `Group ${group} on the view ${name}: ${detail}`;
   const isWarning = [...warnings, ...(access?.warnings ?? [])].some(({ reason }) => reason === code);

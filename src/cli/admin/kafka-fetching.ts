@@ -1,4 +1,4 @@
-/** The warnings of `winnow kafka check` about topics that the broker sends more often than it has to. */
+/** Warnings of `winnow kafka check` about topics that the broker sends separately to several readers. */
 import type { KafkaGroup } from '../../connectors/kafka/client/group-members.js';
 import { commandText } from '../../core/shell-word.js';
 import type { KafkaSummary } from '../../api/capabilities.js';
@@ -9,13 +9,13 @@ const TURN_ON =
   'Set kafka.fetch_once = true to fetch it once for all its views. Quotas and audit entries then move from the ' +
   'consumers to the principal in kafka.broker, which needs Read on the bases.';
 
-/** It is the same for all views of a base. */
+/** Warns that `kafka.fetch_once` isn't in effect. The text is the same for all views of one source topic. */
 export function fallbackWarning({ topic, fetching }: ViewStatus): string | undefined {
   if (fetching?.mode !== 'fallback') return undefined;
   return `The views of ${topic} use their consumers' connections, although kafka.fetch_once is on. ${fetching.detail}`;
 }
 
-/** Returns a warning for each topic that several readers fetch for themselves, and needn't. */
+/** Returns a warning for each topic that several readers fetch separately, although they could share one fetch. */
 export function repeatedFetches(
   { fetch_once, client_reads = [] }: Pick<KafkaSummary, 'fetch_once' | 'client_reads'>,
   ofViews: readonly ReaderDelivery[],
@@ -31,7 +31,7 @@ export function repeatedFetches(
   };
   return client_reads.flatMap(({ topic, readers }) => {
     const groups = readers.filter((reader) => !reader.startsWith('view '));
-    // With the setting on, a view is here only after a fallback, which has its own warning.
+    // With `kafka.fetch_once` on, a view fetches separately only in a fallback, which `fallbackWarning` reports.
     const all = fetch_once ? groups : readers.flatMap(consumersOf);
     if (all.length < 2) return [];
     const fact = `In the last minute, the broker sent ${topic} separately to each of: ${all.join(', ')}.`;

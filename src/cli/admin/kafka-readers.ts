@@ -1,6 +1,7 @@
 /**
- * Compares Kafka's groups with the service's views and groups for `winnow kafka check`, and says what each reader
- * receives.
+ * Compares Kafka's consumer groups with the service's views and groups for `winnow kafka check`, and says what each
+ * reader (a view, a group or an entry of `kafka.clients`) receives. A view's *base* is its source topic. A *floor* is
+ * the offset at which a group without a commit began a partition.
  *
  * Invariant: if the catalog can't be read, no reader is listed, because "everything" would be a guess.
  */
@@ -29,7 +30,7 @@ import { everyFilter } from './saved-filter.js';
 import { type ServiceAccess, unless } from './service-command.js';
 import { isServed } from './view-status.js';
 
-/** The client ids that libraries give every program. Java's holds the group's name, so it tells groups apart. */
+/** Matches the default client ids of Kafka libraries. Java's is left out: it includes the group id, so it differs. */
 const DEFAULT_CLIENT_ID =
   /^(rdkafka|kgo|sarama|kafkajs|(kafka-python|aiokafka)-\d\S*|.* \(github\.com\/segmentio\/kafka-go\))$/;
 
@@ -39,7 +40,10 @@ const STRICT_ADVICE =
   'views.strict is off, so a change that makes a view show more only gets a warning, and over HTTP only afterwards. ' +
   'Set it on every replica, and Winnow refuses such a change unless it comes with --widen.';
 
-/** Returns undefined where `unless` does. A release from before views answers `not_found`. */
+/**
+ * Requests `/v1/kafka`. Returns undefined on an error with one of `codes`, or on any service error if none are given. A
+ * release without views answers `not_found`.
+ */
 export function summaryOf({ connection }: ServiceAccess, ...codes: string[]): Promise<KafkaSummary | undefined> {
   return unless(connection.askAgain<KafkaSummary>({ path: '/v1/kafka' }), ...codes);
 }
@@ -62,7 +66,7 @@ export async function checkReaders(
 ): Promise<ReaderDelivery[]> {
   const { winnow } = access;
   try {
-    // A service from before views, or without a listener, has none.
+    // A service that doesn't support views, or has no Kafka listener, counts as having no views.
     const { readers: ofViews = [], isAnyHiding = false } =
       (await unless(viewReaders(winnow, inKafka, findings, broker), 'not_found', 'unsupported')) ?? {};
     const ofGroups = await groupReaders(stream, inKafka, ofViews, access, findings, rightsKindOf(broker));
@@ -74,13 +78,13 @@ export async function checkReaders(
       findings.warn('client_id_decides', warning);
     const summary = await summaryOf(access);
     for (const warning of await oldFloorWarnings(access)) findings.warn('old_floors', warning);
-    // An older service lacks the setting, and doesn't say `is_strict`.
+    // Compare with false, because an older service has no `views.strict` and omits `is_strict`.
     if (summary?.is_strict === false && (summary.has_private_bases === true || isAnyHiding))
       findings.warn('not_strict', STRICT_ADVICE);
     for (const warning of repeatedFetches(summary ?? {}, ofViews, inKafka))
       findings.warn('fetched_repeatedly', warning);
     for (const view of lostViewsIn(summary)) {
-      // A client is listed for a few seconds after its view has come back.
+      // The summary still lists a view as lost for a few seconds after the view has come back.
       if (!ofViews.some((reader) => reader.view === view)) findings.problem('view_lost', lostViewText(view), { view });
     }
     for (const { client_id, topic } of summary?.unknown_readers ?? []) {
@@ -138,7 +142,7 @@ async function viewReaders(
     addViewConditions(status, findings, told);
     isAnyHiding ||= status.private === true || hidesFields(revision?.beside ?? {});
     for (const { reason, pointer, hint } of status.access?.warnings ?? []) {
-      // A prefix that opens the view may be just what was meant.
+      // Warn only of a wide ACL on the source topic. A prefixed ACL that covers the view may well be intended.
       if (reason === 'wide_acl' && pointer === BASE_POINTER)
         findings.warn(reason, `View ${view}: ${reason}. ${hint}`, { view });
     }
@@ -152,10 +156,12 @@ async function viewReaders(
     for (const reader of groups) {
       const { group: name, reads_base, partitions, fell_to_zero: fall } = reader;
       readers.push({ kind: 'group', name, topic, view, ...delivery, ...(reads_base && { reads_base }) });
-      // After a skip, the commits on the base are the only record of what the group has missed.
+      // If the group skipped records when it switched to the view, its commits on the source topic are the only
+      // evidence of what it missed. So don't suggest deleting them.
       if (reads_base && !reader.may_miss?.some(({ reason }) => reason === 'skipped_at_switch'))
         findings.warn('reads_both', bothSidesText(status, reader, broker), { view, group: name });
-      // A commit of 0 alone proves nothing, because a floor on a young topic becomes one.
+      // A running group with commits only at 0 may be reading the view's empty topic at the broker. Such commits alone
+      // prove nothing, because the floor on a new topic is 0 too and may be committed.
       const isAtZero =
         running.has(name) &&
         status.listener === undefined &&
@@ -172,7 +178,10 @@ async function viewReaders(
   return { readers, isAnyHiding };
 }
 
-/** Offers to delete only the side that is behind. After a fall to 0, the view only seems to be. */
+/**
+ * Describes a group with commits on both a view and its source topic, and suggests deleting the commits that are
+ * behind. It suggests nothing if the group's offsets on the view fell back to 0, because those only look older.
+ */
 function bothSidesText(
   { name, topic }: ViewStatus,
   { group, further_on, fell_to_zero }: ViewStatus['groups'][number],
@@ -202,7 +211,7 @@ async function groupReaders(
   const readers: ReaderDelivery[] = [];
   const otherStreams = new Map<string, string>();
   const { everyGroup } = await import('../apply/read-catalog.js');
-  // An older service lacks this list, and a narrow key may not read it. Then each revision takes a request.
+  // An older service lacks this list, and an API key may not be allowed to read it. Then request each revision.
   const bound = (await unless(everyGroup(access), 'not_found', 'forbidden')) ?? [];
   const revisions = new Map(bound.flatMap(({ revision }) => (revision ? [[keyOf(revision), revision]] : [])));
   const revisionOf: RevisionOf = async (wanted) => revisions.get(keyOf(wanted)) ?? askRevision(winnow.filters, wanted);
@@ -289,8 +298,8 @@ function revisionDelivery(
 }
 
 /**
- * Only a warning: the broker sees every client of the listener at one address, even if the listener can tell them
- * apart.
+ * Warns of groups that share a client id and a host. This is only a warning: the broker sees all of the listener's
+ * clients at one address, while the listener may see different addresses and tell the clients apart.
  */
 function sharedClientIds(groups: readonly KafkaGroup[], clients: ListenerSettings['clients']): string[] {
   const uses = new Map<string, { readonly clientId: string; readonly names: Set<string> }>();

@@ -1,7 +1,8 @@
 /**
- * `winnow kafka commit-floors`, `upgrade-floors` and `renew-offsets` commit for stopped Kafka groups.
+ * `winnow kafka commit-floors`, `upgrade-floors` and `renew-offsets` commit offsets on behalf of stopped consumer
+ * groups. A *floor* is the offset at which a group without a commit began a partition.
  *
- * Exit codes: 0 all groups are done, 2 at least one was refused. The others are then done all the same.
+ * Exit codes: 0 all groups are done, 2 at least one group was refused. The other groups are still processed.
  */
 import { type Command, Option } from 'commander';
 import { refuse } from '../../core/error-codes.js';

@@ -20,7 +20,7 @@ export interface KafkaFinding extends About {
 
 export class KafkaFindings {
   readonly #all: KafkaFinding[] = [];
-  /** Findings that share a sentence, as those about one cluster do, print it once. */
+  /** The messages to print. They are sets, so that a message that several findings share is printed once. */
   readonly #texts = { problem: new Set<string>(), warning: new Set<string>(), note: new Set<string>() };
 
   add(finding: KafkaFinding): void {
@@ -28,7 +28,7 @@ export class KafkaFindings {
     this.#texts[finding.severity].add(finding.detail);
   }
 
-  /** Adds a finding that the sentence of another covers. */
+  /** Adds a finding to the JSON list only, because another finding's message already covers it. */
   addTold(finding: KafkaFinding): void {
     this.#all.push(finding);
   }
@@ -68,11 +68,11 @@ export interface Delivery {
 export interface ReaderDelivery extends Delivery {
   readonly kind: 'view' | 'group' | 'client';
   readonly name: string;
-  /** Absent if it holds for every topic. */
+  /** Absent if this entry applies to every topic. */
   readonly topic?: string;
-  /** For a view, and for a group that reads the topic through one. */
+  /** The view's name. Set for a view, and for a group that reads the topic through a view. */
   readonly view?: string;
-  /** That group has commits on the topic itself too. */
+  /** Set if a group that reads a view also has commits on the view's source topic. */
   readonly reads_base?: true;
 }
 
@@ -82,13 +82,13 @@ export interface CheckReport {
   readonly readers: readonly ReaderDelivery[];
   /** What works on the cluster. Absent unless `kafka.broker` is known and answers. */
   readonly features?: readonly Feature[];
-  /** What is as it should be, but worth knowing. Absent if there is nothing. */
+  /** Facts that are worth knowing but need no action. Absent if there are none. */
   readonly notes?: readonly string[];
-  /** Consumers fail, wait or go round the filter. */
+  /** Faults that make consumers fail, wait or bypass the filter. */
   readonly problems: readonly string[];
-  /** It works, but perhaps not as intended. */
+  /** Things that work, but perhaps not as intended. */
   readonly warnings: readonly string[];
-  /** All three, with their codes. */
+  /** All notes, problems and warnings, with their codes. */
   readonly findings: readonly KafkaFinding[];
 }
 

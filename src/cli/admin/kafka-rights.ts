@@ -1,6 +1,6 @@
 /**
- * The part of `winnow kafka check` that looks at the clients' rights: it tries the logins of `kafka.logins_file`, and
- * names the ACLs that can't hold behind the listener.
+ * The part of `winnow kafka check` that checks the clients' permissions. It tries the credentials in
+ * `kafka.logins_file`, and warns of host-specific ACLs, because the broker sees Winnow's address, not the client's.
  *
  * Invariant: a login goes only to the addresses in `kafka.broker`.
  */
@@ -18,16 +18,16 @@ import { someOf } from '../../views/topics/acl-rules.js';
 import { ALL_ACLS, hostAclWarnings, uncheckedText, whyUnlisted } from '../../views/topics/host-acls.js';
 import type { KafkaFindings } from './kafka-report.js';
 
-/** A broker holds each wrong password back for 100 ms, and SCRAM costs it some milliseconds of CPU time. */
+/** Logins tried in parallel. A broker delays each failed one by 100 ms, and SCRAM costs it a few ms of CPU time. */
 const LOGINS_AT_ONCE = 8;
 
-/** `cluster` is the broker, or the listener if only that answers. It never finds a problem, only warnings. */
+/** Warns of ACLs that name a host. `cluster` is the broker, or the listener if only the listener answers. */
 export async function checkHostAcls(
   cluster: Cluster,
   configured: BrokerSettings | undefined,
   findings: KafkaFindings,
 ): Promise<void> {
-  // Kafka's tools work through the listener too.
+  // The suggested commands may use the listener's address, because Kafka's tools work through it too.
   const broker = configured ?? { addresses: cluster.addresses };
   try {
     const answer = await cluster.send(undefined, ALL_ACLS);
@@ -40,7 +40,7 @@ export async function checkHostAcls(
   }
 }
 
-/** `address` is one of `kafka.broker` that has answered Winnow's own login, if any has. */
+/** Tries each login in the file at `address`: an address in `kafka.broker` that accepted Winnow's own login, if any. */
 export async function checkLogins(
   settings: { readonly logins_file: string; readonly broker: BrokerSettings },
   address: BrokerAddress | undefined,
@@ -61,7 +61,7 @@ export async function checkLogins(
       'logins_not_checked',
       "The credentials in kafka.logins_file weren't tried, because kafka.broker doesn't answer here.",
     );
-  // As in the listener, no login shows Winnow's own certificate.
+  // Like the listener, don't present Winnow's own client certificate when logging in for a client.
   const trust = settings.broker.tls && {
     ...settings.broker.tls.rules,
     ca: readTlsFiles('kafka.broker', settings.broker.tls).ca,
@@ -94,7 +94,10 @@ export async function checkLogins(
     );
 }
 
-/** An entry that was copied and only renamed gives one client another's rights. That can also be meant. */
+/**
+ * Notes entries that use another principal's certificate or another entry's user. An entry that was copied and only
+ * renamed gives one client another's permissions. That may be intended, so it is only a note.
+ */
 function copiedEntryNotes(table: LoginTable): string[] {
   const [certificates, users]: [string[], string[]] = [[], []];
   const firstWith = new Map<string, string>();
@@ -117,7 +120,10 @@ function reasonOf({ message }: BrokerFault): string {
   return `The broker ${message}. Check that entry, and that the broker knows its user or trusts its certificate.`;
 }
 
-/** A broker answers ApiVersions before a login, so only a further question shows that it has accepted one. */
+/**
+ * Tries one login, and returns the failure, if any. A broker answers ApiVersions before authentication, so only a
+ * further request proves that it accepted the login.
+ */
 async function faultOf(
   address: Destination,
   login: MappedLogin['sasl'],

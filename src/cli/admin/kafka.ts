@@ -17,7 +17,6 @@ const EXIT_PROBLEM = 1;
 
 type CheckArguments = ServiceArguments & ClusterArguments;
 
-/** Adds the command to the program. */
 export function register(program: Command): void {
   const kafka = program.command('kafka').description("check the Kafka listener, and look after its groups' offsets");
   serviceCommand(

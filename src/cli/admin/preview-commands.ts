@@ -2,8 +2,9 @@
  * `winnow group preview` and `winnow view preview` try the filter of a group or view, with the exit codes of `winnow
  * preview`, or of `winnow diff` if a new filter is given.
  *
- * The service reads their own topic, with its schemas. It can't reach the command's inputs, so those are read here with
- * a copy of the filter. Only a group's single small segment is sent to it.
+ * The service previews the group's or view's own topic, with the service's schemas. Inputs on the command line are out
+ * of its reach, so the command reads them with a copy of the filter. One exception: for a group, a single small segment
+ * file is uploaded to the service.
  */
 import { statSync } from 'node:fs';
 import type { Command } from 'commander';
@@ -42,7 +43,7 @@ import type { ServiceAccess, ServiceArguments } from './service-command.js';
 /** Largest file that fits in a request. Base64 adds a third, and 4 KiB are kept for the other members. */
 const SENT_BYTES_MAX = Math.floor((JSON_BODY_BYTES_MAX * 3) / 4) - 4096;
 
-/** The default of `--records` for a view that hides fields or has faults. */
+/** The default of `--records` for a view that hides fields, or that was created with `--faults-of`. */
 const RECORDS_SHOWN = '5';
 
 export interface PreviewArguments extends ServiceArguments, RangeArguments, ShownArguments, ChoiceArguments {
@@ -150,7 +151,7 @@ function checkShowsNoStored(names: readonly string[], options: PreviewArguments)
   }
 }
 
-/** A preview's hints can quote a value. The findings of the view's check have them without it. */
+/** Prints a preview without its hints, which can quote a hidden value. The view's check gives them without values. */
 const printWithoutHints: typeof printPreview = (sampled, ...rest) => {
   const {
     hints: _hints,
@@ -211,7 +212,10 @@ async function segmentSent(
   return { partition_id: partitionId, segments: [{ ...read, bytes: readWhole(file!) }] };
 }
 
-/** False if the command makes other records of the file than the service would, as of an array or of Docker's log. */
+/**
+ * False if the command wouldn't read the file as one record per line, as the service does: a JSON array, say, or a
+ * Docker log.
+ */
 async function hasLinesAsRecords(file: string, options: PreviewArguments): Promise<boolean> {
   const { chunksOf } = await import('../input/open.js');
   for await (const { next } of chunksOf(bytesOf(file, new AbortController().signal), options, {}))
@@ -219,7 +223,10 @@ async function hasLinesAsRecords(file: string, options: PreviewArguments): Promi
   return true;
 }
 
-/** A file in a store is out of the command's reach, so its format can't be detected. The wrong one looks like damage. */
+/**
+ * Adds a hint about `--format` to a `source_corrupt` error. The command can't open a file in the service's store to
+ * detect its format, and a file that is read in the wrong format looks corrupt.
+ */
 function rethrowWithFormatHint(thrown: unknown, names: readonly string[], { store, format }: PreviewArguments): never {
   const isDamage = thrown instanceof WinnowError && thrown.code === 'source_corrupt';
   if (!isDamage || names.length === 0 || store === undefined || format !== undefined) throw thrown;

@@ -1,6 +1,6 @@
 /**
- * Says what the readers of each view would gain by a restore (docs/contract/catalog.md "Restores"). Nobody has written a
- * restore's changes out, so each gain is a likely mistake.
+ * Finds the views that would show their consumers more data after a catalog restore (docs/contract/catalog.md
+ * "Restores"). Nobody asked for these changes one by one, so each is reported as a likely mistake.
  */
 import type { SavedView } from '../../server/catalog/views/saved-views.js';
 import { hidesFields } from '../../core/options/filter-options.js';
@@ -8,15 +8,15 @@ import { gainsText } from '../../api/view-gain.js';
 import { type CompareDeps, compareDefinitions } from '../../views/tasks/compare/compare-definitions.js';
 import { planCompare } from '../../views/tasks/plan-compare.js';
 
-/** A view of the backup that is private or hides fields, there or in the catalog that it replaces. */
+/** A view in the backup that is private or hides fields, either in the backup or in the catalog being replaced. */
 export interface BroughtView {
   readonly view: SavedView;
   readonly showsMore: boolean;
-  /** Whole sentences. */
+  /** What the restore means for the view, in whole sentences. */
   readonly text: string;
 }
 
-/** Returns each private view of the backup, and each other view with lists that may show more. */
+/** Returns the backup's private views, and those views with hidden fields that may show more after the restore. */
 export function broughtViews(
   backup: readonly SavedView[],
   replaced: readonly SavedView[] | undefined,
@@ -33,7 +33,7 @@ export function broughtViews(
   });
 }
 
-/** Returns the empty text if the view shows no more. */
+/** Says what more the view would show after the restore. Returns an empty string if nothing. */
 function gainText(before: SavedView | undefined, after: SavedView, deps: CompareDeps): string {
   if (before === undefined) return 'The replaced catalog lacks it, so it may have been deleted since the backup.';
   if (before.revision === undefined) return 'It has been deleted since the backup.';

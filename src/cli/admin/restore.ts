@@ -1,4 +1,4 @@
-/** `winnow catalog restore`. It first says which views would show more (docs/contract/catalog.md "Restores"). */
+/** `winnow catalog restore`. It first says which views would expose more data (docs/contract/catalog.md "Restores"). */
 import { resolve } from 'node:path';
 import { restoreCatalog, viewsOfCatalog } from '../../server/catalog/backup.js';
 import type { CatalogPlace } from '../../server/catalog/open-catalog.js';
@@ -44,12 +44,12 @@ export async function restore(
   );
 }
 
-/** Returns the views that may show more. Refuses unless the restore may go on. */
+/** Returns the views that may expose more data. Throws if a strict mode or the user's answer stops the restore. */
 async function approve(views: readonly SavedView[], options: RestoreArguments, config: Config): Promise<SavedView[]> {
   if (views.length === 0) return [];
   const replaced = await replacedViews(options, config);
   const modules = await loadModules('walker');
-  // The service may have a registry or a schema folder that this command isn't told of.
+  // Assume that schemas exist: the service may have a registry or schema folder that this command doesn't know of.
   const brought = broughtViews(views, replaced, { regex: rustRegexEngine(() => modules.regex), hasSchemas: true });
   const wider = brought.filter(({ showsMore }) => showsMore).map(({ view }) => view);
   const isSettled = options.widen === true || options.pause === true;
@@ -72,8 +72,8 @@ function findingOf({ showsMore, text }: BroughtView, isSettled: boolean): Findin
 }
 
 /**
- * A restore needs a new catalog, so the one that it replaces is elsewhere: at `--replaces`, or else in the configuration
- * if `--catalog` names another. Returns undefined if there is none.
+ * Reads the views of the old catalog, since a restore always writes a new one. The old catalog is at `--replaces`, or
+ * else it is the configured catalog if `--catalog` names a different one. Returns undefined if there is none.
  */
 async function replacedViews(options: RestoreArguments, { catalog: target }: Config): Promise<SavedView[] | undefined> {
   const { replaces, catalog, ...others } = options;
@@ -91,7 +91,7 @@ async function replacedViews(options: RestoreArguments, { catalog: target }: Con
       ? undefined
       : await viewsOfCatalog({ file, url });
   } catch (thrown) {
-    // That it is lost or damaged is the usual reason for a restore.
+    // Go on without the old catalog: its loss or damage is the usual reason for a restore.
     if (thrown instanceof Refusal) return undefined;
     throw thrown;
   }

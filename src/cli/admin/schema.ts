@@ -39,7 +39,6 @@ interface AddArguments {
   readonly message?: string;
 }
 
-/** Adds the command to the program. */
 export function register(program: Command): void {
   const schema = program
     .command('schema')

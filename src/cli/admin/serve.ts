@@ -52,7 +52,7 @@ export function register(program: Command): void {
 }
 
 async function serve(options: ConfigArguments): Promise<void> {
-  // This comes first, because the signal ends a process that doesn't listen for it.
+  // Register the SIGUSR2 handler first, because the signal kills a process that has no handler.
   const startRenewing = queueRenewals();
   // Loaded here, so that the other commands do not pay for the network and the router.
   const [{ faultPlace, openLog }, { configFrom }, { startService }, { default: closeWithGrace }] = await Promise.all([
@@ -74,8 +74,8 @@ async function serve(options: ConfigArguments): Promise<void> {
     return;
   }
   const log = openLog(config.log.level);
-  // A broken output stream must not end the service. Workers report faults on standard error, and the address goes to
-  // standard output, where an error ends every other `winnow` command.
+  // A broken output stream must not end the service. Workers write to standard error, and the address goes to standard
+  // output. So remove the handler that makes other `winnow` commands exit when standard output fails.
   process.stderr.on('error', () => undefined);
   process.stdout
     .removeAllListeners('error')
@@ -91,7 +91,7 @@ async function serve(options: ConfigArguments): Promise<void> {
       if (err !== undefined) log.error({ fault: faultPlace(err) }, 'fatal fault');
       else log.info({ signal }, 'shutting down');
       if (signal === 'SIGTERM') await service.handOver();
-      // What the handover hasn't used of its time doesn't lengthen the grace period.
+      // `delay` includes time for the handover. If that ended early, still allow only the grace period from here.
       setTimeout(() => process.exit(1), SHUTDOWN_GRACE_MS).unref();
       await service.close();
       await log.flush();
@@ -99,7 +99,7 @@ async function serve(options: ConfigArguments): Promise<void> {
     const line = { msg: 'listening', address: service.address, kafka: service.kafkaAddress };
     process.stdout.write(`${JSON.stringify(line)}\n`);
     if (process.stderr.isTTY) {
-      // The links come last, below the log of the start.
+      // Flush the startup log first, so that the links are printed below it.
       await log.flush();
       const { whyNoConsole } = await import('../../server/http/console-page.js');
       process.stderr.write(linksText(service, config, whyNoConsole()));
@@ -119,7 +119,7 @@ function linksText({ linkAddress: address, kafkaAddress }: Service, config: Conf
   return `\nWinnow is running. Press Ctrl-C to stop.\n  ${links.join('\n  ')}\n\n`;
 }
 
-/** A pipe can be read only once. The next time it would look like an empty file, which has no keys. */
+/** True if the configuration comes from a pipe. A reload would read it as an empty file, and drop its API keys. */
 function isPiped(file: string | undefined): boolean {
   return file === '-' || (file !== undefined && statSync(file, { throwIfNoEntry: false })?.isFile() === false);
 }
@@ -128,8 +128,8 @@ function isPiped(file: string | undefined): boolean {
 type Renew = () => Promise<void>;
 
 /**
- * Listens for the reload signal. Signals wait until the returned function is told how to reload. Reloads run one at a
- * time, so that a slow read of an old file can't bring back a key that a newer file removed.
+ * Listens for the reload signal. Signals are queued until the returned function is called with the reload callback.
+ * Reloads run one at a time, so that a slow read of an old file can't bring back a key that a newer file removed.
  */
 function queueRenewals(): (renew: Renew) => void {
   let start!: (renew: Renew) => void;

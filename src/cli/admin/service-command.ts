@@ -15,7 +15,7 @@ import { addOptions } from '../help.js';
 import { aligned, shown } from '../terminal-text.js';
 import type { TlsArguments } from './service-tls.js';
 
-/** Exit code of a command that has no verdict to give. */
+/** Exit code for success. */
 export const EXIT_DONE = 0;
 
 const DEFAULT_ADDRESS = 'http://127.0.0.1:7373';
@@ -28,7 +28,7 @@ export interface ServiceArguments extends TlsArguments {
   readonly json?: boolean;
 }
 
-/** What a command gets to work with. */
+/** The service's client and the output streams, which `withService` passes to a command. */
 export interface ServiceAccess {
   readonly winnow: Winnow;
   /** For the few routes that the client has no public method for. */
@@ -40,7 +40,7 @@ export function addressOption(): Option {
   return new Option('--address <url>', 'where the service listens').env('WINNOW_ADDRESS').default(DEFAULT_ADDRESS);
 }
 
-/** A command to paste that calls the same service. It leaves out `--token` and a password, which are secrets. */
+/** Builds a command line for the user to paste, which calls the same service. Omits `--token` and a URL's password. */
 export function commandFor(
   { address, tokenFile, tlsCa, tlsCert, tlsKey }: ServiceArguments,
   ...[command, names, ...flags]: Parameters<typeof commandText>
@@ -124,13 +124,16 @@ export async function withService(
   });
 }
 
-/** The variable is no help to someone who gave the flag: the flag overrides it, and `grep` ignores it. */
+/**
+ * Says how to set the address. If `--address` was given, don't suggest WINNOW_ADDRESS: the flag overrides the variable,
+ * and `winnow grep` ignores the variable.
+ */
 function addressAdvice({ address }: ServiceArguments): string {
   const isFromFlag = process.argv.some((word) => word === '--address' || word === `--address=${address}`);
   return isFromFlag ? 'correct --address' : 'give --address or set WINNOW_ADDRESS';
 }
 
-/** Turns a failure with one of these codes into `undefined`. Without codes, any failure to get the reply. */
+/** Awaits `reply`. Returns undefined on a `WinnowError` with one of `codes`, or with any code if none are given. */
 export async function unless<Reply>(reply: Promise<Reply>, ...codes: readonly string[]): Promise<Reply | undefined> {
   try {
     return await reply;

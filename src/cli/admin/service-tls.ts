@@ -19,10 +19,10 @@ export interface TlsArguments {
 
 export type ServiceTls = Pick<ConnectionOptions, 'fetch' | 'tlsAdvice'>;
 
-/** Refuses if a file can't be used. Renewed files count from the next request. An empty variable counts as none. */
+/** Throws if a file can't be used. Renewed files apply from the next request. An empty variable counts as unset. */
 export async function tlsOptions(address: string, { tlsCa, tlsCert, tlsKey }: TlsArguments): Promise<ServiceTls> {
   if (!tlsCa && !tlsCert && !tlsKey) return { tlsAdvice: ADVICE };
-  // The key would cross the network in clear text before the service could refuse it.
+  // Over http://, the API key would cross the network in clear text before the service could refuse it.
   if (address.startsWith('http://'))
     refuse(
       'invalid_request',

@@ -13,7 +13,7 @@ interface TokenArguments {
   readonly tokenFile?: string;
 }
 
-/** An empty variable counts as none, since that is how shells unset one for a single command. */
+/** Returns the client's `token` option. An empty variable, as in `WINNOW_TOKEN= winnow`, counts as unset. */
 export function tokenOption({ address, token, tokenFile }: TokenArguments): Pick<WinnowOptions, 'token'> {
   if (!tokenFile) return token ? { token } : loginOption(address);
   if (token)
@@ -22,7 +22,7 @@ export function tokenOption({ address, token, tokenFile }: TokenArguments): Pick
   const read = (): string => {
     const text = readSecretFile(resolve(tokenFile));
     if (typeof text !== 'string') {
-      // A file that was there before is probably being replaced.
+      // If the file could be read before, it is probably being replaced, so let the client retry.
       const message = `--token-file (WINNOW_TOKEN_FILE): ${text.fault}.`;
       throw new WinnowError(wasRead ? 'unavailable' : 'invalid_request', message, { retryable: wasRead });
     }

@@ -1,4 +1,4 @@
-/** Shows who may read a private view, and how to let someone. */
+/** Formats the ACLs of a private view, and the commands that give a user access to it. */
 import { admitsReader, commandsToShow } from '../../api/acl-commands.js';
 import type { ViewAccess, ViewAcl } from '../../api/views.js';
 import { shown } from '../terminal-text.js';
@@ -15,7 +15,7 @@ function aclText({ principal, permission, operations, pattern, host }: ViewAcl):
   return `${permission} ${principal} ${operations.join(', ')} on ${pattern}${host === '*' ? '' : ` from ${host}`}`;
 }
 
-/** If no right is missing, they say how to add a reader. */
+/** Returns the commands that grant missing permissions on the view. If none are missing, they add a reader. */
 export function grantLines(access: ViewAccess): string[] {
   if (access.policies !== undefined) return policyLines(access.policies);
   if (access.commands.length === 0) return ["To let a user read it, give it a role on the view's topic alone."];

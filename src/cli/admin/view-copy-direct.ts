@@ -1,8 +1,9 @@
 /**
- * `winnow view copy-offsets --to-base --base …` needs only the broker, which has the commits and floors of both topics.
+ * `winnow view copy-offsets --to-base --base …` copies a group's offsets from a view to its source topic (its *base*)
+ * without the service. The broker has both topics' commits and *floors* (where a group without a commit began).
  *
- * Only the catalog knows a view's base, and the commits from before a fall to 0. So this checks that the named base
- * fits, and takes the group's commits there as what it had reached.
+ * Only the service's catalog knows a view's base, and a group's earlier commits if they fell back to 0. So this checks
+ * that the given base is plausible, and takes the group's commits on the base as the position that it had reached.
  */
 import { hasStreams } from '../../config/remote-url.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
@@ -54,7 +55,7 @@ async function checkFit(admin: TopicAdmin, name: string, topic: string, group: s
   if (hasRecords && !isWriteLock((await admin.writeLimit(name)).limit))
     misfit("it has records of its own. Check the names, and that the address is the broker's");
   const { commits, floors } = await lookup.places(group, name);
-  // The ends are asked for second, so that no commit is newer than they are.
+  // Request the end offsets after the commits, so that a commit made in between can't be beyond the end.
   const { partitions } = await lookup.ranges({ topic, isCommitted: false }, {});
   for (const [partition, offset] of [...commits, ...floors]) {
     const range = partitions[partition];

@@ -1,4 +1,4 @@
-/** `winnow view copy-offsets`: moves a Kafka group from a base to its view, or back, at the same place. */
+/** `winnow view copy-offsets` copies a Kafka group's offsets from a source topic (the *base*) to its view, or back. */
 import { type Command, Option } from 'commander';
 import { refuse } from '../../core/error-codes.js';
 import type { CopiedPartition, CopyOffsetsRequest, OffsetCopy } from '../../api/offset-copy.js';

@@ -1,4 +1,7 @@
-/** `winnow view delete`: deletes a view, and says what became of its topic. */
+/**
+ * `winnow view delete` deletes a view, and says what became of the view's topic. That is an empty topic with the view's
+ * name on the broker, under which Kafka stores the offsets of the view's consumer groups.
+ */
 import type { Command } from 'commander';
 import { listsIn } from '../../server/catalog/views/hiding.js';
 import type { View } from '../../client/view.js';
@@ -33,7 +36,7 @@ export function deleteOptions(command: Command): Command {
     .option('--give-back', 'make that topic an ordinary one that accepts writes, and move its groups to offset 0');
 }
 
-/** Returns what `--json` prints, and the lines for a person. */
+/** Deletes the view. Returns the reply that `--json` prints, and the lines to print otherwise. */
 export async function deleteView(call: DeleteCall): Promise<[reply: object, lines: string[]]> {
   const status = await checkedStatus(call);
   const advice = status === undefined ? [] : await definitionAdvice(call, status);
@@ -43,13 +46,17 @@ export async function deleteView(call: DeleteCall): Promise<[reply: object, line
   return [reply, [...lines, ...advice, ...(isPaused ? [pause] : [])]];
 }
 
-/** The definition goes with the view, but its readers keep their ACLs. A new view of that name must not show them more. */
+/**
+ * Returns the command that recreates the view with the same definition. Deleting a view leaves its consumers' ACLs in
+ * place, so a new view with the same name but a wider filter would show them data that they couldn't see before.
+ */
 async function definitionAdvice({ winnow }: DeleteCall, view: ViewStatus): Promise<string[]> {
   const { revision } = view;
   if (revision === undefined) return [];
   const again = `To make it again as it was: ${createCommand(view, revision)}`;
   if (rewritesRecords(revision.beside)) return [again];
-  // A replica of 0.3.0 drops the lists when it changes a view. The view's own filter still has them in a revision.
+  // A replica that runs Winnow 0.3.0 drops the options `keep`, `hide` and `hash` when it changes a view. So look for
+  // them in the earlier revisions of the view's own filter. `beside` holds a revision's options.
   const hasPast = view.saved_filter === undefined && revision.revision > 1;
   const revisions = hasPast ? await unless(winnow.filters.revisions(revision.filter_id)) : undefined;
   const hiding = revisions?.find(({ beside }) => hidesFields(beside));
@@ -58,7 +65,10 @@ async function definitionAdvice({ winnow }: DeleteCall, view: ViewStatus): Promi
   return [again, `An earlier definition hid fields. To hide them again, add: ${flags}`];
 }
 
-/** Refuses if the command would change the view's topic, and the findings about that stop it. */
+/**
+ * Returns the view's status, or undefined if it can't be read. With `--delete-topic` or `--give-back`, first warns if
+ * another Winnow may use the view's topic or consumers still run, and throws if `decide` stops the command.
+ */
 async function checkedStatus({ view, options, output }: DeleteCall): Promise<ViewStatus | undefined> {
   if (!options.deleteTopic && !options.giveBack) return unless(view.status());
   const findings: Finding[] = [];
@@ -68,7 +78,7 @@ async function checkedStatus({ view, options, output }: DeleteCall): Promise<Vie
     return void findings.push(findingAt('unchecked', 'name_not_checked', hint));
   });
   if (status?.topic_warning !== undefined) findings.push({ level: 'mistake', ...status.topic_warning });
-  // The service itself refuses to give back the topic of a running group.
+  // `--give-back` needs no check for running consumer groups here, because the service refuses it while one runs.
   const running = options.deleteTopic && status && runningFinding(status.groups, status.groups_problem);
   if (running) findings.push(running);
   printWarnings(output, findings, undefined);

@@ -1,4 +1,4 @@
-/** Says what a change of a view has replaced. The labels are short, so that the other lines keep their columns. */
+/** Shows a changed view's previous filter, and how many matches it drops and adds. Short labels keep the alignment. */
 import { changedParts, haveSameProperties, partsOf } from '../../server/catalog/views/definition.js';
 import type { FilterDefinition, Revision } from '../../client/change.js';
 import { countingOptions } from '../../core/options/view-options.js';
@@ -8,7 +8,7 @@ import { isCutShort } from '../check/check-first.js';
 import { figure } from '../terminal-text.js';
 import { type PrintedMember, type ServiceAccess, type ServiceArguments, unless } from './service-command.js';
 
-/** Call it after the change, so that a slow sample doesn't delay that. `findings` are those of its check. */
+/** Call this after the change, so that slow sampling can't delay it. `findings` come from the check before it. */
 export async function differenceMembers(
   { winnow, options }: ServiceAccess & { readonly options: ServiceArguments },
   before: ViewStatus,
@@ -25,7 +25,7 @@ export async function differenceMembers(
     .map((name) => (parts.has(name) ? `${name}=${String(parts.get(name))}` : `no ${name}`));
   const was: PrintedMember = ['was', old.filter_text + (changed.length > 0 ? `, with ${changed.join(', ')}` : '')];
   if (isSameFilter) return [was];
-  // What has kept the check from the records would make the command wait a second time.
+  // If the check before the change couldn't read records, skip the comparison: it would only wait again.
   const diff = findings.some(isCutShort)
     ? undefined
     : await unless(winnow.filters.diff(counting(old), counting(next), { source: { stream, topic }, broker: stream }));

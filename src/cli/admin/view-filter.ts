@@ -1,5 +1,6 @@
 /**
- * The filter that `view create` and `view change` send, with its lists or as a view of faults.
+ * Builds the filter that `view create` and `view change` send. It may have *lists*, the fields in `--keep`, `--hide`
+ * and `--hash`. With `--faults-of` it names another view instead, to deliver the records on which that view fails.
  *
  * Invariant: a change loses no list unless its flag is given as empty, not even with `--reset-options` or `--saved`.
  */
@@ -45,7 +46,10 @@ export function chosenFaults(
   return { faults_of: faultsOf };
 }
 
-/** With lists and no filter it sends no text, so that the check can tell that from a filter for every record. */
+/**
+ * Returns a new view's filter. Given only lists, it omits the filter text, so that the service's check can tell this
+ * case from an explicit filter that matches every record.
+ */
 export async function newViewFilter(
   filters: SavedFilters,
   file: string | undefined,
@@ -57,7 +61,7 @@ export async function newViewFilter(
   return lists;
 }
 
-/** `status` is that of the view that is changed. */
+/** `status` is the current status of the view being changed. It is absent for a new view. */
 export async function chosenViewFilter(
   filters: SavedFilters,
   file: string | undefined,
@@ -71,7 +75,7 @@ export async function chosenViewFilter(
     if (present !== undefined) hiding.checkListsNamed(status!.name, present.beside, lists);
     return { ...(await chosenFilter(filters, file, withoutHidingFlags(options))), ...lists };
   }
-  // The same filter again is a change too: it takes the service's present secret.
+  // If the view hashes fields, resending the same filter is a change too: it picks up the service's current secret.
   if (!hasFilter(file, options) && options.revision === undefined && present?.beside['hash'] !== undefined)
     return changedFilter(present, file, options);
   return chosenFilter(filters, file, options, present);

@@ -1,11 +1,11 @@
-/** `winnow view history`: each change of a view, what it changed, and where the groups stood. */
+/** `winnow view history` lists each change of a view, with what changed and the groups' offsets at that time. */
 import { changedParts, partsOf, writtenProperties } from '../../server/catalog/views/definition.js';
 import type { View } from '../../client/view.js';
 import type { HistoryEntry, OffsetSnapshot } from '../../api/view-history.js';
 import { shown } from '../terminal-text.js';
 import { memberLines, type PrintedMember, timeText } from './service-command.js';
 
-/** More don't fit a few lines. */
+/** More offsets than this don't fit on a few lines. */
 const OFFSETS_SHOWN_MAX = 24;
 
 const KIND_TEXTS: Readonly<Record<HistoryEntry['kind'], string>> = {
@@ -50,7 +50,7 @@ function definitionMembers(entry: HistoryEntry, before: HistoryEntry | undefined
     ];
   const parts = partsOf(definition, properties);
   if (before?.definition === undefined) return Array.from(parts, ([name, value]) => [name, textOf(value)]);
-  // What an earlier release didn't record is no difference.
+  // An earlier release didn't record the view's properties. If either entry lacks them, don't show them as changed.
   const old = partsOf(before.definition, properties && (before.properties ?? properties));
   const changed = changedParts(old, parts);
   if (changed.length === 0)

@@ -1,4 +1,7 @@
-/** Says how a view's groups get what they missed under a wrong filter. `undo`, `apply` and `change` ask here. */
+/**
+ * Tells the user how to rewind a view's consumer groups, so that they get the records that a wrong filter rejected.
+ * `winnow view undo`, `winnow view change` and `winnow apply` print this advice.
+ */
 import { REBUILD } from '../../server/catalog/views/table-form.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
 import { rewindTimeText } from '../../core/rewind-time.js';
@@ -15,7 +18,7 @@ export interface Recovery {
   readonly lines: readonly string[];
 }
 
-/** The view runs the filter of `restored` again. `changes` are those of its history, without rewinds. */
+/** Advice for a view that uses the filter of `restored` again. `changes` is the view's history without rewinds. */
 export function recoveryOf(
   options: ServiceArguments,
   status: ViewStatus,
@@ -27,7 +30,7 @@ export function recoveryOf(
   return rewindTo(wrong, options, status, restored);
 }
 
-/** For a view that had `schema_drift` before its latest change: the filter that ran then has missed records. */
+/** Advice for a view that had a `schema_drift` warning before its latest change: the old filter missed records. */
 export function recoveryFromDrift(
   options: ServiceArguments,
   before: ViewStatus,
@@ -36,7 +39,7 @@ export function recoveryFromDrift(
   if (before.schema_drift?.only_hidden) return { reply: {}, lines: [] };
   const changes = history.filter(({ kind }) => kind !== 'rewind');
   const present = changes.at(-1);
-  // The check has told a table how to rebuild.
+  // A view with `as_table` needs a rebuild, not a rewind, and the check before the change has already said how.
   const isTable = tableFormOf(present?.definition?.beside ?? {}) !== undefined;
   if (present === undefined || isTable || present.definition?.digest === before.revision?.digest)
     return { reply: {}, lines: [] };

@@ -1,4 +1,4 @@
-/** `winnow view rewind`: takes stopped Kafka groups back to where a wrong filter began, or to a time. */
+/** `winnow view rewind` moves stopped Kafka groups' offsets back to where a wrong filter began, or to a time. */
 import { type Command, Option } from 'commander';
 import type { ServiceError } from '../../client/errors.js';
 import { refuse } from '../../core/error-codes.js';

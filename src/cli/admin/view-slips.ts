@@ -1,7 +1,7 @@
 /**
- * Helps with the name of a view that isn't there, and with commands that don't suit a view.
+ * Improves the error when a user mistypes a view's name, or uses a command that doesn't apply to views.
  *
- * Invariant: every name comes from the caller's own list of views, so none is a view that it may not see.
+ * Invariant: suggestions come only from the views that the caller may list, so they never reveal another view.
  */
 import type { ServiceError } from '../../client/errors.js';
 import { refuse } from '../../core/error-codes.js';
@@ -11,15 +11,15 @@ import { nearestWord } from '../../engine/filter/dialect/nearest-word.js';
 import type { ViewStatus } from '../../api/views.js';
 import { allOf, commandFor, type ServiceAccess, type ServiceArguments, unless } from './service-command.js';
 
-/** More names would be a list, and `winnow view list` prints that. */
+/** Most view names in one suggestion. `winnow view list` prints them all. */
 const NAMED_MAX = 5;
 
-/** Throws the failure of a command on the view `name` again. If the name may be the cause, it says what was likely meant. */
+/** Rethrows the error of a command on the view `name`. If the name may be wrong, suggests what the user meant. */
 export async function rethrowWithViews(thrown: unknown, { winnow }: ServiceAccess, name: string): Promise<never> {
   const { code, message = '', problem } = thrown as Partial<ServiceError>;
   const missing = `There is no view ${JSON.stringify(name)}.`;
   const isMissing = code === 'not_found' && (problem?.given === name || saysUnknownView(message, name));
-  // A key for only some views is refused before the service looks for the name.
+  // An API key that is limited to some views gets `forbidden` even if the view doesn't exist.
   const listed = isMissing || code === 'forbidden' ? await unless(allOf(winnow.views())) : undefined;
   if (listed === undefined || listed.some((view) => view.name === name)) throw thrown;
   const hint = hintAt(
@@ -33,7 +33,10 @@ export async function rethrowWithViews(thrown: unknown, { winnow }: ServiceAcces
 
 type SlipCall = ServiceAccess & { readonly name: string; readonly options: ServiceArguments };
 
-/** For `view change --revision` without a filter. Revisions and changes have different numbers. */
+/**
+ * Rejects `view change --revision` without `--saved`, and points to `view undo`. That command takes the number of a
+ * change, which differs from the revision number, so the change is looked up.
+ */
 export async function refuseBareRevision({ winnow, name, options }: SlipCall, revision: string): Promise<never> {
   const changes = (await unless(winnow.view(name).history()))?.changes.filter(({ kind }) => kind !== 'rewind') ?? [];
   const filterId = changes.at(-1)?.filter_id;
@@ -44,7 +47,7 @@ export async function refuseBareRevision({ winnow, name, options }: SlipCall, re
   refuse('invalid_request', `--revision goes with --saved. ${advice}`);
 }
 
-/** Throws the failure of a command on a saved filter, or on the catalog's `group`, again. It says if `name` is a view. */
+/** Rethrows the error of a filter command or, with `group`, a group command. Adds advice if `name` is a view. */
 export async function rethrowWithViewAdvice(
   thrown: unknown,
   { winnow, output, name, options }: SlipCall,
@@ -58,7 +61,7 @@ export async function rethrowWithViewAdvice(
   const rewind = commandFor(options, 'winnow view rewind', [name], `--group=${shellWord(group)}`, '--to-change NUMBER');
   output.error(`${name} is a view. After a wrong filter, a reset to a time can miss records. Instead run: ${rewind}`);
   output.error(`For the number of the change: ${history}`);
-  // That refusal has Kafka's command for the reset.
+  // The service's `conflict` error already includes the Kafka command that resets the offsets.
   if (code === 'conflict') throw thrown;
   refuse('conflict', "Nothing was moved, because Kafka has the offsets. Give kafka-consumer-groups Winnow's address.");
 }

@@ -27,7 +27,7 @@ const NOTE_SENTENCES_SHOWN = 2;
 
 const UNWATCHED_NAMES_SHOWN = 3;
 
-/** The findings that say that the filter can't judge records. */
+/** Matches the findings that say that the filter can't be evaluated on records, as when a registry is missing. */
 const isUnjudged = hasCode('registry_missing', 'records_unreadable', 'some_records_unreadable');
 
 export function viewRow(status: ViewStatus): string[] {
@@ -59,7 +59,10 @@ export function unwatchedNotes(views: readonly Pick<ViewStatus, 'name' | 'drift_
   });
 }
 
-/** Where the match lag isn't measured, the plain lag stands in as a bound, unless it is 0. */
+/**
+ * Returns the groups' highest *match lag*: the records from the first unread match on. Where that isn't measured, the
+ * ordinary lag is an upper bound, shown as `<=N`. Returns `-` if that lag is unknown or 0 for such a group.
+ */
 function highestLagText(groups: readonly ViewReader[]): string {
   const lags = groups.map((reader) => shownLag(reader) ?? (knownLag(reader) || NaN));
   if (lags.length === 0 || lags.includes(NaN)) return '-';
@@ -79,7 +82,10 @@ function stateText(view: ViewObject & Partial<ViewStatus>, findings: readonly Fi
   return [...labels].join(', ') || 'ok';
 }
 
-/** What a view is and what is wrong with it, then `more`. `findings` show what the status can't before anyone reads. */
+/**
+ * Formats a view's definition and problems, followed by the rows in `more`. `findings` come from checking the filter,
+ * and reveal problems that the status shows only after a consumer has read.
+ */
 export function definitionLines(
   view: ViewObject & Partial<ViewStatus>,
   more: readonly PrintedMember[] = [],
@@ -150,7 +156,7 @@ export function viewLines(status: ViewStatus): string[] {
   return status.access === undefined ? lines : [...lines, '', ...grantLines(status.access)];
 }
 
-/** A note comes at each `show`, so it is cut to its start, which has the fact and its consequence. */
+/** Shortens a long note to its first sentences, the fact and its consequence, since every `view show` prints it. */
 function briefHint({ level, hint }: Warning): string {
   const sentences = hint.split(/(?<=\.) (?=[A-Z])/);
   if (level !== 'note' || sentences.length <= NOTE_SENTENCES_SHOWN + 1) return hint;
@@ -164,7 +170,7 @@ function revisionText({ revision }: ViewStatus): string | undefined {
   return number === 1 ? made : `${made}. For the others: winnow filter show ${filter_id}`;
 }
 
-/** A view can return to an old revision, so this may be later than the revision's time. */
+/** Says since when the view uses its revision. After a return to an old revision, that is later than its creation. */
 function inUseText({ name, binding }: ViewStatus): string | undefined {
   const history = commandText('winnow view history', [name]);
   return binding && `since ${timeText(binding.bound_at_micros)}. For all changes: ${history}`;
@@ -223,7 +229,10 @@ function fetchingMembers({ topic, fetching, private: isPrivate }: ViewStatus): P
   ];
 }
 
-/** The mildest cure comes first. `--hide` replaces the list, so its command repeats what is hidden already. */
+/**
+ * Advice for a record whose fields can't be hidden or hashed, with the least drastic remedy first. `--hide` replaces
+ * the whole list, so the suggested command repeats the fields that are already hidden.
+ */
 function rewriteAdvice({ name, revision }: ViewStatus, skip: string): string[] {
   const change = (flag: string): string => commandText('winnow view change', [name], flag);
   const faults = commandText('winnow view create', [`${name}-faults`], `--faults-of ${shellWord(name)}`);
@@ -237,7 +246,7 @@ function rewriteAdvice({ name, revision }: ViewStatus, skip: string): string[] {
   ];
 }
 
-/** A misspelt field matches nothing, and is no fault. A preview finds it. */
+/** Suggests a preview if no record has matched yet. A misspelt field causes no error, but a preview finds it. */
 function noMatchHint({ name, revision, listener, faults_of }: ViewStatus): string | undefined {
   if (faults_of !== undefined) return undefined;
   if (!listener?.records_examined || listener.records_matched > 0 || revision === undefined) return undefined;
@@ -248,7 +257,7 @@ export function isServed(view: ViewObject & Partial<ViewStatus>): boolean {
   return !conditionsOf(view).some(({ stops }) => stops);
 }
 
-/** Returns undefined unless the view is paused, or the revision that it runs. */
+/** Says how to resume a paused view, or to enable its disabled filter revision. Otherwise returns undefined. */
 export function resumeHint({ name, state, revision }: ViewObject & Partial<ViewStatus>): string | undefined {
   if (state === 'paused') return `To resume it: ${commandText('winnow view resume', [name])}`;
   if (revision?.enabled !== false) return undefined;

@@ -1,8 +1,8 @@
 /**
- * `winnow view undo` gives a view an earlier definition by an ordinary change, and prints the command for its groups.
+ * `winnow view undo` restores a view's earlier definition as a new change, and prints how to rewind its groups.
  *
  * Invariants:
- * - It changes only the view that it has looked at, so it never undoes a change that came meanwhile.
+ * - The write is conditional on the ETag that was read, so it never undoes a change that someone made meanwhile.
  * - Run twice, as by two people at once, it doesn't bring the wrong filter back.
  */
 import type { Command } from 'commander';
@@ -46,7 +46,7 @@ export function undoOptions(command: Command): Command {
 /** Returns what `--json` prints, and the lines for a person. */
 export async function undo(call: UndoCall): Promise<[reply: object, lines: string[]]> {
   const { view, name, options } = call;
-  // The status is read first, so that its ETag also covers the history.
+  // Read the status before the history, so that any change after either read makes the status's ETag stale.
   const before = await view.status();
   const history = (await view.history()).changes;
   if (!history.some(({ keeps_filter }) => keeps_filter)) checkHasFilter(before);
@@ -121,7 +121,10 @@ function keptLines({ number, properties }: HistoryEntry, { tenant, byte_rate }: 
     : [];
 }
 
-/** A replica of 0.7.0 changes a byte rate or tenant without an entry. So its `last` entry may not be the last change. */
+/**
+ * Warns that `last` may not be the view's latest change, if an earlier release wrote that entry. A replica that runs
+ * Winnow 0.7.0 changes a byte rate or tenant without adding a history entry.
+ */
 function unrecordedFindings(wanted: HistoryEntry, last: HistoryEntry, present: ViewStatus): Finding[] {
   if (last.properties !== undefined) return [];
   const hasSign = wanted.properties ? !haveSameProperties(wanted.properties, present) : present.byte_rate !== undefined;
@@ -131,7 +134,10 @@ function unrecordedFindings(wanted: HistoryEntry, last: HistoryEntry, present: V
   return [findingAt(hasSign ? 'unchecked' : 'note', 'history_incomplete', hint)];
 }
 
-/** Returns the change before the last. Refuses if that may not be what is meant. */
+/**
+ * Returns the change before the last. Throws if the history has a gap there, or if the last change itself restored an
+ * earlier definition, because a second undo would bring the wrong filter back.
+ */
 function previousIn(changes: readonly HistoryEntry[], { name, options }: UndoCall): HistoryEntry {
   const [previous, last] = [changes.at(-2), changes.at(-1)!];
   if (previous === undefined) refuse('conflict', `The history of ${name} has no earlier definition.`);

@@ -94,7 +94,6 @@ interface ViewCall extends ServiceAccess {
 /** What `--json` prints, and the lines for a person. */
 type Result = readonly [reply: object, lines: readonly string[]];
 
-/** Adds the command to the program. */
 export function register(program: Command): void {
   const parent = program
     .command('view')
@@ -134,7 +133,7 @@ export function register(program: Command): void {
   viewChoiceOptions(command('change', "replace a view's filter, or only some of its options", change))
     .option(...BYTE_RATE)
     .addOption(resetOption())
-    // It is taken only to say how a view becomes private.
+    // `view change` can't make a view private. It accepts the flag only to explain what to do instead.
     .addOption(new Option('--private').hideHelp())
     .addHelpText('after', LISTS_HELP);
   undoOptions(command('undo', 'give a view the definition that it had before', undo));
@@ -184,7 +183,7 @@ function list(options: ServiceArguments): Promise<void> {
     }
     if (options.json === true) return EXIT_DONE;
     for (const line of aligned([VIEW_HEADINGS, ...views.map(viewRow)], [0, 1, 4, 5])) output.out(line);
-    // Scripts read each line of standard output as a view.
+    // Notes go to standard error, because scripts read each line of standard output as a view.
     for (const note of unwatchedNotes(views)) output.error(note);
     return EXIT_DONE;
   });
@@ -234,7 +233,7 @@ async function change(call: ViewCall): Promise<Result> {
   const byteRate = byteRateOf(options.byteRate, '--byte-rate');
   if (options.private) {
     const present = await view.status();
-    // The service knows whether a private view could take its place.
+    // If this view couldn't be recreated as a private view, let the service's check throw the reason.
     if (!present.private) await unless(view.check(present.topic, { private: true }), 'forbidden');
     checkSamePrivacy(present, true);
   }
@@ -287,7 +286,7 @@ async function change(call: ViewCall): Promise<Result> {
   return described(call, changed, () => [left + APPLIES_FROM_NOW, ...reach, ...hashes, ...recovery], status);
 }
 
-/** The change has been made, so the command succeeds even if the caller may not read the status. */
+/** Describes a view that was just created or changed. Succeeds even if the caller may not read the view's status. */
 async function described(
   call: ViewCall,
   { check, ...reply }: Warned<ViewObject> & { readonly check: Pick<FilterCheck, 'findings'> },

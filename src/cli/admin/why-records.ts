@@ -1,7 +1,8 @@
 /**
- * Finds the records that a question names, and asks why of each. The command and the assistant's tool share this.
+ * Finds records by offset or by filter, and asks the service what became of each in a view. `winnow view why` and the
+ * tool for AI assistants share this code.
  *
- * Invariant: a search that didn't evaluate its whole range has a doubt, so it never reads as "no such record".
+ * Invariant: an incomplete search says so in `doubts`, so its result is never mistaken for "no such record".
  */
 import type { FilterDefinition } from '../../client/change.js';
 import type { Winnow } from '../../client/winnow.js';
@@ -10,10 +11,10 @@ import type { WhyReply, WhyRequest } from '../../api/view-why.js';
 import { messageOf } from '../command-output.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
 
-/** An order has a handful of events. More answers wouldn't be read, and each asks the broker about all groups. */
+/** Most records explained: enough for the events of one order, say. Each costs broker requests about all groups. */
 const RECORDS_MAX = 10;
 
-/** The search must decode the base as the view does. */
+/** The options that the search copies from the view, so that it decodes the source topic in the same way. */
 const DECODING_OPTIONS = ['codec', 'schema_refs', 'reader_schema'];
 
 export interface WhyQuestion {
@@ -28,7 +29,7 @@ export interface WhyQuestion {
 
 export interface WhyFindings {
   readonly replies: readonly WhyReply[];
-  /** Why more records may match. */
+  /** Reasons why more records may match than were found. */
   readonly doubts: readonly string[];
 }
 
