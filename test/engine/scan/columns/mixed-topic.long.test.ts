@@ -15,7 +15,8 @@ import { ColumnStage } from '../../../support/scan/column-stage.js';
 import { newFolder, removeFolders } from '../../../support/scan/column-store.js';
 import { requestOf } from '../../../support/scan/scan-requests.js';
 
-const LOGS = fuzzScale(10, 400);
+/** The eight scans of a single log may all draw filters that use no column. */
+const LOGS = Math.max(2, fuzzScale(10, 400));
 const SCANS_PER_LOG = 8;
 /** Enough for the prefilter to turn on. */
 const BATCHES = 5;
