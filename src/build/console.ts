@@ -25,7 +25,7 @@ const WITHOUT_GROUP_READER: Plugin = {
 const WITHOUT_MEANINGS: Plugin = {
   name: 'without-meanings',
   load: {
-    filter: { id: /src[\\/]core[\\/]warning-codes\.ts$/ },
+    filter: { id: /src[\\/]api[\\/]warning-codes\.ts$/ },
     handler: (id) => readFileSync(id, 'utf8').replaceAll(/\b(mistake|unchecked|note|warning)\((['"]).*\2\)/g, "$1('')"),
   },
 };
