@@ -149,7 +149,7 @@ it('splits 4,097 filters into two scans, and has no filter refused twice for its
   const service = await serviceWith();
   const winnow = new Winnow({ address: service.address, shard: 'aedes' });
   // Thousands of calls of `validate` would only slow the test down.
-  vi.spyOn(winnow.filters, 'validate').mockResolvedValue({ reads_payload: true } as never);
+  vi.spyOn(winnow.filters, 'validate').mockResolvedValue({ reads_payload: true, warnings: [] } as never);
   const subscribers = new Subscribers(winnow);
   const failures: string[] = [];
   const add = (filter: string) => subscribers.add(filter, () => void failures.push(filter));

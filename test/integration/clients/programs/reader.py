@@ -112,9 +112,8 @@ def kafka_python_tokens():
 
 
 def read_kafka_python():
-    from kafka.errors import KafkaConnectionError
-
     from kafka import KafkaConsumer, __version__
+    from kafka.errors import KafkaConnectionError
 
     # If 3.0 finds no coordinator, it asks for metadata, and `poll` raises a failure of that request. A broker's
     # restart has the same effect. The guide says to poll again.
