@@ -1,9 +1,9 @@
 /**
  * Looks for AWS's keys once, with the default chain of AWS's SDK: variables, profiles, SSO, EKS, ECS and EC2.
  *
- * Invariants: the SDK loads at the first lookup, and prints nothing. Messages reach callers, and the SDK's own may quote
- * the output of a `credential_process`, so ours repeat only the name of its error. STS and SSO get tokens and send keys,
- * so they are asked without TLS only on loopback.
+ * Invariants: the SDK loads at the first lookup, and prints nothing. Messages reach callers, and the SDK's own may
+ * quote the output of a `credential_process`, so ours repeat only the name of its error. STS and SSO get tokens and
+ * send keys, so they are asked without TLS only on loopback.
  */
 import type { Agent } from 'node:http';
 import type { DefaultProviderInit } from '@aws-sdk/credential-provider-node';

@@ -1,8 +1,8 @@
 /**
  * Signs with AWS's Signature Version 4: a request to a service such as Glue, or a login to MSK.
  *
- * Whoever receives a signature can use it until it ends, so send one only over TLS or on this machine. The library loads
- * at the first signature.
+ * Whoever receives a signature can use it until it ends, so send one only over TLS or on this machine. The library
+ * loads at the first signature.
  */
 import type { AwsKeys } from './key-chain.js';
 import { lifeMsOf } from './keys.js';

@@ -12,7 +12,8 @@
  * protocols: 0.9 reads a ping and ignores its first 8 bytes. 0.8 reads a request for its nodes there, and refuses it
  * for lack of a login. Earlier servers hang up.
  *
- * 0.10 answers the ping as 0.9 does. It shows itself by refusing the login of 0.9, and gets its own on a new connection.
+ * 0.10 answers the ping as 0.9 does. It shows itself by refusing the login of 0.9, and gets its own on a new
+ * connection.
  */
 import { randomBytes } from 'node:crypto';
 import type { BrokerAddress } from '../../config/broker-url.js';

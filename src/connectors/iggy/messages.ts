@@ -4,8 +4,8 @@
  * Integers are little-endian. A name has a length u8 before its UTF-8, and a text a length u32.
  *
  *   stream     id u32, created u64, topics u32, bytes u64, records u64, name; a block of options in 0.9, two in 0.10
- *   topic      id u32, created u64, partitions u32, limits, bytes u64, records u64, name; from 0.9 two blocks of options
- *   limits     expiry u64, compression u8, size limit u64; 0.8 adds replicas u8, and 0.10 has only the options
+ *   topic      id u32, created u64, partitions u32, limits, bytes u64, records u64, name; from 0.9 two blocks of
+ *   options limits     expiry u64, compression u8, size limit u64; 0.8 adds replicas u8, and 0.10 has only the options
  *   partition  id u32, created u64, segments u32, current offset u64, bytes u64, records u64; 0.10 adds a context,
  *              then its nodes and those in sync, each list a count u8 and a byte for each
  *   context    incarnation u64, generation of a group's owner u64, last change of metadata u64
@@ -49,7 +49,10 @@ export const CONTEXT_BYTES = 24;
 
 const KIND_U64 = 12;
 
-/** A list makes an id for each partition, and one reply has 40 to 130 bytes for each. Iggy creates up to 1,000 at a time. */
+/**
+ * A list makes an id for each partition, and one reply has 40 to 130 bytes for each. Iggy creates up to 1,000 at a
+ * time.
+ */
 const PARTITIONS_MAX = 100_000;
 
 /** Reads a body from its start. Throws a {@link BrokerFault} that names the byte if it ends too early. */

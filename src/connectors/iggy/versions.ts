@@ -1,8 +1,9 @@
 /**
  * The versions of Iggy that Winnow reads over the network, and what it says about the others.
  *
- * From 0.9 on, a login names a protocol, which has its own number. A server that doesn't speak it answers with the range
- * that it accepts. Even the last part of that number may change a layout, so Winnow never claims one that it doesn't know.
+ * From 0.9 on, a login names a protocol, which has its own number. A server that doesn't speak it answers with the
+ * range that it accepts. Even the last part of that number may change a layout, so Winnow never claims one that it
+ * doesn't know.
  */
 import { BrokerFault } from '../remote/retries.js';
 

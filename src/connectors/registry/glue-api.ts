@@ -22,7 +22,9 @@ const SCHEMA_IN_SUBJECT = /^([\w$#.-]{1,255})-value$/;
 /** As in `arn:aws:glue:eu-west-1:123456789012:schema/REGISTRY/SCHEMA`. */
 const SCHEMA_ARN = /:schema\/([^/]+)\/([^/]+)$/;
 
-/** Each costs a request. A producer that tries an incompatible schema leaves one failed version, however often it does. */
+/**
+ * Each costs a request. A producer that tries an incompatible schema leaves one failed version, however often it does.
+ */
 const UNAVAILABLE_VERSIONS_MAX = 8;
 
 /** The subject of a schema in another registry. It counts as a topic's, and no topic can have that name. */

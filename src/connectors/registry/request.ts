@@ -113,7 +113,9 @@ function exchangeOf(connection: RegistryConnection, path: string): Exchange {
   };
 }
 
-/** Tries until there is an answer, or no retry is left. A registry that throttles is up, so it gets the usual number. */
+/**
+ * Tries until there is an answer, or no retry is left. A registry that throttles is up, so it gets the usual number.
+ */
 export async function lastAttempt(connection: RegistryConnection, exchange: Exchange): Promise<Attempt> {
   const { closed, retriesMax = REGISTRY_RETRIES, wait = (ms) => sleep(ms, undefined, { signal: closed }) } = connection;
   for (let retries = 0; ; retries++) {

@@ -3,7 +3,8 @@
  *
  * Invariants:
  * - Subfolders, special files and unexpected names are errors. The number and size of the files are limited.
- * - Links to files are followed. Names that start with `..` are left out: a Kubernetes volume keeps their targets there.
+ * - Links to files are followed. Names that start with `..` are left out: a Kubernetes volume keeps their targets
+ *   there.
  * - An id always means the same schema. `ids.json` keeps the hash for every id ever added, even after its file is
  *   deleted, and a file with a different hash is refused.
  *

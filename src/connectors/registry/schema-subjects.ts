@@ -16,7 +16,9 @@ import type { RegistryApi } from './registry-api.js';
 /** Says whether a caller may use a schema that has these subjects. They lack their context. */
 export type SubjectTest = (subjects: readonly string[]) => boolean;
 
-/** A schema has a few subjects, and a common one such as `"string"` some thousands. This keeps the cache near 16 MiB. */
+/**
+ * A schema has a few subjects, and a common one such as `"string"` some thousands. This keeps the cache near 16 MiB.
+ */
 const SUBJECT_CHARACTERS_MAX = 8 * 1024 * 1024;
 
 export class SchemaSubjects {

@@ -114,7 +114,9 @@ export interface Range {
   readonly newestUs?: bigint;
   /** Of the log that was measured. Only if it was wanted, and the partition's last record identifies the log. */
   readonly identity?: string;
-  /** Only if it was wanted: the `end` without regard to times, and whether an open transaction hides records from there. */
+  /**
+   * Only if it was wanted: the `end` without regard to times, and whether an open transaction hides records from there.
+   */
   readonly visibleEnd?: number;
   readonly isHeldBack?: boolean;
   /** Only if it was wanted, and all records before `start` are deleted: the time of the one there, or 0 if unknown. */

@@ -43,8 +43,8 @@ export function replyMemory(bytes: number): Buffer<SharedArrayBuffer> {
 }
 
 /**
- * Gives back the whole reply that these bytes lie in. Call it once, when nobody will read any of it again. A worker that
- * is being killed may, since its result counts for nothing.
+ * Gives back the whole reply that these bytes lie in. Call it once, when nobody will read any of it again. A worker
+ * that is being killed may, since its result counts for nothing.
  */
 export function reuseReplyMemory({ buffer }: Uint8Array): void {
   if (!lent.delete(buffer)) return;

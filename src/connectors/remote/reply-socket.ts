@@ -257,7 +257,9 @@ export abstract class ReplySocket {
   }
 }
 
-/** Keeps one connection for each key. One that can't be used any more, or should move, is replaced when it is needed. */
+/**
+ * Keeps one connection for each key. One that can't be used any more, or should move, is replaced when it is needed.
+ */
 export class ConnectionPool<Connection extends ReplySocket> {
   private readonly all = new Map<string, Promise<Connection>>();
 

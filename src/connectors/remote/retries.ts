@@ -1,6 +1,6 @@
 /**
- * Retries the temporary failures of a broker for BROKER_RETRY_MS_MAX, with growing pauses. Other failures are refused at
- * once, with the broker's name.
+ * Retries the temporary failures of a broker for BROKER_RETRY_MS_MAX, with growing pauses. Other failures are refused
+ * at once, with the broker's name.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { brokerTitle } from '../../core/broker-title.js';

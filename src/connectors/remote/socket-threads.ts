@@ -1,6 +1,6 @@
 /**
- * Starts and replaces the threads that read and decrypt brokers' replies, and spreads sockets over them. Like the memory
- * for replies, they serve all of the process's clients of brokers.
+ * Starts and replaces the threads that read and decrypt brokers' replies, and spreads sockets over them. Like the
+ * memory for replies, they serve all of the process's clients of brokers.
  *
  * Invariants:
  * - A thread starts only when a socket needs it.

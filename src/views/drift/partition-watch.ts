@@ -157,7 +157,9 @@ export class PartitionWatch {
   }
 }
 
-/** How far before the end a look begins. A fetch has few large records, and would take many looks to get to the newest. */
+/**
+ * How far before the end a look begins. A fetch has few large records, and would take many looks to get to the newest.
+ */
 function reachOf(sample: readonly SampledRecord[]): number {
   const fitting = sample.length === 0 ? Infinity : Math.ceil((DRIFT_WINDOW_BYTES * sample.length) / bytesOf(sample));
   return Math.min(Math.max(fitting, DRIFT_SAMPLE_RECORDS.min / 2), DRIFT_WINDOW_RECORDS);

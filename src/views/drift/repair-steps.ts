@@ -54,7 +54,9 @@ export function changeSteps(
   ];
 }
 
-/** A change event has a column in two rows, and a sample may show only one of them. So namesakes get the new name too. */
+/**
+ * A change event has a column in two rows, and a sample may show only one of them. So namesakes get the new name too.
+ */
 function newPaths({ field, successor }: FoundDrift, { hide = [], hash = [] }: WatchedFilter['spec']): string[] {
   if (successor === undefined) return ['NEW_NAME'];
   const [was, now] = [field, successor.listed].map((path) => `.${path.split('.').at(-1)}`) as [string, string];

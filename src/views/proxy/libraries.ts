@@ -22,7 +22,9 @@ export interface Library {
   readonly resets: 'here' | 'elsewhere' | 'checks' | 'unknown';
   /** True if it asks for the end offsets before its committed offsets, and not only when it has no committed offset. */
   readonly asksEndFirst?: true;
-  /** True if it drops its metadata, and so rebalances its group, when its connection to a cluster's only broker closes. */
+  /**
+   * True if it drops its metadata, and so rebalances its group, when its connection to a cluster's only broker closes.
+   */
   readonly rebootstraps?: true;
 }
 

@@ -125,8 +125,8 @@ export class Gaps {
   }
 
   /**
-   * For a Fetch by name: an id that the topic had before `sentAtMs`. If {@link confirm} finds it unchanged, the answer came
-   * from that topic. Without one, it asks for next time.
+   * For a Fetch by name: an id that the topic had before `sentAtMs`. If {@link confirm} finds it unchanged, the answer
+   * came from that topic. Without one, it asks for next time.
    */
   idBefore(topic: string, sentAtMs: number): string | undefined {
     const known = this.#ids.get(topic);

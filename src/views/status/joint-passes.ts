@@ -1,6 +1,6 @@
 /**
- * Lets small passes that are asked for together share a turn on a worker. Fifty views of 96 partitions have 4,800 passes
- * in one measurement of the match lag, and a trip to a worker costs more than each of them.
+ * Lets small passes that are asked for together share a turn on a worker. Fifty views of 96 partitions have 4,800
+ * passes in one measurement of the match lag, and a trip to a worker costs more than each of them.
  *
  * Invariant: a pass fails only by its own fault. If a shared turn loses its worker, each of its passes runs alone.
  */

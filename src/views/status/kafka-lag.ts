@@ -1,4 +1,7 @@
-/** Turns a Kafka group's commits and members, and the ranges of its topic, into its status (docs/contract/catalog.md §8). */
+/**
+ * Turns a Kafka group's commits and members, and the ranges of its topic, into its status (docs/contract/catalog.md
+ * §8).
+ */
 import type { StartNote } from '../../server/catalog/groups/start-note.js';
 import { Refusal } from '../../core/error-codes.js';
 import type { KafkaGroup } from '../../connectors/kafka/client/group-members.js';

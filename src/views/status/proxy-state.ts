@@ -32,7 +32,9 @@ export class ProxyState {
     this.lostViewReaders = new WaitingClients(options.clock);
   }
 
-  /** Counts what the proxy has served to a group or a view, and reports the rows that a table's filter couldn't judge. */
+  /**
+   * Counts what the proxy has served to a group or a view, and reports the rows that a table's filter couldn't judge.
+   */
   countServed(reader: NotedReader, counts: ReadCounts): void {
     this.#groupMonitor.tallies.count(reader, counts);
     for (const reason of UNJUDGED_REASONS)

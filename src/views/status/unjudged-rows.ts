@@ -7,7 +7,9 @@ import { tableFormOf } from '../../core/options/filter-options.js';
 import { faultAdvice, UNJUDGED_REASONS } from '../../core/record/fault-advice.js';
 import type { ViewProblem } from '../../api/views.js';
 
-/** A fetch only counts such rows. `driftedFields` are the columns in which the watch for schema drift found a change. */
+/**
+ * A fetch only counts such rows. `driftedFields` are the columns in which the watch for schema drift found a change.
+ */
 export function unjudgedRowProblems(
   progress: ViewProgress | undefined,
   driftedFields: readonly string[] = [],

@@ -9,7 +9,9 @@ import type { Runner } from '../../server/run/runner.js';
 import type { FetchJob, FetchPassReply, FetchTask, FetchTaskReply } from './fetch/fetch-task.js';
 import { compareCompileMs, planCompare } from './plan-compare.js';
 
-/** Waits for a turn and filters fetched batches. The caller holds a scan's slot, and `signal` has the scan's deadline. */
+/**
+ * Waits for a turn and filters fetched batches. The caller holds a scan's slot, and `signal` has the scan's deadline.
+ */
 export async function runFetchPass(
   runner: Runner,
   shard: string,

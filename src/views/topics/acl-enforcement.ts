@@ -2,7 +2,8 @@
  * Notices a broker that may list ACLs without enforcing them (docs/contract/views.md, "Its ACLs").
  *
  * The sign is a login that may do everything, although the ACLs give it less. A super user shows the same sign. Apache
- * Kafka's settings tell the two apart. Elsewhere this is a check that couldn't be made, and an ordinary login settles it.
+ * Kafka's settings tell the two apart. Elsewhere this is a check that couldn't be made, and an ordinary login settles
+ * it.
  */
 import { isAuthorized, type Operation } from '../../connectors/kafka/protocol/operations.js';
 import { findingAt } from '../../api/findings.js';

@@ -2,7 +2,8 @@
  * Finds out which of Winnow's features work on a cluster, for `winnow kafka check`. A managed service may offer other
  * versions than its Kafka's number suggests, and has an authorizer of its own, so only its answers tell.
  *
- * Invariant: no question changes anything or fetches a record. Changes are sent as trials, which a broker only validates.
+ * Invariant: no question changes anything or fetches a record. Changes are sent as trials, which a broker only
+ * validates.
  */
 import type { BrokerSettings } from '../../config/broker-url.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';

@@ -189,7 +189,9 @@ export async function writeLimitOf(admin: TopicAdmin, name: string): Promise<str
   return limit;
 }
 
-/** False if the view's topic was deleted, even if a later one has its name. Refuses unless all brokers agree on that. */
+/**
+ * False if the view's topic was deleted, even if a later one has its name. Refuses unless all brokers agree on that.
+ */
 export async function isThere(admin: TopicAdmin, { name, topic_id }: StoredView): Promise<boolean> {
   const [found] = await admin.topics([name], [topic_id]);
   return exists(name, found, allow(admin, 'Describe')) && found.id === topic_id;

@@ -1,4 +1,6 @@
-/** Finds out why this replica can't run a view's filter, before any consumer asks (docs/contract/views.md, "Problems"). */
+/**
+ * Finds out why this replica can't run a view's filter, before any consumer asks (docs/contract/views.md, "Problems").
+ */
 import type { Catalog } from '../../server/catalog/catalog.js';
 import type { StoredView } from '../../server/catalog/views/view.js';
 import { Refusal } from '../../core/error-codes.js';

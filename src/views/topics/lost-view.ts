@@ -1,6 +1,7 @@
 /**
- * Checks the base of a view that is created on a locked topic which the catalog doesn't know (docs/contract/filter-check.md).
- * That is the topic of a lost view, and its groups' offsets count the records of the base that it had.
+ * Checks the base of a view that is created on a locked topic which the catalog doesn't know
+ * (docs/contract/filter-check.md). That is the topic of a lost view, and its groups' offsets count the records of the
+ * base that it had.
  *
  * The topic doesn't name that base. So a wrong one shows only if its partitions or its ends don't fit.
  */

@@ -43,7 +43,9 @@ const timeoutMs = 10_000;
 /** A sound broker tells its versions in milliseconds. A frozen one must not hold up every status. */
 const VERSIONS_MS_MAX = 2000;
 
-/** A broker goes through all its ACLs for each search. So for more topics than this at once, it is asked to list all. */
+/**
+ * A broker goes through all its ACLs for each search. So for more topics than this at once, it is asked to list all.
+ */
 const ACL_SEARCHES_MAX = 16;
 
 // Kafka's numbers for two changes to a setting, and for three choices in a search of ACLs.
@@ -131,7 +133,8 @@ export class TopicAdmin {
 
   /**
    * Answers in the order of `names`. `ids` has the id that each is known to have had, if any. One broker may be behind,
-   * so such a topic is gone only if every broker says so. If they don't come to agree, it has the error {@link IN_DOUBT}.
+   * so such a topic is gone only if every broker says so. If they don't come to agree, it has the error {@link
+   * IN_DOUBT}.
    */
   async topics(names: readonly string[], ids: readonly (string | undefined)[] = []): Promise<readonly TopicOutline[]> {
     const topics = [...(await this.#send(topicsNamed(names, METADATA_WITH_IDS)))];
@@ -189,7 +192,9 @@ export class TopicAdmin {
     return isAuthorized(await this.operations(name), operation) === true;
   }
 
-  /** Returns the login's authorized operations on a topic, for `isAuthorized`. It is 0 if the login can't describe it. */
+  /**
+   * Returns the login's authorized operations on a topic, for `isAuthorized`. It is 0 if the login can't describe it.
+   */
   async operations(name: string): Promise<number> {
     const asked = { topics: [{ name }], createsTopics: false, wantsTopicOperations: true };
     const [topic] = await this.#send(METADATA_WITH_IDS.createRequest(asked, ({ topics }) => topics));

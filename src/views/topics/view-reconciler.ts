@@ -24,7 +24,10 @@ import { lockProblem, mismatchesOf, recordsProblem, type Sighting } from './view
 /** Small beside the 5 minutes that Java's client takes to notice a new partition. */
 const ROUND_MS = 3000;
 
-/** About a minute. Locks seldom go, records come only after that, and a broker logs each question about settings that it denies. */
+/**
+ * About a minute. Locks seldom go, records come only after that, and a broker logs each question about settings that it
+ * denies.
+ */
 const ROUNDS_PER_LOCK_CHECK = 20;
 
 /** Half of the time after which our client gives a request up. */

@@ -41,7 +41,9 @@ export function advertisedAdvice(address: BrokerAddress): string {
   );
 }
 
-/** Only a missing right or feature is final. Other errors go away once a leader is elected or a broker has caught up. */
+/**
+ * Only a missing right or feature is final. Other errors go away once a leader is elected or a broker has caught up.
+ */
 export function faultOf(error: number): BrokerFault {
   if (error === KAFKA_ERRORS.topicForbidden)
     return new MissingRight("doesn't let Winnow read this topic", (kind) =>

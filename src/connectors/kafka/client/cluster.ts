@@ -162,8 +162,8 @@ export class Cluster extends Retries {
   }
 
   /**
-   * True if a replica can take over from a leader of the topic: it has several, and a broker answers at the address that
-   * the cluster gives it. False too if `signal` aborts.
+   * True if a replica can take over from a leader of the topic: it has several, and a broker answers at the address
+   * that the cluster gives it. False too if `signal` aborts.
    */
   async mayElect({ topic }: { readonly topic: string }, signal: AbortSignal): Promise<boolean> {
     const { replicas = 0, brokers = [] } = (await ifTold(signal, () => this.sharedTopic(topic))) ?? {};

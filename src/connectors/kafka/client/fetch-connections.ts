@@ -2,7 +2,8 @@
  * Spreads the fetches of searches over several connections to one distant broker.
  *
  * A broker's socket buffer limits what a connection carries in a round trip. With Kafka's default, that is 8 MB/s from
- * 30 ms away. So while fetches queue up, the connections are doubled, for as long as each doubling raises the throughput.
+ * 30 ms away. So while fetches queue up, the connections are doubled, for as long as each doubling raises the
+ * throughput.
  *
  * Invariants:
  * - A nearby broker gets one connection for fetches.

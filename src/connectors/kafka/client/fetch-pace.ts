@@ -21,8 +21,9 @@ const BYTES_MAX = 8192 * KIB;
 const ANSWERS_PER_STEP = 4;
 
 /**
- * For a fetch of the records that exist now. A broker never waits for no bytes, so it answers at once if they are on its
- * disk, or if there are none. But AutoMQ reads object storage only within the wait, so it gets a consumer's default.
+ * For a fetch of the records that exist now. A broker never waits for no bytes, so it answers at once if they are on
+ * its disk, or if there are none. But AutoMQ reads object storage only within the wait, so it gets a consumer's
+ * default.
  */
 export const STORAGE_WAIT = { waitMs: 500, bytesMin: 0 } as const;
 

@@ -297,8 +297,8 @@ export interface FetchManner {
 }
 
 /**
- * Answers in the order of `fetches`, which must agree on the isolation and on having ids. It never waits for new records,
- * because a scan wants only those that exist now.
+ * Answers in the order of `fetches`, which must agree on the isolation and on having ids. It never waits for new
+ * records, because a scan wants only those that exist now.
  */
 export function batchesOfEach(
   fetches: readonly PartitionFetch[],

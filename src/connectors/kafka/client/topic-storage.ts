@@ -103,7 +103,9 @@ function retentionOf(settings: TopicSettings | undefined, partitions: number): S
   };
 }
 
-/** Takes each partition's size from its leader, so that no replica counts twice. A topic needs all of its partitions. */
+/**
+ * Takes each partition's size from its leader, so that no replica counts twice. A topic needs all of its partitions.
+ */
 async function toldSizes(
   cluster: Cluster,
   names: readonly string[],

@@ -1,4 +1,7 @@
-/** Kafka's messages that create, grow, configure and delete topics, and list their ACLs and sizes. `messages.ts` explains the conventions. */
+/**
+ * Kafka's messages that create, grow, configure and delete topics, and list their ACLs and sizes. `messages.ts`
+ * explains the conventions.
+ */
 import { api, OUTCOME } from './declare.js';
 import { boolean, int8, int16, int32, int64, lazy, list, string, struct, uuid } from './fields.js';
 

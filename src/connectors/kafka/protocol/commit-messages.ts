@@ -1,4 +1,6 @@
-/** The whole of OffsetCommit, as Winnow sends it. The listener reads only its start. `messages.ts` has the conventions. */
+/**
+ * The whole of OffsetCommit, as Winnow sends it. The listener reads only its start. `messages.ts` has the conventions.
+ */
 import { api, topics } from './declare.js';
 import { int16, int32, int64, string, struct } from './fields.js';
 

@@ -1,8 +1,8 @@
 /**
  * Reads the primitive types of Kafka's protocol. Numbers are big-endian.
  *
- * Invariant: lengths are checked against the remaining bytes, and counts against a limit, so a broken or hostile message
- * throws `BrokenMessage` before it can allocate memory.
+ * Invariant: lengths are checked against the remaining bytes, and counts against a limit, so a broken or hostile
+ * message throws `BrokenMessage` before it can allocate memory.
  */
 
 /**

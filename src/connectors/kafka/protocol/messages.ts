@@ -1,10 +1,11 @@
 /**
- * Kafka's messages about connections, the cluster and records. To add a field, add its line; `fields.ts` explains the notation.
+ * Kafka's messages about connections, the cluster and records. To add a field, add its line; `fields.ts` explains the
+ * notation.
  *
- * Fields have the order and the versions of Kafka's own definitions, and a test compares the two. Names are ours, and the
- * same everywhere: a topic has `name`, `id` and `partitions`, and a broker has `nodeId`, `host` and `port`. A message
- * ends in `rest` where Winnow reads no further. Some structures that the listener changes drop unknown tags, because
- * those could contradict the change or hold a broker's address.
+ * Fields have the order and the versions of Kafka's own definitions, and a test compares the two. Names are ours, and
+ * the same everywhere: a topic has `name`, `id` and `partitions`, and a broker has `nodeId`, `host` and `port`. A
+ * message ends in `rest` where Winnow reads no further. Some structures that the listener changes drop unknown tags,
+ * because those could contradict the change or hold a broker's address.
  */
 import { ASKED_PARTITION, FETCHED_PARTITION } from './fetch-partitions.js';
 import { REPLY_ITEMS_MAX, REQUEST_ITEMS_MAX } from '../../../core/limits/broker-limits.js';

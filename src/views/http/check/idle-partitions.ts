@@ -1,6 +1,7 @@
 /**
  * Notes the partitions of a view that have records but no match, as when a filter selects one tenant and the tenant is
- * the key. An event-time job takes the lowest watermark of all partitions, so one silent partition holds back its windows.
+ * the key. An event-time job takes the lowest watermark of all partitions, so one silent partition holds back its
+ * windows.
  */
 import { listedPartitions } from '../../../api/partition-list.js';
 import type { Finding } from '../../../api/filter-request.js';

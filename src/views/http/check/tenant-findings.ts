@@ -6,9 +6,9 @@
  * - The service itself derives that filter from the view's, so a request can't borrow the findings of another.
  * - Where a finding depends on the tenant, it comes from that tenant's counts, or its view is tried alone.
  *
- * A view is tried alone if the sample has its tenant only in another letter case, or if it has matches while up to half of
- * all matches are `not_rewritable`. A tenant without matches then gets only a note, so that another's odd record doesn't
- * keep it from joining.
+ * A view is tried alone if the sample has its tenant only in another letter case, or if it has matches while up to half
+ * of all matches are `not_rewritable`. A tenant without matches then gets only a note, so that another's odd record
+ * doesn't keep it from joining.
  */
 import { withoutLists } from '../../../server/catalog/views/hiding.js';
 import { topicAccess } from '../../../core/access/scan-access.js';

@@ -88,7 +88,9 @@ function wasGuarded({ state, delivery }: LastDelivery): boolean {
   return state !== 'unused' && (delivery === undefined || isGuarded(delivery));
 }
 
-/** True if a living view gets the definition that it has. The secret may differ, because that is how it takes a new one. */
+/**
+ * True if a living view gets the definition that it has. The secret may differ, because that is how it takes a new one.
+ */
 function repeats({ state, delivery }: LastDelivery, next: Delivery): boolean {
   return state === 'living' && delivery !== undefined && isDeepStrictEqual(essenceOf(delivery), essenceOf(next));
 }

@@ -1,6 +1,6 @@
 /**
- * Copies a Kafka group's offsets between a view and its base (docs/contract/views.md). Winnow commits with its own login,
- * so the caller needs `offset:store` for both the group that is read and the one that is written.
+ * Copies a Kafka group's offsets between a view and its base (docs/contract/views.md). Winnow commits with its own
+ * login, so the caller needs `offset:store` for both the group that is read and the one that is written.
  */
 import { checkGroupKey } from '../../../server/catalog/naming.js';
 import { refuseMissingView } from '../../../server/catalog/views/views.js';

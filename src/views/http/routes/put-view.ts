@@ -1,7 +1,8 @@
 /**
  * Creates a view, or replaces its filter (docs/contract/views.md).
  *
- * Winnow acts on the broker with its own login, so whoever chooses a view's filter needs the same permission on the base.
+ * Winnow acts on the broker with its own login, so whoever chooses a view's filter needs the same permission on the
+ * base.
  *
  * Invariants under `views.strict`:
  * - The checks run before anything changes at the broker.

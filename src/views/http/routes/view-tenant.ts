@@ -1,5 +1,6 @@
 /**
- * Keeps a tenant's view to its tenant (docs/contract/views.md, "A tenant's view"). The check route and `PUT` both ask here.
+ * Keeps a tenant's view to its tenant (docs/contract/views.md, "A tenant's view"). The check route and `PUT` both ask
+ * here.
  *
  * Invariant: without `leave_tenant`, its filter begins with the tenant's condition, and no option gets around that.
  */

@@ -28,7 +28,10 @@ const FILTER_MS = 250;
  * ends.
  */
 const STEP_MS = 1000;
-/** The fetches that keep the client's limits after the broker has missed one. A larger one that fails costs as much as one. */
+/**
+ * The fetches that keep the client's limits after the broker has missed one. A larger one that fails costs as much as
+ * one.
+ */
 const NARROW_FETCHES = 32;
 
 /** Those of one connection. */
@@ -36,7 +39,9 @@ export class FetchSizes {
   readonly #sizes = new RecentlyUsed<{ readonly offset: number; readonly bytes: number }>(REQUEST_ITEMS_MAX, Infinity);
   #narrowFetches = 0;
 
-  /** The broker has sent nothing of a log that goes on. Its remote storage may have time only for the client's sizes. */
+  /**
+   * The broker has sent nothing of a log that goes on. Its remote storage may have time only for the client's sizes.
+   */
   noteMissed(): void {
     this.#narrowFetches = NARROW_FETCHES;
   }

@@ -2,7 +2,8 @@
  * Gets the answers for one Fetch from its two sources: view logs, and the client's connection for all else.
  *
  * Invariants:
- * - The broker has answered on the client's connection before anything is returned. It closes one that hasn't logged in.
+ * - The broker has answered on the client's connection before anything is returned. It closes one that hasn't logged
+ *   in.
  * - The base of a private view is never asked for on the client's connection. Only a `ClientPartition` is, and the
  *   gate's way `shared only` makes none.
  */
@@ -50,7 +51,10 @@ export interface Gathered {
 /** The broker doesn't wait for new records then, but its remote storage still has the client's whole wait. */
 const AT_ONCE = { bytesMin: 0 } as const;
 
-/** Waits until a source has something, or the client's wait is over. `isFirst` is false for a Fetch that starts anew or reads on. */
+/**
+ * Waits until a source has something, or the client's wait is over. `isFirst` is false for a Fetch that starts anew or
+ * reads on.
+ */
 export async function gather(
   fetching: Fetching,
   timed: TimedCall,

@@ -1,8 +1,9 @@
 /**
  * Remembers how one connection's last Fetch has passed the gate, if that read one view from view logs.
  *
- * PERF: most Fetches repeat the one before. A route depends only on the view, and the gate only on the route and the right.
- * So while the catalog has the same view and the broker's yes still holds, both would give the same answers again.
+ * PERF: most Fetches repeat the one before. A route depends only on the view, and the gate only on the route and the
+ * right. So while the catalog has the same view and the broker's yes still holds, both would give the same answers
+ * again.
  */
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import type { KafkaTopics } from '../../../server/catalog/views/views.js';

@@ -10,7 +10,9 @@ import type { FetchRequest } from '../fetch-messages.js';
 /** A Fetch with a shorter wait than the first gets these in turn. Other requests of its client may be behind it. */
 const WAITS_MS = [10, 20, 40, 80] as const;
 
-/** The least time of a repeated reply that can't wait for records, as with an error. It costs about a hundredth of that. */
+/**
+ * The least time of a repeated reply that can't wait for records, as with an error. It costs about a hundredth of that.
+ */
 export const FRUITLESS_MS = 20;
 
 export class PollPace {

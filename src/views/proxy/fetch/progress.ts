@@ -2,8 +2,8 @@
  * Moves a client past rejected records (docs/contract/kafka-progress.md). One that hides control batches gets a marker.
  * For any other, its connection remembers how far nothing matched, and asks the broker from there.
  *
- * That is the client's position, and not a cache like the replica's gaps. Those can be evicted by other readers, and need
- * topic ids and leader epochs. A client that depended on them could ask for the same rejected records for ever.
+ * That is the client's position, and not a cache like the replica's gaps. Those can be evicted by other readers, and
+ * need topic ids and leader epochs. A client that depended on them could ask for the same rejected records for ever.
  *
  * Invariant: a remembered range saves work, but the client gets what it would get from its own position. So the
  * range is forgotten when the position, the filter or the log may have changed.

@@ -2,8 +2,8 @@
  * Decides whether a Fetch whose reply would have no match reads on (docs/contract/kafka-progress.md). Java's `poll`
  * returns without records for such a reply, and many programs take that for the end of the topic.
  *
- * The listener does what the client would do next: it keeps the markers, and answers the same Fetch from behind them. For
- * example, a Fetch at 0 finds nothing up to 400, then nothing up to 800, and then replies with the match at 900.
+ * The listener does what the client would do next: it keeps the markers, and answers the same Fetch from behind them.
+ * For example, a Fetch at 0 finds nothing up to 400, then nothing up to 800, and then replies with the match at 900.
  *
  * Invariants:
  * - Each *step* is a whole Fetch, with its own checks of rights and filters.
@@ -71,8 +71,9 @@ export class ReadOn {
   }
 
   /**
-   * Returns the kept answers for the partitions in which the last step has no records. As with any batch, only the first of
-   * a reply may exceed the client's limits. A marker that doesn't fit is left out, and made again for a later Fetch.
+   * Returns the kept answers for the partitions in which the last step has no records. As with any batch, only the
+   * first of a reply may exceed the client's limits. A marker that doesn't fit is left out, and made again for a later
+   * Fetch.
    */
   markersBeside(served: ReadonlyMap<AskedPartition, FetchedPartition>): ReadonlyMap<AskedPartition, FetchedPartition> {
     if (this.#markers.size === 0) return this.#markers;

@@ -1,4 +1,6 @@
-/** Says whether retention has deleted only records that a group's filter had rejected (docs/contract/kafka-progress.md). */
+/**
+ * Says whether retention has deleted only records that a group's filter had rejected (docs/contract/kafka-progress.md).
+ */
 import { clientEntry, isPattern } from '../../../config/name-patterns.js';
 import { Refusal } from '../../../core/error-codes.js';
 import type { FilteringOptions } from '../fetch-options.js';

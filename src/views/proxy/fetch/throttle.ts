@@ -14,7 +14,9 @@ import type { FilteringOptions } from '../fetch-options.js';
 import { viewWithId } from './routes.js';
 import type { TimedCall } from './timed-call.js';
 
-/** From this version of Fetch on, the throttle time is for the client to wait (KIP-219). Before, it is the time waited. */
+/**
+ * From this version of Fetch on, the throttle time is for the client to wait (KIP-219). Before, it is the time waited.
+ */
 const CLIENT_WAITS_FROM = 8;
 
 /** Topics are named as in the request. */

@@ -136,7 +136,9 @@ export class PlaceKeeper implements FloorReader {
     return Promise.all(found);
   }
 
-  /** kafkajs commits −1 when it is out of range. Without a floor in that commit, its next restart would skip matches. */
+  /**
+   * kafkajs commits −1 when it is out of range. Without a floor in that commit, its next restart would skip matches.
+   */
   async keepFloors(commit: CommitRequest): Promise<CommitRequest> {
     const erases = (one: { offset: bigint; metadata: string | null }): boolean =>
       one.offset === NO_OFFSET && !one.metadata;

@@ -3,8 +3,8 @@
  * can't evaluate, to which fault policies and skips apply. A *pass* is one walk of a worker over fetched batches.
  *
  * A lost worker can't say where it was. So after a failure, the filter's passes over those batches are *cautious*: they
- * write each record's offset to shared memory while they judge it. For example, a pass over 40 to 59 fails, and then two
- * cautious ones fail at 52. From then on, 52 is a `too_large` fault of that filter, and isn't judged.
+ * write each record's offset to shared memory while they judge it. For example, a pass over 40 to 59 fails, and then
+ * two cautious ones fail at 52. From then on, 52 is a `too_large` fault of that filter, and isn't judged.
  *
  * Each replica finds such a record anew, also after a restart, at a cost of three to five workers for each filter.
  *

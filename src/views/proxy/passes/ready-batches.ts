@@ -193,7 +193,9 @@ export class ReadyBatches implements FilterResults {
     };
   }
 
-  /** Returns the first offset from `offset` on at which a reader's part can end. The filter must have judged `offset`. */
+  /**
+   * Returns the first offset from `offset` on at which a reader's part can end. The filter must have judged `offset`.
+   */
   nextEnd(offset: number): number {
     const { steps, marks } = this;
     const step = this.#stepAt(offset);

@@ -7,7 +7,8 @@
  *
  * Invariants:
  * - Results never exceed the limit. The oldest are evicted first, and are computed again if a reader needs them.
- * - A backlog's results are made no faster than readers take them, but readers that take nothing hold nobody up for long.
+ * - A backlog's results are made no faster than readers take them, but readers that take nothing hold nobody up for
+ *   long.
  */
 import type { Clock } from '../../../core/clock.js';
 import { RESULTS_AGED_MS, RESULTS_STILL_MS, SHARED_LAG_MS_MAX } from '../../../core/limits/fetch-filter-limits.js';

@@ -48,7 +48,9 @@ export class SchemaQuestions {
     return question;
   }
 
-  /** Returns the open question at which a run has ended, if any. Keeps it for the next fetch, and asks again meanwhile. */
+  /**
+   * Returns the open question at which a run has ended, if any. Keeps it for the next fetch, and asks again meanwhile.
+   */
   leftBy(run: FilterRun): SchemaQuestion | undefined {
     const { next, met, state } = run;
     const fault = state.is === 'stopped' ? state.fault : undefined;

@@ -153,7 +153,9 @@ export class SharedPasses {
     pass.bytes = bytes;
   }
 
-  /** Frees results that their readers have taken. They stay in memory while one reader that lags still needs the pass. */
+  /**
+   * Frees results that their readers have taken. They stay in memory while one reader that lags still needs the pass.
+   */
   private compact(): void {
     for (const pass of this.kept) {
       if (this.memory.bytes <= this.memory.bytesMax) return;

@@ -2,7 +2,8 @@
  * Remembers where a filter has stopped at a record or batch that is too large.
  *
  * A stuck consumer asks again every second, and each pass would unpack many megabytes only to stop again. A thousand
- * views at one such record would keep all workers busy. Limits change only with a restart, so the answer stays the same.
+ * views at one such record would keep all workers busy. Limits change only with a restart, so the answer stays the
+ * same.
  */
 import { FETCH_FILTERS_MAX } from '../../../core/limits/fetch-filter-limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';

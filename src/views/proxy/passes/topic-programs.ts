@@ -90,8 +90,8 @@ export class TopicPrograms {
   }
 
   /**
-   * Splits the program of a pass that has failed. Any member may be the cause, or all together may have too many patterns.
-   * A filter that has failed alone only has to prove itself again.
+   * Splits the program of a pass that has failed. Any member may be the cause, or all together may have too many
+   * patterns. A filter that has failed alone only has to prove itself again.
    */
   noteFailure({ program, filters }: ProgramPass, nowMs: number): void {
     if (filters.length === 1) this.noteLoss({ program, filters }, nowMs);

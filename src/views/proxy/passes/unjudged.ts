@@ -24,7 +24,10 @@ export class Unjudged {
     return this.bytesLeft === 0 && this.batches.isBroken ? 'length' : undefined;
   }
 
-  /** Moves past `lastOffset`, which the batch at `lastAt` reached. It checks the order, because a job sees no earlier batch. */
+  /**
+   * Moves past `lastOffset`, which the batch at `lastAt` reached. It checks the order, because a job sees no earlier
+   * batch.
+   */
   pass(lastOffset: number, lastAt: number): void {
     const { batches } = this;
     this.next = lastOffset + 1;
@@ -33,8 +36,8 @@ export class Unjudged {
   }
 
   /**
-   * Compares the next batches with those in `judged`. Returns the last offset up to which they are the same, and what to
-   * add to a position there to get the one here.
+   * Compares the next batches with those in `judged`. Returns the last offset up to which they are the same, and what
+   * to add to a position there to get the one here.
    */
   sameAs(judged: FetchedBatches): { readonly lastOffset: number; readonly shift: number } {
     const { batches } = this;

@@ -113,7 +113,9 @@ export class Backlog {
     if (block !== undefined) this.#memory.release(block);
   }
 
-  /** Among equal views, the cache that has waited longest comes first. Many brokers read only one from remote storage. */
+  /**
+   * Among equal views, the cache that has waited longest comes first. Many brokers read only one from remote storage.
+   */
   #takeMissing(): Turn[] {
     const nowMs = this.#clock.nowMs();
     const bytesAhead = new Map<CacheReader['owner'], number>();

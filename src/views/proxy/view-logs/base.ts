@@ -77,7 +77,9 @@ export class Base {
     return undefined;
   }
 
-  /** Returns the cache for a reader that the broker has just answered without an error, unless that answer is outdated. */
+  /**
+   * Returns the cache for a reader that the broker has just answered without an error, unless that answer is outdated.
+   */
   logFor(answer: FetchedPartition, leaderEpoch: number, isCommitted: boolean): FetchCache | undefined {
     const { index } = answer;
     const nowMs = this.#options.clock.nowMs();
@@ -140,7 +142,9 @@ export class Base {
     this.fallBack(undefined, false);
   }
 
-  /** A broker that restarts fails once or twice, so only what lasts is reported. Without `detail` the readers report it. */
+  /**
+   * A broker that restarts fails once or twice, so only what lasts is reported. Without `detail` the readers report it.
+   */
   fallBack(detail: string | undefined, isFinal: boolean): void {
     const nowMs = this.#options.clock.nowMs();
     // Requests that fail together count once.

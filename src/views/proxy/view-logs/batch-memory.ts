@@ -105,7 +105,10 @@ export class BatchMemory {
     for (const block of this.#blocks) if (block.atMs < thanMs && block.holders === 0) this.#drop(block);
   }
 
-  /** Drops the blocks that are in the way, and steps over those that are held. Returns −1 after one round without a place. */
+  /**
+   * Drops the blocks that are in the way, and steps over those that are held. Returns −1 after one round without a
+   * place.
+   */
   #findPlace(size: number): number {
     if (size > this.bytesMax) return -1;
     let at = this.#next;

@@ -5,8 +5,8 @@
  *   or names another epoch            ├───────► refused ───► outdated    the reader has got the broker's error
  *                                     └───────► outdated                 Winnow's client has failed
  *
- * The next Fetch replaces a position that is outdated. For example, one that reads at 40 while the filtered ranges 40 to 55
- * and 55 to 70 are ready has its reach at 70.
+ * The next Fetch replaces a position that is outdated. For example, one that reads at 40 while the filtered ranges 40
+ * to 55 and 55 to 70 are ready has its reach at 70.
  */
 import type { Marker } from '../../../connectors/kafka/client/fetched-batches.js';
 import type { Compression } from '../../tasks/fetch/fetch-task.js';

@@ -1,8 +1,10 @@
 /**
- * Fills view logs: it decides which passes run over the fetched ranges of fetch caches, and gives their results to the view logs.
+ * Fills view logs: it decides which passes run over the fetched ranges of fetch caches, and gives their results to the
+ * view logs.
  *
- * A pass runs the filters of all readers whose next offset is in its fetched range. The slowest go first, so that they meet.
- * For example, A is at 40, B at 90, and fetched ranges cover 40 to 120. A's filter runs up to B's fetched range, and then both run.
+ * A pass runs the filters of all readers whose next offset is in its fetched range. The slowest go first, so that they
+ * meet. For example, A is at 40, B at 90, and fetched ranges cover 40 to 120. A's filter runs up to B's fetched range,
+ * and then both run.
  *
  * Invariants:
  * - A trial (../passes/topic-programs.ts) runs in tasks of its own, so it holds up no other filter.
@@ -24,7 +26,9 @@ interface Lane {
   readonly isLive: boolean;
   /** Without it, the lane is for all programs that are no trials. */
   readonly trial?: SharedProgram;
-  /** The fetched bytes to plan for one task. It follows what a turn gets through, because the rest is planned in vain. */
+  /**
+   * The fetched bytes to plan for one task. It follows what a turn gets through, because the rest is planned in vain.
+   */
   taskBytes: number;
 }
 
@@ -52,7 +56,10 @@ export class Filling {
   readonly #filling = new Map<FetchCache, FetchedRange>();
   /** What waits for each trial. The fetched range is held, because one that is too large to be kept would go. */
   readonly #apart = new Map<SharedProgram, Map<FetchCache, FetchedRange>>();
-  /** By cache: the offset of the pass that last filled a task. Readers beyond the next gap in its fetched ranges come next. */
+  /**
+   * By cache: the offset of the pass that last filled a task. Readers beyond the next gap in its fetched ranges come
+   * next.
+   */
   readonly #turns = new WeakMap<FetchCache, number>();
 
   constructor(memory: BatchMemory, options: FilteringOptions) {

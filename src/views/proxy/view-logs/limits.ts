@@ -11,8 +11,8 @@ export const OWN_FETCH_BYTES = 8 * MIB;
 export const OWN_FETCH_SHARE = 0.24;
 
 /**
- * Slow filters on a backlog can hold all the memory for batches, and one more reply, for seconds. Rounds may exceed it by this
- * share, so that they don't wait for them.
+ * Slow filters on a backlog can hold all the memory for batches, and one more reply, for seconds. Rounds may exceed it
+ * by this share, so that they don't wait for them.
  */
 export const LOOP_EXTRA_SHARE = 2 * OWN_FETCH_SHARE;
 
@@ -34,7 +34,9 @@ export const QUOTA_VIEWS_LOGGED = 5;
 /** The share of a quota that a budget begins with. The broker's window swings by a tenth, and rounds have peaks. */
 export const BUDGET_SHARE = 0.8;
 
-/** A budget has doubled after this much waiting. It passes the quota at only 2 % a second, but is tenfold after 90 s. */
+/**
+ * A budget has doubled after this much waiting. It passes the quota at only 2 % a second, but is tenfold after 90 s.
+ */
 export const BUDGET_DOUBLES_MS = 50_000;
 
 /**
@@ -69,7 +71,9 @@ export const TRICKLE_MS_MAX = 4000;
 /** A view that has read less than the others comes first for at most so many fetches' bytes. It can't save up more. */
 export const LEAD_FETCHES_MAX = 2;
 
-/** The first place in a fetch counts as at least this share of it, so that a view which gets nothing doesn't keep it. */
+/**
+ * The first place in a fetch counts as at least this share of it, so that a view which gets nothing doesn't keep it.
+ */
 export const FIRST_PLACE_SHARE = 1 / 4;
 
 /**
@@ -92,10 +96,14 @@ export const CHECK_PARTITIONS_MAX = 4096;
 export const FIRST_WINDOW_BYTES = 128 * KIB;
 export const WINDOW_GROWTH = 4;
 
-/** A gap before batches in memory is asked for with this many times its guessed size, so that one fetch mostly fills it. */
+/**
+ * A gap before batches in memory is asked for with this many times its guessed size, so that one fetch mostly fills it.
+ */
 export const GAP_MARGIN = 2;
 
-/** A reader that is behind has this many fetched ranges fetched beyond its results: one to filter, and one on its way. */
+/**
+ * A reader that is behind has this many fetched ranges fetched beyond its results: one to filter, and one on its way.
+ */
 export const FETCHED_RANGES_AHEAD = 2;
 
 /**
@@ -107,10 +115,15 @@ export const CATCH_UP_FETCHES = 32;
 /** The readers that wait get the next fetch after this time. It is the clients' default `fetch.max.wait.ms`. */
 export const CATCH_UP_TURN_MS = 500;
 
-/** A large answer with several readers is filtered by several workers at once. Each gets at least this, about a slice. */
+/**
+ * A large answer with several readers is filtered by several workers at once. Each gets at least this, about a slice.
+ */
 export const PART_BYTES = 768 * KIB;
 
-/** A task is planned with at least this, if there is as much. Even code that isn't optimised yet gets through it in a turn. */
+/**
+ * A task is planned with at least this, if there is as much. Even code that isn't optimised yet gets through it in a
+ * turn.
+ */
 export const TASK_BYTES_MIN = 64 * KIB;
 
 /** One task has no more passes. Those of a round have a few records each, so this is about a slice. */
@@ -119,16 +132,23 @@ export const TASK_PASSES_MAX = 512;
 /** How long a round lets the broker wait for records. It is the clients' default. */
 export const ROUND_WAIT = { waitMs: 500, bytesMin: 1 } as const;
 
-/** A reply costs the main thread about a third of this. So with many readers rounds get rarer, and replies don't fill it. */
+/**
+ * A reply costs the main thread about a third of this. So with many readers rounds get rarer, and replies don't fill
+ * it.
+ */
 export const ROUND_MS_PER_REPLY = 0.4;
 
-/** So many replies share a turn of the event loop, which then takes about 5 ms. At least some are for Fetches without news. */
+/**
+ * So many replies share a turn of the event loop, which then takes about 5 ms. At least some are for Fetches without
+ * news.
+ */
 export const REPLIES_PER_TURN = 32;
 export const EMPTY_REPLIES_PER_TURN_MIN = 4;
 
 /**
- * `kafka.tail_interval` is for a round whose Fetch and replies list up to this many partitions, which then cost about as
- * much as the rest of it. Beyond that, the rest grows with their square root, so that CPU time and delay share the load.
+ * `kafka.tail_interval` is for a round whose Fetch and replies list up to this many partitions, which then cost about
+ * as much as the rest of it. Beyond that, the rest grows with their square root, so that CPU time and delay share the
+ * load.
  */
 export const ROUND_PARTITIONS = 100;
 
@@ -136,15 +156,21 @@ export const ROUND_PARTITIONS = 100;
 export const AUTO_INTERVAL_MS = 20;
 
 /**
- * With fewer records and fewer replies a second than this, `auto` is shorter in proportion. That allows at most about 110
- * rounds a second. Unlike the main thread's load, it means the same on a slow machine.
+ * With fewer records and fewer replies a second than this, `auto` is shorter in proportion. That allows at most about
+ * 110 rounds a second. Unlike the main thread's load, it means the same on a slow machine.
  */
 export const AUTO_FULL_RATE = 250;
 
-/** Rounds take their whole rest if the main thread is busy for this share of the time. What remains is for bursts and backlogs. */
+/**
+ * Rounds take their whole rest if the main thread is busy for this share of the time. What remains is for bursts and
+ * backlogs.
+ */
 export const ROUND_FULL_LOAD = 0.8;
 
-/** The same for the rest that many readers need. Their replies queue up, so beyond this load more rounds only add latency. */
+/**
+ * The same for the rest that many readers need. Their replies queue up, so beyond this load more rounds only add
+ * latency.
+ */
 export const READERS_FULL_LOAD = 0.4;
 
 /** That share is measured over at least this time, which holds several rounds. */
@@ -153,7 +179,9 @@ export const LOAD_SAMPLE_MS = 250;
 /** A wait at the broker can't be cut short. So a partition that joins meanwhile gets a second connection. */
 export const ROUND_CONNECTIONS = 2;
 
-/** How long records are fetched and filtered for a reader that has sent no new Fetch. A busy consumer sends one sooner. */
+/**
+ * How long records are fetched and filtered for a reader that has sent no new Fetch. A busy consumer sends one sooner.
+ */
 export const READER_ACTIVE_MS = 2000;
 
 /** How often the rounds ask whether a reader still waits for the end of a log. */
@@ -175,7 +203,10 @@ export const SWEEP_MS = 1000;
 /** A reply counts as at least this, which bounds the objects that go with the batches. */
 export const BLOCK_BYTES_MIN = 4 * KIB;
 
-/** No more results are made for a reader whose own take this share of their memory, so that it can't crowd the others out. */
+/**
+ * No more results are made for a reader whose own take this share of their memory, so that it can't crowd the others
+ * out.
+ */
 export const READER_SHARE_MAX = 1 / 4;
 
 /** The size of the objects of a filtered range, and of the references for each view log that has it. */
@@ -206,7 +237,9 @@ export const CROWD_MARKER_MS = 2000;
 /** How long a result is kept that no reader has come to. One whose position is checked again is back by then. */
 export const UNCLAIMED_MS = 2000;
 
-/** How long a Fetch waits for an answer that the broker owes, beyond the client's own wait. Clients allow 30 s or more. */
+/**
+ * How long a Fetch waits for an answer that the broker owes, beyond the client's own wait. Clients allow 30 s or more.
+ */
 export const OWED_MS_MAX = 5000;
 
 /** A wait on the client's connection can't be cut short, so a Fetch that also needs it waits there in such steps. */
@@ -215,7 +248,10 @@ export const MIXED_WAIT_MS = 25;
 /** The pause after an answer that brought nothing, although it should have. Without it we would spin. */
 export const EMPTY_PAUSE_MS = 50;
 
-/** How long a base's views use the clients' connections after a failure. It doubles with each, and a refusal gets the most. */
+/**
+ * How long a base's views use the clients' connections after a failure. It doubles with each, and a refusal gets the
+ * most.
+ */
 export const FALLBACK_MS_MIN = 1000;
 export const FALLBACK_MS_MAX = 60_000;
 

@@ -62,8 +62,8 @@ export class LogFetcher {
   }
 
   /**
-   * Asks on the connection of that name. A round waits for new records, and moves the caches' tails. It never rejects. A
-   * broker fills its reply in the order of `wanted`.
+   * Asks on the connection of that name. A round waits for new records, and moves the caches' tails. It never rejects.
+   * A broker fills its reply in the order of `wanted`.
    */
   async fetch(
     wanted: readonly WantedCache[],
@@ -72,7 +72,8 @@ export class LogFetcher {
     bytesMax = this.bytesMax,
   ): Promise<Landed> {
     const isCommitted = this.#isCommitted;
-    // A cache holds only the leader's batches. The versions in which the leader can't name another replica have no topic ids.
+    // A cache holds only the leader's batches. The versions in which the leader can't name another replica have no
+    // topic ids.
     const isByName = this.brokerClient.namesReplicas;
     const partitions = wanted.map(({ base, cache, from, windowBytes = Infinity, share = 1 / wanted.length }) => {
       const { index, leaderEpoch } = cache;

@@ -1,8 +1,10 @@
 /**
  * Asks the broker about readers that start, seek or name another leader epoch. The question is the reader's own Fetch,
- * for one byte. So the reader gets the broker's own error, or else joins a fetch cache whose offsets are as new as its request.
+ * for one byte. So the reader gets the broker's own error, or else joins a fetch cache whose offsets are as new as its
+ * request.
  *
- * A broker answers even that with a whole batch. So an offset that a fetch cache has is first asked about at the log's end.
+ * A broker answers even that with a whole batch. So an offset that a fetch cache has is first asked about at the log's
+ * end.
  *
  * The checks at one broker go in *steps*: Metadata, and then a few Fetches for all that wait. For example, 200 bases
  * that start while a step is under way share one Fetch in the next.

@@ -1,5 +1,6 @@
 /**
- * Decides how long the rounds rest. Their size gives the longest rest, and a main thread with time to spare shortens it.
+ * Decides how long the rounds rest. Their size gives the longest rest, and a main thread with time to spare shortens
+ * it.
  *
  * For example, ten readers of 96 partitions rest 65 ms if the main thread is 80 % busy or more, and 33 ms at 40 %. A
  * shorter rest raises the load, so it settles where CPU time and latency share the gain of a faster machine.

@@ -1,8 +1,8 @@
 /**
  * One partition of a view, as a short log of ready batches. It is for one filter, one compression and one fetch cache.
  *
- * For example, A reads at 40 and B at 90, and the filtered ranges cover 80 to 120. B takes bytes. A waits until a pass has
- * filled 40 to 80, and the filtered range from 80 to 90 stays only if A has come that far by then.
+ * For example, A reads at 40 and B at 90, and the filtered ranges cover 80 to 120. B takes bytes. A waits until a pass
+ * has filled 40 to 80, and the filtered range from 80 to 90 stays only if A has come that far by then.
  *
  *   a pass is planned ──► filtering ──► ready ───► dropped, once no reader needs it or memory is short
  *                             ├───────► unusual ─► dropped
@@ -106,7 +106,10 @@ export class ViewLog {
     return filteredRange !== undefined && offset < filteredRange.next ? filteredRange : undefined;
   }
 
-  /** Returns the first offset from `offset` on that no pass has or will have judged. Undefined if an unusual one comes first. */
+  /**
+   * Returns the first offset from `offset` on that no pass has or will have judged. Undefined if an unusual one comes
+   * first.
+   */
   firstUnjudged(offset: number): number | undefined {
     let next = offset;
     for (
@@ -129,8 +132,8 @@ export class ViewLog {
   }
 
   /**
-   * Notes that a pass will judge the offsets from `from` on, up to the end of `whole` or the next filtered range. Call `settle`
-   * after it. PERF: most views of a pass need all its offsets, and share `whole`.
+   * Notes that a pass will judge the offsets from `from` on, up to the end of `whole` or the next filtered range. Call
+   * `settle` after it. PERF: most views of a pass need all its offsets, and share `whole`.
    */
   reserve(from: number, whole: FilteredRange): FilteredRange {
     const index = this.#indexAfter(from);
@@ -191,7 +194,8 @@ export class ViewLog {
     const { lastOffset, leaderEpoch } = last;
     const progress = marker !== null && lastKept < lastOffset ? last.marks.markerAfter(last, marker) : undefined;
     if (progress !== undefined) parts.push(progress);
-    // Large bytes are freed with their filtered range, and those of a reply once it is sent. So only small ones may be shared.
+    // Large bytes are freed with their filtered range, and those of a reply once it is sent. So only small ones may be
+    // shared.
     const records =
       parts.length === 1 && parts[0]!.buffer.byteLength <= SMALL_MESSAGE_BYTES ? parts[0]! : Buffer.concat(parts);
     return { records, lastOffset, lastKept, leaderEpoch, counts };
@@ -222,7 +226,9 @@ export class ViewLog {
       if (reader.offset < filteredRange.next && filteredRange.from < reader.reach) reader.recount();
   }
 
-  /** Drops the filtered ranges from before `thanMs` that no reader has come to. Returns true if it is of no more use. */
+  /**
+   * Drops the filtered ranges from before `thanMs` that no reader has come to. Returns true if it is of no more use.
+   */
   sweep(thanMs: number): boolean {
     for (const filteredRange of this.#filteredRanges.filter((one) => one.keptAtMs < thanMs && !this.#isNeeded(one)))
       this.drop(filteredRange);

@@ -1,14 +1,16 @@
 /**
  * The part of one Fetch that is answered from view logs. It waits until the Fetch is *due*, that is, ready for a reply.
  *
- * | A Fetch is due once no position is being checked, and                       | because                                |
+ * | A Fetch is due once no position is being checked, and                       | because
+ * |
  * |-----------------------------------------------------------------------------|----------------------------------------|
- * | its matches reach `fetch.min.bytes`                                         | the client asked for that              |
- * | a position is refused or outdated                                           | it needs the error, or another attempt |
- * | a cache has records, and the reader's filter is unknown or may have changed | only a due Fetch looks the filter up   |
- * | a position is at an `unusual` filtered range, whose batches are cached      | the reader runs its own filter pass    |
- * | a reader that is behind has advanced, and `fetch.min.bytes` is at most 1    | the client should see the progress     |
- * | its unread results are so large that filtering has paused for it            | waiting would bring nothing more       |
+ * | its matches reach `fetch.min.bytes`                                         | the client asked for that | | a
+ * position is refused or outdated                                           | it needs the error, or another attempt |
+ * | a cache has records, and the reader's filter is unknown or may have changed | only a due Fetch looks the filter up
+ * | | a position is at an `unusual` filtered range, whose batches are cached      | the reader runs its own filter pass
+ * | | a reader that is behind has advanced, and `fetch.min.bytes` is at most 1    | the client should see the progress
+ * | | its unread results are so large that filtering has paused for it            | waiting would bring nothing more
+ * |
  *
  * Two rules delay a due Fetch, to avoid many small replies. For its first 2 s, a Fetch waits until a worker has
  * finished the first fetched range of each partition, unless result memory is short. In a backlog that hundreds of

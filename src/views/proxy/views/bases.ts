@@ -1,8 +1,8 @@
 /**
  * Finds out from the broker whether views still have their bases.
  *
- * Invariant: Winnow's client is asked for the base of a private view only after the broker has described that view on the
- * client's own connection. The client never gets Winnow's client's error.
+ * Invariant: Winnow's client is asked for the base of a private view only after the broker has described that view on
+ * the client's own connection. The client never gets Winnow's client's error.
  */
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
@@ -36,8 +36,8 @@ export type FoundBase = Pick<Described, 'error'> & Partial<Pick<Described, 'part
 export const TRY_AGAIN = KAFKA_ERRORS.leaderNotAvailable;
 
 /**
- * Returns the bases by view name, and asks only for the topics that aren't in `known` or `knownToWinnow`. A deleted view
- * is left out once its empty topic is gone, because a new topic of that name is an ordinary one.
+ * Returns the bases by view name, and asks only for the topics that aren't in `known` or `knownToWinnow`. A deleted
+ * view is left out once its empty topic is gone, because a new topic of that name is an ordinary one.
  */
 export async function findBases(
   call: ViewCall,

@@ -1,6 +1,6 @@
 /**
- * Recognises the empty topic of a view that the catalog doesn't have, as after a start with another catalog or a restore
- * of an older one (docs/contract/kafka-progress.md "Lost views"). Its answers would send consumers to offset 0.
+ * Recognises the empty topic of a view that the catalog doesn't have, as after a start with another catalog or a
+ * restore of an older one (docs/contract/kafka-progress.md "Lost views"). Its answers would send consumers to offset 0.
  *
  * Invariants:
  * - It asks with Winnow's own login, because consumers may seldom read a topic's settings.
@@ -59,7 +59,9 @@ interface Finding {
 export class LostViews {
   readonly #options: LostViewOptions;
   readonly #findings = new RecentlyUsed<Finding>(TOPIC_NAMES_MAX, TOPIC_NAME_CHARACTERS_MAX);
-  /** True since retries were in vain, as they always are if `kafka.broker` lacks the credentials that its broker wants. */
+  /**
+   * True since retries were in vain, as they always are if `kafka.broker` lacks the credentials that its broker wants.
+   */
   #isFailing = false;
 
   constructor(options: LostViewOptions) {

@@ -201,7 +201,10 @@ async function allowedPrivate(call: ViewCall, views: readonly StoredView[]): Pro
   });
 }
 
-/** Asks as a consumer, because a replica learns of records that aren't committed. No tagged field of the client's goes along. */
+/**
+ * Asks as a consumer, because a replica learns of records that aren't committed. No tagged field of the client's goes
+ * along.
+ */
 async function askAsWinnow(
   call: ViewCall,
   request: OffsetRequest,

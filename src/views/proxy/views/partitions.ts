@@ -9,8 +9,9 @@ import { findBases, TRY_AGAIN, type ViewCall } from './bases.js';
 const NONE_ELIGIBLE = { eligible: [], lastEligible: [] };
 
 /**
- * Stands for a leader that the reply's list of brokers lacks, because it came up before the base was asked for. Given its
- * epoch without its address, librdkafka would never ask whether that leader has cut the log, and would skip records.
+ * Stands for a leader that the reply's list of brokers lacks, because it came up before the base was asked for. Given
+ * its epoch without its address, librdkafka would never ask whether that leader has cut the log, and would skip
+ * records.
  */
 const NO_LEADER = { error: KAFKA_ERRORS.leaderNotAvailable, leaderId: -1, leaderEpoch: -1 };
 

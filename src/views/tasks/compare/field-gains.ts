@@ -21,7 +21,9 @@ import { listedText, type RecordPath, rulesOf } from '../../../engine/scan/plan/
 /** The most field names that one comparison tries, at about 25 µs each. A list of 1,024 plain names needs 9,000. */
 const MEMBERS_MAX = 25_000;
 
-/** Under `**`, a walk can pass through every pair of rules before it returns. The stack has room for five times this. */
+/**
+ * Under `**`, a walk can pass through every pair of rules before it returns. The stack has room for five times this.
+ */
 const DEPTH_MAX = 256;
 
 /** The most paths that one message names, so that it stays readable. */

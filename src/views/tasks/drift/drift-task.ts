@@ -18,7 +18,9 @@ export interface TestedField {
   readonly isKind?: boolean;
 }
 
-/** `hidden` is a path of `hide` or `hash`. A field of a tenant's view has the place of the tenant's field in `tenantAt`. */
+/**
+ * `hidden` is a path of `hide` or `hash`. A field of a tenant's view has the place of the tenant's field in `tenantAt`.
+ */
 export type WatchedField = (TestedField | { readonly hidden: string }) & { readonly tenantAt?: Place | undefined };
 
 export interface FilterFields {

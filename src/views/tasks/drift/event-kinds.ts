@@ -2,8 +2,8 @@
  * Tells a changed producer from a run of another kind of event that has nearly the same members.
  *
  * The filters say what a kind is: `verb == "update"` makes each value of `verb` a kind. Where they don't, the records
- * can: if all records with the field have `type: "order"`, and all without it have `type: "refund"`, these are two kinds.
- * Each field is weighed by itself, because a sample has few pairs of records that agree in many fields at once.
+ * can: if all records with the field have `type: "order"`, and all without it have `type: "refund"`, these are two
+ * kinds. Each field is weighed by itself, because a sample has few pairs of records that agree in many fields at once.
  */
 import { type DecodedRecord, isFilled, textOf, withoutVersion } from './decoded-record.js';
 import type { Place } from './drift-task.js';
@@ -70,7 +70,9 @@ function isWord(text: string | undefined): boolean {
   return text !== undefined && /^\D+$/.test(withoutVersion(text));
 }
 
-/** If `region` has moved to `data.region`, `type` is now `data.type`. Returns undefined for a lost envelope's member. */
+/**
+ * If `region` has moved to `data.region`, `type` is now `data.type`. Returns undefined for a lost envelope's member.
+ */
 function placeAfterMove(place: Place, from: Place, to: Place | undefined): Place | undefined {
   if (to === undefined) return place;
   const shared = from.toReversed().findIndex((step, at) => step !== to.at(-1 - at) || at === from.length - 1);

@@ -2,8 +2,9 @@
  * Decides whether one field has drifted in a partition's sample (docs/operating/monitoring.md "Schema drift").
  *
  * Only records that are alike count (`likeness.ts`), and of one kind (`event-kinds.ts`). A run of them must have had
- * the field, and later ones must keep lacking it, too often for chance. "Lacking" includes another type or format, and a
- * payload that doesn't decode. A null, an empty text or the absence of a guarded field counts only beside a successor.
+ * the field, and later ones must keep lacking it, too often for chance. "Lacking" includes another type or format, and
+ * a payload that doesn't decode. A null, an empty text or the absence of a guarded field counts only beside a
+ * successor.
  */
 import { plainOf, unwrapped } from '../../../engine/codec/value.js';
 import { shown } from '../../../engine/filter/dialect/filter-reader.js';

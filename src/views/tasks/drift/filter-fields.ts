@@ -5,7 +5,10 @@ import type { ScanCompiler } from '../../../engine/scan/compile/compile.js';
 import { placeText } from './decoded-record.js';
 import type { FilterFields, FilterFieldsTask, Place, TestedField, ValueType } from './drift-task.js';
 
-/** One mention of a field. `has` only asks whether it is there, and `type` which type it has. `isKind`: see {@link TestedField}. */
+/**
+ * One mention of a field. `has` only asks whether it is there, and `type` which type it has. `isKind`: see {@link
+ * TestedField}.
+ */
 type Use = readonly [
   place: Place | undefined,
   types: readonly ValueType[] | 'has' | 'type' | undefined,

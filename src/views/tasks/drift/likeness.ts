@@ -20,7 +20,9 @@ const [DIFFERENT_SHARE, DIFFERENT_SHARE_IF_RECURRING] = [1 / 6, 1 / 3];
 /** As in `json(payload).data.order`. */
 const ENVELOPE_DEPTH_MAX = 3;
 
-/** Returns the places at which a record has the end of `place`, after an envelope. It has only the first `depth` steps. */
+/**
+ * Returns the places at which a record has the end of `place`, after an envelope. It has only the first `depth` steps.
+ */
 export function envelopesIn(now: DecodedRecord, place: Place, depth: number): Place[] {
   const rest = place.slice(depth);
   return now

@@ -1,15 +1,18 @@
 /**
  * Judges a field of tenants' views for each tenant by itself, since each tenant may have a producer of its own.
  *
- * Invariant: a tenant's drift has the offsets and the new name of that tenant's records. A drift for all tenants needs a
- * change in many tenants, or in records whose tenant can't be told.
+ * Invariant: a tenant's drift has the offsets and the new name of that tenant's records. A drift for all tenants needs
+ * a change in many tenants, or in records whose tenant can't be told.
  */
 import { type DecodedRecord, isFilled, textOf } from './decoded-record.js';
 import type { FieldVerdicts, Place } from './drift-task.js';
 import { keepSharedKinds } from './event-kinds.js';
 import { alikeAmong, type Sight, sightsOf, type SoughtField, verdictOf } from './field-drift.js';
 
-/** If so many tenants change, they are taken to share a producer with all others, of whom a sample may have too few records. */
+/**
+ * If so many tenants change, they are taken to share a producer with all others, of whom a sample may have too few
+ * records.
+ */
 const TENANTS_FOR_ALL = 16;
 
 export type TenantOf = (record: DecodedRecord) => string | undefined;

@@ -34,7 +34,9 @@ export interface PassTurn {
   readonly clock: Clock;
   /** True once it has worked so long that sharers are left behind even in the middle of a record. */
   isOverdue(nowMs: number): boolean;
-  /** The time in which the turn didn't run, as under a limit on CPU time or in a frozen machine. No filter is to blame. */
+  /**
+   * The time in which the turn didn't run, as under a limit on CPU time or in a frozen machine. No filter is to blame.
+   */
   idleMs(): number;
 }
 

@@ -96,8 +96,8 @@ export const MARK_CELLS = 7;
 
 /**
  * A *step* is a mark of one filter, with more cells. A filter has one for each fetched batch in which it kept or left
- * out a record, and one where it ended. So a batch that it rejects costs it nothing. Batches whose matches are joined have
- * one step together.
+ * out a record, and one where it ended. So a batch that it rejects costs it nothing. Batches whose matches are joined
+ * have one step together.
  */
 export const STEP_BYTES_END = 7;
 /** The offset of the last record that was kept so far, or −1. */
@@ -107,7 +107,9 @@ export const STEP_UNEVALUATED = 10;
 export const STEP_DROPPED = 11;
 /** Where its pairs end in `FetchPassReply.leftOut`. */
 export const STEP_LEFT_OUT_END = 12;
-/** The step's first offset. The records since the step before were rejected. Readers can't begin or end inside a step. */
+/**
+ * The step's first offset. The records since the step before were rejected. Readers can't begin or end inside a step.
+ */
 export const STEP_FROM = 13;
 export const STEP_CELLS = 14;
 

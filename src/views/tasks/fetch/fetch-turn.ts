@@ -1,5 +1,6 @@
 /**
- * One turn of filtering fetched Kafka batches, in a worker. It has the bounds of a slice, and runs one pass after another.
+ * One turn of filtering fetched Kafka batches, in a worker. It has the bounds of a slice, and runs one pass after
+ * another.
  *
  * Invariants:
  * - Nothing is carried to the next turn. That is a new job, which starts at the next offset.

@@ -106,8 +106,8 @@ export class FilterBatcher implements FilterResults {
   }
 
   /**
-   * Handles the batch that the cursor can't unpack within its limit, and returns the end of the pass. `drop` applies only
-   * to a batch of one record, because any other may hold matches of an ordinary size.
+   * Handles the batch that the cursor can't unpack within its limit, and returns the end of the pass. `drop` applies
+   * only to a batch of one record, because any other may hold matches of an ordinary size.
    */
   takeOversized(): FetchPassEnd | null {
     const { place, terms } = this;

@@ -5,8 +5,8 @@ import { type FetchJob, MARK_CELLS, MARK_STORED_BYTES } from './fetch-task.js';
 
 export interface PassJob extends FetchJob {
   /**
-   * The offsets behind `from` at which readers join or leave, ascending. Each gets a mark before it, even inside a fetched
-   * batch, and no filtered batch spans it.
+   * The offsets behind `from` at which readers join or leave, ascending. Each gets a mark before it, even inside a
+   * fetched batch, and no filtered batch spans it.
    */
   readonly cuts?: readonly number[] | undefined;
 }

@@ -89,7 +89,9 @@ function isOfAll({ leaf, wanted }: Test): boolean {
   return leaf.term.term === 'quantify' && leaf.term.quantifier === (wanted === MATCH ? 'all' : 'exists');
 }
 
-/** Writes the condition that all elements are equal in the tested fields. It names no value, so it suits every tenant. */
+/**
+ * Writes the condition that all elements are equal in the tested fields. It names no value, so it suits every tenant.
+ */
 function agreementOf(list: Steps, tests: readonly ElementTest[]): string {
   const variable = list[0] === 'e' ? 'x' : 'e';
   const equalities = tests.map(
