@@ -16,7 +16,6 @@ import { parseArgs } from 'node:util';
 import { type Compared, comparedMarkdown, compareTurns } from './engine/comparison.js';
 import { inTurns } from './support/harness.js';
 import { builtLastRelease, LAST_RELEASE } from './support/last-release.js';
-import { measureFairness } from './engine/macro/fairness.js';
 import { measureCostRank } from './engine/micro/cost-rank.js';
 import { type Part, type PartResult, partsAt } from './engine/micro/parts.js';
 import { integer } from './support/option-values.js';
@@ -59,7 +58,7 @@ if (options.part !== undefined) {
 } else {
   const report = await runAll(await otherBuild());
   console.log(reportMarkdown(report));
-  if (compared.length > 0) console.log(`\n${comparedMarkdown(compared, `time or figure against ${otherName}`)}`);
+  if (compared.length > 0) console.log(`\n${comparedMarkdown(compared, `time against ${otherName}`)}`);
   if (options.json !== undefined) writeFileSync(options.json, `${JSON.stringify(report, null, 2)}\n`);
 }
 
@@ -85,12 +84,10 @@ async function runAll(other: string | undefined): Promise<BenchReport> {
     rounds: run.rounds,
     smoke: options.smoke,
     results: done.flatMap(({ results }) => results),
-    figures: done.flatMap(({ figures }) => figures),
     leftOut: done.flatMap(({ leftOut = [] }) => leftOut),
     costRank: isWanted('cost score, rank correlation')
       ? measureCostRank(scale, options.smoke ? 1 : 3 * run.rounds, 2 * run.warmups)
       : null,
-    fairness: isWanted('fairness, narrow beside wide') ? await measureFairness(scale) : null,
   };
 }
 
@@ -112,14 +109,14 @@ async function runInTurns(part: Part, other: string): Promise<PartResult> {
   return { ...ours[0]!, leftOut: [...new Set([...ours, ...theirs].flatMap(({ leftOut = [] }) => leftOut))] };
 }
 
-/** Another build may lack a case, or have been built without `--bench`. */
+/** Another build may lack a case. */
 function inOtherBuild(part: Part, checkout: string): PartResult {
   try {
     return inOwnProcess(part, checkout);
   } catch (thrown) {
     const { message } = thrown as Error;
     const reason = /^\w*Error.*/m.exec(message)?.[0] ?? message;
-    return { results: [], figures: [], leftOut: [`"${part.key}" of ${otherName} (${reason})`] };
+    return { results: [], leftOut: [`"${part.key}" of ${otherName} (${reason})`] };
   }
 }
 

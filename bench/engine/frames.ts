@@ -6,7 +6,6 @@ import { CURSOR_FRAME } from '../../src/engine/source/cursor-status.js';
 import type { AnyFilter } from '../../test/support/datasets/other-languages.js';
 import { Checksum, type Engine, type Side } from '../support/harness.js';
 import { kernelOf, programOf } from './programs.js';
-import { bringerOf, type Stretches, stretchesOf } from './stretches.js';
 import { READ_BUFFER_BYTES } from '../../src/core/limits/limits.js';
 import { SELECTED, verdictOf } from '../../src/core/record/verdict.js';
 import { createReader } from '../../src/engine/segment/formats.js';
@@ -74,38 +73,6 @@ export function verdictsSide(
   };
 }
 
-/**
- * The program of a filter on headers over blocks whose places are known, so that frames are no part of what is timed.
- * They stand back to back, and for the kernel in its read buffer, into which they are copied.
- */
-export function headerBlocksSide(engine: Engine, name: string, segment: Uint8Array, filter: AnyFilter): Side {
-  const program = programOf(engine, filter);
-  const stretches = headerBlocks(segment);
-  const bring = bringerOf(engine, stretches, 'header blocks');
-  return {
-    name,
-    run() {
-      const checksum = new Checksum();
-      bring((index, bytes, start, end) => {
-        program.begin(bytes, start, start, start, end);
-        // Offsets of a dataset's segment count its records.
-        if (verdictOf(program.evaluate(0)) === SELECTED) checksum.add(index);
-      });
-      return checksum.value;
-    },
-  };
-}
-
 function open(cursor: FrameCursor, segment: Uint8Array): void {
   cursor.open(inlineSource(segment), createReader('iggy', READER, NO_HEAD), WHOLE_SEGMENT, startMark());
-}
-
-function headerBlocks(segment: Uint8Array): Stretches {
-  const cursor = new FrameCursor(new ReadBuffer());
-  const blocks: Uint8Array[] = [];
-  open(cursor, segment);
-  while (cursor.next() === CURSOR_FRAME) {
-    blocks.push(segment.subarray(cursor.frame.headersStart, cursor.frame.headersEnd));
-  }
-  return stretchesOf(blocks);
 }

@@ -66,21 +66,6 @@ export function sliceSide(
   };
 }
 
-/** How often one scan of the segment evaluates a filter, for each record: a counter, the same on every machine. */
-export function evaluationsPerRecord(
-  engine: Engine,
-  segment: SharedArrayBuffer,
-  filters: readonly AnyFilter[],
-): number {
-  let records = 0;
-  let evaluations = 0;
-  for (const { counters } of slicesOf(engine, 'evaluations', segment, filters)()) {
-    records += counters.recordsScanned;
-    evaluations += counters.recordsScanned * filters.length - counters.skippedByIndex - counters.skippedByPrefilter;
-  }
-  return evaluations / records;
-}
-
 /** The slices of a scan, each time it is called. */
 function slicesOf(
   engine: Engine,

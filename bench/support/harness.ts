@@ -43,8 +43,6 @@ export interface Case {
    * disturbs least. Else the clock.
    */
   readonly isOneThread?: boolean;
-  /** True where the sides do different work on purpose (a copy, a sum) and a common checksum would mean nothing. */
-  readonly unlikeWork?: boolean;
 }
 
 export interface Spread {
@@ -119,7 +117,7 @@ export async function measure(one: Case, rounds: number, warmups: number): Promi
       const result = await side.run();
       const took = now() - from;
       const sum = typeof result === 'function' ? result() : result;
-      if (!one.unlikeWork && !side.isAside) {
+      if (!side.isAside) {
         checksum ??= sum;
         if (sum !== checksum) throw new Error(`${one.name}: ${side.name} selected other records than ${sides[0].name}`);
       }

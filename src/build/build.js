@@ -69,9 +69,7 @@ function tryLock() {
 
 function isCurrent() {
   if (!existsSync(STAMP)) return false;
-  const output = digestOfOutput();
-  // `--bench` only adds a file, so that build also serves without the flag.
-  return [stampOf(flags, output), stampOf([...flags, '--bench'], output)].includes(readFileSync(STAMP, 'utf8'));
+  return stampOf(flags, digestOfOutput()) === readFileSync(STAMP, 'utf8');
 }
 
 function stampOf(given, output) {

@@ -2,7 +2,6 @@
  * The steps of `npm run build` that follow the stripping of types: compile the kernel, and make `dist/bundle` for the
  * package. The kernel's compiler takes longest, so the other steps run beside it.
  *
- *   --bench       also compiles the WebAssembly that only benchmarks use
  *   --debug       keeps function names in the WebAssembly, which a profile needs
  *   --package     only concerns `build.js`
  *   --no-bundle   builds only the command; `prepare.js` passes it if the bundler can't be loaded
@@ -16,7 +15,7 @@ import { BUNDLE, COMPILED, ROOT } from './paths.js';
 import { compileWasm } from './wasm.js';
 
 const FLAG = { type: 'boolean', default: false } as const;
-const { values: flags } = parseArgs({ options: { bench: FLAG, debug: FLAG, package: FLAG, 'no-bundle': FLAG } });
+const { values: flags } = parseArgs({ options: { debug: FLAG, package: FLAG, 'no-bundle': FLAG } });
 const options = ['--config', 'workers/kernel/asconfig.json', ...(flags.debug ? ['--debug'] : [])];
 
 chmodSync(join(COMPILED, 'src/cli/main.js'), 0o755);
@@ -28,16 +27,7 @@ const kernel = compileWasm(ROOT, {
   output: 'dist/workers/kernel.wasm',
   options,
 });
-await Promise.all([kernel, flags.bench && compileBenchmarks(), flags['no-bundle'] || makeBundle()]);
-
-function compileBenchmarks(): Promise<boolean> {
-  return compileWasm(ROOT, {
-    entry: 'bench/engine/limits/byte-passes.ts',
-    inputs: ['bench/engine/limits', 'workers/kernel'],
-    output: 'dist/bench/limits.wasm',
-    options: [...options, '--importMemory'],
-  });
-}
+await Promise.all([kernel, flags['no-bundle'] || makeBundle()]);
 
 async function makeBundle(): Promise<void> {
   const { writeBundle } = await import('./bundle.js');

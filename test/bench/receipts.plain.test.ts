@@ -1,4 +1,4 @@
-/** The benchmark of views reports "exact" and "caught up" only if they are true. */
+/** The benchmark of views reports "exact" only if that is true. */
 import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -39,12 +39,4 @@ it.each([
   ['changed, with the same length', [lineAt(0), lineAt(2, valueAt(7)), lineAt(3)]],
 ])('refuses a record that is %s', (_, lines) => {
   expect(() => receiptsWith(lines).check(() => {})).toThrow(/^Expected .*receipt/);
-});
-
-it('a reader has caught up to its first missing match, and half a line is no receipt', () => {
-  const receipts = receiptsWith([lineAt(0), lineAt(2).slice(0, -1)]);
-  const caughtUp = (): boolean[] => [2, 3, 4].map((endRow) => receipts.hasAllBefore(endRow));
-  expect(caughtUp()).toEqual([true, false, false]);
-  appendFileSync(receipts.path, '\n');
-  expect(caughtUp()).toEqual([true, true, false]);
 });

@@ -34,26 +34,13 @@ it(
     const json = join(folder, 'smoke.json');
     const smoke = ['--expose-gc', join(DIST, 'bench/main.js'), '--smoke', '--json', json];
     const { out } = await runBuilt(smoke, BENCHMARKS_MS_MAX);
-    const [cases, figures] = tablesIn(out);
+    const [cases] = tablesIn(out);
     for (const engine of ['kernel', 'walker']) {
-      expect(cases!.filter((row) => row.includes(` | ${engine} | `)).length, engine).toBeGreaterThanOrEqual(24);
-      expect(figures!.filter((row) => row.includes(` | ${engine} | `)).length, engine).toBeGreaterThanOrEqual(9);
-    }
-    for (const store of ['SQLite', 'PostgreSQL']) {
-      const ofCatalog = figures!.filter((row) => row.startsWith(`| ${store}, `) && row.includes(' | catalog | '));
-      expect(ofCatalog, store).toHaveLength(4);
+      expect(cases!.filter((row) => row.includes(` | ${engine} | `)).length, engine).toBeGreaterThanOrEqual(12);
     }
     for (const row of cases!) expect(row).toMatch(/\| \d+\.\d\d× \(/);
     const [, filters] = /^Cost score against time per record, (\d+) filters: ρ = -?\d\.\d{3}\./m.exec(out)!;
     expect(Number(filters)).toBeGreaterThanOrEqual(40);
-    expect(out).toMatch(
-      /^A narrow scan beside 16 wide ones .*: p99 [\d.]+ ms .* worst gap between progress frames [\d.]+ ms/m,
-    );
-
-    const compared = await runBuilt([join(DIST, 'bench/engine/compare.js'), json, json, '--band', '5']);
-    const [verdicts] = tablesIn(compared.out);
-    expect(verdicts).toHaveLength(cases!.length + figures!.length);
-    for (const verdict of verdicts!) expect(verdict).toMatch(/ \| \+0\.0 % \| ±\d+\.\d % \| same \|$/);
   },
 );
 
@@ -125,23 +112,11 @@ it.each([
   expect(tablesIn(out)[0]).toEqual([expect.stringMatching(/^\| 2 \| this build \| .* \| exact \|$/)]);
 });
 
-it('readers of two bases on two replicas lose nothing in a freeze', { timeout: BENCHMARKS_MS_MAX }, async () => {
-  const shape = ['--views', '4', '--bases', '2', '--replicas', '2', '--batch', '5', '--warm-up', '1'];
-  const trial = ['overload', ...BRIEFLY, ...shape, '--freeze', '1', '--cpu-limit', '2'];
-  const { out } = await runBuilt([FAN_OUT, ...trial], BENCHMARKS_MS_MAX);
-  expect(out).toMatch(/^\| Records \| exact \|$/m);
-  // Each replica has a reader of each base, so it fetches both.
-  const [, sent] = /^\| Bytes ÷ produced, in all \| ([\d.]+) \|$/m.exec(out)!;
-  expect(Number(sent)).toBeGreaterThan(1.5);
-});
-
-it('a quiet topic is read directly, and beside each kind of extra reader', { timeout: BENCHMARKS_MS_MAX }, async () => {
-  const quiet = ['--readers', 'node', '--rate', '100', '--percent', '50', '--direct', '--records', '5000'];
-  const extras = ['behind', 'seeks', 'list-offsets'].flatMap((kind) => ['--extra-reader', kind]);
-  const { out } = await runBuilt([FAN_OUT, 'live', ...BRIEFLY, ...quiet, ...extras], BENCHMARKS_MS_MAX);
-  expect(tablesIn(out)[0]).toEqual(Array(5).fill(expect.stringMatching(/ exact \|$/)));
-  expect(out.match(/ Added delay in ms: /g)).toHaveLength(4);
-  expect(out.match(/ The extra reader got /g)).toHaveLength(3);
+it('a quiet topic is read directly', { timeout: BENCHMARKS_MS_MAX }, async () => {
+  const quiet = ['--readers', 'node', '--rate', '100', '--percent', '50', '--direct'];
+  const { out } = await runBuilt([FAN_OUT, 'live', ...BRIEFLY, ...quiet], BENCHMARKS_MS_MAX);
+  expect(tablesIn(out)[0]).toEqual(Array(2).fill(expect.stringMatching(/ exact \|$/)));
+  expect(out.match(/ Added delay in ms: /g)).toHaveLength(1);
 });
 
 it('four views of a backlog spare their readers 96.9 % of the payload', { timeout: BENCHMARKS_MS_MAX }, async () => {
@@ -197,19 +172,6 @@ it('two builds find in a kept stage what kcat and jq find', { timeout: BENCHMARK
   expect(existsSync(file)).toBe(false);
 });
 
-it('the expected orders are delivered in every codec and with TLS', { timeout: BENCHMARKS_MS_MAX }, async () => {
-  const small = ['--records', '2000', '--partitions', '2', '--rounds', '1'];
-  const { out } = await runBuilt([join(DIST, 'bench/server/costs/main.js'), ...small], BENCHMARKS_MS_MAX);
-  const tables = tablesIn(out);
-  expect(tables.map((rows) => rows.length)).toEqual([7 * 2, 5, 4, 3]);
-  for (const views of tables.slice(2)) {
-    const [ofThree, ofTen, ofThirty] = views.map((row) => Number(row.split(' | ')[4]));
-    expect(ofThree).toBeGreaterThan(1);
-    expect(ofTen).toBeGreaterThan(ofThree!);
-    expect(ofThirty).toBeGreaterThan(ofTen!);
-  }
-});
-
 it('each kind of scan has all its figures for each pool size', { timeout: BENCHMARKS_MS_MAX }, async () => {
   const small = ['--records', '2000', '--rounds', '1', '--workers', '1,3'];
   const { out } = await runBuilt([join(DIST, 'bench/server/costs/by-pool-size.js'), ...small], BENCHMARKS_MS_MAX);
@@ -221,10 +183,4 @@ it('the benchmark worst prints its figures', { timeout: BENCHMARKS_MS_MAX }, asy
   const { out } = await runBuilt([join(DIST, 'bench/engine/worst/main.js'), ...small], BENCHMARKS_MS_MAX);
   expect(tablesIn(out)[0]!.length).toBeGreaterThan(1);
   expect(out).not.toContain('NaN');
-});
-
-it('the costs of two builds are compared', async () => {
-  const small = ['--only', 'files', '--records', '2000', '--rounds', '1', '--against', ROOT];
-  const { out } = await runBuilt([join(DIST, 'bench/server/costs/main.js'), ...small]);
-  expect(out).toMatch(/^\| Scan of files \| other build( \| [\d.]+){7} \|$/m);
 });

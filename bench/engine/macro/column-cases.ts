@@ -12,9 +12,8 @@ import type { Part, RunOptions } from '../micro/parts.js';
 import { processNanoseconds } from '../../../test/support/process-usage.js';
 import { ENGINES } from '../programs.js';
 import { type ServiceProcess, startService } from '../../../test/support/service-process.js';
-import { filterEntry, STORED_SEGMENTS } from './loads.js';
+import { filterEntry, LOG, STORED_SEGMENTS } from './loads.js';
 import { framesToEnd, scanBody, ScanClient } from './scan-client.js';
-import { LOG } from './services.js';
 
 const groupFilter = (name: string): FilterDocument => ORBIT_GROUPS.find((group) => group.name === name)!.filter;
 
@@ -74,7 +73,7 @@ export function columnsPart(scale: number): Part {
         await buildAndStop(await start({ WINNOW_COLUMNS_FOLDER: folder }));
         const on = await start({ WINNOW_COLUMNS_FOLDER: folder });
         const off = await start({ WINNOW_COLUMNS_ENABLED: 'false' });
-        return { results: await measured(on, off, { records, bytes }, options), figures: [] };
+        return { results: await measured(on, off, { records, bytes }, options) };
       } finally {
         await Promise.all(services.map((service) => service.stop()));
         rmSync(folder, { recursive: true });

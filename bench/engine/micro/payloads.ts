@@ -2,7 +2,6 @@
  * Arranges a dataset's payloads for in-process benchmarks, and runs the program (on either engine) or the baseline on
  * them. All sides read the same bytes at the same positions and compute the same checksum.
  */
-import { READ_BUFFER_BYTES } from '../../../src/core/limits/limits.js';
 import type { Engine, Side } from '../../support/harness.js';
 import { Checksum } from '../../support/harness.js';
 import { compileNaive, type NaiveNode, parseOnly, scanNaive } from '../naive.js';
@@ -54,19 +53,4 @@ export function naiveSide(payloads: Payloads, filter: FilterDocument): Side {
 /** `JSON.parse` alone, so that a slow baseline cannot inflate a ratio. */
 export function parseSide(payloads: Payloads): Side {
   return { name: 'JSON.parse alone', isAside: true, run: () => parseOnly(payloads.bytes, payloads.positions) };
-}
-
-/**
- * Moves the bytes through `readBuffer` in chunks of its size, as reading a segment does, and does nothing with them.
- */
-export function copySide({ bytes }: Payloads, readBuffer: Uint8Array): Side {
-  return {
-    name: 'copy',
-    isAside: true,
-    run() {
-      for (let at = 0; at < bytes.length; at += READ_BUFFER_BYTES)
-        readBuffer.set(bytes.subarray(at, at + READ_BUFFER_BYTES));
-      return readBuffer[0]!;
-    },
-  };
 }

@@ -5,14 +5,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { listTopics } from './cases.js';
 import { measure } from './measure.js';
-import { findOneOrder } from './one-order/main.js';
 import { type Stage, withStage } from './stage.js';
-
-// It has a stage and options of its own.
-if (process.argv[2] === 'one-order') {
-  await findOneOrder(process.argv.slice(3));
-  process.exit();
-}
 
 const { values } = parseArgs({
   options: {

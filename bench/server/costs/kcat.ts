@@ -2,7 +2,6 @@
 import { execFile, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
-import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { endingWithUs } from '../../../test/support/installed.js';
 import { orderAt } from '../../../test/support/datasets/orders.js';
@@ -22,10 +21,6 @@ export interface Consumer {
   stop(): Promise<Buffer>;
 }
 
-export const LIVE_RECORDS_PER_SECOND = 10_000;
-const LIVE_RECORDS_PER_WRITE = 50;
-/** At the live rate, that fills the batches of up to 35 partitions. */
-const LIVE_LINGER = 'linger.ms=100';
 /** A consumer that stalls ends the benchmark. A million records take seconds. */
 const CONSUMER_TIMEOUT_MS = 600_000;
 
@@ -37,18 +32,6 @@ export function inputOf(from: number, to: number): string {
 
 export async function produceFile(target: Target, input: string): Promise<void> {
   await produce(target, ['-l', input]);
-}
-
-/** Writes the first `records` orders at a steady rate. */
-export async function produceLive(target: Target, records: number): Promise<void> {
-  const producing = produce(target, ['-X', LIVE_LINGER]);
-  const startMs = performance.now();
-  for (let from = 0; from < records; from += LIVE_RECORDS_PER_WRITE) {
-    await setTimeout(Math.max(0, startMs + (1000 * from) / LIVE_RECORDS_PER_SECOND - performance.now()));
-    producing.child.stdin!.write(inputOf(from, Math.min(records, from + LIVE_RECORDS_PER_WRITE)));
-  }
-  producing.child.stdin!.end();
-  await producing;
 }
 
 function produce({ broker, topic, compression }: Target, more: readonly string[]) {

@@ -1,6 +1,6 @@
 /** A load is work for a warm service. This runs one on several services in turn, and takes what it costs from Linux. */
 import { inTurns } from '../../support/harness.js';
-import { peakMiB, socketsAt } from '../../views/fan-out/meter.js';
+import { peakMiB } from '../../views/fan-out/meter.js';
 import { coarseNanoseconds, threadNanoseconds, usageOf } from '../../../test/support/process-usage.js';
 import type { ServiceProcess } from '../../../test/support/service-process.js';
 import { WARM_UP_SEARCHES } from '../../search/topic/warm-service.js';
@@ -88,13 +88,6 @@ export async function startCost(service: ServiceProcess): Promise<() => Promise<
       peakMiB: peakMiB([service.pid]),
     };
   };
-}
-
-/** Starts to count the bytes that the servers at these ports send. A connection counts only while it is open. */
-export async function startByteCount(ports: readonly number[]): Promise<() => Promise<number>> {
-  const before = new Map((await socketsAt(ports)).map(({ name, sentBytes }) => [name, sentBytes]));
-  return async () =>
-    (await socketsAt(ports)).reduce((sum, { name, sentBytes }) => sum + sentBytes - (before.get(name) ?? 0), 0);
 }
 
 function timesOf({ pid }: ServiceProcess) {

@@ -1,13 +1,11 @@
 /** Loads over HTTP: scans that return 5 % of the orders, and a search for one. Replies are checked after the timing. */
 import { join } from 'node:path';
-import { orderAt, ORDERS } from '../../../test/support/datasets/orders.js';
+import { ORDERS } from '../../../test/support/datasets/orders.js';
 import { segmentBytes, writeSegmentFile } from '../../../test/support/datasets/write.js';
 import { ScanClient, scanBody, scanRequest } from '../../engine/macro/scan-client.js';
 import { type ServiceProcess, startService } from '../../../test/support/service-process.js';
-import { requestFor } from '../../search/topic/cases.js';
-import { timeSearch } from '../../search/topic/warm-service.js';
 import { type Load, type OpenLoad, type Side, startCost } from './load.js';
-import { celOf, expectOrders, repeated, selectOrders, selectShare, shareOf } from './selection.js';
+import { celOf, expectOrders, repeated, selectShare, shareOf } from './selection.js';
 import type { Transport } from './stage.js';
 
 interface Scans {
@@ -65,25 +63,6 @@ export function kafkaScans(transport: Transport): Load {
     },
   };
 }
-
-export const ID_SEARCH: Load = {
-  name: 'Search for one id, TLS',
-  async open(stage, side, records) {
-    const index = Math.floor(records / 2);
-    const request = requestFor(await stage.topic('none', records), `id == "${orderAt(index).id}"`);
-    const service = await serviceOf(side, { WINNOW_BROKERS_KAFKA: (await stage.endpoint('TLS')).url() });
-    return {
-      service,
-      async run() {
-        const endCost = await startCost(service);
-        const { out } = await timeSearch(service, request);
-        const cost = await endCost();
-        expectOrders([out], selectOrders([index]));
-        return { ...cost, records };
-      },
-    };
-  },
-};
 
 /** Each pass repeats the requests until they have covered `wanted` records. */
 async function openScans(side: Side, wanted: number, { bodies, records, isJson, settings }: Scans): Promise<OpenLoad> {

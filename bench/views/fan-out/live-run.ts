@@ -6,7 +6,7 @@ import { setTimeout } from 'node:timers/promises';
 import { BATCH_RECORDS } from '../stage.js';
 import { peakMiB, type Reading, startMeter } from './meter.js';
 import type { Side } from './options.js';
-import { type Readers, startExtraReader, startKcats } from './readers.js';
+import { type Readers, startKcats } from './readers.js';
 import { Receipts } from './receipts.js';
 import type { OpenSide, Scene } from './scene.js';
 import type { Wish } from './workload.js';
@@ -22,14 +22,10 @@ const FINISH_MS_MAX = 20_000;
 
 /** What a benchmark can do between the warm-up and the end. */
 export interface LiveRun {
-  readonly listeners: OpenSide['listeners'];
-  readonly servicePids: readonly number[];
   /** Rejects at once if the producer fails. */
   wait(ms: number): Promise<void>;
   /** Measures CPU time and bytes until `work` is done. */
   measure(work: () => Promise<void>): Promise<Phase>;
-  /** True if every reader has all its records that were due at least this long ago. */
-  isWithin(lagMs: number): boolean;
 }
 
 /** Its times are on the clock of `performance`, like all times here. */
@@ -46,7 +42,7 @@ export interface Outcome {
   /** Undefined if the readers write no receipts. */
   readonly unread: number | undefined;
   readonly peakMiB: number;
-  /** What the services have logged, and what the extra reader did. */
+  /** What the services have logged. */
   readonly notes: readonly string[];
 }
 
@@ -80,17 +76,13 @@ export async function runLive<Result>(
   const plan = await open.plan(fromOffset, receipts);
   const readers = await scene.startReaders(plan);
   const stalled = startKcats({ ...plan, wishes: stalledWishes, firstReader: wishes.length });
-  const extra = side.extraReader && (await startExtraReader(side.extraReader, plan));
-  let extraNote: string | undefined;
-  const { result, schedule } = await whileWriting(scene, open, { receipts, readers, stalled }, async (run) => {
-    const measured = await benchmark(run);
-    extraNote = await extra?.stop();
-    return measured;
-  }).finally(() => Promise.all([readers.stop(), stalled.stop(), extra?.stop()]));
+  const { result, schedule } = await whileWriting(scene, open, { receipts, readers, stalled }, benchmark).finally(() =>
+    Promise.all([readers.stop(), stalled.stop()]),
+  );
   const peak = peakMiB(servicePids);
   // The audit writes a line for each reader, which would bury the warnings.
   const warnings = open.log().replaceAll(/^.*"msg":"read"\}$\n?/gm, '');
-  const notes = [extraNote ?? '', warnings.trim()].filter((note) => note !== '');
+  const notes = [warnings.trim()].filter((note) => note !== '');
   await open.close();
 
   const arrivals: { dueMs: number; atMs: number }[] = [];
@@ -118,8 +110,6 @@ async function whileWriting<Result>(
     ? producer.keepWritingInTurns(options.batchRows, schedule.dueMs, stop.signal)
     : producer.keepWriting(schedule.dueMs, stop.signal);
   const run: LiveRun = {
-    listeners: open.listeners,
-    servicePids: open.servicePids,
     wait: (ms) => Promise.race([setTimeout(ms), writing]),
     async measure(work) {
       const endMeter = await startMeter(open, readers.pids);
@@ -127,7 +117,6 @@ async function whileWriting<Result>(
       await work();
       return { ...(await endMeter(readers.pids)), fromMs, toMs: performance.now() };
     },
-    isWithin: (lagMs) => receipts.hasAllBefore(schedule.rowAt(performance.now() - lagMs)),
   };
 
   await run.wait(options.warmUpMs);
@@ -146,22 +135,18 @@ interface Schedule {
   readonly firstRow: number;
   /** When batches take turns, all records of a batch are due together. */
   dueMs(row: number, partition?: number): number;
-  /** All rows before the returned one are due at that time, in all partitions. */
-  rowAt(atMs: number): number;
 }
 
 function scheduleFromNow({ producer, options }: Scene): Schedule {
   const [firstRow, startMs] = [producer.rows, performance.now()];
   const rowMs = (1000 * producer.partitions) / options.recordsPerSecond;
   const { isInTurns, batchRows } = options;
-  const stepRows = isInTurns ? batchRows : 1;
   return {
     firstRow,
     dueMs(row, partition = 0) {
       const [rows, inBatch] = [row - firstRow, (row - firstRow) % batchRows];
       return startMs + rowMs * (isInTurns ? rows - inBatch + (batchRows * partition) / producer.partitions : rows);
     },
-    rowAt: (atMs) => firstRow + stepRows * Math.floor((atMs - startMs) / rowMs / stepRows),
   };
 }
 

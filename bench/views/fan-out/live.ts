@@ -4,7 +4,6 @@
  */
 import { figure } from '../../../src/cli/terminal-text.js';
 import { inTurns } from '../../support/harness.js';
-import { BATCH_RECORDS } from '../stage.js';
 import { medianOf, printHead, printRow, rangeOf, ratiosOf } from '../table.js';
 import { delaysIn, type Outcome, rateNotes, runLive, verdictOf, warmUpBroker } from './live-run.js';
 import { allNs, percentile, type Reading, serviceNs } from './meter.js';
@@ -20,11 +19,10 @@ interface Run extends Reading, Pick<Outcome, 'peakMiB' | 'unread' | 'notes'> {
 const p99Of = ({ delaysMs }: Run): number => percentile(delaysMs, 0.99);
 
 export async function measureLive(scene: Scene): Promise<void> {
-  const { sides, viewCounts, rounds, recordsPerSecond, readers, stalled, records } = scene.options;
+  const { sides, viewCounts, rounds, recordsPerSecond, readers, stalled } = scene.options;
   const stalls = stalled > 0 ? `, and ${stalled} more that stall` : '';
   console.log(`${figure(recordsPerSecond)} records a second, ${topicText(scene)}. Readers: ${readers}${stalls}.`);
   console.log('CPU time is in µs per produced record, and delays are in ms.\n');
-  if (sides.some(({ extraReader }) => extraReader !== undefined)) await scene.fill(records, BATCH_RECORDS);
   await warmUpBroker(scene);
   const cpu = [
     scene.options.hasStreams ? 'Winnow or Streams' : 'Winnow',

@@ -1,14 +1,11 @@
 /** The command line of the benchmarks with many readers. bench/README.md explains each option. */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { integer, multiple, oneOf, variableOf } from '../../support/option-values.js';
+import { integer, oneOf, variableOf } from '../../support/option-values.js';
 import { BATCH_RECORDS, type ListenerOptions } from '../stage.js';
 import { BATCH_ROWS_MAX, COMPRESSIONS } from './producer.js';
 import { TOPIC } from '../../../test/support/kafka/guarded-broker.js';
 import { CYCLE_RECORDS, FLEET_WISHES } from './workload.js';
-
-const EXTRA_READERS = ['behind', 'seeks', 'list-offsets'] as const;
-export type ExtraReader = (typeof EXTRA_READERS)[number];
 
 /** Up to this rate, the producer's wait of 5 ms gathers no two records, so delays can be timed from the sending. */
 const QUIET_RATE_MAX = 200;
@@ -19,9 +16,6 @@ const LINGERS_MS = { backlog: '100', live: '5,100' };
 /** The watch for schema drift costs less than runs differ. So one side looks this many times as often as the default. */
 const [DRIFT_FACTOR, DRIFT_INTERVAL_MS] = [10, 10_000];
 
-const CHURN_OPTIONS = ['seconds', 'against', 'set', 'variant', 'partitions'];
-const FAR_BROKER_OPTIONS = ['rounds', 'against', 'set', 'variant'];
-
 export interface Side {
   readonly name: string;
   /** Undefined if the readers go to the broker. */
@@ -31,7 +25,6 @@ export interface Side {
   readonly isPrivate?: boolean;
   readonly hides?: boolean;
   readonly isTable?: boolean;
-  readonly extraReader?: ExtraReader;
   /** How many times as often as usual it looks for schema drift. */
   readonly driftFactor?: number;
   /** Its own number of views, each for one tenant. */
@@ -85,37 +78,13 @@ export function readOptions() {
       'warm-up': text,
       seconds: text,
       stalled: text,
-      'extra-reader': texts,
-      freeze: text,
-      'cpu-limit': text,
       records: text,
       batch: text,
       'catalog-delay': text,
       'broker-delay': text,
     },
   });
-  const where = oneOf('the benchmark', positionals.join(' '), [
-    'live',
-    'backlog',
-    'churn',
-    'far-broker',
-    'overload',
-    'polling',
-    'quota',
-    'status',
-  ]);
-  if (where !== 'overload' && (values.freeze ?? values['cpu-limit']) !== undefined)
-    throw new Error('--freeze and --cpu-limit are options of overload.');
-  if (where !== 'live' && values['extra-reader'] !== undefined) throw new Error('--extra-reader is an option of live.');
-  if (where === 'overload' && values.direct) throw new Error('overload freezes a service, so leave out --direct.');
-  if (where === 'status' && values.direct) throw new Error('status asks a service, so leave out --direct.');
-  if (where === 'churn' && Object.entries(values).some(([name, value]) => value && !CHURN_OPTIONS.includes(name)))
-    throw new Error(`churn takes only --${CHURN_OPTIONS.join(', --')}.`);
-  if (
-    where === 'far-broker' &&
-    Object.entries(values).some(([name, value]) => value && !FAR_BROKER_OPTIONS.includes(name))
-  )
-    throw new Error(`far-broker takes only --${FAR_BROKER_OPTIONS.join(', --')}.`);
+  const where = oneOf('the benchmark', positionals.join(' '), ['live', 'backlog']);
   if (where !== 'live' && (values['catalog-delay'] ?? values['broker-delay']) !== undefined)
     throw new Error('--catalog-delay and --broker-delay are options of live.');
   const { fleet: isFleet, transactions: hasTransactions, direct: hasDirect, streams: hasStreams } = values;
@@ -130,8 +99,6 @@ export function readOptions() {
     throw new Error('With --transactions or a --compression other than zstd, give --readers kcat or java.');
   if (readers === 'node' && hasDirect && (isFleet || codec !== 'json'))
     throw new Error('With --direct and --readers node, leave out --fleet and --codec.');
-  if (values['extra-reader'] !== undefined && needsRealClient)
-    throw new Error('--extra-reader knows no --compression other than zstd.');
   if (hasStreams && (hasTenants || isFleet || values.private || values.bases || values.stalled || codec !== 'json'))
     throw new Error('--streams goes with none of --tenants, --fleet, --private, --bases, --stalled and --codec.');
   if (hasStreams && readers !== 'java') throw new Error('With --streams, give --readers java.');
@@ -172,20 +139,13 @@ export function readOptions() {
     sides.push({ name: 'other build', listener: { dist: resolve(values.against, 'dist') } });
   const builds = sides.filter(({ name }) => name.endsWith(' build'));
   if (isChangeFeed) sides.push(...builds.slice(1).map((side) => ({ ...side, name: 'its table', isTable: true })));
-  for (const given of values['extra-reader'] ?? []) {
-    const extraReader = oneOf('--extra-reader', given, EXTRA_READERS);
-    sides.push(...builds.map(({ name, listener }) => ({ name: `${name}, ${extraReader}`, listener, extraReader })));
-  }
   if (hasDirect) sides.push({ name: 'direct', listener: undefined });
   if (hasStreams) {
-    if (where !== 'live' && where !== 'backlog') throw new Error('--streams is an option of live and backlog.');
     for (const ms of (values.linger ?? LINGERS_MS[where]).split(','))
       sides.push({ name: `Streams, linger.ms=${ms}`, listener: undefined, lingerMs: integer('--linger', ms, 0) });
   }
 
-  const viewCounts = (values.views ?? (where === 'overload' ? '50' : '10'))
-    .split(',')
-    .map((count) => integer('--views', count, 1));
+  const viewCounts = (values.views ?? '10').split(',').map((count) => integer('--views', count, 1));
   if (bases > Math.min(...viewCounts)) throw new Error(`Each base needs a view, so give --views ${bases} or more.`);
   const percent = values.percent ?? (values.hide ? '5' : undefined);
   const recordsPerSecond = integer('--rate', values.rate ?? (hasTenants ? '2000' : '10000'), 1);
@@ -218,9 +178,7 @@ export function readOptions() {
     profileFolder: values.profile,
     recordsPerSecond,
     warmUpMs: 1000 * integer('--warm-up', values['warm-up'] ?? '10', 0),
-    measuredMs: 1000 * integer('--seconds', values.seconds ?? (where === 'churn' ? '3600' : '15'), 1),
-    freezeMs: 1000 * integer('--freeze', values.freeze ?? '10', 1),
-    cpuLimit: values['cpu-limit'] === undefined ? undefined : multiple('--cpu-limit', values['cpu-limit']),
+    measuredMs: 1000 * integer('--seconds', values.seconds ?? '15', 1),
     stalled: integer('--stalled', values.stalled ?? '0', 0),
     records: integer('--records', values.records ?? (hasTenants ? '300000' : '600000'), 1000),
     batchRows: integer('--batch', values.batch ?? String(BATCH_RECORDS), 1, BATCH_ROWS_MAX),

@@ -1,12 +1,10 @@
 /** Starts readers of three kinds. Each reads all partitions of one topic without a group, and writes receipts. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { endingWithUs } from '../../../test/support/installed.js';
 import type { JavaConsumer } from '../../support/java-consumer.js';
 import { protocolOf, TOPIC } from '../../../test/support/kafka/guarded-broker.js';
-import type { ExtraReader } from './options.js';
 import type { Receipts } from './receipts.js';
 import type { Wish } from './workload.js';
 
@@ -67,26 +65,6 @@ export function startNodeReaders(plan: ReadPlan): Readers {
 export async function startJavaReaders(java: JavaConsumer, plan: ReadPlan): Promise<Readers> {
   await java.ask(['start', plan.receipts.path, ...wordsOf(plan), ...plan.wishes.map(({ name }) => name)].join(' '));
   return { pids: [java.pid], stop: async () => JSON.parse(await java.ask('stop')) as number[] };
-}
-
-/** It reads the first wish's view, before the plan's offset. `stop` returns what it got, and may be called twice. */
-export async function startExtraReader(kind: ExtraReader, plan: ReadPlan): Promise<{ stop(): Promise<string> }> {
-  const { addressOf, partitions, fromOffset, user = '-', ca = '-', wishes } = plan;
-  const program = fileURLToPath(new URL('extra-reader.js', import.meta.url));
-  const parameters = [program, kind, addressOf(0), String(partitions), String(fromOffset), user, ca, wishes[0]!.name];
-  const child = spawn(...endingWithUs('KILL', process.execPath, parameters), { stdio: ['ignore', 'pipe', 'inherit'] });
-  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-  // The first line says that it has had an answer.
-  await lines.next();
-  const report = lines.next();
-  return {
-    async stop() {
-      child.kill('SIGTERM');
-      const { done, value } = await report;
-      if (done) throw new Error('The extra reader ended early, so its side has no figures.');
-      return value;
-    },
-  };
 }
 
 /** `ADDRESS,... BASE|PREFIX* PARTITIONS OFFSET USER|- CA|- length|checksum`. The `*` stands for a wish's name. */

@@ -8,7 +8,7 @@
  * During a run only the file's size is noted, every 2 ms. That costs the same for any number of records, and
  * wakes nobody. Afterwards the lines are compared with what was produced, and a line's position tells when it came.
  */
-import { closeSync, fstatSync, openSync, readFileSync, readSync, rmSync, watch } from 'node:fs';
+import { closeSync, fstatSync, openSync, readFileSync, rmSync, watch } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { crc32c } from '@node-rs/crc32';
 import { ABORTED, type Producer } from './producer.js';
@@ -48,9 +48,6 @@ export class Receipts {
   private readonly sizes = [0];
   private readonly timesMs = [performance.now()];
   private readonly sampler: { close(): void };
-  /** By reader and partition, as far as `hasAllBefore` has read the file. */
-  private readonly lastOffsets = new Map<string, number>();
-  private readBytes = 0;
 
   /** Reader `n` wants `wishes[n]` of base `n`, or of what is left of `n` after a division by the bases, from `firstRow` on. */
   constructor(path: string, producer: Producer, wishes: readonly Wish[], firstRow: number, form: ReceiptForm) {
@@ -82,25 +79,6 @@ export class Receipts {
       Math.min(startMs + waitMsMax, Math.max(startMs, this.timesMs.at(-1)!) + SILENCE_MS_MAX);
     while (this.sizes.at(-1)! < bytes && performance.now() < untilMs()) await setTimeout(WAIT_STEP_MS);
     return this.timesMs.at(-1)!;
-  }
-
-  /** True if each reader has its last record before that row, in each of its partitions. It reads only the new lines. */
-  hasAllBefore(endRow: number): boolean {
-    const { producer } = this;
-    this.noteLastOffsets();
-    if (endRow > producer.rows) return false;
-    return this.wanted.every((wanted, reader) => {
-      const first = (reader % producer.bases) * this.perBase;
-      for (let index = 0; index < this.perBase; index += 1) {
-        const lastOffset = this.lastOffsets.get(`${reader} ${index}`) ?? -1;
-        for (let row = endRow - 1; row >= this.firstRow; row -= 1) {
-          if (producer.offsets[row] === ABORTED) continue;
-          if (producer.offsets[row]! <= lastOffset) break;
-          if (wanted[producer.placeOf(row, first + index)]) return false;
-        }
-      }
-      return true;
-    });
   }
 
   /**
@@ -140,14 +118,6 @@ export class Receipts {
     if (size === this.sizes.at(-1)) return;
     this.sizes.push(size);
     this.timesMs.push(performance.now());
-  }
-
-  private noteLastOffsets(): void {
-    this.sample();
-    const added = Buffer.allocUnsafe(this.sizes.at(-1)! - this.readBytes);
-    const text = added.toString('latin1', 0, readSync(this.file, added, 0, added.length, this.readBytes));
-    for (const [, key, offset] of text.matchAll(/(\d+ \d+) (\d+) \d+\n/g)) this.lastOffsets.set(key!, Number(offset));
-    this.readBytes += text.lastIndexOf('\n') + 1;
   }
 
   /** Returns the lines by reader and partition, the last one first. */

@@ -85,8 +85,7 @@ export async function onScene(options: Options, work: (scene: Scene) => Promise<
     const { dataFolder } = server;
     const address = guardedPort === undefined ? server.address : `localhost:${relay?.port ?? guardedPort}`;
     const views = options.sides.flatMap((side) => wishesOf(options, side, Math.max(...options.viewCounts)));
-    if (hasLogins)
-      await grantRights(server.address, [...new Set(views.map(({ name }) => name))], options.where === 'status');
+    if (hasLogins) await grantRights(server.address, [...new Set(views.map(({ name }) => name))]);
     const java = options.readers === 'java' ? new JavaConsumer(address, 'views/fan-out/Readers.java') : undefined;
     if (java !== undefined) started.add(java);
     const streams = hasStreams ? new Streams(address, dataFolder, options.compression) : undefined;

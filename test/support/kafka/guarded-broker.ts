@@ -14,16 +14,6 @@ export const TOPIC = 'changes';
 /** Each one's password is its name. */
 export const USERS = { winnow: 'winnow', ofBase: 'insider', ofViews: 'outsider' } as const;
 
-/** With these, a status has the groups and the ACLs of a view. */
-const STATUS_RIGHTS: readonly AclEntry[] = [
-  { ...reading(USERS.winnow, '*'), resourceType: AclResourceTypes.GROUP },
-  {
-    ...reading(USERS.winnow, 'kafka-cluster'),
-    resourceType: AclResourceTypes.CLUSTER,
-    operation: AclOperationTypes.DESCRIBE,
-  },
-];
-
 /** Returns Kafka's `security.protocol`. */
 export function protocolOf(hasLogin: boolean, hasTls: boolean) {
   return `${hasLogin ? 'SASL_' : ''}${hasTls ? 'SSL' : 'PLAINTEXT'}` as const;
@@ -55,10 +45,9 @@ export function brokerUrl(address: string, hasLogins: boolean, tls: Identity | u
 }
 
 /** `address` is that of the port without a login. */
-export async function grantRights(address: string, views: readonly string[], showsStatus: boolean): Promise<void> {
+export async function grantRights(address: string, views: readonly string[]): Promise<void> {
   const acl = [
     { ...reading(USERS.winnow, '*'), operation: AclOperationTypes.ALL },
-    ...(showsStatus ? STATUS_RIGHTS : []),
     ...[TOPIC, ...views].map((topic) => reading(USERS.ofBase, topic)),
     ...views.map((view) => reading(USERS.ofViews, view)),
   ];

@@ -85,7 +85,7 @@ export async function openGroupScene(
   const catalogUrl = postgres.createDatabase();
   const views = Array.from({ length: groups }, (_, at) => `tenant-${at}`);
   const realTopics = hasRealTopics ? views.map((view) => `real-${view}`) : [];
-  await grantRights(broker.address, [...views, ...realTopics], false);
+  await grantRights(broker.address, [...views, ...realTopics]);
   const producer = await prepareTopics(broker.address, [TOPIC, ...realTopics], partitions);
   defer(() => producer.disconnect());
 
