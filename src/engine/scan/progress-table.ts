@@ -34,7 +34,7 @@ const NEXT_OFFSET = 6;
 const HINT_SEGMENT = 7;
 const HINT_POSITION = 8;
 const PAGES = 9;
-/** The number of pages closed as `filled`. Flushed pages don't count toward the budget. */
+/** The number of pages closed as `filled`. Pages that were flushed early don't count toward the `pages` budget. */
 const FILLED_PAGES = 10;
 /** `next_scan_offset` of the response so far; −1 if none. */
 const SHOWN_NEXT = 11;
@@ -44,14 +44,14 @@ const PAGE_LAST = 12;
 const PAGE_REPLY_BYTES = 13;
 /** Offsets that the open page stepped over because the broker had deleted them. */
 const PAGE_SKIPPED = 14;
-/** The stamp of the last classified record; offset −1 if there is none. */
+/** The stamp (`RecordStamp`) of the last classified record, to detect a replaced log. Offset −1 if there is none. */
 const STAMP_OFFSET = 15;
 const STAMP_POSITION = 16;
 const STAMP_FINGERPRINT = 17;
 const STAMP_TIMESTAMP = 18;
-/** The hint's proof, NO_PROOF, or MOVED if the hint has changed since the last page. */
+/** The proof for the position hint (`hint-proof.ts`), NO_PROOF, or MOVED if the hint changed since the last page. */
 const HINT_PROOF = 19;
-/** Bytes left by a crash: those before the records of the open page, and those that no record has followed yet. */
+/** Torn bytes (partial writes left by a crash): those before records of the open page, and those after the last one. */
 const PAGE_TORN = 20;
 const TORN_AHEAD = 21;
 /** The counts for the response, then the same for the open page: seven, and one for each reason to leave a record out. */
@@ -71,7 +71,7 @@ export const DROPPED = 4;
 const EXAMINED = 0;
 const EXAMINED_BYTES = 5;
 const UNVALIDATED = 6;
-/** Plus a reason, which is at least 1. */
+/** The records left out for a reason are counted in column `LEFT_OUT + reason`. Reasons start at 1. */
 const LEFT_OUT = 6;
 
 export type CountColumn = typeof MATCHED | typeof REJECTED_COUNT | typeof UNEVALUATED | typeof DROPPED;
@@ -219,7 +219,7 @@ export class ProgressTable {
     }
   }
 
-  /** Those after the page's last record count only if the page `endsPast` them. Otherwise the next page has them. */
+  /** Returns the open page's torn bytes. Those after its last record count only if the page `endsPast` them. */
   pageTorn(filter: number, endsPast: boolean): number {
     return this.cells[filter * COLUMNS + PAGE_TORN]! + (endsPast ? this.cells[filter * COLUMNS + TORN_AHEAD]! : 0);
   }
@@ -252,7 +252,7 @@ export class ProgressTable {
     this.cells[filter * COLUMNS + HINT_PROOF] = MOVED;
   }
 
-  /** Gets a new proof for the hint, if it has moved. */
+  /** Recomputes the proof for the position hint (`hint-proof.ts`), if the hint has moved. */
   proveHint(filter: number, prove: (hint: ContinuationHint) => number | undefined): void {
     const cell = filter * COLUMNS + HINT_PROOF;
     if (this.cells[cell] === MOVED) this.cells[cell] = prove(this.hint(filter)) ?? NO_PROOF;

@@ -44,15 +44,15 @@ export class RecordLoop {
   cursorStatus: CursorStatus = CURSOR_FRAME;
   /** True if the slice ended before all filters had evaluated a record. The next slice reads it again. */
   isMidRecord = false;
-  /** True if that is because its schema has to be fetched. */
+  /** True if the slice ended at a record because the record's schema has to be fetched. */
   awaitsSchema = false;
   /** True while no filter is a candidate for the records being read. */
   private isQuiet = false;
-  /** Place of the current frame, reused for every record. */
+  /** Where the current frame is. The object is reused for every record. */
   readonly place = { segment: 0, position: 0, fingerprint: 0 };
-  /** True if the log is identified by the stamps of its records. */
+  /** True if the log is identified by stamps: a record's offset, position, fingerprint and time. */
   private readonly isStamped: boolean;
-  /** Null if the open segment can't have columns. */
+  /** The open segment's columns (cached field values that let a scan skip records). Null if it can't have any. */
   blocks: SegmentBlocks | null = null;
   private readonly until: Until | null;
   /** Stands for the last record of a jump that didn't read it. Only its offset is known. */
@@ -69,8 +69,9 @@ export class RecordLoop {
   }
 
   /**
-   * Call it before the cursor opens a segment. Chunks get no hints, because the next request fetches different ones.
-   * Neither do a restricted caller's own bytes: it could have any position signed, and then start there in a stored file.
+   * Call it before the cursor opens a segment. Continuations get no position hint for a chunk fetched from a broker,
+   * because the next request fetches different chunks. Nor do they for bytes sent inline by a restricted caller, who
+   * could otherwise get any position signed, and then start at that position in a stored file.
    */
   begin(segment: number, source: SegmentSource, isChunk: boolean): void {
     this.segment = segment;
@@ -119,8 +120,8 @@ export class RecordLoop {
   }
 
   /**
-   * Ends the slice if the remaining filters start later, because the next slice won't unpack the records in between.
-   * Otherwise it would depend on the length of slices whether a scan meets damage there.
+   * Ends the slice if all remaining filters start at later offsets, because the next slice won't unpack the records in
+   * between. Otherwise, whether a scan reports damage in those records would depend on where its slices end.
    */
   private endBeforeUnwanted(): void {
     const { cursor, control, activeFilters } = this.deps;
@@ -128,7 +129,7 @@ export class RecordLoop {
     if (cursor.unpacks && !waiting.waitsForTime && waiting.nextStart > cursor.shownFrom) control.endSlice();
   }
 
-  /** Offers the current record to every active filter. Columns may know that all but the filter `only` say no. */
+  /** Offers the current record to every active filter, or just to `only` if the columns rule out all the others. */
   private examine(only: number): void {
     const { activeFilters, program, cursor, control, context } = this.deps;
     const { frame, bytes } = cursor;
@@ -183,7 +184,8 @@ export class RecordLoop {
 
   /**
    * Skips the records that the columns reject, or that come before every filter's start, with the same effect as calling
-   * `examine` on each. If it lands on a candidate, it examines that. Returns false if the next record has to be read.
+   * `examine` on each. If the jump ends at a record that may match, it examines that record. Returns false if the next
+   * record has to be read.
    */
   private jump(blocks: SegmentBlocks, jumps: BlockJumps): boolean {
     const { activeFilters, cursor, control } = this.deps;
@@ -219,7 +221,7 @@ export class RecordLoop {
     return true;
   }
 
-  /** Undoes the short reads of the last block's jumps. Pruning the next block may also have taken time. */
+  /** On entering a block, restores the read size that jumps had lowered. Pruning is slow, so check the clock soon. */
   private changePace(): void {
     this.deps.cursor.rows.most = ROWS_UNLIMITED;
     this.setReadAhead();
@@ -277,14 +279,14 @@ export class RecordLoop {
   private setReadAhead(): void {
     const { cursor, control, activeFilters } = this.deps;
     const worth = activeFilters.worthReading(cursor.averageFrameBytes);
-    // The clock may end the slice at any record, and the next slice reads again what this one has left.
+    // The time bound may end the slice at any record. The next slice then rereads the bytes that were read ahead.
     const likely = this.isFile ? Math.max(FILE_READ_BYTES_MIN, control.bytes >>> 1) : Infinity;
     cursor.readAheadBytes = Math.max(0, Math.min(control.bytesLeft, worth, likely));
   }
 }
 
 /**
- * The time at which a scan ends (docs/contract/scan-protocol.md §1 "Stops"). It is kept in halves, as frames have it.
+ * The time at which a scan ends (docs/contract/scan-protocol.md §1 "Stops"), in two 32-bit halves as in a `Frame`.
  */
 class Until {
   private readonly high: number;

@@ -36,7 +36,7 @@ export interface PassDeps extends RecordLoopDeps {
   readonly columns: SliceColumns | undefined;
 }
 
-/** The `ordinal` of a mark in a batch whose first records were read already. */
+/** The `CursorMark.ordinal` for resuming inside a batch whose first records were read already. */
 const INSIDE_A_BATCH = 1;
 
 export class ScanPass {

@@ -1,7 +1,7 @@
 /**
  * Wraps the program of a scan that belongs to a search (`search/`). It rejects the records outside the search's times,
- * offsets or key, inverts the verdicts on the others if asked to, and notes the times of all. Other scans don't run through
- * it, so they pay nothing for that.
+ * offsets or key, inverts the verdicts on the others if asked to, and tracks the timestamps of all records. It does so
+ * per run: the lowest and highest time of up to RUN_RECORDS consecutive records. Other scans don't use this wrapper.
  */
 import { Histogram } from '../../core/histogram.js';
 import type { FrameTable, Prefilter } from '../../core/kernel.js';
@@ -19,7 +19,7 @@ type TimeRun = ExaminedTimes['runs'][number];
 
 export class SearchProgram implements Program {
   readonly count = 1;
-  /** The one filter. */
+  /** Always `[0]`, the index of the only filter. */
   readonly candidates = new Int32Array(1);
   readonly #program: Program;
   readonly #isInverted: boolean;
@@ -30,11 +30,11 @@ export class SearchProgram implements Program {
   readonly #keys: KeyCollector | undefined;
   readonly #key: KeyTest | undefined;
   readonly #mask: OffsetMask | undefined;
-  /** True if a record from `sinceUs` on changes nothing but its run. */
+  /** True if a rejected record at or after `sinceUs` only has to update its run, so rows can be counted in bulk. */
   readonly #needsOnlyRuns: boolean;
   readonly #order: TimeOrder = { lowestUs: Infinity, highestUs: 0, lateUs: 0, lastOlder: -1 };
   #outside = 0;
-  /** How many records of the last `select` (0 or 1) or `skipRejected` the filter was to judge. */
+  /** How many records of the last `select` (0 or 1) or `skipRejected` were passed on to the filter. */
   #judged = 0;
   readonly #runs: TimeRun[] = [];
   /** The current record. It is noted only once the scan is past it, because a record that stops a page isn't counted. */
@@ -156,13 +156,13 @@ export class SearchProgram implements Program {
     return this.#needsEveryRecord ? 0 : this.#program.skipRejected(frames, bytes, from, end);
   }
 
-  /** True if the filter is to judge the current record. One without a time has only its offset to place it. */
+  /** True if the current record is in the search's time range. A record without a timestamp counts as inside. */
   #isInside(): boolean {
     const { timeUs } = this.#record;
     return !this.#readsOnlyTimes && ((timeUs >= this.#sinceUs && timeUs < this.#untilUs) || timeUs === 0);
   }
 
-  /** Notes as many of the rejected rows `from`…`end` as one run has room for. Returns the row after them. */
+  /** Counts as many of the rejected rows `from`…`end` as fit in one run. Returns the row after them. */
   #noteRows({ offsets, timestampHigh, timestampLow }: FrameTable, from: number, end: number): number {
     const run = this.#runWithRoom();
     const past = Math.min(end, from + RUN_RECORDS - run.records);
@@ -187,7 +187,7 @@ export class SearchProgram implements Program {
     return past;
   }
 
-  /** The caller must add a record to it. */
+  /** Returns the last run, or a new run if the last is full. The caller must add a record to it. */
   #runWithRoom(): TimeRun {
     const runs = this.#runs;
     if (runs.length === 0 || runs[runs.length - 1]!.records === RUN_RECORDS)
@@ -195,7 +195,7 @@ export class SearchProgram implements Program {
     return runs[runs.length - 1]!;
   }
 
-  /** PERF: as an argument, the time would be allocated on the heap in every call. */
+  /** Counts `#record`. PERF: if its time were passed as an argument, V8 would allocate a heap number in every call. */
   #note(): void {
     const { timeUs, matched } = this.#record;
     this.#record.matched = 0;

@@ -4,8 +4,9 @@ import type { OpenedBefore, SegmentSource } from '../source/segment-source.js';
 type Open = (index: number, before: OpenedBefore | null) => SegmentSource;
 
 /**
- * Opens the segments of one slice. A first slice identifies a segment, checks a hint in it and then reads it. Opening a
- * file safely takes a dozen system calls, so one stays open between these steps, but never between slices.
+ * Opens the segments of one slice. A first slice detects a segment's format, checks a continuation's position in it and
+ * then reads it. Opening a file safely takes a dozen system calls, so one file stays open between these steps, but
+ * never between slices.
  */
 export class SliceSources {
   private readonly open: Open;

@@ -76,10 +76,10 @@ import { type ColumnDeps, WorkerColumns } from './columns/worker-columns.js';
 export interface SliceDeps {
   readonly clock: Clock;
   readonly regex: RegexEngine;
-  /** The worker's kernel; absent if the adapter does the work. */
+  /** The worker's WebAssembly kernel. Without it, payloads are read in TypeScript. */
   readonly kernel?: Kernel | undefined;
   readonly pageMemory?: PageMemory | undefined;
-  /** The writer schemas of the folder; default none. */
+  /** The writer schemas loaded from the schema folder; none by default. */
   readonly schemas?: readonly IdentifiedSchema[];
   /** The options of the schema registry. They apply until a task names another registry. */
   readonly schemaOptions?: SchemaOptions | undefined;
@@ -116,7 +116,7 @@ export interface SliceDeps {
   readonly yieldCore?: () => void;
   /** The CPU time used so far, by this thread or by its whole process. Without it, all time counts as work. */
   readonly cpuMs?: () => number;
-  /** Absent if columns are turned off. */
+  /** Absent if columns (cached field values that let a scan skip records) are turned off. */
   readonly columns?: ColumnDeps | undefined;
   /** For tests; see `SliceControl`. */
   readonly recordsBetweenChecks?: number;
@@ -233,7 +233,8 @@ export class SliceRunner {
     table.skipDeleted(logStart);
     const { search } = scan.spec;
     const sampled = this.sampleHintsOnce(task, begun, spec, state, table);
-    // A search reports hints at its end. A stream's first slice puts them in the first frame. Others go in a page.
+    // Hints are advice about a filter, from a sample of records. A search reports them at its end, and a stream's first
+    // slice puts them in the first frame. In all other cases they go in a page.
     const beginHints = task.state === null && spec.framed && !search ? sampled : undefined;
     const pageHints: FilterHints | undefined = sampled && (search || beginHints) ? new Map() : (sampled ?? state.hints);
     const sampledForHints = new Map<number, number>();
@@ -292,7 +293,7 @@ export class SliceRunner {
     const treatment = searching ?? explainer;
     const entries = treatment === undefined ? scan.entries : scan.entries.map((entry) => treatment.entry(entry));
     const activeFilters = new ActiveFilters(entries, context, program, table, state.pages);
-    // Pages left open by earlier slices count toward the memory limit too. Matches that are counted take none.
+    // Pages left open by earlier slices count toward the memory limit too. With `countBy`, matches aren't buffered.
     if (this.counter === undefined) bufferedBytes = activeFilters.bufferedBytes;
     // Columns skip rejected records. An explainer must see those records, and a search or `until` needs their times.
     const mayJump = treatment === undefined && spec.until === undefined;
@@ -501,7 +502,7 @@ export class SliceRunner {
     });
   }
 
-  /** Returns a function that makes proofs (`hint-proof.ts`). It caches them, as many filters may stop at one record. */
+  /** Returns a prover for position hints (`hint-proof.ts`). It caches, as many filters may stop at one record. */
   private createProver(
     sources: SliceSources,
     scan: CompiledScan,
@@ -523,12 +524,12 @@ export class SliceRunner {
 }
 
 /**
- * True if a stream's finished pages may wait for the end of the slice's time. With short records, a page fills every few
- * milliseconds, and a trip to the main thread for each would take a tenth of the scan's CPU time.
+ * True if a stream's finished pages may be held until the slice's time is up. With short records, a page fills every
+ * few milliseconds, and a trip to the main thread for each would take a tenth of the scan's CPU time.
  */
 function mayHoldPages(spec: ScanSpec, pages: readonly PageOut[], { recordsMax, bytesMax }: SliceBounds): boolean {
   if (spec.encoding === 'plain' || !hasLongSlices(spec)) return false;
-  // An operator who has lowered a bound wants short waits.
+  // An operator who has lowered the slice's bounds wants low latency.
   if (recordsMax < SLICE_RECORDS_DEFAULT || bytesMax < SLICE_BYTES_DEFAULT) return false;
   const heldBytes = pages.reduce((sum, { bytes }) => sum + bytes.length, 0);
   return heldBytes < HELD_PAGES_BYTES_MAX && pages.every(({ stop }) => stop === 'filled');

@@ -25,7 +25,7 @@ export class SparseReply {
     this.#spec = spec;
   }
 
-  /** Notes that a filter has left out the record at `offset` for another reason than its "no". */
+  /** Notes that a filter has left out the record at `offset` for a reason other than not matching, such as a fault. */
   noteLeftOut(filter: number, offset: number, reason: Reason): void {
     let record = this.#newestLeftOut[reason];
     if (record?.offset !== offset) {

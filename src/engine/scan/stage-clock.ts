@@ -32,7 +32,7 @@ export class StageClock {
     this.readMs = 0;
   }
 
-  /** Wraps a walker so that a sample of its walks is timed. */
+  /** Wraps a payload decoder (a walker) so that a sample of its calls is timed. */
   timed(walker: PayloadWalker): PayloadWalker {
     return new TimedWalker(walker, this);
   }

@@ -75,7 +75,7 @@ function startOf(scan: CompiledScan, index: number, keys: readonly Uint8Array[])
   if (log === undefined) return { start, hint };
   const before = start.at === 'offset' ? start.offset - 1 : -1;
   if (logIdentity !== undefined) {
-    // A token without a hint has read no record. It may wait for an offset that is still to come.
+    // A continuation without a position hint has read no record, so its offset may still lie beyond the log's end.
     const offset = hint === undefined ? Math.min(before, markOfIdentity(logIdentity)?.last ?? -1) : before;
     checkContinued(log, { offset, log_identity: logIdentity }, spec.pointer);
   }
@@ -110,7 +110,7 @@ export function isBelow(segment: SegmentSpec, lowest: number): boolean {
   return (segment.lastOffset ?? OFFSET_MAX) < lowest || (segment.endsBefore ?? Infinity) <= lowest;
 }
 
-/** Returns the highest `last_offset` in the request, or −1. It counts as the frontier before anything is read. */
+/** Returns the highest `last_offset` in the request, or −1. It is the highest known offset before any read. */
 export function givenFrontier(segments: readonly SegmentSpec[]): number {
   return segments.reduce((highest, { lastOffset }) => Math.max(highest, lastOffset ?? -1), -1);
 }

@@ -44,8 +44,8 @@ export interface SliceBounds {
 }
 
 /**
- * True if the scan's slices may go past their records and bytes while only such scans of busy shards wait. Searches and
- * scans of a broker have wider bounds instead.
+ * True if the scan's slices may exceed `recordsMax` and `bytesMax` as long as the only waiting tasks are scans of the
+ * same kind from busy shards. False for searches and scans of a broker, which get wider bounds instead.
  */
 export function hasLongSlices({ search, segments }: Pick<ScanSpec, 'search' | 'segments'>): boolean {
   return search === undefined && !segments.some(({ place }) => 'broker' in place);
@@ -71,13 +71,13 @@ export interface SliceTask {
    * The chunk of a broker's log that the previous slice asked for. Absent on the first slice, or if it came too late.
    */
   readonly chunk?: LogChunk | undefined;
-  /** Those of the latest chunk. A slice without a chunk still writes continuations. */
+  /** The leader epochs of the latest chunk. A slice without a chunk still needs them to write continuations. */
   readonly epochs?: LogChunk['epochs'];
   /** `null` on the first slice, which compiles, checks continuations and finds the start before it reads. */
   readonly state: ScanState | null;
   /** True if the scan can't go on. The slice then reads nothing, and closes the pages with `flushed`. */
   readonly isBrokenOff?: boolean | undefined;
-  /** The run's number in `WorkerSetup.pageMemory`. Without it, its pages get ordinary memory. */
+  /** The id under which this scan holds buffers in `WorkerSetup.pageMemory`. Without it, pages use ordinary memory. */
   readonly pageHolder?: number | undefined;
   readonly bounds: SliceBounds;
   /** Instant on the process clock (`core/clock`), in milliseconds. */
@@ -107,7 +107,7 @@ export interface FilterProgress {
   fault?: PageFault;
   frontier?: number;
   held_back?: number;
-  /** Of the last page that had any. */
+  /** Bytes of partial writes left by a crash, as reported by the last page that had any. */
   torn_bytes?: number;
   totals: FilterTotals;
   next_scan_offset?: number;
@@ -135,9 +135,9 @@ export interface ScanState {
   readonly table: Float64Array<ArrayBuffer>;
   /** The open pages that hold something. */
   readonly pages: readonly OpenPageState[];
-  /** Only in a search: the work of its slices so far. */
+  /** Only in a search: the evaluation cost of its slices so far (`SliceControl.work`). */
   readonly work?: number;
-  /** The hints that wait for their filter's next page. Absent until the slice that gets the first records. */
+  /** Advice to send with each filter's next page. Absent until the slice that gets the first records. */
   readonly hints?: FilterHints;
 }
 
@@ -211,7 +211,7 @@ export interface SliceCounters {
   skippedByPrefilter: number;
   /** Fault verdicts by reason, stopped ones included. */
   faults: Record<string, number>;
-  /** The part of `rejected` and `dropped` that no filter said no to, by reason. */
+  /** By reason: the part of `rejected` and `dropped` that was left out for something other than not matching. */
   leftOut: Record<string, number>;
   /** The part of `rejected` that wasn't validated. */
   unvalidated: number;
@@ -234,7 +234,7 @@ export interface FilterPolicy {
 /** The most records in one of `ExaminedTimes.runs`. A search knows times only to within a run. */
 export const RUN_RECORDS = 512;
 
-/** Stands in the place of a tombstone's offset. */
+/** Replaces the offset in `SliceKeys.offsets` if the record is a tombstone. */
 export const TOMBSTONE = -1;
 
 /** The keys of one slice, in the order of their records. */
@@ -249,18 +249,18 @@ export interface SliceKeys {
 
 /** The times of the records that a slice examined. */
 export interface ExaminedTimes {
-  /** For one run of records after another. */
+  /** The time range of each run of up to RUN_RECORDS consecutive records, in log order. */
   readonly runs: readonly { records: number; lowestUs: number; highestUs: number }[];
   readonly histogram: TimeCounts | undefined;
-  /** Those whose times lie outside the search's. No filter has judged them, and the histogram lacks them. */
+  /** The number of records outside the search's time range. No filter has judged them, and the histogram omits them. */
   readonly outside: number;
-  /** What it took to judge and count them (`SliceControl.work`). */
+  /** The cost of evaluating and counting the records (`SliceControl.work`). */
   readonly work: number;
-  /** It is kept only if the search has `until`. */
+  /** How far the timestamps are out of order. Tracked only if the search has `until`. */
   readonly order: TimeOrder;
-  /** With `readsOnlyKeys`: the keys of those within the search's times. */
+  /** With `readsOnlyKeys`: the keys of the records within the search's time range. */
   readonly keys?: SliceKeys;
-  /** How many of `onlyOffsets` were among them. */
+  /** How many of `onlyOffsets` were among the examined records. */
   readonly offsetsMet?: number;
   readonly hints?: readonly ScanHint[] | undefined;
 }
@@ -276,7 +276,7 @@ export interface SliceReply {
   /** Finished pages in the order they closed. */
   readonly pages: readonly PageOut[];
   readonly sparse?: SparseSlice;
-  /** For the audit: each filter that gets hints in `begin` or `pages`, and the number of records that these rest on. */
+  /** For the audit: each filter that gets hints in `begin` or `pages`, and how many records were sampled for them. */
   readonly sampledForHints?: ReadonlyMap<number, number>;
   readonly state: ScanState;
   /** True when every filter has stopped. */
@@ -308,7 +308,7 @@ export interface ChunkJob extends Pick<ScanSpec, 'topic' | 'partitionId' | 'budg
   readonly state: ScanState | null;
 }
 
-/** One turn of running a scan's filter over chunks of several partitions. */
+/** Runs one scan's filter over fetched chunks of several partitions, in a single worker task. */
 export interface ChunksTask extends Omit<SliceTask, 'kind'> {
   readonly kind: 'chunks';
   readonly jobs: readonly ChunkJob[];
@@ -316,8 +316,8 @@ export interface ChunksTask extends Omit<SliceTask, 'kind'> {
 
 export interface ChunksReply {
   /**
-   * For the first jobs, at least one. Only the last slice may not be `done`. Null stands for a job that needs a scan of
-   * its own: it has failed, or wants a schema or another chunk.
+   * The results of the first jobs, at least one. All but the last are `done`. Null stands for a job that needs a scan
+   * of its own, because it has failed, or needs a schema or another chunk.
    */
   readonly slices: readonly (SliceReply | null)[];
 }
@@ -370,7 +370,7 @@ export interface ExplainTasks {
   fields: FieldsTask;
 }
 
-/** What all slices of an {@link ExplainTask} have in common, with what was found before the first of them. */
+/** An {@link ExplainTask} without its slice: the settings for all slices, and the findings to start from. */
 export type ExplainJob<Task = ExplainTask> = Task extends unknown ? Omit<Task, 'slice'> : never;
 
 export interface Explaining<Found> {
@@ -379,7 +379,7 @@ export interface Explaining<Found> {
   readonly compileMs?: number;
   /** What earlier slices found, also in earlier parts of a sample; `null` on the first. */
   readonly found: Found | null;
-  /** Set in a sample. Examples and shown records then name it. */
+  /** Set when several partitions are sampled: the one being read. Examples and shown records then name it. */
   readonly origin?: Origin | undefined;
 }
 
@@ -387,7 +387,7 @@ export interface PreviewTask extends Explaining<PreviewFound>, AsksWhy {
   readonly kind: 'preview';
   readonly maxRecords: number;
   readonly explain: boolean;
-  /** Only for the checks. The answer then has `tenants`, the matches by the value of this field. */
+  /** Only for the checks of tenants' views. The answer then has `tenants`: the matches by the value of this field. */
   readonly tenantField?: string | undefined;
 }
 
@@ -404,7 +404,7 @@ export interface FieldsTask extends Explaining<Uint8Array> {
 /** Carried from slice to slice of a preview. */
 export interface PreviewFound extends SaysWhy {
   readonly funnel: FunnelState;
-  /** The counts of the parts that are finished. */
+  /** The counts from the parts of the sample that have been read to their end. */
   readonly verdicts: Pick<PreviewReply, 'matched' | 'rejected' | 'unevaluated_count' | 'dropped' | 'left_out'>;
   /** Sample records by class, each class in the order of reading. At most `maxRecords` in total. */
   readonly records: readonly (readonly PreviewRecord[])[];
@@ -447,10 +447,10 @@ export interface ListTask {
   readonly partition: PartitionName;
   /** Where the filters start, with `next` already resolved. */
   readonly starts: readonly StartInput[];
-  /** The offsets that its groups have stored. */
+  /** The offsets that the scan's groups have committed. */
   readonly stored: readonly ReaderPlace[];
   readonly isolation: Isolation;
-  /** What earlier turns and requests have seen. */
+  /** What earlier list tasks and requests have learned about the partition. */
   readonly seen: PartitionSeen;
   readonly timeMaxMs: number;
 }
@@ -465,7 +465,7 @@ export interface TopicTask {
   readonly topic?: Omit<PartitionName, 'partition'>;
 }
 
-/** Builds one block of the columns that a scan's filters need, in a stored segment. */
+/** Builds one block of the columns (cached field values) that a scan's filters need, for a stored segment. */
 export interface BlockTask extends Pick<SliceTask, 'scanKey' | 'spec' | 'packedFilters'> {
   readonly kind: 'block';
   readonly segment: number;
@@ -553,7 +553,7 @@ export type WorkerReply<T> =
       readonly ok: T;
       /** The schemas that records named and the worker doesn't know. Those records have not been judged. */
       readonly wanted?: readonly SchemaName[];
-      /** How many strings `**` has emptied, if any. */
+      /** How many strings were emptied by the hidden-field wildcard `**`, if any. */
       readonly emptied?: number;
       /** The buffers in `ok` to transfer instead of copying. The pool finds those of slices and bodies itself. */
       readonly transfer?: ArrayBuffer[];
@@ -562,7 +562,7 @@ export type WorkerReply<T> =
 
 /** The Int32 cell of `WorkerSetup.turns` that counts the tasks waiting for a worker. */
 export const TURNS_AWAITED = 0;
-/** The cell that counts those of them for which a long slice must end (docs/contract/scan-protocol.md §4). */
+/** The cell that counts the urgent waiting tasks, which end a long slice (docs/contract/scan-protocol.md §4). */
 export const TURNS_URGENT = 1;
 export const TURNS_CELLS = 2;
 
@@ -570,6 +570,6 @@ export const TURNS_CELLS = 2;
 export interface HashSecrets {
   /** For saved views. Without it, `hash` is refused. */
   readonly ofViews?: Uint8Array | undefined;
-  /** For lists that are only tried. If it were the other, whoever may try a list could have guesses hashed. */
+  /** For hidden-field lists that are only tried out. With the views' secret, a trial could hash guesses and compare. */
   readonly ofTrials: Uint8Array;
 }

@@ -7,7 +7,7 @@ export class WaitingFilters {
   nextStart = Infinity;
   private readonly table: ProgressTable;
   private readonly enter: (filter: number) => void;
-  /** Both lists have the next filter last. */
+  /** The filters that wait for an offset or a time. Both lists are sorted so that the next filter to start is last. */
   private forOffset: number[] = [];
   private forTime: number[] = [];
 
@@ -22,7 +22,7 @@ export class WaitingFilters {
     return this.forTime.length > 0;
   }
 
-  /** Takes in the running filters. Those that need the record after `previousOffset` enter at once. */
+  /** Rebuilds both lists from the running filters. Those that need the record after `previousOffset` start at once. */
   gather(previousOffset: number): void {
     const { table } = this;
     this.forOffset = [];
@@ -38,7 +38,7 @@ export class WaitingFilters {
     this.noteNextStart();
   }
 
-  /** Lets in the filters that start at or below `offset`. */
+  /** Activates the filters that start at or below `offset`. */
   enterUpTo(offset: number): void {
     while (this.nextStart <= offset) {
       this.enter(this.forOffset.pop()!);
@@ -46,7 +46,7 @@ export class WaitingFilters {
     }
   }
 
-  /** Lets in the filters that start at or before the time of `frame`. */
+  /** Activates the filters that start at or before the time of `frame`. */
   enterInTime(frame: Frame): void {
     const { forTime, table } = this;
     while (forTime.length > 0) {

@@ -17,7 +17,7 @@ export interface WorkerSetup extends SchemaSetup {
   /** The largest payload that filters read; PAYLOAD_BYTES_MAX by default. */
   readonly payloadBytesMax?: number;
   readonly hashSecrets?: HashSecrets;
-  /** `TURNS_CELLS` Int32 cells, kept up to date by the main thread; without them every slice ends at its bounds. */
+  /** `TURNS_CELLS` Int32 cells in which the main thread counts waiting tasks. Without them, no slice is extended. */
   readonly turns?: SharedArrayBuffer;
 }
 
@@ -25,6 +25,6 @@ export interface WorkerSetup extends SchemaSetup {
 export interface WorkerModules {
   /** The Rust regex engine. */
   readonly regex: WebAssembly.Module;
-  /** `null`: the adapter reads the payloads. */
+  /** The payload decoders. If null, payloads are read in TypeScript. */
   readonly kernel: WebAssembly.Module | null;
 }

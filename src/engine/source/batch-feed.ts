@@ -3,7 +3,8 @@
  *
  * The feed has its own read buffer of stored bytes, because one batch may fill the cursor's many times. For
  * example, a batch of 300 KiB that unpacks to 3 MiB is read once and written in three parts. Small batches are the
- * other way round: the kernel writes a whole run of them at once, and the feed follows the cursor through it.
+ * other way round: the WebAssembly kernel writes many consecutive ones (a run) at once, and the feed then tracks which
+ * batch of the run the cursor is in.
  *
  * Invariants: a batch that ends below the first wanted offset is skipped without unpacking. The caller stops after END,
  * TORN or DAMAGED. Only decompression libraries allocate per batch.
@@ -85,7 +86,7 @@ export class BatchFeed {
   #mustFinish = false;
   /** True if the next batch is the first of the segment. */
   #isAtStart = false;
-  /** True once a batch was found in its right place, since `open`. */
+  /** True once a batch has passed the checks of its offsets, since `open`. */
   #hasChecked = false;
   /** The batches from the current one up to this position are in the read buffer, and have passed their checksums. */
   #verifiedEnd = 0;
@@ -206,7 +207,7 @@ export class BatchFeed {
     }
   }
 
-  /** Returns true if it wrote a run. Batches that follow on and stay within these offsets can't be out of place. */
+  /** Returns true if it wrote a run. Its batches are consecutive and within the offset limits, so need no check. */
   #writeRun(enough: number, room: number): boolean {
     const { firstOffset: named = 0, lastOffset, endsBefore = OFFSET_MAX, onBatch } = this.#options;
     const offset = this.reachedOffset + 1;
@@ -369,7 +370,7 @@ export class BatchFeed {
   #damage(fault: FrameFault, position: number): FeedStatus {
     this.fault = fault;
     this.damagePosition = position;
-    // Such a batch is sound, and a fetch may go past it.
+    // The batch is only too large, not damaged, so a Fetch may skip past it.
     if (fault === 'unpacked_size') this.batchPosition = position;
     return FEED_DAMAGED;
   }

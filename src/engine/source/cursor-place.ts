@@ -1,15 +1,15 @@
 /**
- * A cursor's place in a segment, and the options that limit what it may return. The frame cursor and the batch feed
+ * A cursor's position in a segment, and the options that limit what it may return. The frame cursor and the batch feed
  * share these types.
  */
 import type { Batch, BatchDetails } from '../segment/batch.js';
 
-/** A place between two frames. It is plain data that can cross threads, and is overwritten rather than reallocated. */
+/** A position between two frames. It is plain data that can cross threads, and is overwritten, not reallocated. */
 export interface CursorMark {
   /** Byte position of the next frame in its segment, or of the batch that it is in. */
   position: number;
   /**
-   * Number of frames before this place in the segment, or −1 if unknown (seekable formats only). For batches it is 1 if
+   * Number of frames before this mark in the segment, or −1 if unknown (seekable formats only). For batches it is 1 if
    * part of the batch was already read, otherwise 0.
    */
   ordinal: number;
@@ -17,7 +17,7 @@ export interface CursorMark {
   previousOffset: number;
 }
 
-/** The place before the first record of a scan. */
+/** The position before the first record of a scan. */
 export function startMark(): CursorMark {
   return { position: 0, ordinal: 0, previousOffset: -1 };
 }

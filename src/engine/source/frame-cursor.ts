@@ -2,13 +2,13 @@
  * Steps through the frames of one segment after another, for the scan loop and `winnow inspect`.
  *
  * A format's reader parses the bytes. The cursor adds what all formats share: it refills the read buffer, checks that
- * offsets increase across segments, hides records outside `log_start`…`last_offset`,
- * and decides whether an unfinished last frame is
- * a torn tail or damage (docs/contract/scan-protocol.md §1 "A page"). It knows nothing about filters, pages or budgets.
+ * offsets increase across segments, hides records outside `log_start`…`last_offset`, and decides whether an unfinished
+ * last frame is a torn tail or damage (docs/contract/scan-protocol.md §1 "A page"). It knows nothing about filters,
+ * pages or budgets.
  *
- * If the read buffer is in the kernel's memory, the kernel parses many frames at once into its frame table, and the
- * reader sees only the frame that the kernel stopped at. Formats that need unpacking go through a `BatchFeed`, which
- * fills the read buffer with plain frames.
+ * If the read buffer is in the WebAssembly kernel's memory, the kernel parses many frames at once into the rows of its
+ * frame table, and the reader sees only the frame that the kernel stopped at. Formats that need unpacking go through a
+ * `BatchFeed`, which fills the read buffer with plain frames.
  *
  * Invariants: `next` allocates nothing unless a frame outgrows the read buffer or checksums are verified. A frame's
  * positions are valid until the following `next`. After END, TORN or DAMAGED, `next` keeps returning that status.
@@ -53,8 +53,8 @@ import type { ReadBuffer } from './read-buffer.js';
 const INLINE_CHUNK_BYTES = 64 * 1024;
 
 /**
- * The most bytes that the prefilter gets at a time. The payloads that it rules out aren't copied again, so these fit the
- * cache too. The clock isn't checked meanwhile, and validating them takes under a millisecond.
+ * The most bytes that the prefilter gets at a time. The payloads that it rules out aren't copied again, so this much
+ * still fits the L2 cache. The clock isn't checked meanwhile, but validating these bytes takes under a millisecond.
  */
 const SIFTED_BYTES_MAX = 256 * 1024;
 
@@ -210,8 +210,8 @@ export class FrameCursor {
   }
 
   /**
-   * How many records of the current batch are left, if it was read in a run with others. Otherwise it is infinity, and
-   * CURSOR_SKIPPED follows the batch's last record.
+   * How many records of the current batch are left, if it was unpacked in a run of small batches. Otherwise infinity,
+   * and CURSOR_SKIPPED follows the batch's last record.
    */
   get leftInBatch(): number {
     return this.#batches.lastInBatch - this.#previousOffset;
@@ -329,14 +329,14 @@ export class FrameCursor {
     this.#accept();
   }
 
-  /** After FRAME: notes the place of `frame`, so that a cursor opened there reads it again. */
+  /** After CURSOR_FRAME: saves the position of `frame`, so that a cursor opened there reads it again. */
   saveFrame(mark: CursorMark): void {
     mark.position = this.framePosition;
     mark.ordinal = this.#feed === null ? this.#ordinal - 1 : Number(this.#feed.hasBegun);
     mark.previousOffset = this.offsetBefore;
   }
 
-  /** Saves the place after `frame`. After END, TORN or DAMAGED, only `previousOffset` is meaningful. */
+  /** Saves the position after `frame`. After END, TORN or DAMAGED, only `previousOffset` is meaningful. */
   saveNext(mark: CursorMark): void {
     mark.position = this.nextPosition;
     mark.ordinal = this.#feed === null ? this.#ordinal : Number(this.#feed.hasBegun);
@@ -359,8 +359,8 @@ export class FrameCursor {
   }
 
   /**
-   * How many bytes of frames the kernel makes or sifts in one call. That work is wasted if the scan stops, so it grows
-   * with what was read since `open`.
+   * How many bytes of frames the kernel writes or prefilters in one call. That work is wasted if the scan stops, so the
+   * amount grows with what was read since `open`.
    */
   get #bytesAtOnce(): number {
     if (!this.prefilter?.image) return INLINE_CHUNK_BYTES;
@@ -462,7 +462,7 @@ export class FrameCursor {
   }
 
   #finish(status: CursorStatus): CursorStatus {
-    // Blank lines at the end have offsets too, and the next span's follow them.
+    // If offsets are line numbers, trailing blank lines count too, and the next segment's offsets come after them.
     if (this.#reader.numbersLines === true) this.#previousOffset = this.#reader.firstLineOffset! + this.#ordinal - 1;
     this.#isFinal = true;
     this.#final = status;

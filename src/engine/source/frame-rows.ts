@@ -1,4 +1,4 @@
-/** The frames that the kernel has parsed ahead of the cursor, as rows of its frame table. */
+/** The frames that the WebAssembly kernel has parsed ahead of the cursor, as rows of its frame table. */
 import type { FrameTable, Kernel } from '../../core/kernel.js';
 import { READ_BUFFER_BYTES } from '../../core/limits/limits.js';
 import { MARK_RULED_OUT } from '../../core/record/record-marks.js';
@@ -14,7 +14,7 @@ export class FrameRows {
   /** The number of rows in the table, and the next row to return. */
   count = 0;
   next = 0;
-  /** The most rows to parse at once. A program walks all rows of the table, so a caller that skips some lowers this. */
+  /** The most rows to parse at once. A filter program walks all parsed rows, so a caller that jumps lowers this. */
   most = ROWS_UNLIMITED;
   readonly #kernel: Kernel | undefined;
   /** True if the rows are lines. Line ends and blank lines then lie between them. */
@@ -62,7 +62,7 @@ export class FrameRows {
 
   /** How many rows from `next` on are at or below `lastOffset`. 0 until the first row has been returned. */
   ahead({ lastOffset }: CursorOptions): number {
-    // PERF: passed on its own, so large a number would be allocated on the heap in every call.
+    // PERF: takes the options object, because V8 would allocate `lastOffset` on the heap if it were an argument.
     if (this.next === 0) return 0;
     const { offsets } = this.table!;
     let end = this.count;

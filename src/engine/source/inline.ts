@@ -1,6 +1,6 @@
 /**
  * A source for a segment that was sent with the request. Its bytes are read in place, in shared or ordinary memory.
- * Only the kernel, which sees nothing but its own memory, gets copies of one chunk at a time.
+ * Only the WebAssembly kernel, which sees nothing but its own memory, gets copies of one chunk at a time.
  */
 import { copyBytes } from '../../core/copy-bytes.js';
 import type { SegmentSource } from './segment-source.js';

@@ -1,4 +1,4 @@
-/** The part of a segment that is in a read buffer, and a reader's place in it. */
+/** The part of a segment that is in a read buffer, and a reader's position in it. */
 import { inlineSource } from './inline.js';
 import type { SegmentSource } from './segment-source.js';
 import type { ReadBuffer } from './read-buffer.js';
@@ -42,9 +42,9 @@ export class LoadedBytes {
   }
 
   /**
-   * Loads `neededBytes` from the reader on, or the rest of the segment, and up to `wantedBytes` if there is room.
-   * Returns false if the file has shrunk. Whole frames in a short read are still delivered; the next load meets the gap
-   * again.
+   * Loads `neededBytes` from the reader's position on, or the rest of the segment, and up to `wantedBytes` if they fit.
+   * Returns false if the file has shrunk. After a short read, complete frames are still delivered, and the next load
+   * finds the bytes missing again.
    */
   load(neededBytes: number, wantedBytes: number): boolean {
     const { readBuffer, position, left } = this;

@@ -24,9 +24,9 @@ export interface LogChunk {
   readonly bytes: Uint8Array<SharedArrayBuffer>;
   /** Where the bytes begin, which may be below the offset that was asked for; `nextOffset` if there is nothing. */
   readonly firstOffset: number;
-  /** True if a scan can take it up after another chunk that already had records of its first batch. */
+  /** True if a scan may use this chunk even though the previous chunk already had records of its first batch. */
   readonly mayOverlap?: true;
-  /** True if it was fetched for one scan alone, which may give its memory back when it has read it. */
+  /** True if the chunk was fetched for one scan alone, which may free the chunk's memory after reading it. */
   readonly isExclusive?: true;
   /** Where the next chunk begins; the offset that was asked for if there is nothing. */
   readonly nextOffset: number;
@@ -40,9 +40,9 @@ export interface LogChunk {
   readonly aborted: readonly AbortedTransaction[];
   /** The leader epochs of this chunk, and of what was read before it. */
   readonly epochs?: readonly EpochRun[];
-  /** Only of a view: its faults, ascending. They aren't in `bytes`. */
+  /** Only for a view: the records that it couldn't evaluate, by ascending offset. They aren't in `bytes`. */
   readonly faults?: readonly RecordFault[];
-  /** Only of a view: the work that its filter and its rewriting took. */
+  /** Only for a view: the cost of filtering and rewriting the records. */
   readonly work?: number;
 }
 

@@ -2,8 +2,8 @@
  * The buffer through which a worker reads stored segments. Each worker reuses one for all scans.
  *
  * Touching a new page of memory can cost over 10 µs on a virtual machine, so ordinary frames all go through the same
- * first bytes. In the kernel's memory, a larger frame spreads into the space reserved behind them. Elsewhere it gets a
- * buffer of its own, which is dropped at the first refill that doesn't need it.
+ * first bytes. In the WebAssembly kernel's memory, a larger frame spreads into the space reserved behind them.
+ * Elsewhere it gets a buffer of its own, which is dropped at the first refill that doesn't need it.
  *
  * Invariant: `bytes` is never smaller than its initial size, and grows only to the requested size.
  */

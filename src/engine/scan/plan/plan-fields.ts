@@ -1,4 +1,4 @@
-/** Plans `fields` (docs/contract/logs.md §7 "Fields"), which reads the records that a preview would. */
+/** Plans a `fields` request (docs/contract/logs.md §7 "Fields"). It reads the same records as a preview would. */
 import { planReading } from './plan-filter.js';
 import { type ExplainPlan, planRange, type RangeInput } from './plan-preview.js';
 import type { FieldsRequest } from '../../../api/browse/fields.js';

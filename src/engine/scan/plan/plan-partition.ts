@@ -65,7 +65,7 @@ export function planPartition({ store, folder, layout, segments, log }: ListedPa
 
 /** Derives the state of the whole log from a listing. */
 export function logStateOf({ layout, log, stamped }: ListedPartition): LogState {
-  // A broker always keeps the file that it writes to. In our own layout retention may have taken every file.
+  // A broker always keeps its active segment file. In Winnow's own layout, retention may have deleted every file.
   const withoutFiles = layout === 'winnow' ? {} : { end: 0 };
   if (log === undefined) return { ...(stamped ?? withoutFiles), lags: layout === 'iggy' };
   const { visibleEnd, end, ...rest } = log;

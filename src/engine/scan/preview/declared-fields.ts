@@ -1,6 +1,6 @@
 /**
- * Adds what the schemas of a sample declare to its fields (docs/contract/logs.md §7 "Fields"): types, the values of
- * enums, and the fields that no record had. It asks a schema the same questions as the check of a filter does.
+ * Adds what the sampled records' schemas declare to a `fields` reply (docs/contract/logs.md §7 "Fields"): types, enum
+ * values, and fields that no record had. It looks paths up with `DescribePath`, as filter validation does.
  */
 import type { DescribePath, PathShape, ShapeType } from '../../codec/schema-shape.js';
 import type { Meaning } from '../../../core/record/meaning.js';
@@ -13,14 +13,14 @@ const { literalText } = EXPRESSIONS.writing!;
 
 /** Enough for all countries or currencies. */
 const ENUM_VALUES_MAX = 512;
-/** The characters of all enum values and unseen paths. Like the counts, they travel with every slice. */
+/** Limits the characters of all enum values and schema-only paths, which are copied between threads in every slice. */
 const TEXT_MAX = 256 * 1024;
-/** The levels below the last field that a record had. A recursive type has no end. */
+/** How many levels to list below the deepest field that a record had. A recursive type would otherwise never end. */
 const UNSEEN_DEPTH_MAX = 3;
 
 const TYPE_NAMES: Partial<Record<ShapeType, string>> = { integer: 'int', array: 'list', object: 'map' };
 
-/** For a kind of meaning: the plain type that it stands in for, and its name. */
+/** For each logical type (`Meaning`): the plain type that stores it, and the type name to report instead. */
 const MEANT_TYPES: Partial<Record<Meaning['kind'], readonly [ShapeType, string]>> = {
   decimal: ['array', 'decimal'],
   time: ['integer', 'timestamp'],
@@ -39,12 +39,12 @@ export interface Declarations {
   textLength: number;
 }
 
-/** Notes what one schema says about the counted paths of `owner`, and about their neighbours. */
+/** Records what one schema declares for the counted paths under the root `owner` (such as `payload`), and near them. */
 export function declare(counts: Counts, declared: Declarations, owner: string, describe: DescribePath): void {
   const queue: { path: Path; node: FieldNode | undefined; unseenDepth: number }[] = [
     { path: [], node: counts.roots.get(owner), unseenDepth: 0 },
   ];
-  // Level by level, so that a deep type can't use up the room of its neighbours.
+  // Breadth first, so that one deeply nested type can't use up the limit on paths before its siblings are listed.
   for (const { path, node, unseenDepth } of queue) {
     const shape = describe(path);
     if (shape.kind !== 'value') continue;
@@ -59,7 +59,7 @@ export function declare(counts: Counts, declared: Declarations, owner: string, d
     const steps = new Set(node?.children.keys());
     if (unseenDepth < UNSEEN_DEPTH_MAX && types.includes('list')) steps.add(0);
     if (unseenDepth < UNSEEN_DEPTH_MAX && types.includes('map')) {
-      // No field has an empty name, so the schema answers with the names that there are.
+      // No field has an empty name, so this lookup fails, and its result lists the field names that do exist.
       const inner = describe([...path, '']);
       if (inner.kind === 'closed-missing') for (const key of inner.candidates.slice(0, KEYS_MAX)) steps.add(key);
     }

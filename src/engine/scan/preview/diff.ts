@@ -141,7 +141,7 @@ class DiffProgram extends ExplainingProgram {
     return { ...fault, ...faultMembers(facts) };
   }
 
-  /** Counts a record that a filter doesn't deliver, unless the filter said no to it. */
+  /** Counts an undelivered record by its reason, such as a fault. A record that simply doesn't match isn't counted. */
   private leaveOut(side: 'a' | 'b', result: Outcome): void {
     const reason = reasonOf(this[side].counted(result, this.record, this.limits));
     if (reason !== NO_REASON) addTo((this.found.leftOut[side] ??= {}), REASON_NAMES[reason], 1);

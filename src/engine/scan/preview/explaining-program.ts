@@ -10,7 +10,7 @@ import { explainedRecord } from './explained-record.js';
 
 export abstract class ExplainingProgram implements Program {
   readonly count = 1;
-  /** The one filter. */
+  /** Always `[0]`, the index of the only filter. */
   readonly candidates = new Int32Array(1);
   readonly evaluatedInSkipping = 0;
   readonly ruledOut = 0;

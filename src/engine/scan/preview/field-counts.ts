@@ -2,8 +2,9 @@
  * Counts the paths, types and values of records in bounded memory (docs/contract/logs.md §7 "Fields").
  *
  * Invariants:
- * - A path is admitted when it is first seen or never, so its count of records is exact.
- * - A value's `filter` selects at least its `records` of the sample, and exactly those unless the field is approximate.
+ * - A path is tracked from its first occurrence or not at all, so its count of records is exact.
+ * - The `filter` reported for a value matches at least `records` of the sampled records. It matches exactly that many
+ *   unless the field is marked approximate.
  */
 import { childOf, plainOf, type Typed, unwrapped, type Value } from '../../codec/value.js';
 import type { Path } from '../../../core/record/path.js';
@@ -21,22 +22,22 @@ const { fieldText, literalText } = EXPRESSIONS.writing!;
 export const PATHS_MAX = 1000;
 const VALUES_MAX = 64;
 const TEXT_LENGTH_MAX = 64;
-/** An object whose keys are ids must leave room for its neighbours. */
+/** The most keys tracked per object, so that an object keyed by ids doesn't use up PATHS_MAX by itself. */
 export const KEYS_MAX = 256;
 /** Longer paths are no use to people, and a filter's nesting is limited. */
 const DEPTH_MAX = 16;
 const PATH_LENGTH_MAX = 256;
-/** The elements of a list mostly look alike. A few show the fields that the first one lacks. */
+/** How many elements of a list are counted. They mostly look alike, so a few are enough to find optional fields. */
 const ELEMENTS_MAX = 4;
 const VALUES_SHOWN = 10;
-/** The digits that a literal with a point holds. */
+/** The digits that a CEL literal with a decimal point (a double) holds exactly. */
 const DOUBLE_DIGITS = 15;
 
 /** Ends the literal of a text that was cut. */
 const CUT = '…';
 
 export interface Counts {
-  /** By what their paths start at in CEL, such as `payload` or `headers`. */
+  /** Keyed by the CEL variable at which the paths start, such as `payload` or `headers`. Called `owner` below. */
   readonly roots: FieldNode['children'];
   paths: number;
 }
@@ -82,7 +83,7 @@ export function countValue(counts: Counts, owner: string, value: Value | Uint8Ar
   return visit(counts.roots, owner, value, 0, 0);
 }
 
-/** The algorithm of Misra and Gries: a value that more than one record in VALUES_MAX has is always kept. */
+/** Counts with the Misra-Gries algorithm. A value that occurs in over 1/VALUES_MAX of the records is always kept. */
 function countLiteral(node: FieldNode, literal: string): void {
   const { values } = node;
   if (!values.has(literal) && values.size === VALUES_MAX) {
@@ -123,7 +124,7 @@ function typeAndLiteral(value: Value | Uint8Array): readonly [type: string, lite
   return plain === null ? ['null', 'null'] : [Array.isArray(plain) ? 'list' : 'map'];
 }
 
-/** Equal for paths that differ only in their indexes. For the empty path it is `owner`. */
+/** Returns a map key that is equal for paths that differ only in list indexes. For the empty path it is `owner`. */
 export function nameOf(owner: string, path: Path): string {
   return owner + path.map((step) => `[${typeof step === 'number' ? 0 : JSON.stringify(step)}]`).join('');
 }

@@ -24,25 +24,26 @@ import { ExplainingProgram } from './explaining-program.js';
 import { type Counts, countValue } from './field-counts.js';
 import { explainSlice, progressMembers } from './preview.js';
 
-/** Binary keys can look like prefixes. After this many schemas they stay undecoded, to spare the registry. */
+/** A binary key can look as if it began with a schema id. After this many registry lookups, keys stay undecoded. */
 const KEY_SCHEMAS_MAX = 16;
 
 const DECODED_KEY = 'decoded(record.key)';
 
-/** Each schema costs a walk over all paths. Later ones still have their records counted. */
+/** The most schemas whose declarations are reported, as each costs a walk over all paths. All records still count. */
 const DECLARING_SCHEMAS_MAX = 32;
 
 interface FieldsFound extends Counts {
   readonly declared: Declarations;
-  /** For each schema that was asked, how many paths there were then. */
+  /** By schema: how many paths had been counted when its declarations were last read. */
   readonly askedAt: Map<string, number>;
+  /** The number of records with paths beyond the limits. */
   withMore: number;
   readonly undecoded: Record<string, FieldsReply['undecoded'][number]>;
   /** The schemas that were looked up for keys. */
   readonly keySchemas: Set<Datum['name']>;
 }
 
-/** The schemas of one slice's records, each with what it is the schema of. */
+/** The schemas seen in one slice, each with the root that it describes: the payload or the decoded key. */
 type MetSchemas = Map<string, readonly [owner: string, describe: DescribePath]>;
 
 /** Runs one slice. Never throws. */
@@ -89,7 +90,7 @@ export function fieldsSlice(runner: SliceRunner, task: FieldsTask): WorkerReply<
 class FieldsProgram extends ExplainingProgram {
   private readonly filter: LoweredFilter;
   private readonly decoders: RecordDecoders;
-  /** Of the registry. A command's sample can span several. */
+  /** Identifies the schema registry. A sample taken from the command line can span several registries. */
   private readonly origin: string;
   private readonly found: FieldsFound;
   private readonly met: MetSchemas;
@@ -155,7 +156,7 @@ function isPending(datum: Datum | null): boolean {
   return datum?.decoded.ok === false && datum.decoded.reason === SCHEMA_PENDING;
 }
 
-/** Returns the most readable way to test a key, and what that gives. `stored` is its text, or else its bytes. */
+/** Returns the most readable CEL expression for a record key, and its value. `stored` is the key as text or bytes. */
 function keyField(bytes: Uint8Array, datum: Datum | null, stored: Value): [string, Value] {
   if (datum?.decoded.ok && (datum.name !== undefined || datum.decoded.value instanceof Map))
     return [DECODED_KEY, datum.decoded.value];

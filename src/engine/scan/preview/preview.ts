@@ -1,6 +1,7 @@
 /**
  * Runs one slice of a preview (docs/contract/scan-protocol.md §2). It is a normal pass with one filter, but the
- * reference evaluator evaluates the records, so that it can fill the funnel and keep sample records for the reply.
+ * reference evaluator evaluates the records, so that it can fill the funnel (the counts for each condition of the
+ * filter) and keep sample records for the reply.
  *
  * Invariants:
  * - The examined count, the stop and the next offset come from the pass itself.
@@ -46,11 +47,11 @@ export function previewSlice(runner: SliceRunner, task: PreviewTask): WorkerRepl
   return explainSlice(runner, task.slice, new PreviewExplainer(runner, task));
 }
 
-/** One kind of {@link ExplainTask}, for one slice. */
+/** Implements one kind of {@link ExplainTask} (preview, diff or fields) for one slice. */
 export interface Explainer<Found, Answer> extends SliceExplainer {
-  /** Read after the slice, and after `answer`. */
+  /** The findings so far, to pass to the next slice. It is read after the slice has run, and after `answer`. */
   readonly found: Found;
-  /** Called if the pass has ended. */
+  /** Builds the reply's body. Called only if the pass has ended. */
   answer(state: ScanState): Answer;
 }
 

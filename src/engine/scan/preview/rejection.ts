@@ -1,8 +1,8 @@
 /**
- * Names the condition that keeps one record out of a view, and what the record has in its fields (docs/guides/on-call.md).
+ * Finds the condition that keeps one record out of a view, and the values that it tested (docs/guides/on-call.md).
  *
- * Invariant: the condition is an operand of the filter's top-level `&&`, and the record doesn't meet it. A part of a
- * `!` or `||` could be true.
+ * Invariant: the condition is an operand of the filter's top-level `&&`, and the record doesn't meet it. Nothing inside
+ * a `!` or `||` is reported alone, because such a part could be true for the record.
  */
 import { Typed } from '../../codec/value.js';
 import { MATCH } from '../../../core/record/truth.js';
@@ -23,7 +23,7 @@ import { pathText } from './field-counts.js';
 
 const { literalText } = EXPRESSIONS.writing!;
 
-/** They keep an answer to a line or two. */
+/** These limits keep the explanation to a line or two. */
 const [FIELDS_MAX, ELEMENTS_MAX, VALUE_LENGTH_MAX] = [4, 8, 80];
 
 export interface JudgedRecord {
@@ -40,7 +40,7 @@ export function rejectionOf(judged: JudgedRecord, { asTable, mayQuote }: Rejecti
   const isRemoval = kind === 'delete' || kind === 'truncate';
   if (kind === 'tombstone' || kind === 'message') return { isRemoval };
   const written = conditionsOf(filter, filter.root);
-  // With `upsert`, only a condition on the key rejects a record. Any other makes a tombstone of it.
+  // With `upsert`, only a condition on the key rejects a record. Failing any other turns the record into a tombstone.
   if (asTable === 'upsert') written.sort((a, b) => scopeOf(b).length - scopeOf(a).length);
   const tested = written.map((condition) => asTested(condition, kind, filter.root));
   const root: Predicate = { node: 'all', children: tested };
@@ -51,7 +51,7 @@ export function rejectionOf(judged: JudgedRecord, { asTable, mayQuote }: Rejecti
   return { isRemoval, failed: { condition: conditionText(filter, written[at]!), fields } };
 }
 
-/** What the compiler has split, and the user hasn't, stays whole. */
+/** Splits the filter at each `&&` that the user wrote. A condition that only the compiler has split stays whole. */
 function conditionsOf(filter: LoweredFilter, node: Predicate): Predicate[] {
   const isWritten = node.node === 'all' && node.children.every((child) => filter.spans?.has(child) ?? true);
   return isWritten ? node.children.flatMap((child) => conditionsOf(filter, child)) : [node];
@@ -64,7 +64,10 @@ function kindOf({ filter, record, limits, evaluatorOf }: JudgedRecord): EventKin
   return EVENT_KINDS[tests.findIndex(({ truth }) => truth === MATCH) % EVENT_KINDS.length];
 }
 
-/** Follows `debeziumJudge`. An update that is rejected, or becomes a delete, has failed in its new row. */
+/**
+ * Returns the condition as `debeziumJudge` tests it on this kind of change event. An update is tested on its new row,
+ * because that row has failed if the update is rejected or becomes a delete.
+ */
 function asTested(condition: Predicate, kind: EventKind | undefined, root: Predicate): Predicate {
   if (kind === 'create' || kind === 'update') return condition;
   const event = eventPathsOf(root)[0]!;
@@ -84,7 +87,7 @@ function fieldsOf(condition: Predicate, reading: RecordValues, mayQuote: boolean
   });
 }
 
-/** Empty for an input that is no single field. */
+/** Returns the input's name as a filter would spell it, or '' if the input isn't a single field. */
 function nameOf(input: Input, isCel: boolean): string {
   if (input.from === 'search' || input.from === 'headers') return '';
   if (input.from === 'record') return `record.${input.field}`;
@@ -95,7 +98,7 @@ function nameOf(input: Input, isCel: boolean): string {
     : sourceText(input);
 }
 
-/** Its work doesn't grow with the value's size. */
+/** Formats a value for display, truncated. The cost doesn't grow with the value's size. */
 function valueText(value: TermValue, isElement = false): string {
   if (value instanceof Uint8Array) return cut(literalText(value.subarray(0, VALUE_LENGTH_MAX)));
   if (typeof value === 'object' && value !== null && !(value instanceof Typed) && !isContainer(value))

@@ -28,7 +28,7 @@ export class TenantCounter {
     }
   }
 
-  /** An enum has two readings, its name and its number. */
+  /** Returns the values of the record's tenant field. An enum yields both its name and its number. */
   private tenantsOf(reading: RecordValues): string[] {
     try {
       return new Specimen(reading, this.regex, false)

@@ -60,7 +60,7 @@ const ZEROS_AT = 72;
 /** Says that fields of an idempotent producer follow. */
 const HAS_PRODUCER = 1;
 
-/** Faults that a crash can't cause where all checksums are verified, so the reader doesn't search for a next record. */
+/** Faults that a crash can't cause if all checksums are verified, so the reader doesn't search for a next record. */
 const FINAL_FAULTS: ReadonlySet<FrameFault> = new Set<FrameFault>([
   'order',
   'gap',
@@ -94,14 +94,14 @@ class IggyBatchReader implements CountableReader, RecordFinder {
     lengthsAt: 32,
     writeFields: (view, from, into, to) => this.#writeFields(view, from, into, to),
   });
-  /** Set until it has been called. */
+  /** Called at most once, and then cleared. */
   #onWrongChecksum: ReaderOptions['onWrongChecksum'];
   /** Where the unpacked batch starts. */
   #batchStart = 0;
   /** Offset deltas of the first and last record of the batch that `#faultOf` checked last. */
   #firstDelta = 0;
   #lastDelta = 0;
-  /** Where its last frame starts. */
+  /** Where the last frame of that batch starts. */
   #lastFrame = 0;
 
   constructor(options: ReaderOptions) {
@@ -277,7 +277,7 @@ function isBatchHeader(view: DataView, at: number): boolean {
   return isTime(view, at + 16) && isZero(view, at + ZEROS_AT, at + BATCH_HEADER_BYTES);
 }
 
-/** Stricter, because a few torn bytes and the header behind them can pass for one. */
+/** Also checks the origin timestamp, because a few torn bytes and the header after them can pass `isBatchHeader`. */
 function isUncutHeader(view: DataView, at: number): boolean {
   return isBatchHeader(view, at) && (isTime(view, at + 24) || view.getUint32(at + 28, true) === 0);
 }

@@ -17,8 +17,8 @@
  * else is damage, including a file with an unknown layout.
  *
  * Outside the broker's folder, offsets may have gaps, so the broken record's own header says which offset to look for.
- * Checksums needn't be verified there, and a torn record parses, with the start of the next as its end. So a checksum
- * is still compared unless the next record follows on at once (`followsOn`), which it can't across a restart.
+ * Checksums needn't be verified there, so a torn record would parse, with the start of the next record as its tail. The
+ * checksum is therefore still compared, unless the next record was written too soon after for a restart (`followsOn`).
  */
 import { FRAME_BYTES_MAX } from '../../../core/limits/limits.js';
 import {
@@ -85,7 +85,10 @@ export function followsOn(finder: RecordFinder, view: DataView, at: number, end:
   return micros >= 0 && micros < RESTART_MICROS_MIN;
 }
 
-/** For a record that parses but fails a checksum nobody asked for: CORRUPT if another write begins in it, else OK. */
+/**
+ * Judges a record that parses but fails its checksum, when verification wasn't requested. Returns FRAME_CORRUPT if
+ * another record's header begins inside it, which means that a crash cut it short. Otherwise returns FRAME_OK.
+ */
 export function judgeChanged(
   finder: RecordFinder,
   view: DataView,
@@ -104,7 +107,7 @@ export function judgeChanged(
     if (finder.sizeAt(view, next) === 0) continue;
     const offset = finder.offsetAt(view, next);
     const isInside = offset === finder.offsetAt(view, at) || (offset === offsetAfter && next < place.next);
-    // A header that was cut has no valid offset. The origin timestamp tells the next header from chance.
+    // A truncated header has no valid offset. A plausible origin timestamp shows that the next header is a real one.
     if (hasHeader ? isInside : next - at < headerBytes && isTime(view, next + timeAt + 8)) return FRAME_CORRUPT;
   }
   return FRAME_OK;
@@ -175,7 +178,7 @@ function findNext(
     if (at + size >= segmentEnd && offset === wanted) found = BEGUN;
     if (at + size > end) continue;
     if (finder.isWhole(view, bytes, at, at + size)) {
-      // Less than a header was never a record, and may not have its offset.
+      // A fragment shorter than a header was never a record, and its offset field may be missing.
       if (offset === wanted || (expectedOffset < 0 && at - broken < finder.headerBytes)) return at;
       if (offset > wanted) return DAMAGE;
       at += size - 1;

@@ -2,7 +2,7 @@
  * Reads segments of Iggy 0.5 and 0.6. Their frames are like those in `frames.ts`, but the header has 56 bytes and no
  * reserved field, and header entries have no key kind.
  *
- * They must be converted to plain frames, so a span of them is treated as a batch. Columns keep the positions of
+ * They must be converted to plain frames, so a span of them is treated as a batch. The column cache stores positions of
  * batches, so a span's end depends only on the frames, not on where reading began or how much is loaded. It ends before
  * every 32nd offset, a gap or a damaged frame, and a large frame stands alone.
  */

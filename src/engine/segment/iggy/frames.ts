@@ -52,7 +52,7 @@ export class FrameRules implements RecordFinder {
   readonly #options: ReaderOptions;
   readonly #checksums: Checksums;
   readonly #views = new ViewOfBytes();
-  /** Set until it has been called. */
+  /** Called at most once, and then cleared. */
   #onWrongChecksum: ReaderOptions['onWrongChecksum'];
 
   constructor(headerBytes: number, options: ReaderOptions) {
@@ -63,7 +63,7 @@ export class FrameRules implements RecordFinder {
     this.#onWrongChecksum = options.onWrongChecksum;
   }
 
-  /** The kernel leaves a frame that fails these checks to `read`. */
+  /** The checksums that the WebAssembly kernel verifies. It leaves a frame that fails them to `read`. */
   get kernelChecks(): ChecksumRule {
     return this.#onWrongChecksum === undefined ? this.checks : CHECK_SET;
   }

@@ -9,8 +9,8 @@
  *
  * The wrong layout would produce false records. For example, a batch parses as an empty frame whose offset is a
  * timestamp. So a layout is certain only if a record's checksum matches, which happens by chance once in 2^64. If the
- * first record is larger than the head, is cut off or has no checksum, the fields decide: each layout has the server's
- * timestamp at a different position, and no other field looks like one.
+ * first record exceeds the head (the sampled bytes), is cut off or has no checksum, the fields decide: each layout has
+ * the server's timestamp at a different position, and no other field looks like one.
  */
 import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../../core/limits/limits.js';
 import { hasXxh3 } from '../checksum.js';
@@ -34,11 +34,11 @@ const BATCH_ZEROS_AT = 72;
 const PREFIX_BYTES = 16;
 const LONG_PREFIX_BYTES = 40;
 
-/** Upper halves of the µs from 2001-09-09 to 2112. Text, lengths and counts are far outside. */
+/** The high 32 bits of timestamps in µs from 2001-09-09 to 2112. Text, lengths and counts are far outside that. */
 const TIME_HIGH_MIN = 232_831;
 const TIME_HIGH_MAX = 2 ** 20;
 
-/** Upper half of 2^48, the offset that a partition of a million records a second gets to in nine years. */
+/** The high 32 bits of 2^48, the offset that a partition reaches after nine years at a million records a second. */
 const OFFSET_HIGH_MAX = 2 ** 16;
 
 /** How strongly the bytes suggest a layout, from weak to strong. */
@@ -100,7 +100,7 @@ export function recogniseIggyPolled({ bytes: sample, length }: SegmentHead): Igg
 
 /** True if the segment holds Iggy's records, or none yet: it is empty or all zeros. */
 export function isIggy({ bytes, length }: SegmentHead): boolean {
-  // Short zeros are a file that was just made. Long ones would read as empty records at offset 0.
+  // A few zero bytes are a newly created file. A longer run of zeros would be misread as empty records at offset 0.
   const fits = isZero(bytes, 0, bytes.length) ? length <= FRAME_HEADER_BYTES : length >= FRAME_HEADER_BYTES;
   return fits && recogniseIggy({ bytes, length }) !== null;
 }
@@ -122,7 +122,7 @@ export function isIggyPolled({ bytes, length }: SegmentHead): boolean {
     strongest(view, bytes, PREFIX_BYTES, length - PREFIX_BYTES).evidence,
     long.layout === 'batches' ? long.evidence : NONE,
   );
-  // A crash may have left a piece as long as a prefix. It has no count, or no plausible offset.
+  // A crash may have left a fragment exactly as long as a prefix. Such a fragment has no count, or no plausible offset.
   if (behind === CERTAIN && (view.getUint32(12, true) === 0 || view.getUint32(8, true) >= OFFSET_HIGH_MAX))
     return false;
   return behind >= LIKELY && behind > strongest(view, bytes, 0, length).evidence;

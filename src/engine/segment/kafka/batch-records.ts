@@ -11,8 +11,8 @@
  * A batch must contain exactly the announced number of records and nothing more. This catches faults that a codec
  * misses, such as a truncated frame.
  *
- * If the records are in the kernel's memory, the kernel converts them to plain frames, ten times as fast. It stops at
- * the first record that is invalid or may not fit, and that record is read here.
+ * If the records are in the WebAssembly kernel's memory, it converts them to plain frames, ten times as fast. It stops
+ * at the first record that is invalid or may not fit, and that record is read here.
  */
 import type { Kernel } from '../../../core/kernel.js';
 import type { FrameFault } from '../frame.js';
@@ -99,7 +99,7 @@ export class BatchRecords implements RecordSet {
     return varints.at === end ? false : this.#fail('count');
   }
 
-  /** Key, value and the places of the headers; false if they don't end where the record does. */
+  /** Reads where the key, value and headers are. Returns false if they don't end where the record does. */
   #readFields(record: StoredRecord, recordEnd: number): boolean {
     const varints = this.#varints;
     record.keyBytes = varints.next();

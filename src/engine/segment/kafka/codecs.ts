@@ -49,12 +49,12 @@ export function gainsFromChecksum(codec: number): boolean {
   return UNPACK[codec] === unpackZstd && isZstdDirect();
 }
 
-/** Says how this Node unpacks the codecs that have a fallback. It runs their self-tests. */
+/** Reports whether gzip and zstd use a reused native handle (`direct`) or the fallback. Runs their self-tests. */
 export function decompressionPaths(): Record<'gzip' | 'zstd', 'direct' | 'fallback'> {
   return { gzip: isGzipDirect() ? 'direct' : 'fallback', zstd: isZstdDirect() ? 'direct' : 'fallback' };
 }
 
-/** Not compressed: the records are read where they lie. */
+/** The codec "none": the records are read in place, without a copy. */
 function show(bytes: Uint8Array, start: number, end: number, _bytesMax: number, unpacked: UnpackedBytes): FrameFault {
   unpacked.show(bytes, start, end);
   return '';
@@ -76,7 +76,7 @@ function unpackFrames(
     const into = unpacked.reserve(0);
     const kernelCapacity = Math.min(capacity, into.length);
     const length = kernel.exports.unpackLz4(bytes.byteOffset + start, end - start, into.byteOffset, kernelCapacity);
-    // Only what is larger than the kernel's memory is unpacked outside.
+    // Fall back to JavaScript only if the output doesn't fit in the WebAssembly kernel's memory.
     if (length !== LZ4_NO_ROOM || kernelCapacity === capacity) return faultOf(length, into, unpacked);
   }
   const into = unpacked.reserve(capacity);

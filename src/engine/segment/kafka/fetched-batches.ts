@@ -20,9 +20,9 @@ import {
 import { AbortedBatches, type AbortedFrom, OpenTransactions, outcomeOf } from './transactions.js';
 import { leaderEpochOf } from './filtered-batches.js';
 
-/** A batch is named by its position. A message of magic 0 or 1 counts as one record, whatever it contains. */
+/** `at` is always a batch's byte position. A message of magic 0 or 1 counts as one record, whatever it contains. */
 export class FetchedBatches {
-  /** The whole batches. A broker may cut the last one, which is left out. */
+  /** The complete batches. A broker may truncate the last batch of a response, which is then left out. */
   readonly bytes: Uint8Array;
   /** True if a batch with an invalid length follows them. */
   readonly isBroken: boolean = false;
@@ -35,7 +35,7 @@ export class FetchedBatches {
   private readonly view: DataView;
   private hidden: AbortedBatches | undefined;
 
-  /** Only the first batch may begin at the offset `limit` or later. */
+  /** Stops before the first batch that begins at or after the offset `limit`, but always takes at least one batch. */
   constructor(records: Uint8Array, aborted: readonly AbortedFrom[], limit = Infinity) {
     this.view = new DataView(records.buffer, records.byteOffset, records.length);
     const open = aborted.length === 0 ? undefined : new OpenTransactions(aborted);
@@ -72,7 +72,7 @@ export class FetchedBatches {
     return joined;
   }
 
-  /** True if both are sound, and these batches begin behind the others. */
+  /** True if these batches begin after the last offset of `before`, and neither set is broken. */
   follow(before: FetchedBatches): boolean {
     return !before.isBroken && !this.isBroken && this.bytes.length > 0 && this.firstOffsetOf(0) > before.lastOffset;
   }
@@ -114,7 +114,7 @@ export class FetchedBatches {
     return !this.hidden.has(this.view.getBigInt64(at + PRODUCER_ID_AT), this.firstOffsetOf(at));
   }
 
-  /** True if both batches have the same bytes, and both readers may see their records or neither may. */
+  /** True if both batches have the same bytes and the same visibility: neither or both of them {@link hasRecords}. */
   isSame(at: number, other: FetchedBatches, otherAt: number): boolean {
     const theirs = other.bytes.subarray(otherAt, other.endOf(otherAt));
     const isEqual = Buffer.compare(this.bytes.subarray(at, this.endOf(at)), theirs) === 0;
@@ -142,7 +142,7 @@ export class FetchedBatches {
     return this.has(at, CONTROL_BIT);
   }
 
-  /** Returns what a transaction's batch has. `nothing` is what compaction may leave, of a marker too. */
+  /** Returns what a transactional batch contains. It is `nothing` if compaction has emptied it, even for a marker. */
   partOf(at: number): 'records' | 'abort' | 'commit' | 'nothing' {
     if (this.isMarker(at)) return outcomeOf(this.view, at, this.endOf(at)) ?? 'nothing';
     return this.view.getInt32(at + RECORD_COUNT_AT) === 0 ? 'nothing' : 'records';

@@ -7,7 +7,8 @@
  *
  * A few records compress badly. So a *joined* batch has the matches of several compressed batches.
  *
- * A marker is a transactional COMMIT of 78 bytes, with a producer id that nobody has. librdkafka's has no record.
+ * A progress marker moves a consumer past offsets without a match. It is a transactional COMMIT of 78 bytes, with a
+ * producer id that no real producer has. The marker for librdkafka has no record.
  */
 import {
   AUTO_PACKED_BYTES_MIN,
@@ -45,7 +46,7 @@ import { GZIP, LZ4, type Packed, packRecords, packWithin, SNAPPY } from './pack.
 /**
  * | value       | a batch whose records were stored compressed is                                             |
  * |-------------|---------------------------------------------------------------------------------------------|
- * | `none`      | plain                                                                                       |
+ * | `none`      | uncompressed                                                                                |
  * | `keep`      | in the same codec                                                                           |
  * | `auto`      | in the same codec, unless it is small and the batches so far are smaller than those stored  |
  * | `auto_gzip` | the same, for a client that may lack every other codec than gzip                            |
@@ -63,10 +64,10 @@ const NO_BATCH = -1;
 const NOTHING = new Uint8Array(0);
 const NO_VIEW = new DataView(NOTHING.buffer);
 
-/** PERF: memory that earlier passes of this thread have written to. New memory costs several percent of a pass. */
+/** PERF: a pool of the output buffers of this thread's earlier passes. Allocating costs several percent of a pass. */
 const spares: DataView<ArrayBuffer>[] = [];
 let spareBytes = 0;
-/** All share it, because it knows nothing of a batch between two calls. */
+/** Shared by all instances, because it keeps no state about a batch between calls. */
 const writer = new BatchWriter();
 
 export class FilteredBatches {
@@ -79,7 +80,7 @@ export class FilteredBatches {
   #batchAt = NO_BATCH;
   /** The position of the fetched batch that has the open batch's first record. */
   #fetchedAt = 0;
-  /** True while all records of the open batch are from there, and unchanged. */
+  /** True while all records of the open batch come from the fetched batch at `#fetchedAt`, and are unchanged. */
   #isAsStored = true;
 
   constructor(fetched: DataView, compression: Compression) {
@@ -142,7 +143,7 @@ export class FilteredBatches {
     this.length = writer.add(this.#bytes, this.length, this.#batchAt, frames, start, end);
   }
 
-  /** Closes the open batch, if there is one. `storedBytes` are the fetched bytes that are judged so far, match or not. */
+  /** Closes the open batch, if any. `storedBytes` is the size of all input filtered so far, matching or not. */
   close(storedBytes: number): void {
     const at = this.#batchAt;
     if (at === NO_BATCH) return;
@@ -163,7 +164,7 @@ export class FilteredBatches {
     return this.#bytes.subarray(0, this.length);
   }
 
-  /** Gives its memory to the next pass, so `bytes` must have been copied. */
+  /** Returns the buffer to the pool. The caller must have copied `bytes` first. */
   release(): void {
     const { length } = this.#bytes;
     if (length === 0 || spareBytes + length > SPARE_BATCH_BYTES_MAX) return;
@@ -177,7 +178,7 @@ export class FilteredBatches {
     if (plainBytes === 0) return undefined;
     const isKept = this.#compression === 'keep';
     const start = this.length - plainBytes;
-    // With `auto`, a view is no larger than its topic. A marker may follow.
+    // With `auto`, the output should be no larger than the source topic's bytes, even if a progress marker follows.
     const bytesMax = isKept ? Infinity : storedBytes - PROGRESS_BATCH_BYTES - start;
     if (plainBytes < (isKept ? PACKED_BYTES_MIN : AUTO_PACKED_BYTES_MIN) && plainBytes <= bytesMax) return undefined;
     const records = this.#bytes.subarray(start, this.length);
@@ -186,7 +187,8 @@ export class FilteredBatches {
       const builtIn = codec === SNAPPY ? SNAPPY : LZ4;
       if (builtIn !== codec || stored === undefined) {
         const bytes = packRecords(builtIn, records);
-        // Also if that is larger than what is stored: matches come in bursts, so even a sparse view has whole batches.
+        // Do so even if the result is larger than the stored batch. Matches come in bursts, so even a view with few
+        // matches has batches that match completely.
         return bytes && { codec: builtIn, bytes };
       }
     }
@@ -194,7 +196,7 @@ export class FilteredBatches {
     return packWithin(this.#compression === 'auto_gzip' ? GZIP : codec, records, bytesMax);
   }
 
-  /** Returns the fetched batch's records as they are stored, if those can stand for the open batch's. */
+  /** Returns the fetched batch's records as stored, if they can be sent unchanged as the open batch's records. */
   #storedRecords(): Uint8Array | undefined {
     const [fetched, fetchedAt, view, at] = [this.#fetched, this.#fetchedAt, this.#view, this.#batchAt];
     const isSame =
@@ -230,7 +232,7 @@ export const PROGRESS_BATCH_BYTES = RECORDS_AT + COMMIT_RECORD.length;
 /** A control batch with a COMMIT record, or with no record, as compaction leaves it. */
 export type Marker = 'commit' | 'empty';
 
-/** Returns the marker that moves a consumer past `offset`. Give it the epoch and time of the batch that reached that. */
+/** Returns a marker that moves a consumer past `offset`. Pass the epoch and time of the batch that reached `offset`. */
 export function progressBatch(marker: Marker, offset: number, leaderEpoch: number, timestamp: number): Uint8Array {
   const bytes = Buffer.allocUnsafe(marker === 'commit' ? PROGRESS_BATCH_BYTES : RECORDS_AT).fill(0);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -261,8 +263,8 @@ function sizeOf(fetched: DataView, at: number): number {
 }
 
 /**
- * Returns the share of a fetched batch that its offsets `first` to `last` stand for. A message of magic 0 or 1 names only
- * its last offset, so all of it counts there.
+ * Returns the bytes of a fetched batch, prorated to its offsets `first` to `last`. A message of magic 0 or 1 states
+ * only its last offset, so all its bytes count toward that offset.
  */
 export function storedBytesOf(fetched: DataView, at: number, first: number, last: number): number {
   const base = readLong(fetched, at);
@@ -281,7 +283,7 @@ function attributesOf(fetched: DataView, at: number): number {
     : fetched.getUint8(at + MESSAGE_ATTRIBUTES_AT);
 }
 
-/** A message of magic 0 or 1 has none, which is −1. */
+/** Returns −1 for a message of magic 0 or 1, which has no leader epoch. */
 export function leaderEpochOf(fetched: DataView, at: number): number {
   return isBatch(fetched, at) ? fetched.getInt32(at + LEADER_EPOCH_AT) : -1;
 }
@@ -292,8 +294,8 @@ export function timestampOf(fetched: DataView, at: number): number {
 }
 
 /**
- * Returns the offsets from `from` on of the batch at `at`, and the most records that they can have. The header of a
- * compressed message of magic 0 or 1 tells only its last offset.
+ * Returns the offset range of the batch at `at`, clipped to begin at `from`, and the most records that it can have. The
+ * header of a compressed message of magic 0 or 1 states only its last offset.
  */
 export function recordsFrom(
   fetched: DataView,

@@ -1,4 +1,4 @@
-/** Unpacks and packs gzip. A reused handle does the ordinary cases, and Node's public functions all that it declines. */
+/** Decompresses and compresses gzip on a reused native context (`zlib-handle.ts`), or else with plain `node:zlib`. */
 import { constants, createGunzip, createGzip, gunzipSync, gzipSync } from 'node:zlib';
 import type { FrameFault } from '../frame.js';
 import { readU32 } from '../little-endian.js';
@@ -37,7 +37,7 @@ export function unpackGzip(
   const claimed = claimedBytes(bytes, start, end);
   if (claimed > 0 && claimed < Math.min(bytesMax, KEPT_BYTES_MAX) && unpacker.isUsable) {
     const into = unpacked.reserve(claimed + 1);
-    // The claim may be false, so the limit must bound the work.
+    // The size stated in the gzip trailer may be false, so the output is still limited to `bytesMax`.
     const length = unpacker.run(bytes, start, end, into.length > bytesMax ? into.subarray(0, bytesMax) : into);
     if (length !== DECLINED) {
       unpacked.fill(into, length);
@@ -56,7 +56,7 @@ export function unpackGzipByCopy(
   unpacked: UnpackedBytes,
 ): FrameFault {
   if (end - start < 4) return 'compressed';
-  // If the claim is right, zlib needs only one chunk.
+  // If the size stated in the gzip trailer is right, zlib needs only one chunk.
   const chunkSize = Math.max(Math.min(claimedBytes(bytes, start, end), bytesMax) + 1, CHUNK_BYTES_MIN);
   try {
     unpacked.take(gunzipSync(bytes.subarray(start, end), { maxOutputLength: bytesMax, chunkSize }));
@@ -66,7 +66,7 @@ export function unpackGzipByCopy(
   }
 }
 
-/** Returns one member, which is valid until the next use of a codec. */
+/** Compresses to one gzip member. The result is valid until the next use of a codec. */
 export function packGzip(bytes: Uint8Array, level: number): Uint8Array {
   return (packers[level] ??= handleOf(() => createGzip({ level }))).pack(bytes) ?? gzipSync(bytes, { level });
 }

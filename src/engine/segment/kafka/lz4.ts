@@ -1,5 +1,5 @@
 /**
- * Unpacks LZ4 frames into a given array, so that nothing a frame claims can take memory.
+ * Unpacks LZ4 frames into a given array, so that no size stated in a frame can cause an allocation.
  *
  *   magic u32 LE 0x184D2204 · flags u8 · block size u8 · [content size u64] · [dictionary id u32] · header checksum u8
  *   blocks: length u32 LE (highest bit: stored as it is) · data · [checksum u32]; a length of 0 ends them

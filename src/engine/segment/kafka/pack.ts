@@ -1,4 +1,4 @@
-/** Compresses the records of a batch. A consumer is waiting, so each codec runs at its fastest level if that will do. */
+/** Compresses the records of a batch. A consumer is waiting, so each codec first tries its fastest level. */
 import { nativeLibrary } from '../native-library.js';
 import { packGzip } from './gzip.js';
 import { packZstd } from './zstd.js';
@@ -33,15 +33,15 @@ export function packRecords(codec: number, records: Uint8Array): Uint8Array | un
   return packed !== undefined && packed.length < records.length ? packed : undefined;
 }
 
-/** Records in a codec, by its number. */
+/** Compressed records, and the number of their codec. */
 export interface Packed {
   readonly codec: number;
   readonly bytes: Uint8Array;
 }
 
 /**
- * Like {@link packRecords}, but takes more time if the result has over `bytesMax` bytes. It may still have then. Snappy and
- * LZ4 have no tighter level, so gzip stands in for them.
+ * Like {@link packRecords}, but retries at a higher level if the result exceeds `bytesMax`, which it may still do then.
+ * Snappy and LZ4 have no higher level, so their retry uses gzip.
  */
 export function packWithin(codec: number, records: Uint8Array, bytesMax: number): Packed | undefined {
   const fast = packRecords(codec, records);

@@ -187,14 +187,14 @@ class KafkaReader implements BatchReader {
     batch.lastOffset = readLong(view, at) + view.getInt32(at + LAST_OFFSET_DELTA_AT);
   }
 
-  /** The faults that a half-written batch can have. */
+  /** Checks for the faults that a half-written batch can have: a wrong length or checksum. */
   #checkBytes(bytes: Uint8Array, view: DataView, { start, next, isVerified }: Batch): FrameFault {
     if (next - start < (this.#magic === 2 ? RECORDS_AT : MESSAGE_BYTES_MIN)) return 'length';
     if (isVerified || !this.#checks(view, start)) return '';
     return this.#fitsChecksum(bytes, view, start, next) ? '' : 'checksum';
   }
 
-  /** True if the batch at `start` must fit its checksum. */
+  /** True if the checksum of the batch at `start` must be verified. */
   #checks(view: DataView, start: number): boolean {
     const crcAt = start + (this.#magic === 2 ? BATCH_CRC_AT : MESSAGE_CRC_AT);
     return this.#checksChecksums && !(this.#mayLackChecksums && view.getInt32(crcAt) === 0);
@@ -267,7 +267,7 @@ class KafkaReader implements BatchReader {
     this.#offsetShift = this.#magic === 0 ? 0 : batch.lastOffset - set.lastOffset;
     if (this.#offsetShift < 0 || set.lastOffset > batch.lastOffset) return 'offset';
     batch.firstOffset = firstOffset + this.#offsetShift;
-    // In magic 0 the offsets inside are under the checksum, and the outer one is not.
+    // Trust the inner offsets: in magic 0 the checksum covers them, but not the outer offset.
     batch.lastOffset = set.lastOffset + this.#offsetShift;
     const isLogAppendTime = (view.getUint8(batch.start + MESSAGE_ATTRIBUTES_AT) & LOG_APPEND_TIME_BIT) !== 0;
     if (this.#magic === 1 && isLogAppendTime) this.#setTimestamp = setTimestamp;
@@ -317,7 +317,7 @@ class KafkaReader implements BatchReader {
     return to;
   }
 
-  /** Lets the kernel write the next records, if it can. Returns where their frames end. */
+  /** Lets the WebAssembly kernel write the next records, if it can. Returns where their frames end. */
   #writeAhead(into: Uint8Array, at: number, end: number): number {
     const { kernel, bytes } = this.#unpacked;
     const isInKernel = into === kernel?.readBuffer && bytes.buffer === kernel.buffer;

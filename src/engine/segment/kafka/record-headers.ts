@@ -55,7 +55,7 @@ export class RecordHeaders {
     }
   }
 
-  /** Writes them at `at` of `into`, and returns where they end. */
+  /** Writes the headers that `read` parsed to `into` at `at`, and returns where they end. */
   write(into: Uint8Array, at: number): number {
     let to = at;
     for (let from = this.#start; from < this.end;) {

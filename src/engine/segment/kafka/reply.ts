@@ -15,7 +15,7 @@ export const KAFKA_REPLY: ReplyFormat = {
     headers.read(frame, headersStart, frame.length, (readMarks(frame, 0) & MARK_KEY_LAST) !== 0);
     const { keyStart, keyBytes } = headers;
     return {
-      // A plain frame is laid out as one of Iggy's.
+      // A plain frame (`plain-frame.ts`) has the same layout as an Iggy frame.
       timestamp: readIggyTimestamp(frame, 0),
       key: keyBytes < 0 ? null : frame.subarray(keyStart, keyStart + keyBytes),
       headerBlock: frame.subarray(headersStart, headers.end),

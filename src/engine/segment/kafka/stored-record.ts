@@ -2,8 +2,8 @@
  * Describes one Kafka record in a decompressed batch, and converts it to a plain frame (`plain-frame.ts`).
  *
  * Kafka headers have no types. Keys become text if they are UTF-8. Values stay raw, and readers treat them as text if
- * they are UTF-8. The exceptions are `agdx.ct` and `agdx.sid`, which must be integers: canonical decimal text ("1", but
- * not "01" or " 1") becomes the smallest unsigned kind that fits.
+ * they are UTF-8. The exceptions are `agdx.ct` (content type) and `agdx.sid` (schema id), which must be integers:
+ * canonical decimal text ("1", but not "01" or " 1") becomes the smallest unsigned kind that fits.
  *
  * Invariant: the only allocations per record are the views used to copy long values.
  */
@@ -40,7 +40,7 @@ const FIELD_BYTES_MAX = 255;
 
 const TWO_POW_32 = 0x1_0000_0000;
 
-/** Place and fields of one record; positions are in `bytes`, and a length of −1 means null. Reused for every record. */
+/** The fields of one record. Positions are in `bytes`, and a length of −1 means null. Reused for every record. */
 export class StoredRecord {
   bytes: Uint8Array = new Uint8Array(0);
   offset = 0;
@@ -95,7 +95,7 @@ export class PlainFrameWriter {
       this.#marks |= MARK_NO_TIMESTAMP;
       return;
     }
-    // In halves: the product may pass 2^53.
+    // Multiply each 32-bit half on its own, because the microseconds may exceed 2^53.
     const low = (milliseconds % TWO_POW_32) * 1000;
     writeU32(this.#into, at, low);
     writeU32(this.#into, at + 4, Math.floor(milliseconds / TWO_POW_32) * 1000 + Math.floor(low / TWO_POW_32));

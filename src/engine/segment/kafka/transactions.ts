@@ -44,7 +44,7 @@ export class AbortedBatches {
 
   constructor(aborted: readonly AbortedTransaction[]) {
     for (const transaction of aborted) {
-      // MessagePack gives small integers back as numbers, and a scan's description crosses threads in it.
+      // The scan's spec crosses threads as MessagePack, which decodes a small bigint as a number.
       const producerId = BigInt(transaction.producerId);
       const known = this.#byProducer.get(producerId);
       if (known === undefined) this.#byProducer.set(producerId, [transaction]);
@@ -69,7 +69,7 @@ export class AbortedBatches {
 /** A Fetch reply says where an aborted transaction begins, but not where it ends. */
 export type AbortedFrom = Omit<AbortedTransaction, 'lastOffset'>;
 
-/** Finds those ends. A producer has one transaction at a time, so its next marker ends the one that has begun. */
+/** Finds where aborted transactions end. A producer has one transaction at a time, so its next marker is the end. */
 export class OpenTransactions {
   readonly #ended: AbortedTransaction[] = [];
   /** The first offsets of each producer's transactions, the lowest last. */
@@ -90,7 +90,7 @@ export class OpenTransactions {
       this.#ended.push({ producerId, firstOffset: open.pop()!, lastOffset: markerOffset });
   }
 
-  /** Returns all that begin up to `lastOffset`. Those without a marker reach that far. */
+  /** Returns the transactions that begin at or before `lastOffset`. One without a marker yet ends at `lastOffset`. */
   upTo(lastOffset: number): AbortedTransaction[] {
     for (const [producerId, open] of this.#open) {
       while (open.at(-1)! <= lastOffset) this.#ended.push({ producerId, firstOffset: open.pop()!, lastOffset });

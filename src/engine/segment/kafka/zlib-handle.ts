@@ -5,8 +5,8 @@
  * This needs private members of Node's streams, and only this file touches them. Native code aborts the process if it
  * gets arguments that it doesn't expect. So before our first call, a self-test watches Node make the same call.
  *
- * Invariants: a handle never reports a fault. It declines, and the caller's fallback decides. A context is used again
- * only after a call that ended cleanly.
+ * Invariants: a handle never reports bad input. It returns DECLINED, and the caller's fallback decides. A context is
+ * reused only after a call that ended cleanly.
  */
 import type { Transform } from 'node:stream';
 
@@ -41,7 +41,7 @@ const KEPT_OUTPUT_BYTES = 1280 * 1024;
 
 let keptOutput: Uint8Array | undefined;
 
-/** A context of its own for one input that arrives in parts. */
+/** A separate native context, for one input that arrives in parts. */
 export class ZlibSteps {
   readonly #stream: PrivateStream;
 
@@ -102,7 +102,7 @@ export class ZlibHandle {
   /** Like {@link run}, for a compressor. The result is valid until any handle packs again. */
   pack(bytes: Uint8Array): Uint8Array | undefined {
     if (!this.isUsable) return undefined;
-    // Above the worst case of both codecs, so that incompressible input doesn't cost the context.
+    // Larger than the worst case of gzip and zstd. If incompressible input filled it, the context would be discarded.
     const room = bytes.length + (bytes.length >>> 7) + 128;
     const into = room > KEPT_OUTPUT_BYTES ? new Uint8Array(room) : (keptOutput ??= new Uint8Array(KEPT_OUTPUT_BYTES));
     const length = this.run(bytes, 0, bytes.length, into);
@@ -135,7 +135,7 @@ export class ZlibHandle {
     }
   }
 
-  /** Tries new and used contexts. Damage follows a success, because an error leaves the last write's state behind. */
+  /** The self-test, on new and reused contexts. Bad input follows good, as an error keeps the last write's state. */
   #passes(job: ZlibJob): boolean {
     const into = new Uint8Array(1024);
     const damaged = Buffer.from(job.sample);
@@ -147,7 +147,7 @@ export class ZlibHandle {
       const length = this.#write(job, input, 0, input.length, into.fill(0));
       return length === DECLINED ? output === undefined : output?.equals(into.subarray(0, length)) === true;
     });
-    // Steps must learn of an error at once. A compressor has none, because any input is valid.
+    // `ZlibSteps` must see an error synchronously. A compressor never fails, because any input is valid.
     if (isSound) steps.write(job.finish, damaged, into);
     const hasFailed = steps.failure !== undefined;
     steps.close();

@@ -1,5 +1,6 @@
 /**
- * Recognises an ordinary zstd frame by its headers (RFC 8878). Numbers are little-endian.
+ * Recognises an ordinary zstd frame by its headers (RFC 8878): a single complete frame, without a dictionary, with a
+ * window of at most 8 MiB. Numbers are little-endian.
  *
  *     frame      = magic:u32 descriptor:u8 [window:u8] [dictionary] [content size] block+ [checksum:u32]
  *     descriptor = width of the content size:2 single segment:1 unused:1 reserved:1 checksum:1 dictionary:2

@@ -131,7 +131,7 @@ export function packZstdInWasm(bytes: Uint8Array, level: number): Uint8Array | u
   return packed;
 }
 
-/** The caller puts the instance back. So if a time limit stops it, the next one doesn't find one that is half changed. */
+/** Checks the instance out; the caller puts it back. If a timeout kills the caller, no corrupt instance is reused. */
 function take(): Zstd {
   const taken = zstd ?? new Zstd();
   zstd = null;

@@ -1,6 +1,6 @@
 /**
- * Unpacks and packs zstd. Node's native library, which came with 22.15, does the ordinary cases through a reused handle.
- * WebAssembly does all that the handle declines.
+ * Unpacks and packs zstd. Node's native library (22.15 and later) does the ordinary cases on a reused context
+ * (`zlib-handle.ts`). All other cases fall back to WebAssembly.
  *
  * The native library's fast Huffman decoder doesn't check where its input ends. So it turns some flipped bits into wrong
  * bytes, where the WebAssembly build reports damage. It therefore gets only bytes that have passed a checksum.

@@ -1,5 +1,5 @@
 /**
- * Writes the records of a list as plain frames (`plain-frame.ts`), back to back.
+ * Writes the records that a request lists in its body as plain frames (`plain-frame.ts`), back to back.
  *
  * Invariant: every byte of a frame is written, because the memory may still have another caller's bytes.
  */
@@ -18,7 +18,7 @@ import {
   PLAIN_MARKS_AT,
 } from '../plain-frame.js';
 
-/** A part of a body. PERF: a view of it would cost several times as much to make. */
+/** A byte range of a request body. PERF: creating a `Uint8Array` for it would cost several times as much. */
 export class Span {
   readonly view: DataView;
   readonly start: number;
@@ -72,7 +72,7 @@ export class FrameWriter {
   #at = 0;
   #marks = 0;
 
-  /** If the frames outgrow `room`, they move to ordinary memory. */
+  /** Writes into `room`. If the frames don't fit, they are moved to a newly allocated buffer. */
   constructor(room: Buffer) {
     this.#bytes = room;
     this.#view = new DataView(room.buffer, room.byteOffset, room.length);
@@ -136,7 +136,7 @@ export class FrameWriter {
     if (length === 0 || length > FIELD_BYTES_MAX) this.#marks |= MARK_ODD_HEADERS;
   }
 
-  /** Returns its length in bytes. */
+  /** Appends the content, and returns its length in bytes. */
   #content(content: Content): number {
     if (content instanceof Span) return this.#span(content);
     const length = typeof content === 'string' ? Buffer.byteLength(content) : content.length;

@@ -2,8 +2,8 @@
  * Reads JSON from its UTF-8 bytes, one token at a time, without a string of the whole text or a tree of nodes.
  *
  * Invariants:
- * - It words no refusal. At a syntax error or a limit it throws `GIVE_UP`, and the ordinary reader (`core/json/`) takes
- *   the whole body.
+ * - It writes no error messages. At a syntax error or a limit it throws `GIVE_UP`, and the ordinary reader
+ *   (`core/json/`) takes the whole body.
  * - It counts values and depth exactly as the ordinary reader does.
  * - Its strings are copies, so keeping one doesn't keep the body.
  */

@@ -1,8 +1,8 @@
 /**
- * The fast reader of a list's records in JSON. `packed-records.ts` is the same for MessagePack.
+ * The fast path for reading the records listed in a JSON request body. `packed-records.ts` does it for MessagePack.
  *
- * Invariant: a record that it returns has the same frame as with the ordinary reader. For an invalid record it throws
- * `GIVE_UP` or a refusal, and the ordinary reader then takes the whole body and words the refusal.
+ * Invariant: a record that it returns has the same frame as with the ordinary JSON reader. For an invalid record it
+ * throws `GIVE_UP` or a `Refusal`. The ordinary reader then reads the whole body again and writes the error message.
  */
 import { OFFSET_MAX } from '../../../core/limits/limits.js';
 import { integerOf, type Members, U64_MAX } from '../../../core/record/given-record.js';
@@ -173,7 +173,7 @@ export class JsonRecords implements ListReader {
     return name;
   }
 
-  /** Reads any string. PERF: an expected one needs no memory. */
+  /** Reads any string. PERF: a string that is in `expected` is matched without allocating. */
   #string(expected: readonly Word[]): string {
     const cursor = this.#cursor;
     cursor.peek();

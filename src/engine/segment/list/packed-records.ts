@@ -1,9 +1,9 @@
 /**
- * The fast reader of a list's records in MessagePack. It makes no strings, views or pointers, which would cost several
- * times as much as the scan.
+ * The fast path for reading the records listed in a MessagePack request body. It creates no strings, typed arrays or
+ * JSON pointers, which would cost several times as much as the scan.
  *
- * Invariant: it gives up at anything unusual, so that the body's ordinary reader takes that record and words every
- * refusal. A record that it does return has the same frame as with that reader.
+ * Invariant: it gives up at anything unusual, so that the ordinary reader takes that record and writes any error
+ * message. A record that it does return has the same frame as with the ordinary reader.
  */
 import { isUtf8 } from 'node:buffer';
 import { TEXT_KEY_KIND } from '../../../core/record/header-value.js';
@@ -11,7 +11,7 @@ import { type ListedHeader, type ListedRecord, Span } from './frame-writer.js';
 
 type Scalar = null | boolean | number | Span;
 
-/** A text of 3 to 31 bytes in its shortest form. `words` are its bytes in fours, of which the last may overlap. */
+/** A known string of 3 to 31 bytes as a fixstr. `words` are its bytes as 32-bit words; the last two may overlap. */
 interface PackedName<Name> {
   readonly name: Name;
   readonly size: number;

@@ -42,13 +42,13 @@ export interface UsualRecord extends ListedRecord {
   readonly given?: Members | undefined;
 }
 
-/** Gives the records of a list. Each is asked for once, in order. */
+/** Iterates over the records of a list. Each is read once, in order. */
 export interface ListReader {
   /** How many records the list is known to have before it is read. */
   readonly count: number;
-  /** For a list whose length shows only at its end. It is asked after those records, and after each further one. */
+  /** For a list of unknown length, as in JSON. Called after the first `count` records, and after each further one. */
   hasMore?(): boolean;
-  /** Returns the next record if that is quick and it is valid. Otherwise it stays the next. */
+  /** The fast path: returns the next record if it is valid and simple. Otherwise it doesn't advance. */
   usual?(): UsualRecord | undefined;
   /** Returns the next record as plain values, unchecked. */
   plain(index: number): unknown;
@@ -99,7 +99,7 @@ export class RecordLists {
   }
 }
 
-/** Its refusals point from the record on. */
+/** Validates a record. The `field` of a refusal is a JSON pointer relative to the record. */
 function recordOf(given: unknown): ListedRecord {
   const record = members(given, '', RECORD_MEMBERS);
   const payload = contentOf(record, '', 'payload', 'payload_text');
@@ -114,7 +114,7 @@ function recordOf(given: unknown): ListedRecord {
   };
 }
 
-/** It takes `key_kind` too, so that the records of a page can be sent as they are. */
+/** Validates a header. It accepts `key_kind`, so that the records of a scan's reply can be sent back unchanged. */
 export function listedHeaderOf(given: unknown, index: number): ListedHeader {
   const field = `/headers/${index}`;
   const header = members(given, field, HEADER_MEMBERS);
@@ -130,7 +130,7 @@ function checkSize(bytes: number): void {
   refuse('too_large', detail, { limit: FRAME_BYTES_MAX, given: bytes });
 }
 
-/** PERF: a record gets its pointer only when it is refused. */
+/** Prefixes a refusal's `field` with the record's JSON pointer. PERF: so the pointer is built only on failure. */
 function below(record: string, thrown: unknown): unknown {
   if (!(thrown instanceof Refusal)) return thrown;
   const field = record + (thrown.problem.field ?? '');

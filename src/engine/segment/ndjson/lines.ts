@@ -6,7 +6,7 @@
  * newline is a record in a sealed segment, and torn (not yet visible) in an unsealed one. A line longer than
  * FRAME_BYTES_MAX is corrupt.
  *
- * With a kernel, `workers/kernel/lines.ts` finds most lines, and this reader gets only those that it stops at.
+ * With the WebAssembly kernel, `workers/kernel/lines.ts` finds most lines. This reader gets those that it stops at.
  */
 import { Buffer } from 'node:buffer';
 import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../../core/limits/limits.js';
@@ -115,7 +115,7 @@ class NdjsonReader implements FrameReader {
     return textStart === end ? FRAME_END : this.#take(bytes, lineStart, end, false, frame);
   }
 
-  /** A search can't be told where to stop, and the kernel's read buffer goes on for many MiB after `end`. */
+  /** Returns `bytes` up to `end`. `indexOf` has no end argument, and the buffer goes on for many MiB after `end`. */
   #upTo(bytes: Uint8Array, end: number): Uint8Array {
     if (bytes !== this.#whole || end !== this.#filled.length) this.#filled = bytes.subarray(0, end);
     this.#whole = bytes;

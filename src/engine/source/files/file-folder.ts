@@ -5,7 +5,7 @@
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import { isNotFound, openIn, type StoredSource } from './stored-file.js';
 
-/** Opening takes microseconds, so a file that is replaced during so many tries in a row is no checkpoint. */
+/** How often to try opening a file that is being replaced. Opening takes microseconds, so a few tries are enough. */
 const OPEN_TRIES_MAX = 3;
 
 export class FileFolder {
@@ -64,7 +64,7 @@ export class FileFolder {
     });
   }
 
-  /** Kafka replaces its checkpoints every few seconds. If that happens while one is opened, the new one will do. */
+  /** Opens a file, and retries if it is replaced meanwhile. Kafka replaces its checkpoints every few seconds. */
   #openLatest(name: string): StoredSource | undefined {
     for (let tries = 1; ; tries++) {
       try {

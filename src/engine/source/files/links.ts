@@ -1,7 +1,8 @@
 /**
- * Decides whether a caller may follow a link that stays inside a store (docs/operating/access-control.md "Grants").
+ * Decides whether a caller may follow a symlink that stays inside a store (docs/operating/access-control.md "Grants").
  *
- * Its grants were checked against the name that it asked for. If that name leads elsewhere, they must cover that too.
+ * The caller's grants were checked against the requested path. If that resolves to another path, they must cover it
+ * too.
  */
 import { relative, sep } from 'node:path';
 import { storeGrantFor } from '../../../core/access/advice.js';
@@ -13,7 +14,7 @@ export type StoreGrants = readonly GrantPattern[] | undefined;
 
 /**
  * Kubernetes keeps the files of a volume in a folder such as `..2026_01_31_08_00_00.1`, and links to them through `..data`.
- * Neither is a part of their names.
+ * Neither folder counts as part of a file's name in the store.
  */
 const VOLUME_FOLDERS = /(?<=^|\/)\.\.(data|\d{4}(_\d\d){5}\.\d+)(\/|$)/g;
 
@@ -22,7 +23,7 @@ export function nameInStore(realRoot: string, real: string): string {
   return relative(realRoot, real).replaceAll(sep, '/').replace(VOLUME_FOLDERS, '').replace(/\/$/, '');
 }
 
-/** Throws `forbidden` unless the name that was `asked` for has `reached` itself, or a place that the grants cover. */
+/** Throws `forbidden` unless the resolved path `reached` is the requested path `asked`, or is covered by the grants. */
 export function checkLink(grants: StoreGrants, store: string, asked: string, reached: string, field: string): void {
   if (grants === undefined || reached === asked.replace(VOLUME_FOLDERS, '') || isGranted(grants, store, reached))
     return;

@@ -1,5 +1,7 @@
 /**
- * The input and result of listing a partition in a store. Both are plain data, because they cross threads.
+ * The input and result of listing a partition in a store. Both are plain data, because they cross threads. A listing
+ * may take several turns (worker tasks, each with a time limit). A stamp is a record's offset, position, fingerprint
+ * and time, and shows whether a log is still the one that a reader knew (`core/log-identity.ts`).
  */
 import type { RecordStamp } from '../../../core/log-identity.js';
 import type { StoreLayout } from '../../../core/store-root.js';
@@ -18,7 +20,7 @@ export interface PartitionName {
 export type TopicName = Omit<PartitionName, 'partition'>;
 
 export interface FoundTopic extends TopicName {
-  /** Of its partitions, ascending. */
+  /** The ids of the topic's partitions, ascending. */
   readonly ids: readonly number[];
 }
 
@@ -38,7 +40,7 @@ export interface WantedRecords {
   readonly isContinued?: boolean;
   /** The records that identify the log to its readers. Kafka logs have an id instead. */
   readonly stamps?: readonly WantedStamp[];
-  /** The offsets just before starts that have no stamp yet. A reader that finds nothing new is known by that record. */
+  /** For each start without a stamp, the offset just before it. A reader that finds no new record gets that stamp. */
   readonly before?: readonly number[];
 }
 
@@ -86,7 +88,7 @@ export interface ListedLog {
   readonly end: number;
   /** The offset after the last visible record. */
   readonly visibleEnd: number;
-  /** How many offsets from there on an open transaction hides. Absent if none. */
+  /** How many offsets from `visibleEnd` on are hidden by an open transaction. Absent if none. */
   readonly heldBack?: number;
 }
 
@@ -120,7 +122,7 @@ export interface TransactionsSeen {
   readonly mark?: BatchMark;
   /** All batches below this offset were read. */
   readonly nextOffset: number;
-  /** Transactions without a marker up to there. */
+  /** The transactions that have no marker below `nextOffset`. */
   readonly open: readonly OpenTransaction[];
 }
 

@@ -3,7 +3,7 @@
  *
  * A store is a broker's data folder, or has our own layout:
  *
- *     kafka    TOPIC-PARTITION/                           one stream for all topics, called as the store unless configured
+ *     kafka    TOPIC-PARTITION/                           one stream for all topics, by default named after the store
  *     iggy     streams/ID/topics/ID/partitions/ID/        stream and topic are ids in decimal
  *     winnow   STREAM/TOPIC/PARTITION/
  *
@@ -46,7 +46,7 @@ export interface OpenStore extends StoreRoot {
   readonly grants?: StoreGrants;
 }
 
-/** The input of a listing: the wanted records, the progress of earlier turns, and when to stop. */
+/** The input of a listing: the wanted records, the progress of earlier calls, and when to stop. */
 export interface ListingRequest {
   readonly wanted: WantedRecords;
   readonly seen: PartitionSeen;
@@ -116,7 +116,7 @@ function segmentsIn(path: string, names: readonly string[], field: string): Segm
 /** Iggy's files have about 1 GiB. A search in a much larger one might outlast the listing's 10 s every time. */
 const SEARCHED_FILE_BYTES_MAX = 2 ** 31;
 
-/** A reader can only wait behind a record of the last file that has any. */
+/** Returns the offsets that may be the log's last record, to be stamped: those in the last file that isn't empty. */
 function mayBeLast(segments: readonly SegmentFile[], offsets: readonly number[]): WantedStamp[] {
   const last = segments.findLast(({ length }) => length > 0);
   if (last === undefined || last.length > SEARCHED_FILE_BYTES_MAX) return [];
@@ -128,7 +128,7 @@ function neededFrom(segments: readonly SegmentFile[], wanted: WantedRecords): Li
   const { offset, timestamp, isLast, isContinued } = wanted;
   const needed: number[] = [];
   if (timestamp !== undefined || isContinued === true) needed.push(0);
-  // Include the previous record, whose stamp may show whether this is still the reader's log.
+  // Include the previous record. Its stamp (`core/log-identity.ts`) may show whether the log has been replaced.
   if (offset !== undefined) needed.push(segments.findLastIndex(({ baseOffset }) => baseOffset < offset));
   if (isLast === true) {
     // The last file may have only the start of a frame. The last record is then in the previous file.
@@ -157,7 +157,7 @@ function begunAtStamp(
   return segments.with(0, { ...first, startsAt: Math.max(...before.map(({ position }) => position)) });
 }
 
-/** Our own layout wins where it has the partition, so that no other folder in a store can hide what is there. */
+/** If the partition exists in Winnow's own layout, that layout wins, so that no other folder can hide the partition. */
 function layoutOf({ folder, layout }: OpenStore, partition: PartitionName): StoreLayout {
   if (layout !== undefined) return layout;
   const own = join(folder, partition.stream, partition.topic, String(partition.partition));
@@ -279,7 +279,7 @@ function checkReached(store: OpenStore, layout: StoreLayout, wanted: PartitionNa
   if (layout === 'iggy') reached = reached.replace(/^streams\/(\d+)\/topics\/(\d+)\/partitions\//, '$1/$2/');
   const topic = `${wanted.stream}/${wanted.topic}/`;
   const asked = `${topic}${wanted.partition}/`;
-  // Whoever got here without a grant on the partition reads through a group, which opens the whole topic.
+  // A caller that got here without a grant on the partition reads through a group, which covers the whole topic.
   if (reached.startsWith(topic) && !isGranted(grants, name, asked)) return;
   checkLink(grants, name, asked, reached, field);
 }

@@ -1,9 +1,9 @@
 /**
- * Finds single records in an Iggy partition and returns their stamps (`core/log-identity.ts`). Stamps show whether the
- * log is still the one that a reader knew.
+ * Finds single records in an Iggy partition and returns their stamps: offset, position, fingerprint and time
+ * (`core/log-identity.ts`). Stamps show whether the log is still the one that a reader knew.
  *
  * A record is nearly always at its last known position, which costs one short read. Otherwise its file is read from the
- * start. That can take several turns, so the search state is plain data that any worker can continue.
+ * start. That can take several worker tasks, so the search state is plain data that any worker can continue.
  */
 import type { RecordStamp } from '../../../core/log-identity.js';
 import { createReader } from '../../segment/formats.js';
@@ -34,7 +34,7 @@ export function fingerprintOf(bytes: Uint8Array, { frameStart }: Frame): number 
   return readU32(bytes, frameStart) ^ readU32(bytes, frameStart + 8) ^ readU32(bytes, frameStart + 20);
 }
 
-/** Searches until the turn is over. It is complete when `done` equals the number of wanted stamps. */
+/** Searches until `isOver` returns true. The search is complete when `done` equals the number of wanted stamps. */
 export function searchStamps(
   files: StampFiles,
   cursor: FrameCursor,

@@ -15,7 +15,7 @@ import type { StoreLayout } from '../../../core/store-root.js';
 const STORE_ENTRIES_JUDGED = 256;
 const STORE_FOLDERS_JUDGED = 8;
 
-/** Kafka writes the first before it makes a topic, the second some seconds after; a copied folder may lack both. */
+/** Kafka writes the first file before it creates a topic, the second seconds after. A copied folder may lack both. */
 const KAFKA_FILES = ['meta.properties', 'replication-offset-checkpoint'];
 const KAFKA_PARTITION = /.-\d+$/;
 const SEGMENT = /^\d{20}\.log$/;

@@ -79,7 +79,7 @@ export class Stores {
 
   /**
    * Opens the segment at `path` (relative, `/`-separated) under store `store`. `field` is the JSON pointer of the
-   * segment in the request. `before` makes it the same segment as in an earlier slice: its length then holds again.
+   * segment in the request. With `before`, it must be the file that an earlier slice saw, and keeps that length.
    *
    * Refuses `not_found` (unknown store, no such file), `invalid_request` (a path that is not plain or leaves the root,
    * not a regular file), `forbidden` (not readable for the service, or a link beyond `grants`), `unavailable` (the store fails),

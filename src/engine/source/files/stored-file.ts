@@ -94,7 +94,7 @@ function openReal(wanted: string, field: string, mayOpen: (real: string) => bool
   }
 }
 
-/** Makes sure that the file after `descriptor` is the one that the checked path names. */
+/** Makes sure that the file opened as `descriptor` is the one that the checked path names. */
 function checkOpened(
   wanted: string,
   descriptor: number,
@@ -105,7 +105,7 @@ function checkOpened(
   const actual = pathOfDescriptor(descriptor);
   // The usual case, which renaming can't fake: the open file is at the checked path.
   if (actual === wanted) return;
-  // The path first, then the file it names: a folder swapped for a link and back is caught by one of the two.
+  // Check the path, then the inode: if a folder was swapped for a link and back, one of the two checks catches it.
   const path = attempt(field, () => realpathSync.native(wanted));
   const named = attempt(field, () => lstatSync(wanted, { bigint: true }));
   if (!mayOpen(path) || !mayOpen(actual ?? path)) leaves(field);

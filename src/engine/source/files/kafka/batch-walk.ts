@@ -88,13 +88,13 @@ const NEAR_BYTES = 64 * 1024;
 const FAR_BYTES = 4 * 1024;
 
 export class BatchWalk {
-  /** Place of the batch that was found last. */
+  /** Where the batch that was found last starts. */
   segment: number;
   position: number;
   /** The offsets that it covers. A compressed message of magic 0 or 1 may hold records below its `firstOffset`. */
   firstOffset = -1;
   lastOffset = -1;
-  /** −1 if the batch is older than leader epochs. */
+  /** −1 for a message of magic 0 or 1, which has no leader epoch. */
   leaderEpoch = -1;
   /** Milliseconds. 0 if the broker stored no timestamp, the same as for its records. */
   maxTimestamp = 0;

@@ -2,7 +2,7 @@
  * Lists the segments of a Kafka partition that a scan must read, and works out which records are visible.
  *
  * Every read ends at the high watermark. A read of committed records also ends at the last stable offset, and gets the
- * list of aborted transactions. Listing a large log may take several turns.
+ * list of aborted transactions. Listing a large log may take several turns (worker tasks, each with a time limit).
  */
 import { refuse } from '../../../../core/error-codes.js';
 import { ABORTED_TRANSACTIONS_MAX } from '../../../../core/limits/read-limits.js';
@@ -89,7 +89,7 @@ function lowestOffset({ offset = 0, timestamp, isLast }: WantedRecords): number 
   return timestamp !== undefined || isLast === true ? 0 : offset;
 }
 
-/** Returns a place at or before the first wanted record, or the search's progress if the turn ended. */
+/** Returns a location at or before the first wanted record, or the search's progress if the turn ended first. */
 function findPlace(
   files: KafkaFiles,
   { start, visibleEnd }: ListedLog,
@@ -101,7 +101,7 @@ function findPlace(
   const first = files.segments[0]!.baseOffset;
   const isInTiers = start < first;
   const offset = wanted.offset === undefined ? undefined : Math.max(wanted.offset, start);
-  // Records in tiered storage may be younger than any here.
+  // Timestamps needn't ascend, so a search by time may also need the records that are only in tiered storage.
   if (isInTiers && (wanted.timestamp !== undefined || (offset ?? first) < first)) refuseBelowSegments(files, start);
   const places = offset === undefined ? [] : [placeOfOffset(files, offset)];
   if (wanted.isLast === true) {
@@ -124,7 +124,7 @@ function findPlace(
 }
 
 /**
- * Returns the segments from `place` to the visible end. The first is always included, to show how far the log is known.
+ * Returns the segments from `place` to the visible end. The first is always included, as it shows how far the log goes.
  */
 function segmentsFrom(
   { segments }: KafkaFiles,

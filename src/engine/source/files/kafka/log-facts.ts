@@ -31,7 +31,7 @@ export interface LogFacts {
   readonly start: number;
   /** The offset after the last complete batch, or the high watermark if the tail is broken. */
   readonly end: number;
-  /** Bytes of the newest segment up to there. */
+  /** The length of the newest segment up to `end`. */
   readonly lastSegmentBytes: number;
   /** True if the broker has finished writing those bytes, so that a broken batch among them is damage. */
   readonly isLastFinished: boolean;
@@ -39,11 +39,11 @@ export interface LogFacts {
   readonly highWatermark: number;
 }
 
-/** The result of one turn. */
+/** The result of one turn: a worker task that runs until `isOver` returns true. */
 export interface FactsRead {
   /** Absent if the turn was over before the end of the log was found. */
   readonly facts?: LogFacts;
-  /** Where the next turn or request may go on to look for that end. */
+  /** The batch from which the next turn or request may continue to look for the end of the log. */
   readonly tail: BatchMark | undefined;
 }
 
@@ -72,7 +72,7 @@ export function readLogFacts(
   const { tail, mark } = readTail(files, seen, isOver);
   if (tail === undefined) return { tail: mark };
   const replicatedEnd = replicated ?? 0;
-  // Batches below the high watermark were whole once.
+  // A batch below the high watermark was completely written, so it can't be a write in progress.
   const isTailBroken = tail.wholeBytes < tail.fileBytes && tail.end < replicatedEnd;
   if (isTailBroken && tail.mayBeUnfinished) refuseShortTail(files, tail, replicatedEnd);
   const isDamaged = tail.isDamaged || isTailBroken;
@@ -83,9 +83,9 @@ export function readLogFacts(
     end,
     lastSegmentBytes: isDamaged ? tail.fileBytes : tail.wholeBytes,
     isLastFinished: isTailBroken || !tail.isDamaged,
-    // No log starts after its end: such an entry is about an earlier topic of this name.
+    // No log starts after its end. Such a checkpoint entry belongs to a deleted topic with the same name.
     start: Math.max(deletedBelow > end ? 0 : deletedBelow, startByEpochs(files)),
-    // A scan that comes to a damaged batch says so; that batch must not be mistaken for the end of the log.
+    // Don't cap at a damaged tail: a scan must reach the damaged batch and report it, not take it for the log's end.
     highWatermark: Math.min(replicated === null ? 0 : (replicated ?? OFFSET_MAX), isDamaged ? OFFSET_MAX : tail.end),
   };
   return { facts, tail: mark };
@@ -151,8 +151,8 @@ interface Tail {
  * Finds the end of the newest segment. The last batch's checksum is verified, because it may have its full length
  * before all its bytes are written.
  *
- * Without an index that means the whole segment, so the walk can pause and go on from `seen`. A marked batch has another
- * after it, so it is whole.
+ * Without an index, the whole segment must be walked, so the walk can pause and later continue from `seen`. The
+ * returned `mark` is always a batch that has another batch after it, so it is complete.
  */
 function readTail(
   files: KafkaFiles,
@@ -177,7 +177,7 @@ function readTail(
       mark = nextMark ?? mark;
       if (nextMark !== undefined && isOver()) return { mark };
       nextMark = walk.isCheckDue ? walk.mark : undefined;
-      // The one before is whole, because another follows it.
+      // The previous batch is complete, because this batch follows it.
       whole = { end, wholeBytes: walk.position };
       end = walk.lastOffset + 1;
       isFound = true;

@@ -13,7 +13,7 @@ import { fileNameOf, offsetsNamed } from '../segment-name.js';
 import { type BatchPlace, type BatchWalk, type KafkaFiles, walking } from './batch-walk.js';
 import { placeOfMark, placeOfOffset } from './places.js';
 
-/** Bytes of a `.snapshot` file, 46 for each producer of the last day: a million producers. */
+/** The largest `.snapshot` file. It has 46 bytes for each producer of the last day, so this allows a million. */
 const PRODUCER_SNAPSHOT_BYTES_MAX = 46 * 1024 * 1024;
 
 /** How many snapshots are tried, newest first, before all batches are read instead. */
@@ -36,8 +36,8 @@ interface Opening {
 
 /**
  * Reads the batches below `end`, continuing from `seen` if that is still valid. Stops early only at the end of the log
- * or of the turn. Refuses with `source_corrupt` if damage hides a transaction's outcome. If it meets damage while no
- * transaction is open, it returns the place as `damage`, and earlier records may be read.
+ * or when `isOver` says that the time is up. Refuses with `source_corrupt` if damage hides a transaction's outcome. If
+ * it meets damage while no transaction is open, it returns the location as `damage`, and earlier records may be read.
  */
 export function findOpenTransactions(
   files: KafkaFiles,

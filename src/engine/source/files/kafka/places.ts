@@ -17,7 +17,7 @@ import { type BatchPlace, type BatchWalk, type KafkaFiles, segmentAt, walking } 
 const INDEX_ENTRY_BYTES = 8;
 const TIME_ENTRY_BYTES = 12;
 
-/** Returns a place such that all earlier records are below `offset`. */
+/** Returns a batch location such that all earlier records are below `offset`. */
 export function placeOfOffset(files: KafkaFiles, offset: number): BatchPlace {
   const segment = segmentAt(files, offset);
   const { baseOffset } = files.segments[segment]!;
@@ -36,7 +36,7 @@ export function placeOfOffset(files: KafkaFiles, offset: number): BatchPlace {
   return isRight ? place : { segment, position: 0 };
 }
 
-/** Returns the place of a marked batch, or undefined if that batch is no longer there. */
+/** Returns the location of a batch that was seen earlier, or undefined if that batch is no longer there. */
 export function placeOfMark(files: KafkaFiles, { baseOffset, position, checksum }: BatchMark): BatchPlace | undefined {
   const place = { segment: segmentAt(files, baseOffset), position };
   if (files.segments[place.segment]!.baseOffset !== baseOffset) return undefined;
@@ -49,8 +49,8 @@ export function placeOfMark(files: KafkaFiles, { baseOffset, position, checksum 
 }
 
 /**
- * Returns a place such that all earlier records are older than `timestamp` (ms). If the turn ends first, returns the
- * last batch read, to pass as `seen` next time.
+ * Returns a batch location such that all earlier records are older than `timestamp` (ms). If the time is up first
+ * (`isOver`), returns the last batch read, to pass as `seen` next time.
  */
 export function placeOfTime(
   files: KafkaFiles,
@@ -76,8 +76,8 @@ export function placeOfTime(
 }
 
 /**
- * Returns a place at or before the last visible record below `end`. Returns undefined if there is none, or if the turn
- * ends while skipping markers and aborted batches.
+ * Returns a batch location at or before the last visible record below `end`. Returns undefined if there is none, or if
+ * the time is up (`isOver`) while skipping markers and aborted batches.
  */
 export function placeOfLast(
   files: KafkaFiles,
@@ -104,7 +104,7 @@ export function placeOfLast(
   return undefined;
 }
 
-/** Uses a segment's time index to find a place such that all earlier records are older than `timestamp`. */
+/** Uses a segment's time index to find a batch location such that all earlier records are older than `timestamp`. */
 function placeOfOlder(files: KafkaFiles, segment: number, timestamp: number): BatchPlace {
   const { baseOffset } = files.segments[segment]!;
   const beginning = { segment, position: 0 };
