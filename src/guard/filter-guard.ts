@@ -44,7 +44,7 @@ export interface GuardOptions {
 export interface GuardedSchema extends Pick<SchemaInput, 'id'> {
   /** Null for a JSON Schema. Protobuf may have the text of a `.proto` file as `schema`, in place of `descriptor_set`. */
   readonly source: SchemaInput['source'] | null;
-  /** Needed only if records name the schema by it. */
+  /** Needed only if records name the schema by its GUID. */
   readonly guid?: string;
 }
 
@@ -58,6 +58,7 @@ export interface GuardedPolicy {
 export interface SavedFilter {
   readonly dialect: string;
   readonly filter_text: string;
+  /** The filter's options, such as its codec, which a request gives next to the filter's text. */
   readonly beside: Readonly<Record<string, unknown>>;
 }
 
@@ -125,7 +126,7 @@ export class FilterGuard {
   }
 }
 
-/** The service validated the values when it saved them. An option of a later release may change what is selected. */
+/** The service validated the options when it saved them. An unknown one is refused: it may change what matches. */
 function entryOf({ dialect, filter_text: filter, beside }: SavedFilter): GuardedFilter {
   const known: readonly string[] = optionMembers(dialectNamed(dialect));
   const other = Object.keys(beside).find((member) => !known.includes(member));

@@ -34,7 +34,7 @@ interface KernelLoader {
   loadKernelModule(): WebAssembly.Module;
 }
 
-/** All guards of a thread share one kernel. Each record is judged without a pause, so they can't disturb each other. */
+/** All guards of a thread share one WebAssembly kernel. That is safe, because each record is judged synchronously. */
 let kernel: Kernel | undefined;
 let regexModule: WebAssembly.Module | undefined;
 

@@ -54,7 +54,7 @@ export interface ServiceSetup {
   readonly registry?: readonly GuardedSchema[];
   /** Its `schemas.id_bytes`. */
   readonly idBytes?: 4 | 8;
-  /** Its `limits.max_payload_bytes`, and a depth in place of the language's. */
+  /** Its `limits.max_payload_bytes`, and a `max_depth` that overrides the filter language's limit on nesting. */
   readonly limits?: TestRequest['limits'];
 }
 
@@ -135,7 +135,7 @@ function specOf({ id, source, guid }: GuardedSchema): SchemaSpec {
   };
 }
 
-/** All that the registry holds is there from the start, so any other schema is unknown. */
+/** The registry's schemas are all given up front, so a schema that would be fetched is reported as unknown instead. */
 function withNoneToFetch(schemas: SeenSchemas): SeenSchemas {
   return {
     ...schemas,

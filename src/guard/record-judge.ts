@@ -3,8 +3,8 @@
  * docs/contract/codecs.md §1). Each record must either match, or be impossible to evaluate for the reason that
  * the page gives.
  *
- * The judge runs the same program as the service, with the same kernel. That program reads records in their stored
- * form, so decoded headers are first encoded into a block again.
+ * The judge runs the same program as the service, with the same WebAssembly kernel. That program reads records in their
+ * stored form, so decoded headers are first encoded into a block again.
  */
 import type { WriterSchema } from '../engine/codec/codecs.js';
 import type { SchemaFinder, SchemaName } from '../engine/codec/schema-source.js';
@@ -65,9 +65,9 @@ interface Variant {
 export class RecordJudge {
   private readonly filter: LoweredFilter;
   private readonly own: Variant;
-  /** Stops every pattern at the floor, as a service of 0.1.0 does. */
+  /** Limits the text that any regex reads to REGEX_SUBJECT_BYTES_FLOOR, as Winnow 0.1.0 does. */
   private readonly withFloor: Variant;
-  /** Reads as a service of 0.2.0 does, and as a revision does that it saved. */
+  /** Doesn't look up schemas by itself, like Winnow 0.2.0, and like a filter revision that 0.2.0 saved. */
   private readonly asReleased: Variant;
   /** Reads as a service with a registry does. It notes in `lacking` the schema that the guard doesn't have. */
   private readonly withRegistry: Variant;
@@ -139,7 +139,7 @@ export class RecordJudge {
     return undefined;
   }
 
-  /** A reply doesn't say how wide a float in a header is, so the page is right if some choice of widths agrees with it. */
+  /** A reply doesn't say if a float header had 32 or 64 bits. The page is right if any choice of widths fits. */
   private faultInEveryWidth(program: Program, record: GuardedRecord): string | undefined {
     const fault = this.recordFault(program, record);
     if (fault === undefined) return undefined;
@@ -221,7 +221,7 @@ function entryOf({ offset, timestamp = 0n }: GuardedRecord): LogEntry {
 /** Bounds the evaluations of one record to 2^6. Further floats share the width of an earlier one. */
 const WIDTHS_TRIED_MAX = 6;
 
-/** Yields the headers with each choice of floats that may have had 32 bits, and would then mean another number. */
+/** Yields the headers with each combination of floats marked as 32-bit, of those where that changes the value. */
 function* narrowedHeaders(headers: GuardedRecord['headers']): Generator<GuardedRecord['headers']> {
   const floats = headers.flatMap(({ key, value: { kind, value } }, at) =>
     kind === 'float' && Math.fround(value) === value && shortestOf(value) !== value ? [{ at, key, value }] : [],

@@ -1,4 +1,4 @@
-/** Reads a record as a unit test writes it. It becomes the record of `POST /v1/filters/test`, whose reader checks it. */
+/** Converts a record, as a unit test writes it, to that of `POST /v1/filters/test`, and checks it in the same way. */
 import { isDate, isUint8Array } from 'node:util/types';
 import type { CodecName } from '../core/codecs.js';
 import { refuse } from '../core/error-codes.js';
@@ -23,7 +23,7 @@ export interface SampleRecord {
   readonly timestamp?: Date | bigint;
 }
 
-/** These might misread JSON as a record of their own. */
+/** An object payload is refused for these codecs, because they might misread its JSON text as a binary record. */
 const BINARY_CODECS: readonly CodecName[] = ['avro', 'protobuf', 'cbor', 'msgpack'];
 
 export function readSampleRecord(record: SampleRecord, codec: CodecName): EvaluatedRecord {

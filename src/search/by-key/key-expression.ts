@@ -1,5 +1,5 @@
 /**
- * Writes the expression that finds a key which isn't stored as it was typed.
+ * Writes a filter expression that finds a record key even if its stored bytes differ from the text that the user typed.
  *
  * `search()` looks only at the values of a decoded key, so it never finds the text `{"id":700}`. A test of the fields
  * does, whatever the key's spaces, order of members or schema. Kafka Connect's `JsonConverter` stores that key as
@@ -11,10 +11,10 @@ import type { JsonNode } from '../../core/json/json-node.js';
 import type { Path } from '../../core/record/path.js';
 import { fieldLiteral, textLiteral } from '../../engine/scan/plan/expression-entry.js';
 
-/** Keeps the advice readable. A test of fewer fields than the key has still finds the key. */
+/** Keeps the suggested expression readable. A test of fewer fields than the key has still finds the key. */
 const FIELDS_MAX = 8;
 
-/** With `ignoresCase`, a key that is no JSON object is also found in another case. */
+/** With `ignoresCase`, a key that isn't a JSON object is matched case-insensitively. */
 export function keyExpression(key: string, ignoresCase = false): string {
   const fields = fieldsOfKey(key).slice(0, FIELDS_MAX);
   if (fields.length === 0) {

@@ -1,11 +1,11 @@
 /**
  * The semaphores of admission (docs/contract/scan-protocol.md §4).
  *
- * A scan takes a slot when its headers arrive, memory before a large body is read, and a turn before every slice.
- * Because of the turns, shards alternate between slices, however many scans each one runs. Other tasks, such as
+ * A scan takes a slot when its headers arrive, memory before a large body is read, and a turn on a worker before every
+ * slice. Because of the turns, shards alternate between slices, however many scans each one runs. Other tasks, such as
  * `validate`, go through the `tasks` semaphore before they wait for a turn.
  *
- * Resources that can be held for long, such as slots, have a reserve for quiet shards.
+ * Resources that can be held for long, such as slots, have a reserve for quiet shards: those that hold little of them.
  */
 import {
   ADMISSION_QUEUE_MAX,
@@ -29,7 +29,7 @@ export interface AdmissionCaps {
 
 /** The semaphores are independent. A scan that is refused at one must release its permits on the others. */
 export interface Admission {
-  /** What each caller holds. Its place there comes before any of the permits below. Absent without a limit. */
+  /** The limits per caller. A request passes these before it takes any of the permits below. Absent without a limit. */
   readonly callers: Callers | undefined;
   /** Units: scans. A full shard is refused at once unless `queue_per_shard` lets it wait. */
   readonly slots: FairSemaphore;
@@ -39,13 +39,13 @@ export interface Admission {
   readonly uploads: FairSemaphore;
   /** Units: bytes of large request bodies, and of the segments that are decoded from them. */
   readonly inlineBytes: FairSemaphore;
-  /** Units: chunked bodies that grow although `inlineBytes` is used up. One may, and one more of another shard. */
+  /** Units: chunked bodies that may grow although `inlineBytes` is used up: one, plus one from another shard. */
   readonly overdrafts: FairSemaphore;
   /** Units: bytes of scans that wait for records. When it is full, a scan answers without waiting. */
   readonly waitingBytes: FairSemaphore;
   /** Units: worker tasks other than scans, running or waiting for a turn. When it is full, it refuses at once. */
   readonly tasks: FairSemaphore;
-  /** Units: large bodies that workers parse. That is one long turn, so they leave a worker to the other shards. */
+  /** Units: large bodies that workers parse. Parsing is one long turn, so one worker is kept free for other shards. */
   readonly largeBodies: FairSemaphore;
   /** Units: slices and other worker tasks. */
   readonly turns: FairSemaphore;

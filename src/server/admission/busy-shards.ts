@@ -1,6 +1,7 @@
 /**
  * Tells busy shards from quiet ones, by how long each has recently held a worker (docs/contract/scan-protocol.md §4).
- * The scans of a busy shard may wait for a long slice to end. Those of a quiet shard cut it short.
+ * A waiting scan of a busy shard lets a running long slice finish. A waiting scan of a quiet shard cuts that slice
+ * short.
  *
  * Invariants:
  * - A shard that gets less than half the worker time of the busiest shard is quiet. So long slices can't crowd out a

@@ -2,21 +2,21 @@
  * Bounds what one caller holds, over all shards that it names (docs/contract/scan-protocol.md §4). Callers choose their
  * shards freely, so the limits of a shard don't protect them from each other.
  *
- * Each count is a semaphore in which a caller takes the place of a shard. They have no total, so no caller ever waits
- * for another one here.
+ * Each count is a `FairSemaphore` that uses the caller's id as the shard name. They have no total, so no caller ever
+ * waits for another caller here.
  */
 import { ADMISSION_QUEUE_MAX } from '../../core/limits/service-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { FairSemaphore } from './fair-semaphore.js';
 
 /**
- * - `scans`: open scans and searches. They can last for hours, so a further one is refused at once.
- * - `requests`: its other requests, such as previews and uploads. They are short, so a further one waits.
- * - `slots`: the scan slots of all those. A search reads several windows at once, and they wait for each other here.
+ * - `scans`: open scans and searches. They can last for hours, so one over the limit is refused at once.
+ * - `requests`: the caller's other requests, such as previews and uploads. They are short, so one over the limit waits.
+ * - `slots`: the scan slots that all of these use. A search runs several scans at once, which queue here.
  */
 export type CallerCount = 'scans' | 'requests' | 'slots';
 
-/** Twice the longest pause of the clients between two attempts, so that one who keeps trying stays known. */
+/** How long a refusal is remembered: twice the clients' longest retry backoff, so a retrying caller stays known. */
 const CROWDED_MS = 10_000;
 
 /** The default of `http.connections_max`. A caller that is forgotten is noted again at its next refusal. */

@@ -30,7 +30,7 @@ const RETRY_AFTER_S_MAX = 60;
 export interface SemaphoreCaps {
   /** Units in use at once over all shards, beside the reserve. */
   readonly units: number;
-  /** Further units for quiet shards, so that those who have taken all others can't lock them out. */
+  /** Extra units for quiet shards, so that shards which have taken all other units can't lock them out. */
   readonly reserve?: number;
   /** Holders at once per shard. */
   readonly holdersPerShard: number;
@@ -66,7 +66,7 @@ export interface SemaphoreRequest {
   readonly nowMs: number;
   /** Instant at which waiting ends in a refusal. */
   readonly deadlineAtMs: number;
-  /** True if the request isn't urgent while its shard is busy (`SemaphoreWatchers.isBusy`). Its place in the queue is the same. */
+  /** True if the request isn't urgent while its shard is busy (`SemaphoreWatchers.isBusy`). Queue order is the same. */
   readonly isDeferrable?: boolean | undefined;
 }
 
@@ -94,7 +94,7 @@ export interface Permit {
 
 /** What the owner of a semaphore may want to know. */
 export interface SemaphoreWatchers {
-  /** Called whenever the number of waiters changes. All are `urgent` but the deferrable requests of busy shards. */
+  /** Called whenever the number of waiters changes. `urgent` leaves out the deferrable requests of busy shards. */
   readonly onWaiting?: (waiting: number, urgent: number) => void;
   /** Asked when a deferrable request begins to wait. By default no shard is busy. */
   readonly isBusy?: (shard: string) => boolean;
@@ -206,7 +206,7 @@ export class FairSemaphore {
     return { state: 'refused', refusal: this.refusal(reason, nowMs) };
   }
 
-  /** After a drain, the next attempt goes to another process, so the holders here say nothing about it. */
+  /** While draining, the retry will go to another process, so `Retry-After` doesn't depend on the holders here. */
   private refusal(reason: SemaphoreRefusal['reason'], nowMs: number): SemaphoreRefusal {
     return { reason, retryAfterS: reason === 'draining' ? RETRY_AFTER_S_MIN : retryAfterS(this.all, nowMs) };
   }

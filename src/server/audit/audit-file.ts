@@ -3,7 +3,7 @@
  *
  * Invariants:
  * - Each line is written whole, or is handed back through its `onFailed`.
- * - Before each write, the file is opened anew if its path has come to name another. So logrotate needs no signal.
+ * - Before each write, the file is reopened if its path now names another file. So logrotate needs no signal.
  * - A line never continues one that a full disk or a crash has torn.
  */
 import { close, closeSync, constants, fstatSync, open, openSync, readSync, type Stats, write } from 'node:fs';
@@ -19,7 +19,7 @@ const MODE = 0o600;
 /** How long to wait before retrying after EAGAIN. */
 const RETRY_MS = 20;
 
-/** The longest wait for the last lines. The log gets the rest, and both fit in the 2 s that a shutdown keeps spare. */
+/** How long `close` waits for the last lines. The rest go to the log, and both steps fit in a shutdown's 2 s margin. */
 const CLOSE_MS_MAX = 500;
 
 const TOO_SLOW = 'The file takes lines too slowly.';
@@ -36,7 +36,7 @@ interface Line {
 interface OpenFile {
   readonly fd: number;
   readonly stats: Stats;
-  /** True if it ends inside a line. */
+  /** True if the file ends in the middle of a line. */
   isTorn: boolean;
 }
 
@@ -45,7 +45,7 @@ export class AuditFile {
   #file: OpenFile;
   #waiting: Line[] = [];
   #waitingLength = 0;
-  /** The lines of the write that is under way, as far as they aren't whole in the file. */
+  /** The lines of the current write that aren't completely in the file yet. */
   #unwritten: Line[] = [];
   #writing: Promise<void> | undefined;
   #isClosed = false;
@@ -134,7 +134,7 @@ function inspected(fd: number, path: string): OpenFile {
   return { fd, stats, isTorn: stats.isFile() && stats.size > 0 && !endsLine(path, stats.size) };
 }
 
-/** False also if the service may only write the file. An empty line does no harm. */
+/** True if the file ends in a newline. False if it can't be read, which at worst adds a harmless empty line. */
 function endsLine(path: string, size: number): boolean {
   const last = new Uint8Array(1);
   let fd: number | undefined;

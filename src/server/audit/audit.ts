@@ -42,14 +42,14 @@ const CHECK_MS = 1_000;
 /** The longest name that stays whole. Topics, groups and views have at most 255 bytes. */
 export const NAME_LENGTH_MAX = 256;
 
-/** The characters of all reads that are added up at one time. That is about 16,000 usual ones, in under 10 MB. */
+/** Limits the total characters of the keys in `#tallies`. That is about 16,000 typical reads, in under 10 MB. */
 export const TALLIED_LENGTH_MAX = 4 * 1024 * 1024;
 
 export class Audit {
   readonly #options: AuditOptions;
   /** By the read as JSON, oldest first. The read itself isn't kept, since a name may be a slice of a large request. */
   readonly #tallies = new Map<string, Tally>();
-  /** PERF: making a key is most of a note's time, and the listener notes the same object for each Fetch. */
+  /** PERF: building the key is most of the cost of `note`, and the Kafka proxy passes one object for every Fetch. */
   readonly #keys = new WeakMap<Read, string>();
   readonly #timer = setInterval(() => this.writeDue(), CHECK_MS).unref();
   #talliedLength = 0;
@@ -80,7 +80,7 @@ export class Audit {
     }
   }
 
-  /** Writes what isn't in a line yet. A later note becomes a line at once. */
+  /** Writes all pending counts. After that, each call of `note` writes a line at once. */
   async close(): Promise<void> {
     this.#isClosed = true;
     clearInterval(this.#timer);

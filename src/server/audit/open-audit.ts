@@ -14,7 +14,7 @@ import { lineText } from './line-text.js';
 interface Logger {
   info(fields: object, message: string): void;
   warn(fields: object, message: string): void;
-  /** Takes the place of `info`, if the log has it. */
+  /** Used instead of `info`, if the logger has it. */
   audit?(fields: object, message: string, onLost: () => void): void;
 }
 

@@ -6,8 +6,9 @@
  * this format, so it also moves a catalog from SQLite to PostgreSQL.
  *
  * Invariants:
- * - A backup is a consistent snapshot. A later schema gets none, because we don't know all its tables.
- * - A restore is atomic. It needs an undamaged backup and a catalog that was never used, and begins a new epoch.
+ * - A backup is a consistent snapshot. A catalog with a newer schema isn't backed up, as we don't know all its tables.
+ * - A restore is atomic. It needs an undamaged backup and a catalog that was never used, and begins a new epoch
+ *   (`epochs.ts`).
  * - A catalog with an older schema is backed up and checked without migrating it, so that this can be done before an
  *   upgrade. Its rows fit the current tables (see `catalog/db/migrations.ts`).
  */
@@ -50,7 +51,7 @@ const TABLES: Readonly<Record<string, readonly string[]>> = {
   view_changes: ['identity', 'number'],
 };
 
-/** The schema that added a table, unless that is the first. */
+/** The schema version that added each table. Tables of the first version aren't listed. */
 const ADDED_IN: Readonly<Record<string, number>> = {
   catalog_epochs: EPOCHS_SCHEMA,
   views: VIEWS_SCHEMA,
@@ -91,10 +92,10 @@ export type RestoreApproval = (views: readonly SavedView[]) => Promise<readonly 
 export async function restoreCatalog(place: CatalogPlace, file: string, approve?: RestoreApproval): Promise<number> {
   if (!existsSync(file)) refuse('not_found', `There is no backup at ${file}. Check the path.`);
   const linesOfBackup = await rereadable(file);
-  // A new file is made only after the approval, or a service could be started on an empty catalog.
+  // Create a new file only after the approval. Otherwise a service could meanwhile start on an empty catalog.
   let database = place.file !== '' && !existsSync(place.file) ? undefined : await openUnused(place);
   try {
-    // A person may be asked, which takes too long for a transaction.
+    // The approval may prompt a person, so it runs outside the transaction.
     const paused = (await approve?.(await viewsAmong(rowsOfBackup(linesOfBackup())))) ?? [];
     database ??= await openUnused(place);
     return await database.write((sql) => restoreRows(sql, rowsOfBackup(linesOfBackup()), paused));
@@ -108,7 +109,7 @@ export function viewsOfCatalog(place: CatalogPlace): Promise<SavedView[]> {
   return withCatalog(place, (database) => database.read((sql) => viewsAmong(viewRows(sql))));
 }
 
-/** Begins an epoch by hand, for a catalog that went back in a way that leaves no trace, such as a disk snapshot. */
+/** Begins a new epoch on request, for a catalog that was rolled back undetectably, such as from a disk snapshot. */
 export function beginCatalogEpoch(place: CatalogPlace): Promise<NewEpoch> {
   return withCatalog(place, async (database) => {
     await migrate(database);

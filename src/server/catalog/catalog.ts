@@ -7,7 +7,7 @@
  * position.
  *
  * Invariants:
- * - A confirmed change is never lost, unless the database itself goes back (`epochs.ts`).
+ * - A confirmed change is never lost, unless the database itself is restored or fails over (`epochs.ts`).
  * - Ids are never reused, and a dropped filter's name stays reserved as long as its tombstone is kept.
  * - Generations and positions only increase.
  * - If a group's policy can't be determined, the read fails. It never falls back to "no filter".
@@ -68,7 +68,7 @@ export interface FilterObject {
   readonly changed_at: number;
 }
 
-/** A filter with the groups that run it, or that its drop released. Both members are missing if there are none. */
+/** A filter with the groups that run it, or that were unbound by dropping it. Both members are absent if none. */
 export interface FilterWithGroups extends FilterObject {
   /** The oldest groups, up to `FILTER_GROUPS_NAMED_MAX`. */
   readonly groups?: readonly GroupKey[];
@@ -108,25 +108,28 @@ export interface ResetGroup extends GroupObject {
 /** The filter that a group or a view is to run: a new definition, which it will own, or a saved revision. */
 export interface FilterUse {
   readonly use: { readonly definition: Definition } | { readonly filter_id: number; readonly revision: number };
-  /** The codec that the request names. `json` and `auto` are one selection, so only this moves a group between them. */
+  /** The codec that the request names. `json` and `auto` count as one filter, so only this switches between them. */
   readonly named_codec?: string;
-  /** Allows another selection than the one that has run so far. */
+  /** Allows a filter that selects other records than the filter that has run so far. */
   readonly replace?: true;
 }
 
 export interface ViewUse extends FilterUse {
   readonly private?: true;
-  /** The request has `keep`, `hide` or `hash`, if only as an empty list. No request to 0.3.0 had, so its retries still fit. */
+  /**
+   * The request has `keep`, `hide` or `hash`, even if only as an empty list. Requests to 0.3.0 never had them, so a
+   * retry of such a request still matches its stored operation.
+   */
   readonly names_list?: true;
-  /** The same for `hash_context`. */
+  /** The request has `hash_context`. */
   readonly names_context?: true;
-  /** The same for `as_table`. */
+  /** The request has `as_table`. */
   readonly names_table?: true;
-  /** The tenant to which the filter has been found to keep. */
+  /** The tenant that the filter was checked to be restricted to. */
   readonly tenant?: NonNullable<StoredView['tenant']>;
-  /** Allows that to be another than the view has, or none. */
+  /** Allows `tenant` to differ from the view's current tenant, or to be absent. */
   readonly leave_tenant?: true;
-  /** Null removes it. Without this member, a living view keeps its rate. */
+  /** Null removes the rate limit. Without this member, an existing view keeps its limit. */
   readonly byte_rate?: number | null;
 }
 
@@ -182,7 +185,7 @@ export type Mutation =
   | ({ readonly kind: 'put_view' } & ViewName & ViewTopics & ViewUse)
   | ({ readonly kind: 'set_view_paused'; readonly paused: boolean } & ViewName)
   | ({ readonly kind: 'set_view_rate'; readonly byte_rate: number | null } & ViewName)
-  /** `forget` says that the empty topic is gone or given back, so that nothing needs to be remembered. */
+  /** `forget`: the empty topic with the view's name was deleted or given back, so the view's row needn't be kept. */
   | ({ readonly kind: 'delete_view'; readonly forget?: true } & ViewName);
 
 /**
@@ -219,8 +222,8 @@ export interface Operation {
    */
   readonly located?: StoredOffset | null;
   /**
-   * For `put_view`: the `mark` of the last delivery against which the change was checked. If the name has another by
-   * now, the operation throws `unavailable` and has no outcome, so a retry is checked afresh.
+   * For `put_view`: the `LastDelivery.mark` against which the change was checked. If the view's name has another mark
+   * by now, the operation throws `unavailable` and stores no outcome, so a retry is checked again.
    */
   readonly checked_against?: string;
   /** For `put_view`: what the view's history keeps with the change. It isn't compared on a retry. */
@@ -243,28 +246,28 @@ export type GroupPolicy = {
   | {
       readonly mode: 'filtered';
       readonly revision: Revision;
-      /** Only for a view of faults: the present revision of the view that it follows. */
+      /** Only for a view that delivers another view's faults: the current revision of that other view. */
       readonly followed?: Revision;
     }
 );
 
 /** What decides the records and fields that a view's readers get. */
 export interface Delivery {
-  /** The base. */
+  /** The source topic. */
   readonly topic: string;
   readonly private: boolean;
   readonly definition: Definition;
 }
 
-/** What a name delivers, or delivered until its view was deleted (`views/last-delivery.ts`). */
+/** What the view with a given name delivers, or delivered until it was deleted (`views/last-delivery.ts`). */
 export interface LastDelivery {
-  /** `unused` if no view of this catalog ever had the name. `deleted` also if its view is forgotten. */
+  /** `unused` if no view of this catalog ever had the name. `deleted` even if the view's row has been removed. */
   readonly state: 'unused' | 'living' | 'deleted';
   /** Missing if the name is unused, or if the catalog can't tell. */
   readonly delivery?: Delivery | undefined;
-  /** If the name's latest view was an ordinary one and is deleted: what it last delivered as a private one, if known. */
+  /** If the name's latest view wasn't private and is deleted: what the name last delivered privately, if known. */
   readonly privateDelivery?: Delivery | undefined;
-  /** It changes with the name's filter or view, but not with a pause. It is never empty. */
+  /** A version string. It changes when the name gets another filter or view, but not on a pause. Never empty. */
   readonly mark: string;
 }
 
@@ -322,12 +325,12 @@ export type LogSource = ({ readonly store: string } | { readonly broker: string 
   readonly isolation?: 'uncommitted';
 };
 
-/** Without an offset, the fault is right after the stored one. */
+/** A record that a group's filter couldn't evaluate. Without `offset`, it is right after the stored offset. */
 export interface MetFault {
   readonly partition_id: number;
   readonly offset: number | undefined;
   readonly reason: string;
-  /** True if the Kafka listener met it. The stored offset then says nothing about it. */
+  /** True if the Kafka proxy found the fault. The offset stored in the catalog then says nothing about it. */
   readonly byListener?: true;
 }
 
@@ -336,22 +339,25 @@ export interface RecordPlace {
   readonly offset: number;
 }
 
-/** What stops a group in the Kafka listener, and the offsets that it may skip, by partition. */
+/** The faults at which a group is stuck in the Kafka proxy, and the offsets that it may skip, by partition. */
 export interface ListenerStops {
   readonly stuck: readonly GroupFault[];
   readonly skips: ReadonlyMap<number, readonly number[]>;
 }
 
-/** A refused read has no `policy`. */
+/** The group that a `ReadNote` is about. A refused read has no `policy`. */
 export interface NotedReader {
   readonly group: GroupKey;
   readonly generation: string;
   readonly policy: ResolvedGroup | undefined;
-  /** The generation doesn't tell apart revisions that differ in `validate`, and their faults differ. */
+  /** Revisions that differ only in `validate` share a policy generation, but have different faults. */
   readonly revision?: ResolvedRevision | undefined;
 }
 
-/** What a read found out about a group. `passed` ends a fault of the Kafka listener. `unjudged` is as in `ViewProgress`. */
+/**
+ * What a read found out about a group: where it reads (`place`), a fault, that it has `passed` a faulty record in the
+ * Kafka proxy, or a reason for `ViewProgress.unjudged`.
+ */
 export type ReadNote = NotedReader &
   (
     | { readonly place: LogSource | 'listener' }
@@ -378,16 +384,16 @@ export interface Progress {
   readonly faults: ReadonlyMap<number, FaultState>;
 }
 
-/** The same for a view, whose offsets are in Kafka. */
+/** One snapshot of a view. It has no offsets, because those are stored in Kafka. */
 export interface ViewProgress extends Pick<Progress, 'group' | 'revision' | 'faults'> {
   /** The name of its filter, unless the view owns that. */
   readonly savedFilter: string | undefined;
-  /** The reasons for which its present filter has left out changes of a table (`status/unjudged-rows.ts`). */
+  /** Why the current filter has left out change events of a table, unevaluated (`status/unjudged-rows.ts`). */
   readonly unjudged: readonly string[];
 }
 
 export interface GroupProgress {
-  /** Yields the groups whose `identity` is below `before`, newest first, but no views. `partitions` have an offset. */
+  /** Yields the groups (not views) with `identity` below `before`, newest first. `partitions` counts stored offsets. */
   groups(
     before?: number,
     only?: Partial<Record<keyof GroupKey, string | undefined>>,
@@ -398,17 +404,17 @@ export interface GroupProgress {
   ofViews(stream: string, names: readonly string[]): Promise<ReadonlyMap<string, ViewProgress>>;
   /** Saves notes. One from a read under an earlier identity or policy is ignored. */
   note(notes: readonly ReadNote[]): Promise<FaultEvent[]>;
-  /** Closes some of the faults that groups have passed. It only reads if there are none. */
+  /** Marks some of the faults that groups have moved past as closed. If there are none, it writes nothing. */
   closePassed(): Promise<FaultEvent[]>;
   listenerStops(key: GroupKey): Promise<ListenerStops>;
-  /** The same for many views at once, in the order of `names`. */
+  /** Like `listenerStops`, for many views at once, in the order of `names`. */
   stopsOfViews(stream: string, names: readonly string[]): Promise<ListenerStops[]>;
   /** Returns the faults at which the views of a stream are stuck. */
   viewStops(stream: string): Promise<FaultEvent[]>;
   /**
-   * Lets the Kafka listener drop the record that stops a group, and returns whether that is new. Returns undefined if
-   * the group doesn't read through the listener. `authorize` works as in `Catalog.apply`. `others` get the same skip,
-   * whether or not they are stuck.
+   * Lets the Kafka proxy drop the record that stops a group, and returns whether that skip is new. Returns undefined if
+   * the group doesn't read through the proxy. `authorize` works as in `Catalog.apply`. The groups in `others` get the
+   * same skip, whether or not they are stuck.
    */
   skipInListener(
     key: GroupKey,
@@ -422,7 +428,7 @@ export interface DriftEdit {
   readonly key: GroupKey;
   /** The edit is skipped if the view or group has got another filter since. */
   readonly boundAtMicros: number;
-  /** Runs in the transaction, so that replicas don't overwrite each other. Undefined means no note. */
+  /** Returns the new text, or undefined for none. Runs in the transaction, so replicas don't overwrite each other. */
   edit(text: string | undefined): string | undefined;
 }
 
@@ -442,7 +448,7 @@ export interface DriftNotes {
 export interface Catalog {
   /** Lists groups, and keeps what their status needs. */
   readonly progress: GroupProgress;
-  /** Keeps what the broker forgets about the empty topics of views. */
+  /** Stores facts that the broker doesn't keep about the empty topic that has each view's name. */
   readonly topicNotes: TopicNotes;
   readonly history: ViewHistories;
   readonly driftNotes: DriftNotes;
@@ -483,7 +489,7 @@ export interface Catalog {
   lastDelivery(stream: string, name: string): Promise<LastDelivery>;
   /** Returns the views of a stream by name, deleted ones too. */
   views(stream: string): Promise<readonly StoredView[]>;
-  /** With `known`, an earlier answer for this stream, it reads only the changes, and keeps the other views' objects. */
+  /** Given `known`, an earlier result for this stream, it reads only the changes and reuses the other view objects. */
   kafkaTopics(stream: string, known?: StreamTopics): Promise<StreamTopics>;
   /**
    * Returns a group's policy. Throws `not_found` for an unknown group, `source_changed` if it belongs to another source

@@ -6,9 +6,7 @@ import { namesOf, viewKey } from '../../core/view-key.js';
 import type { Mutation, OperationOutcome } from './catalog.js';
 import type { Sql, SqlRow } from './db/database.js';
 
-/**
- * A filter that a person wrote fits. Log collectors split or drop lines over 16 KiB, and a character can take 6 bytes.
- */
+/** Fits any hand-written filter. Log collectors split or drop lines over 16 KiB, and a character can take 6 bytes. */
 const LOGGED_CHARACTERS_MAX = 2000;
 
 export type LogLine = readonly [fields: object, message: string];

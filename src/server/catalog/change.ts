@@ -1,5 +1,6 @@
 /**
  * The state of one catalog change in progress: its transaction, the counters from `catalog_state` and its position.
+ * A new epoch begins when the catalog may have lost changes, as after a restore (`epochs.ts`).
  *
  * Invariant: a mutation does all its checks before its first write. A refusal then needs no rollback, and the same
  * transaction can store it as the outcome.
@@ -71,7 +72,7 @@ export class Change {
     refuse('capacity_exhausted', detail, { limit, given, retryable: false });
   }
 
-  /** The policy generation after `current`. It is above those of all earlier epochs, lost or not. */
+  /** The policy generation after `current`. It is above all generations of earlier epochs, even lost ones. */
   nextGeneration(current: number): number {
     return Math.max(current, this.counters.epoch) + 1;
   }
@@ -89,7 +90,7 @@ export class Change {
     return (id <= floor ? Math.max(revision, floor) : revision) + 1;
   }
 
-  /** Filter ids and revisions have only 32 bits, so an epoch skips some only when it first needs one. */
+  /** Jumps over ids that lost changes may have used. Ids have only 32 bits, so it waits until the epoch needs one. */
   #skipLostIds(): void {
     const { counters } = this;
     if (counters.epoch === 0 || counters.id_floor !== 0) return;
@@ -112,7 +113,7 @@ export async function beginChange(
   return new Change(sql, limits, nowMicros, await readCounters(sql), author);
 }
 
-/** How many numbers to skip. It is random, because two restores of one backup know nothing of each other. */
+/** How many numbers to skip. It is random, so that two restores of one backup are unlikely to hand out the same ids. */
 export function randomGap(): number {
   return randomInt(ID_GAP_MIN, ID_GAP_MAX);
 }

@@ -10,8 +10,9 @@ import { integerOf } from './rows.js';
 import { findView } from './views/views.js';
 
 /**
- * Throws `conflict` unless the mutation's group, view or filter was last changed at one of `positions`. A missing object is
- * left for the mutation to report, unless the mutation would create it. Then the position 0 stands for it.
+ * Throws `conflict` unless the mutation's group, view or filter was last changed at one of `positions`. A missing
+ * object is left for the mutation to report. But if the mutation would create the object, it counts as having position
+ * 0.
  */
 export async function checkUnchanged(
   sql: Sql,

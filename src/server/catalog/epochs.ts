@@ -1,5 +1,6 @@
 /**
- * Notices that the catalog may have gone back in time, and begins a new epoch (docs/contract/catalog.md §6 "Epochs").
+ * Detects that the catalog may have lost changes, as after a restore or failover, and then begins a new epoch
+ * (docs/contract/catalog.md §6 "Epochs"). The catalog's position is a counter that grows with every change.
  *
  * An epoch is named by its first position, which is the time in microseconds. No catalog makes a change every
  * microsecond, so that is above all positions that were lost. Clients and caches therefore need only the position.
@@ -7,7 +8,7 @@
  * for the time.
  *
  * On SQLite, confirming the position needs a transaction only if a process has committed since the last one, or if the
- * file or its marks were touched.
+ * file or its marks (`db/sqlite-witness.ts`) were touched.
  *
  * Invariants:
  * - No answer comes from a catalog that may have gone back, until its new epoch is committed.
@@ -25,10 +26,10 @@ export interface NewEpoch {
   readonly kept_position: number;
 }
 
-/** Where the catalog stands in one transaction. */
+/** The catalog's position and identity, as one transaction sees them. */
 interface Standing {
   readonly position: number;
-  /** See `Witness.home`. */
+  /** Identifies this physical copy of the catalog (`Witness.home`). */
   readonly home: string;
   /** The home in which the catalog was last used, or null before its first use. */
   readonly lastHome: unknown;
@@ -37,7 +38,7 @@ interface Standing {
 const SELECT_STANDING =
   'SELECT catalog_position, (SELECT home FROM catalog_home WHERE one = 1) AS home FROM catalog_state';
 
-/** Rolls back a transaction that found the catalog moved or gone back. */
+/** Thrown to roll back a transaction that found another `home`, or a position below one that was seen before. */
 class Unsettled extends Error {}
 
 /** Runs the catalog's transactions, each in a known schema and in an epoch that can be trusted. */
@@ -47,7 +48,7 @@ export class EpochGuard {
   readonly #onEpoch: (begun: NewEpoch, reached: number) => void;
   /** The highest committed position that this process has seen. */
   #seen = 0;
-  /** A position, and the database's stamp from just before it was read. */
+  /** The cached position, and the database's change token (`Database.stamp`) from just before it was read. */
   #stamped: { readonly stamp: string; readonly position: number } | undefined;
 
   constructor(database: Database, nowMicros: () => number, onEpoch: (begun: NewEpoch, reached: number) => void) {
@@ -80,8 +81,8 @@ export class EpochGuard {
   }
 
   /**
-   * Returns the current position. While the database's stamp stays the same, a transaction would find what the last one
-   * found. The marks need no look then either, because a position is marked only after its commit.
+   * Returns the current position, from the cache while the database's change token stays the same. `Witness.marks`
+   * needn't be checked then either, because a position is added there only after its commit.
    */
   async position(): Promise<number> {
     const stamp = this.#database.stamp?.();
@@ -97,7 +98,7 @@ export class EpochGuard {
     this.#database.witness.marks?.add(position);
   }
 
-  /** Records the catalog's home, and begins an epoch if one is needed. Of several processes, only the first does. */
+  /** Records the catalog's home, and begins an epoch if one is needed. If processes race, only the first does. */
   async #settle(): Promise<void> {
     const reached = this.#reached();
     const begun = await this.#database.write((transaction) =>

@@ -1,11 +1,11 @@
-/** Finds the groups and views that run a filter (docs/contract/catalog.md §2). A drop releases those groups. */
+/** Finds the groups and views that run a filter (docs/contract/catalog.md §2). Dropping it unbinds the groups. */
 import { FILTER_GROUPS_NAMED_MAX } from '../../core/limits/catalog-limits.js';
 import { viewKey } from '../../core/view-key.js';
 import type { FilterWithGroups, FilterObject, GroupKey } from './catalog.js';
 import type { Sql } from './db/database.js';
 import { integerOf, textOf } from './rows.js';
 
-/** Returns the key of the group or view that owns a filter. Access to the filter is access to that key. */
+/** Returns the key of the group or view that owns a filter. Permissions on the filter are checked against that key. */
 export function ownerKey({ owner, owner_view: view }: FilterObject): GroupKey | undefined {
   return view === undefined ? owner : viewKey(view.stream, view.name);
 }

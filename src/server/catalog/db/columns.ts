@@ -9,7 +9,7 @@ export const FILTER_COLUMNS = `id, name, description, state, owner_stream, owner
 export const REVISION_COLUMNS = `filter_id, revision, dialect, filter_text, digest, options, beside, selection,
   created_at_micros, created_by, enabled`;
 
-/** Of "group_identities", which the query must call "g". */
+/** The columns of "group_identities". The query must alias that table as "g". */
 export const GROUP_COLUMNS = `g.identity, g.stream, g.topic, g.group_name, g.source_generation, g.group_id,
   g.policy_generation, g.filter_id, g.revision, g.digest, g.bound_at_micros, g.ran_selection, g.ran_digest, g.partitions,
   g.changed_at`;

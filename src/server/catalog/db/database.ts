@@ -18,11 +18,11 @@ export interface Sql {
   run(statement: string, ...values: readonly SqlValue[]): Promise<number>;
 }
 
-/** What a database knows about the catalog outside its tables, where a restore doesn't put it back (`catalog/epochs.ts`). */
+/** State outside the catalog's tables, which a restore doesn't reset. It detects restores (`catalog/epochs.ts`). */
 export interface Witness {
-  /** Returns a text that is the same for all processes, and differs for a copy of the catalog. */
+  /** Returns an id of this physical copy of the catalog. It is the same for all processes that use this copy. */
   home(sql: Sql): Promise<string>;
-  /** Keeps the highest position, for a database that can be replaced without getting another home. */
+  /** Stores the highest catalog position, for a database that can be replaced without a change of `home`. */
   readonly marks?: { highest(): number; add(position: number): void };
 }
 
@@ -34,11 +34,11 @@ export interface Database {
   /** Runs `work` atomically. If it throws, its changes are rolled back and the error is rethrown. */
   write<T>(work: (sql: Sql) => Promise<T>): Promise<T>;
   /**
-   * For a database that can tell this much faster than it can read. Returns the same text only as long as no process has
-   * committed, and neither the database nor its home was touched. Returns undefined if in doubt.
+   * A change token that is much cheaper than a read, if the database has one. It stays the same only while no process
+   * has committed, and neither the database nor its `Witness.home` was touched. Returns undefined if in doubt.
    */
   stamp?(): string | undefined;
-  /** For a database whose changes of tables block readers. Waits briefly for those that run, and throws if one goes on. */
+  /** For a database where DDL blocks readers. Waits briefly for running readers, and throws if one doesn't finish. */
   lockSchema?(sql: Sql): Promise<void>;
   close(): Promise<void>;
 }

@@ -8,19 +8,19 @@
  * - A new column is nullable or has a default, so that older backups can still be restored.
  *
  * Each migration declares `oldest`, the oldest schema whose code may still use the catalog. `catalog_migrations` records
- * it, and every transaction checks it. A release must admit the schema of the release before it, so a migration only adds:
+ * it, and every transaction checks it. The previous release's code must stay allowed, so a migration only adds:
  * - A new table, with rows and indexes. No foreign key, and no change of rows in an older table.
- * - A column that is nullable or has a constant default, with a name that no admitted schema uses.
+ * - A column that is nullable or has a constant default, with a name that no allowed schema uses.
  * - A plain or partial index. No other constraint on an older table, and no unique index there.
  *
  * Further rules:
- * - Never drop, rename or retype what admitted code uses. Stop using it in one release, and drop it in the next.
+ * - Never drop, rename or retype what allowed code uses. Stop using it in one release, and drop it in the next.
  * - Statements name their columns, in SELECT as in INSERT.
  * - New code must cope with rows that older code writes or deletes after the migration.
  * - Older code doesn't see new columns and tables, so they must never narrow what a reader gets. A new filter option goes
- *   into the revision's `beside`, where older code refuses it with `unsupported`. A new state of a view or filter looks
- *   like corruption to older code, so one release learns to read it and the next writes it.
- * - Keep it short. In PostgreSQL it locks `catalog_schema`, which every transaction reads first.
+ *   into the revision's `beside` column, where older code refuses it with `unsupported`. A new state of a view or
+ *   filter looks like corruption to older code, so one release learns to read it and the next writes it.
+ * - Keep a migration short. In PostgreSQL it locks `catalog_schema`, which every transaction reads first.
  *
  * `test/server/catalog/next-release.long.test.ts` enforces what may be added and the named columns, and runs today's code under a
  * made-up next migration. It takes the last release's schema from the newest folder `test/fixtures/release-VERSION`.
@@ -71,7 +71,7 @@ const SCHEMA_3: readonly string[] = [
   'CREATE INDEX group_identities_by_filter ON group_identities (filter_id, identity)',
 ];
 
-/** For groups that read through the Kafka listener (`catalog/groups/listener-skips.ts`). Backups leave this out. */
+/** The records that groups may skip in the Kafka proxy (`catalog/groups/listener-skips.ts`). Backups leave this out. */
 const LISTENER_SKIPS: readonly string[] = [
   'ALTER TABLE group_faults ADD COLUMN by_listener SMALLINT NOT NULL DEFAULT 0',
   `CREATE TABLE group_skips (
@@ -96,7 +96,7 @@ const VIEWS: readonly string[] = [
   )`,
 ];
 
-/** What the broker forgets about the empty topics of views (`catalog/views/topic-notes.ts`). */
+/** Facts that the broker doesn't keep about the empty topic with each view's name (`catalog/views/topic-notes.ts`). */
 const TOPIC_NOTES: readonly string[] = [
   'CREATE TABLE taken_topics (topic_id TEXT PRIMARY KEY, former_limit TEXT)',
   // "offsets" is a JSON list. Backups leave this out, because a restore must not bring old offsets back.
@@ -114,7 +114,7 @@ const PRIVATE_VIEWS: readonly string[] = ['ALTER TABLE views ADD COLUMN private_
 
 /** What deleted views last delivered (`catalog/views/last-delivery.ts`). Backups leave this out. */
 const PAST_VIEWS: readonly string[] = [
-  // "bytes_through" is the size of this row and of all that came before it, so one range has the oldest rows.
+  // "bytes_through" is a running total of row sizes, so the oldest rows can be found with one range query.
   `CREATE TABLE past_views (
     identity BIGINT PRIMARY KEY,
     bytes_through BIGINT NOT NULL,
@@ -151,32 +151,32 @@ const GROUP_STARTS: readonly string[] = [
   'CREATE INDEX group_starts_by_age ON group_starts (until_ms)',
 ];
 
-/** With these, neither a change of one view nor the search for that change reads the other views. */
+/** With these indexes, changing one view, or finding out which view has changed, doesn't read the other views. */
 const VIEW_INDEXES: readonly string[] = [
   'CREATE INDEX group_identities_by_change ON group_identities (changed_at)',
   'CREATE INDEX views_by_base ON views (stream, base)',
   `CREATE INDEX fault_revisions ON filter_revisions (filter_id) WHERE beside LIKE '%"faults_of":%'`,
 ];
 
-/** It is NULL without authentication, and for what an earlier release saves. */
+/** Who saved a revision. NULL without authentication, and for revisions that an earlier release saves. */
 const REVISION_AUTHORS: readonly string[] = ['ALTER TABLE filter_revisions ADD COLUMN created_by TEXT'];
 
-/** Backups leave both out. */
+/** Backups leave out both the new column and the new table. */
 const START_FACTS: readonly string[] = [
-  // JSON: what a note knows beyond its state (`catalog/groups/note-table.ts`).
+  // JSON: further facts about where a group started, in addition to "state" (`catalog/groups/note-table.ts`).
   'ALTER TABLE group_starts ADD COLUMN facts TEXT',
   // It has a row if an earlier release has used the catalog (`catalog/groups/earlier-replicas.ts`).
   'CREATE TABLE catalog_upgrades (to_version BIGINT PRIMARY KEY)',
   'INSERT INTO catalog_upgrades SELECT 12 FROM catalog_home WHERE home IS NOT NULL',
 ];
 
-/** JSON. It is no option of the filter, because an earlier release doesn't serve a view with an unknown option. */
+/** A view's tenant, as JSON. It isn't a filter option, because earlier releases refuse views with unknown options. */
 const VIEW_TENANTS: readonly string[] = ['ALTER TABLE views ADD COLUMN tenant TEXT'];
 
-/** An earlier release leaves it as it is when it changes the view. */
+/** A view's rate limit. An earlier release leaves the column untouched when it changes the view. */
 const VIEW_RATES: readonly string[] = ['ALTER TABLE views ADD COLUMN byte_rate BIGINT'];
 
-/** "entry" is JSON, and "bytes_through" is its size with that of all before it (`catalog/views/history.ts`). */
+/** "entry" is JSON, and "bytes_through" is a running total of the entries' sizes (`catalog/views/history.ts`). */
 const VIEW_HISTORIES: readonly string[] = [
   `CREATE TABLE view_changes (
     identity BIGINT NOT NULL,
@@ -216,10 +216,10 @@ export const EPOCHS_SCHEMA = 3;
 /** The first schema that has views. */
 export const VIEWS_SCHEMA = 5;
 
-/** The first schema that has notes about their topics. */
+/** The first schema that has notes about the topics of views. */
 export const TOPIC_NOTES_SCHEMA = 6;
 
-/** The first schema that has their histories. */
+/** The first schema that has the histories of views. */
 export const HISTORY_SCHEMA = 12;
 
 /** All releases read these tables to learn whether they may use the others, so they never change. */
@@ -229,7 +229,7 @@ const SCHEMA_TABLES: readonly string[] = [
   'CREATE TABLE IF NOT EXISTS catalog_migrations (version BIGINT PRIMARY KEY, oldest BIGINT NOT NULL)',
 ];
 
-/** A migration gives way to a long read, such as a backup. The other replicas serve between its tries, for 30 s in all. */
+/** A migration backs off from a long read, such as a backup, and retries for 30 s. Other replicas serve in between. */
 const TRIES_MAX = 24;
 const TRY_PAUSE_MS = 1_000;
 

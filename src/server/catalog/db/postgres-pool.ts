@@ -1,4 +1,4 @@
-/** Keeps connections to PostgreSQL, with or without TLS as `sslmode` allows, and finds out what is at the other end. */
+/** Pools connections to PostgreSQL, with or without TLS as `sslmode` allows, and detects poolers such as PgBouncer. */
 import pg from 'pg';
 import { POSTGRES_LIMIT_MS_MAX, POSTGRES_LIMITS_MS } from '../../../core/limits/catalog-limits.js';
 import type { SqlValue } from './database.js';
@@ -27,7 +27,7 @@ export class PostgresPool {
   readonly #routes: readonly (ConnectAttempt & { readonly pool: pg.Pool })[];
   readonly #warn: (message: string) => void;
   readonly #sessions = new WeakMap<pg.PoolClient, PostgresSession>();
-  /** The pool of the route that worked last. */
+  /** The pool of the route (with TLS, or without) that worked last. */
   #working: pg.Pool | undefined;
 
   constructor({ routes, limitsMs }: PostgresPlan, max: number, warn: (message: string) => void) {
@@ -48,7 +48,7 @@ export class PostgresPool {
         if (warning !== undefined) this.#warn(warning);
         return this.#sessions.get(client) ?? (await this.#meet(client));
       } catch (thrown) {
-        // The server's own reason says more than that it has no TLS.
+        // Prefer to report the server's own error over a later failure that is only about TLS.
         if (!(failure instanceof pg.DatabaseError) || !mayDependOnTls(thrown)) failure = thrown;
         if (!mayDependOnTls(thrown)) break;
       }

@@ -2,8 +2,8 @@
  * Reads the TLS settings and time limits of `catalog.url` (docs/contract/catalog.md §6 "PostgreSQL"). The driver reads
  * the rest.
  *
- * The driver can't be left these two. It never tries both with and without TLS, as `allow` and `prefer` ask. And it
- * sends time limits as start-up parameters, which PgBouncer refuses or drops.
+ * These two can't be left to the driver. It never tries both with and without TLS, as `allow` and `prefer` require. And
+ * it sends time limits as start-up parameters, which PgBouncer refuses or drops.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ export interface ConnectAttempt {
   readonly url: string;
   /** The driver's options for TLS, if the URL has none. */
   readonly tls?: Pick<pg.PoolConfig, 'ssl' | 'sslnegotiation'>;
-  /** What the operator should know if this way is taken. */
+  /** The warning to log if this attempt succeeds. */
   readonly warning: string | undefined;
 }
 
@@ -29,7 +29,7 @@ export interface PostgresPlan {
   readonly limitsMs: Readonly<Record<keyof typeof POSTGRES_LIMITS_MS, number>>;
 }
 
-/** Keeps the last contents of these files that could be used. Without it, the driver reads them for each connection. */
+/** Watches TLS files and keeps their last valid contents. Without it, the driver reads them for each connection. */
 export type FollowTls = (paths: Partial<Record<'ca' | 'cert' | 'key', string>>) => {
   readonly value: SecureContextOptions;
 };
@@ -79,7 +79,7 @@ export function planPostgres(url: string, env: Environment = process.env, follow
     if (follow === undefined || files.size === 0) return { url: urlWith(mode, files) };
     const followed = follow(Object.fromEntries([...files].map(([name, path]) => [USES[name], path])));
     const sslnegotiation = given.get('sslnegotiation') as pg.PoolConfig['sslnegotiation'];
-    // Any word about TLS in the URL would make the driver drop these options.
+    // Any TLS parameter in the URL would make the driver ignore the `ssl` options.
     const rest = others.filter((pair) => !pair.startsWith('sslnegotiation='));
     const ssl = sslOptions(mode, files.has('sslrootcert'), followed);
     return { url: `${address}?${rest.join('&')}`, tls: { ssl, sslnegotiation } };

@@ -52,8 +52,9 @@ const beginRead = (limits: string): string => `BEGIN ISOLATION LEVEL REPEATABLE 
 const WRITE_SOMETHING = 'UPDATE catalog_schema SET version = version WHERE txid_current_if_assigned() IS NULL';
 
 /**
- * A promoted standby and a server with restored files have another start time. A restored dump or a copied database has
- * other object ids. The timeline would spare us an epoch after a plain restart, but it misses restored files.
+ * Identifies this copy of the catalog (`Witness.home`). A promoted standby and a server with restored files have
+ * another start time. A restored dump or a copied database has other object ids. The timeline id would stay the same
+ * over a plain restart, which would avoid a needless epoch (`../epochs.ts`), but it doesn't reveal restored files.
  */
 const SELECT_HOME = `SELECT concat_ws(' ', extract(epoch FROM pg_postmaster_start_time()), oid,
   'catalog_state'::regclass::oid) AS home FROM pg_database WHERE datname = current_database()`;
@@ -73,7 +74,7 @@ export function openPostgres(url: string, warn?: (message: string) => void, foll
 /** A transaction that only reads. */
 interface Snapshot {
   readonly connection: Promise<PostgresConnection>;
-  /** Those that haven't ended. */
+  /** The number of unfinished reads in this transaction. */
   reads: number;
   isShared: boolean;
 }
@@ -85,9 +86,9 @@ class PostgresDatabase implements Database {
   readonly #beginRead: string;
   readonly #queue: WriteQueue;
   readonly #names = new StatementNames();
-  /** How many have a connection or wait for one. */
+  /** How many read transactions have a connection or wait for one. */
   #snapshots = 0;
-  /** The last one that waits because all connections are taken. */
+  /** The newest read transaction that waits because all connections are taken. */
   #queued: Snapshot | undefined;
   #closed: Promise<unknown> | undefined;
 
@@ -102,8 +103,8 @@ class PostgresDatabase implements Database {
   }
 
   /**
-   * Reads that wait for a connection share one, and so its round trips. None joins a transaction that has begun, which
-   * could miss a commit that the caller knows of.
+   * Reads that have to wait for a connection share one transaction, and so its round trips. No read joins a transaction
+   * that has begun, because its snapshot could miss a commit that the caller knows of.
    */
   async read<T>(work: (sql: Sql) => Promise<T>): Promise<T> {
     if (this.#closed !== undefined) refuseClosed();
@@ -116,7 +117,7 @@ class PostgresDatabase implements Database {
     return this.#queue.write(work);
   }
 
-  /** Every transaction reads this table first. So none holds another table, which could end in a deadlock. */
+  /** Every transaction reads `catalog_schema` first. So none can hold another table meanwhile, and cause a deadlock. */
   async lockSchema(sql: Sql): Promise<void> {
     await sql.run(`SET LOCAL lock_timeout = ${SCHEMA_LOCK_MS_MAX}`);
     await sql.run('LOCK TABLE catalog_schema');
@@ -300,7 +301,7 @@ class PostgresWriter implements Writer {
   }
 }
 
-/** Only writers check this, so that a catalog in another encoding can still be backed up. A start always writes. */
+/** Only writers check this, so that a catalog in another encoding can still be backed up. Start-up always writes. */
 function checkEncoding(encoding: string): void {
   if (encoding === 'UTF8') return;
   refuse(

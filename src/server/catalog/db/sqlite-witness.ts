@@ -1,8 +1,8 @@
 /**
- * Tells a SQLite catalog from a copy of it (docs/contract/catalog.md §6 "Epochs"). Beside `catalog.db`, the folder
- * `.catalog.db-marks` holds two empty files:
- * - One is named by the highest position. If only the catalog is copied back, it is behind that name.
- * - `home` is never changed. If the folder is copied back too, it gets a new change time, which no copy can preserve.
+ * Detects that a SQLite catalog was replaced by a copy (docs/contract/catalog.md §6 "Epochs"). Next to `catalog.db`,
+ * the folder `.catalog.db-marks` holds two empty files:
+ * - One is named after the highest catalog position. If only the catalog is restored, its position is below that name.
+ * - `home` is never changed. If the folder is restored too, `home` gets a new ctime, which no copy can preserve.
  *
  * Processes need no lock here, because each adds its position before it removes lower ones.
  */

@@ -65,7 +65,7 @@ class SqliteDatabase implements Database {
   readonly #queue: WriteQueue;
   readonly #idleReaders: SqliteConnection[] = [];
   readonly #waitingReads: ((reader: SqliteConnection) => void)[] = [];
-  /** Only for `stamp`, because SQLite counts the commits of others for each connection apart. */
+  /** A connection only for `stamp`, because `PRAGMA data_version` is comparable only within one connection. */
   #watcher: SqliteConnection | undefined;
   #readersOpen = 0;
   #closed = false;
@@ -102,7 +102,7 @@ class SqliteDatabase implements Database {
       this.#watcher ??= new SqliteConnection(this.#path, 'DEFERRED', this.#writer.file);
       return `${this.#watcher.dataVersion()} ${this.witness.stamp()}`;
     } catch {
-      // A transaction will wait, repair the marks, or say what is wrong.
+      // The caller then runs a transaction, which waits, recreates the witness's files, or reports the error.
       return undefined;
     }
   }
