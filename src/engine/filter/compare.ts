@@ -155,7 +155,7 @@ export class CompareLiteral {
   readonly boolean: boolean;
   readonly numberForm: 0 | 1 | 2 | 3;
   /**
-   * True under the `spelled` rule, by which `1` never equals `1.0`. Check this before calling {@link orderNumberAt}.
+   * True under the number rule `spelled`, by which `1` never equals `1.0`. Check this before {@link orderNumberAt}.
    */
   readonly isSpelled: boolean;
   readonly number: number;

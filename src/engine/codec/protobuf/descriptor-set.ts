@@ -179,7 +179,7 @@ function tagsOf({ options }: FieldDescriptorProto): Pick<FieldDeclaration, 'tags
   return tags.length === 0 ? {} : { tags };
 }
 
-/** `option` begins with its length. If it can't be read, it is somebody else's option with the same number. */
+/** Reads the tags from a length-prefixed option. An unreadable one is taken as an unrelated option with that number. */
 function tagsIn(option: Uint8Array): string[] {
   const { Reader } = parser();
   const tags: string[] = [];

@@ -1,4 +1,7 @@
-/** The memory of an image under construction. Records are reserved first, and filled once their targets are known. */
+/**
+ * Builds an image: the block of 32-bit words that is copied into the WebAssembly kernel to describe schemas and paths.
+ * A struct can be reserved first, and filled once the addresses that it points to are known.
+ */
 
 const WORDS_FIRST = 1024;
 

@@ -1,4 +1,7 @@
-/** The numbers by which the kernel knows Protobuf's types. `workers/kernel/protobuf-*.ts` repeat them. */
+/**
+ * Constants shared with the WebAssembly Protobuf parser; `workers/kernel/protobuf-*.ts` repeat them. The parser looks
+ * up each field tag in a table, and gets a code: one word with an operation, flags, and the field's byte position.
+ */
 import type { FieldShape, ProtobufField } from './message.js';
 
 /** Operations, which say how to validate a value. They are the lowest bits of a code. */
@@ -12,14 +15,14 @@ const OP_FIXED32 = 7;
 const OP_BYTES = 8;
 export const OP_PACKED = 9;
 
-/** The flags of a code, and the shift of its field's position in the image. */
+/** Flags of a code (a filter reads the field; the field is required), and the shift of the field's byte position. */
 export const IS_WANTED = 1 << 4;
 export const IS_REQUIRED = 1 << 5;
 export const FIELD_SHIFT = 6;
 
 export const SHAPES: Readonly<Record<FieldShape, number>> = { singular: 0, repeated: 1, map: 2 };
 
-/** What a place holds if its field isn't written. */
+/** What a filter sees if a field is absent from the payload: the field's default, or null. */
 export const HAS_DEFAULT = 1;
 export const IS_NULLABLE = 2;
 

@@ -1,6 +1,6 @@
 /**
- * Builds the image from which the kernel walks Protobuf payloads: the tables of each schema, and the places of the wanted
- * paths. `workers/kernel/protobuf/protobuf-image.ts` declares its records.
+ * Builds the image, the lookup tables with which the WebAssembly kernel parses Protobuf: the fields of each schema, and
+ * a node for each path that filters read. `workers/kernel/protobuf/protobuf-image.ts` declares the structs.
  */
 import { refuse } from '../../../core/error-codes.js';
 import type { KernelExports } from '../../../core/kernel.js';
@@ -18,6 +18,7 @@ import type { ProtobufSchema } from './message.js';
 import { withMaps } from './written-maps.js';
 
 const HEADER_WORDS = 7;
+/** A group is a stack entry in which the kernel collects the occurrences of one field. It is not a Protobuf group. */
 const GROUP_BYTES = 16;
 /** Each level of nesting needs a group for each of its fields, and at most this many for work in progress. */
 const SPARE_GROUPS = 8;
@@ -26,9 +27,9 @@ export interface ProtobufImage {
   readonly bytes: Uint8Array;
   /** The names of fields, to which tape cells refer. */
   readonly names: NameTable;
-  /** For each schema, the address of each slot's place. */
+  /** For each schema and slot (the extracted value of one path), the address of the path's `ImagePlace` node. */
   readonly places: readonly (readonly number[])[];
-  /** For each schema, the slots that the kernel leaves out because another path leads to the same value. */
+  /** For each schema, the duplicate paths. The kernel fills only the slot `filled`, which is then copied to `slot`. */
   readonly twins: readonly (readonly { readonly slot: number; readonly filled: number }[])[];
   readonly meanings: MeaningTable;
 }
@@ -77,7 +78,7 @@ export function protobufImage(
   return { bytes: image.bytes.slice(), names, places: bySchema, twins, meanings };
 }
 
-/** Returns the largest size of the stack of groups. Only written fields have one, and each takes two bytes or more. */
+/** Returns the most bytes that the stack of groups needs. A field has a group only if it takes 2+ payload bytes. */
 function stackBytes(levels: number, widest: number, { maxPayloadBytes }: DecoderLimits): number {
   return (Math.min(levels * widest, maxPayloadBytes / 2) + levels * SPARE_GROUPS) * GROUP_BYTES;
 }

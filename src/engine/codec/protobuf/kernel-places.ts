@@ -1,7 +1,8 @@
 /**
- * Matches the wanted paths against one schema, and writes them to an image as the records `ImagePlace` and `WantedKey`
- * of `workers/kernel/protobuf/protobuf-image.ts`. A path that the schema doesn't have gets no place, so its slot stays
- * missing.
+ * Resolves the paths that filters read ("wanted" paths) against one schema, and writes them into the lookup tables of
+ * the WebAssembly kernel (the "image"). Each step of a path becomes an `ImagePlace` node, and each map key a
+ * `WantedKey` (`workers/kernel/protobuf/protobuf-image.ts`). A path that the schema lacks gets no node, so its slot,
+ * which would receive the value, stays missing.
  *
  * Invariant: recursion is no deeper than the paths.
  */
@@ -46,23 +47,24 @@ export class PathNode {
   }
 }
 
-/** A place whose children are being added. Each new child goes in front of those before it. */
+/** A node whose children are being added. They form a linked list, whose head `child` is the one added last. */
 interface Parent {
   readonly address: number;
   child: number;
 }
 
-/** What a place holds, and how it belongs to its parent. */
+/** The field that a node reads, and how the node is reached from its parent. */
 interface Step {
   readonly record: FieldRecord;
   readonly message: ProtobufMessage | null;
   readonly index?: number;
   readonly whenUnset?: number;
+  /** For a member of a oneof: the address of the word that records which member the payload set. */
   readonly chosenAt?: number;
 }
 
 export class Places {
-  /** The address of each slot's place. */
+  /** The address of the node that fills each slot. */
   readonly bySlot: number[] = [];
   private readonly image: ImageWords;
   private readonly tables: MessageTables;
@@ -72,7 +74,7 @@ export class Places {
     this.tables = tables;
   }
 
-  /** Adds all places, and returns the root's address. */
+  /** Adds all nodes, and returns the root's address. */
   addRoot(message: ProtobufMessage, tree: PathNode): number {
     const meaning = this.tables.meanings?.numberOf(meaningOfMessage(message)) ?? 0;
     return this.add({ address: 0, child: 0 }, tree, { record: { ...ROOT, meaning }, message });
@@ -131,7 +133,7 @@ export class Places {
     return this.tables.add(message, own);
   }
 
-  /** The entries of a wanted map have their own value field, because the walk points it to each key's table. */
+  /** Adds a map's entry table. It gets a private copy of the value field, which the kernel changes for each key. */
   private addEntryTable(entry: ProtobufMessage): number {
     const { image, tables } = this;
     const value = entry.byNumber.get(2)!;
@@ -140,7 +142,7 @@ export class Places {
     return tables.add(entry, new Map([[value, { address, isWanted: false }]]));
   }
 
-  /** Adds the wanted values of a map. Returns the members `keys`, `keyCount` and `otherValues` of its place. */
+  /** Adds the wanted values of a map. Returns the members `keys`, `keyCount` and `otherValues` of the map's node. */
   private addKeys(place: Parent, node: PathNode, entry: ProtobufMessage): number[] {
     const { image, tables } = this;
     const value = entry.byNumber.get(2)!;

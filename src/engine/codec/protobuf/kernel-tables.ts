@@ -1,6 +1,7 @@
 /**
- * Writes the message types of one schema to an image, as the records `ImageMessage`, `ImageField` and `Defaults` of
- * `workers/kernel/protobuf/protobuf-image.ts`.
+ * Writes the message types of one schema into the lookup tables of the WebAssembly kernel (the "image"), as the structs
+ * `ImageMessage`, `ImageField` and `Defaults` of `workers/kernel/protobuf/protobuf-image.ts`. A message's table has a
+ * row for each field number, with a code for each wire type that tells the kernel how to parse the value.
  *
  * Types may refer to each other in long chains and in cycles. So a table is reserved when it is first named, and filled
  * by `finish`, without recursion.
@@ -39,7 +40,7 @@ export interface FieldRecord {
   readonly meaning: number;
 }
 
-/** A record that one table has in the place of its type's `ImageField`. A wanted one is an `ImagePlace`. */
+/** Replaces a field's shared `ImageField` in one table. If `isWanted`, a filter reads it, and it is an `ImagePlace`. */
 export interface OwnField {
   readonly address: number;
   readonly isWanted: boolean;
@@ -70,7 +71,7 @@ export class MessageTables {
   private readonly plainTables = new Map<ProtobufMessage, number>();
   private readonly unfilled: (() => void)[] = [];
 
-  /** `spend` is told the size of each table's codes before they are reserved. */
+  /** `spend` is called with the size of each table's codes before they are reserved, and may throw to limit it. */
   constructor(image: ImageWords, names: NameTable, meanings: MeaningTable | null, spend: (words: number) => void) {
     this.meanings = meanings;
     this.image = image;
@@ -82,7 +83,7 @@ export class MessageTables {
     return this.partsOf(message).fields.get(field)!.record;
   }
 
-  /** Returns the table for messages in which nothing is wanted, or 0 for null. */
+  /** Returns the shared table for messages of this type in which no filter reads a field, or 0 for null. */
   plain(message: ProtobufMessage | null): number {
     if (message === null) return 0;
     const table = this.plainTables.get(message) ?? this.add(message, new Map());
@@ -90,7 +91,7 @@ export class MessageTables {
     return table;
   }
 
-  /** Returns a new table, in which some fields have records of their own. */
+  /** Returns the address of a new table, in which the fields in `own` are overridden. */
   add(message: ProtobufMessage, own: ReadonlyMap<ProtobufField, OwnField>): number {
     const { rowCount } = this.partsOf(message);
     this.spend(rowCount * ROW_WORDS);

@@ -1,9 +1,9 @@
 /**
- * The Protobuf walker. Each call has the kernel walk one payload into one row of slots, or write one of its values to
- * the tape. The kernel can't look into a `google.protobuf.Any`. So if a payload has one whose content a read may
- * depend on, the adapter shows that payload.
+ * Parses Protobuf payloads in the WebAssembly kernel. A call extracts the values that filters read from one payload
+ * into slots, or writes one nested value to the tape (a flat array of cells). The kernel can't unpack a
+ * `google.protobuf.Any`, so if a filter may read into one, the adapter decodes that payload in TypeScript instead.
  *
- * Invariant: if another walker has used the kernel, this one reloads its image before it walks or writes a tape.
+ * Invariant: if another walker has used the kernel, this one first reloads its image (its schema and path tables).
  */
 import type { Kernel, SchemaValidator } from '../../../core/kernel.js';
 import { MeaningTable } from '../../../core/record/meaning.js';
@@ -27,7 +27,7 @@ export class ProtobufKernelWalker extends KernelWalker {
   readonly memberOrder = 'by_name_start';
   packed: PackedParts | undefined;
   private readonly limits: DecoderLimits;
-  /** Each schema in which a read may meet an `Any`, and null for the others. */
+  /** Each schema in which a filter may read into an `Any`, and null for the others. */
   private readonly unpacking: readonly (ProtobufSchema | null)[];
   /** Null if the program doesn't fit. The adapter then reads all payloads. */
   private readonly image: ProtobufImage | null;
@@ -37,7 +37,7 @@ export class ProtobufKernelWalker extends KernelWalker {
   /** The last payload. */
   private start = 0;
   private end = 0;
-  /** The last tape and its epoch. The turn increases when either changes, because shared defaults are then gone. */
+  /** The last tape and its epoch. `turn` increases when either changes, which invalidates defaults on the tape. */
   private tape: ValueTape | null = null;
   private epoch = 0;
   private turn = 0;
@@ -107,7 +107,7 @@ export class ProtobufKernelWalker extends KernelWalker {
 
   protected writeTapeInKernel(tape: ValueTape, slot: number): void {
     const { kernel } = this;
-    // The walk leaves its notes in the image.
+    // The kernel records the positions of values in the image, so parse again if another walker has overwritten it.
     if (kernel.protobufOwner !== this) this.walkInKernel(this.start, this.end);
     if (tape !== this.tape || tape.epoch !== this.epoch) {
       this.tape = tape;

@@ -1,5 +1,5 @@
 /**
- * Finds the messages and fields that mean more than their plain value (docs/contract/typed-values.md).
+ * Assigns a `Meaning`, or logical type, to timestamps, decimals, wrappers and enums (docs/contract/typed-values.md).
  *
  * A schema may declare anything under a well-known name. So a message counts only if it has the expected fields too, and
  * whoever reads its value can rely on them.

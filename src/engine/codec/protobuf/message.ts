@@ -9,9 +9,9 @@ import type { FieldType, Presence } from './declaration.js';
 export interface ProtobufSchema {
   readonly family: 'protobuf';
   readonly root: ProtobufMessage;
-  /** The top-level messages of the file that declares `root`. The indexes in a registry's prefix start here. */
+  /** The top-level messages of the file that declares `root`. Confluent's message indexes start at this list. */
   readonly messages: readonly IndexedMessage[];
-  /** The `schema` of each of these and of all that are nested in them, by full name. Glue's index counts here. */
+  /** The `schema` of every message in that file, nested ones too, sorted by full name. AWS Glue indexes this list. */
   readonly sortedByName: readonly (ProtobufSchema | null)[];
 }
 
@@ -26,11 +26,11 @@ export interface ProtobufMessage {
   readonly name: string;
   /** In the order of the declaration. */
   readonly fields: readonly ProtobufField[];
-  /** The same by their numbers. */
+  /** The fields by field number. */
   readonly byNumber: ReadonlyMap<number, ProtobufField>;
   /** A map entry has the fields `key` (number 1) and `value` (number 2). */
   readonly isMapEntry: boolean;
-  /** True for a map entry that the text spells out as an ordinary message. Only `cel` reads it as an entry. */
+  /** True for a map entry that the `.proto` text declares as an ordinary message. Only `cel` reads it as an entry. */
   readonly isWrittenEntry?: boolean;
   /** True if this is a `google.protobuf.Any`, or one can be reached from here. */
   readonly mayHaveAny?: boolean;

@@ -156,12 +156,12 @@ function refuseUnreadableNames(text: string): void {
  */
 const COMMENT_OR_STRING = /\/\/[^\n]*|\/\*[^]*?(?:\*\/|$)|"(?:\\.|[^"\\\n])*"?|'(?:\\.|[^'\\\n])*'?/g;
 
-/** The parser takes a comment that touches a word for a part of it. One that isn't closed stays, and is refused. */
+/** Blanks comments, since the parser joins one to an adjacent word. An unclosed comment stays, and fails to parse. */
 function withoutComments(text: string): string {
   return text.replaceAll(COMMENT_OR_STRING, (match) => (/^\/(?:\/|\*[^]*\*\/$)/.test(match) ? blanked(match) : match));
 }
 
-/** Keeps the lines and the length. */
+/** Replaces all characters but newlines by spaces, so that positions and line numbers stay the same. */
 function blanked(text: string): string {
   return text.replaceAll(/[^\n]/g, ' ');
 }
@@ -265,8 +265,8 @@ function soleUsers(fields: readonly protobuf.Field[]): ReadonlyMap<string, proto
 }
 
 /**
- * True if a nested message stands for the entries of a map. `option` is its `map_entry`. Some registries drop that, so
- * the name counts too: the one that protoc gives the entries of a field, or one that Kafka Connect makes up.
+ * True if a nested message is the entry type of a map. `option` is its `map_entry`. Some registries drop that option,
+ * so the name counts too: protoc's (`TagsEntry` for the field `tags`) or Kafka Connect's (`ConnectDefault2Entry`).
  */
 function isWrittenEntry(message: DeclaredMessage, option: unknown, user?: protobuf.Field): boolean {
   const { name, fields, messages, enums } = message;

@@ -140,7 +140,7 @@ class Linker {
     return schema;
   }
 
-  /** Tells `google.protobuf.Any`, if the files have it, about all their messages that can be read. */
+  /** If the files declare `google.protobuf.Any`, lists what it can be unpacked to, and marks messages that reach it. */
   private linkAny(schema: ProtobufSchema, withGroups: ReadonlySet<ProtobufMessage>): void {
     const any = this.named.get('google.protobuf.Any');
     if (any?.kind !== 'message' || !isAny(any.linked)) return;
@@ -323,7 +323,7 @@ class Linker {
   }
 }
 
-/** A schema may declare anything under that name. */
+/** Checks that a message named `google.protobuf.Any` has the standard fields, since a schema may redefine the name. */
 function isAny({ fields }: ProtobufMessage): boolean {
   const described = fields.map(
     ({ shape, presence, type, name, number }) => `${shape} ${presence} ${type} ${name} ${number}`,

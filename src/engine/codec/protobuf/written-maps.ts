@@ -1,10 +1,10 @@
 /**
- * Turns lists of written-out map entries into maps. A registry serves `map<string, string> tags` as `repeated TagsEntry
- * tags`. `cel` reads that as the map that it is. The other languages keep the list, so that they select what they did.
+ * Turns repeated map-entry messages back into maps. A schema registry serves `map<string, string> tags` as `repeated
+ * TagsEntry tags`. `cel` reads that as a map. The other filter languages keep the list, for backward compatibility.
  */
 import type { ProtobufField, ProtobufMessage, ProtobufSchema } from './message.js';
 
-/** The last result for each schema. Decoders ask for every payload. */
+/** Caches the last result for each schema, because decoders call `withMaps` for every payload. */
 const known = new WeakMap<ProtobufSchema, { readonly key: string; readonly result: ProtobufSchema }>();
 
 /**

@@ -1,4 +1,4 @@
-/** The obvious decoder of the codec `text`: the whole payload is one string (docs/reference/payloads.md). */
+/** The reference decoder of the codec `text`: the whole payload is one string (docs/reference/payloads.md). */
 import { TOO_LARGE } from '../../../core/record/verdict.js';
 import type { Decoded } from '../value.js';
 import type { DecoderLimits } from '../walker.js';

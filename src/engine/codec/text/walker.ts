@@ -1,6 +1,6 @@
 /**
- * The walker of the codec `text`. It needs no kernel: the payload is the value of the empty path, and every other path
- * is missing. A payload that isn't UTF-8 poses as escaped text, and is repaired only if a filter reads it.
+ * Extracts values for the codec `text`, without WebAssembly: the payload is the value of the empty path, and every
+ * other path is missing. Invalid UTF-8 is marked as an escaped string, so `unescape` repairs it only if it is read.
  *
  * Invariants: those of `PayloadWalker`.
  */

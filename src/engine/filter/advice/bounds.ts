@@ -3,7 +3,7 @@
  * `record.offset` (docs/contract/search.md §1). For `record.partition == 3 && record.offset > 70 && mode == "safe"`,
  * that is partition 3 from offset 71 on.
  *
- * Invariant: outside the bounds, those conditions alone decide against a record. Inside, the filter still judges each.
+ * Invariant: those conditions alone exclude every record outside the bounds. Records inside are filtered as usual.
  */
 import { type Bounds, hullOf, type NumberRange } from '../../../core/bounds.js';
 import { hasBoundedText } from '../compiled/equality.js';
@@ -13,7 +13,7 @@ import type { ExpressionLeaf, Term } from '../term.js';
 
 /** Returns undefined if any record may be selected or, with `isInverted`, rejected. */
 export function boundsOf({ root, validate }: LoweredFilter, isInverted: boolean): Bounds | undefined {
-  /** Outside the result, the node gives the opposite of `wanted`, and is never unknown. */
+  /** Returns bounds outside of which the node is certainly the opposite of `wanted`, never unknown. */
   const visit = (node: Predicate, wanted: boolean): Bounds | undefined => {
     if (node.node === 'not') return visit(node.child, !wanted);
     if (node.node === 'expression') return boundsOfLeaf(node, wanted);
@@ -29,7 +29,7 @@ export function boundsOf({ root, validate }: LoweredFilter, isInverted: boolean)
   return visit(root, !isInverted);
 }
 
-/** A fault ends the evaluation, and has to be reported. So the conditions after a possible one rule nothing out. */
+/** Drops the conditions after the first that can fault (fail to evaluate): skipping records would hide that fault. */
 function upToFault(children: readonly Predicate[]): readonly Predicate[] {
   const first = children.findIndex((child) => readsPayload(child) || hasBoundedText(child));
   return first < 0 ? children : children.slice(0, first + 1);
@@ -46,7 +46,7 @@ function boundsOfLeaf({ inputs, term }: ExpressionLeaf, wanted: boolean): Bounds
   return field === 'offset' ? { offsets: hullOf(ranges) } : { partitions: ranges };
 }
 
-/** Returns, in ascending order, the values of its one input for which a comparison with integers holds. */
+/** For a comparison of one input with integers, returns the ranges of the input for which it holds, ascending. */
 function rangesOf(term: Term): NumberRange[] | undefined {
   if (term.term === 'among' && term.item.term === 'input') {
     const values = term.among.map(integerOf);

@@ -65,13 +65,13 @@ const WIDE_LITERAL_UNITS = 80;
 const DOUBLE_LITERAL_UNITS = 60;
 const DECIMAL_UNITS = 60;
 const INSTANT_UNITS = 90;
-/** Writing an array or object to the tape. This happens once for all filters that need it. */
+/** Writing an array or object to the tape, its parsed form. This happens once for all filters that need it. */
 const TAPE_UNITS = 300;
 /** The assumed length of an array. A condition on elements is paid for once per element. */
 const ELEMENTS_EXPECTED = 4;
 /** Each path segment inside a value on the tape. */
 const STEP_UNITS = 15;
-/** Searching a text or an array of about 150 bytes, the length of a remark in `orbit`. */
+/** Searching a text or an array of about 150 bytes, the length of a free-text field in the `orbit` data set. */
 const SEARCH_UNITS = 250;
 /** `search` on a payload that the prefilter doesn't rule out. */
 const RECORD_SEARCH_UNITS = 1500;

@@ -35,7 +35,7 @@ import { type Caption, captionOf } from './labels.js';
 export interface Examples {
   /** Their offsets. */
   readonly examples: number[];
-  /** The same records with their origin, if they have one. */
+  /** The same records with where they come from, such as the partition, if the caller gave that. */
   example_places?: { readonly offset: number }[];
 }
 

@@ -1,10 +1,11 @@
 /**
  * Says why an expression doesn't select what its author meant, for `winnow grep` and previews
- * (docs/guides/search-a-topic.md "Hints"). The language names the suspects and offers fixes, and the reference
- * evaluator tries them.
+ * (docs/guides/search-a-topic.md "Hints"). The filter language lists *suspects*: parts of the expression that may be
+ * mistakes, such as a misspelled field. Each is checked against sample records, where it may show a *symptom* (what is
+ * wrong) and offer fixes, which the reference evaluator tries. A suspect that is *cleared* is no longer checked.
  *
  * Invariants:
- * - A suspect is cleared by the first record in which it works, or that leaves doubt. It then costs nothing.
+ * - A suspect is cleared by the first record in which it works, or for which the check is inconclusive.
  * - A suspect for a mistake that only some records show isn't cleared by a good record, but may have a `recordsMax`.
  * - A hint speaks only of the records that were added. The state is plain data, under 500K characters.
  */
@@ -29,13 +30,13 @@ export interface Suspect {
   readonly wanted: Truth;
   /** True for a field that may as well be missing, as in `!has(a)`. */
   readonly isOptional: boolean;
-  /** The name that it starts with, if that is the language's own and so hides a field, as `headers` does. */
+  /** The path's first name, if that is a built-in variable such as `headers`, which shadows a payload field. */
   readonly root: string | undefined;
-  /** A hint about that suspect stands for this one too. */
+  /** An enclosing suspect. If that one gets a hint, this one gets none. */
   readonly within: Suspect | undefined;
-  /** True if only a record can show whether it selects wrong ones, as for `timestamp(a)`. */
+  /** True if the condition may select wrong records, depending on how the value is stored, as `timestamp(a)` may. */
   readonly mayMisread: boolean;
-  /** True for a call of `search`. It is right even if some record has the text in another encoding. */
+  /** True for a call of `search`. Its hint stays valid even if some record has the text in another encoding. */
   readonly isSearch?: boolean;
   /** It is cleared if this many records have given no hint. */
   readonly recordsMax?: number;
@@ -47,7 +48,7 @@ export interface Suspect {
 
 /** What is wrong in one record. Its sentence is `start`, then none, some or all of the records, then `end`. */
 export interface Symptom {
-  /** How far the record got, such as the steps of a path that it has. A later stage replaces an earlier one. */
+  /** How far the check got, such as the number of path steps that exist. A symptom of a higher stage is preferred. */
   readonly stage: number;
   /** Set for a field of the payload that is missing, and for a value of the wrong type. */
   readonly kind?: 'missing' | 'mismatch';
@@ -56,13 +57,13 @@ export interface Symptom {
   readonly end?: string;
   /** For previews: which step is missing, and the fields that are there. */
   readonly detail?: readonly [missing: string, others: string];
-  /** True if it is only worth telling with a fix. */
+  /** True if the symptom is reported only if a fix was found. */
   readonly needsFix?: boolean;
-  /** True if the filter itself asks whether the lacking part is there, and the record has nothing of a like name. */
+  /** True if the filter itself tests whether the missing field exists, and the record has no similarly named field. */
   readonly isExpected?: boolean;
-  /** True if a value is read as what it isn't. That can select wrong records, and not only too few. */
+  /** True if a value is read as the wrong type. The filter may then select wrong records, and not only too few. */
   readonly isOfType?: boolean;
-  /** True if it is only about the records that weren't added. */
+  /** True for a guess about the records outside the sample. It is dropped if all records were examined. */
   readonly isGuess?: boolean;
   /** True if the hint is only a warning: it changes no exit code, and fails no strict check of a view. */
   readonly isAdvisory?: boolean;
@@ -70,13 +71,13 @@ export interface Symptom {
 
 /** How one record stores a value, such as in milliseconds. A fix is offered only if it suits each form that was seen. */
 export interface Form {
-  /** What the record's schema calls it. That follows the `start` of the symptom. */
+  /** The schema's name for the type. In the hint, it follows the `start` of the symptom. */
   readonly name?: string;
   /** Forms have the same `test` if one fix suits them. Undefined if none does. */
   readonly test: string | undefined;
-  /** How the condition suits it. A `scaled` one means something else for each form, so it is right for only one. */
+  /** Whether the condition reads this form correctly. `scaled`: it depends on the unit, so mixed units are wrong. */
   readonly fit: 'right' | 'scaled' | 'wrong';
-  /** False if other conditions settle the record, so that this one may be meant for another form. */
+  /** False if other conditions already decide the record, so that this condition may be meant for another form. */
   readonly decides: boolean;
   /** What the producer can do. */
   readonly remedy?: string;
@@ -113,7 +114,7 @@ interface Case {
   count: number;
   readonly fixes: Fix[];
   readonly forms: Form[];
-  /** True once a fix has made the condition hold. It is then the only one. */
+  /** True once a fix has made the condition hold in a record. `fixes` then has only that fix. */
   readonly isProven: boolean;
 }
 
@@ -128,14 +129,14 @@ type Hint = Case & {
 const FAILS_TOO = 'even then, none of these records passes the test';
 const NO_TEST_FITS = '; the records store it in different ways, and no one test fits them all';
 
-/** They bound the work on one record, and the state. The work is that of four conditions, as for a filter. */
+/** These limits bound the state, and the work per record to that of four conditions, as for a filter. */
 export const SUSPECTS_MAX = 32;
 export const FIXES_MAX = 8;
 export const HINT_WORK_MAX = (4 * EXPRESSION_WORK_MAX) / (SUSPECTS_MAX * FIXES_MAX);
 const ELEMENTS_MAX = 256;
 /** The keys of one record that are searched for a better name. Comparing them takes at most 0.2 s. */
 const KEYS_MAX = 4_000;
-/** Later records only try the fixes that are there, because looking for new ones costs more than decoding. */
+/** After this many records, only known fixes are tried, because looking for new ones costs more than decoding. */
 const SEARCHED_RECORDS_MAX = 1_000;
 
 export class Hints {
@@ -189,7 +190,7 @@ export class Hints {
     const known = cases[at]!;
     const { symptom, form, fixes = [] } = suspect.symptomIn(record) ?? {};
     const isSame = (symptom?.start ?? symptom?.end) === (known.symptom.start ?? known.symptom.end);
-    // Of several wrong types, the first that has a hint is told.
+    // If records show several wrong types, report the first that has a hint.
     if (symptom?.isAdvisory && !isSame) {
       if (isWorthTelling(known)) return;
       Object.assign(known, caseOf({ stage: -1 }));
@@ -203,7 +204,7 @@ export class Hints {
     else if (!isSame) return;
     else if (known.symptom.isExpected && !symptom.isExpected && symptom.stage === known.symptom.stage)
       Object.assign(known, { symptom });
-    // What needs no fix in one record, such as a time in 1970, may be chance.
+    // Prefer a symptom that needs a fix: one that needs none, such as a time in 1970, may be a coincidence.
     else if (symptom.needsFix && !known.symptom.needsFix) Object.assign(known, { symptom });
     known.count += 1;
     const isSeen = (one: Form): boolean => JSON.stringify(one) === JSON.stringify(form);
@@ -240,7 +241,7 @@ export class Hints {
     );
   }
 
-  /** The indexes of the sentences about a field that the filter treats as optional, and that has no near namesake. */
+  /** The indexes of the sentences about a field that the filter treats as optional, and for which there is no fix. */
   optionalFields(): number[] {
     return this.hints('', '').flatMap(({ symptom, fixes }, hint) =>
       symptom.isExpected && fixes.length === 0 ? hint : [],
@@ -258,8 +259,8 @@ export class Hints {
   }
 
   /**
-   * One line for each hint about a search, of which the records were the first `sampled` ones, or all. A search that
-   * has selected something is only told of hidden fields and of types.
+   * Returns one line per hint. `sampled` is how many of the search's first records were examined. If the search has
+   * selected something, only hints about hidden fields and wrong types are returned.
    */
   lines(sampled: number | 'all', hasSelected: boolean): HintLine[] {
     const first = sampled === 'all' ? undefined : `the first ${sampled.toLocaleString('en')} records`;
@@ -269,11 +270,11 @@ export class Hints {
         hasSelected ? fix?.isOfHiddenField || symptom.isOfType : !suspect.isOptional,
       )
       .map(({ fact, fixes: [fix], fails, remedy, isProven, symptom: { kind, isAdvisory, records } }) => {
-        // Quotes around the name are offered for any missing field that is compared with text.
+        // A fix that only quotes the name suggests no typo: it is offered for any missing field compared with text.
         const mayBeRare = records === 'none' && (fix === undefined || (!isProven && fix.text.startsWith('"')));
         const end = remedy === undefined ? '' : `; ${remedy}`;
         if (fix === undefined) return { text: fact + end, kind, isAdvisory, mayBeRare };
-        // The first records seldom have a rare value, such as one id, so they say nothing against a fix.
+        // A sample seldom has a rare value, such as one id, so a fix that matches none of the sample may still help.
         const mayHelp = !fails || hasSelected || first !== undefined;
         const advice = mayHelp ? fix.advice : `with \`${fix.text}\` the test fails too`;
         return { text: `${fact}; ${advice}${end}`, kind, fix: fix.text, isAdvisory, mayBeRare };
@@ -371,8 +372,8 @@ export class Specimen {
   }
 
   /**
-   * The values of a term, which has one for each element of the loops around it. `lists` are what those go over.
-   * Throws a `Fault` if it can't tell.
+   * Evaluates a term once for each element of the loops around it, such as `items.exists(…)`. `lists` are the lists of
+   * those loops. Throws a `Fault` if the term can't be evaluated.
    */
   valuesOf(leaf: ExpressionLeaf, lists: readonly ExpressionLeaf[] = []): TermValue[] {
     let rounds: Value[][] = [[]];

@@ -69,7 +69,7 @@ function proves(facts: readonly Formula[], goal: Formula, setting: ProofSetting)
     goal.kind === 'claim'
       ? claims.some(({ claim }) => settles(claim, goal.claim, setting))
       : reachedParts(goal, facts).some((part) => proves(part.kind === 'and' ? facts : claims, part, setting));
-  // Each case of a fact is taken with the plain claims alone. With all others, the work would double for each `or`.
+  // Case split: each branch of an `or` is combined only with the plain claims. Other `or`s would each double the work.
   return (
     isProven ||
     facts.some((fact) => {
@@ -81,7 +81,7 @@ function proves(facts: readonly Formula[], goal: Formula, setting: ProofSetting)
   );
 }
 
-/** A payload that doesn't decode ends the evaluation, so later parts count only if the facts say that it does. */
+/** Returns the parts that are surely evaluated. A decoding failure ends evaluation, unless the facts rule one out. */
 function reachedParts({ parts }: Group, facts: readonly Formula[]): readonly Formula[] {
   const first = parts.findIndex(({ decodes }) => decodes);
   return first === -1 || facts.some(hasDecoded) ? parts : parts.slice(0, first + 1);
@@ -92,7 +92,7 @@ function hasDecoded(fact: Formula): boolean {
   return fact.kind === 'and' ? fact.parts.some(hasDecoded) : fact.parts.every(hasDecoded);
 }
 
-/** Returns formulas of which one holds if the fact does. The items of an `in` can only help with an `or`. */
+/** Splits a fact into cases, of which at least one holds. An `in` is split into its items only for an `or` goal. */
 function branchesOf(fact: Formula, goal: Formula, setting: ProofSetting): readonly Formula[] | undefined {
   if (fact.kind !== 'claim') return fact.parts;
   const cases = goal.kind === 'or' ? casesOf(fact.claim, setting) : [];

@@ -1,9 +1,9 @@
 /**
- * Decides whether the truth of one leaf settles that of another, as `total > 100` settles `total >= 50`.
+ * Decides whether the result of one condition (a leaf of a filter) implies that of another: `a > 100` implies `a > 50`.
  *
  * Two comparisons of one value cut all values into a few classes, such as null, each literal, and the numbers between
- * two literals. The reference evaluator judges one *witness* of each class, so no language's rules are written a second
- * time here.
+ * two literals. The reference evaluator tests one sample value (a *witness*) of each class, so no language's rules are
+ * duplicated here.
  */
 import { Typed, UNSET } from '../../codec/value.js';
 import { FLOAT_MEANING, Meaning } from '../../../core/record/meaning.js';
@@ -14,7 +14,7 @@ import { leafJudge, type Subject, SUBJECT_TOO_LARGE } from '../reference/evaluat
 import type { ExpressionLeaf, Term } from '../term.js';
 import type { RegexEngine } from '../text/regex.js';
 
-/** Says that a leaf has a truth. */
+/** The statement that `leaf` evaluates to `truth`. */
 export interface Claim {
   readonly leaf: Leaf;
   /** Equal for leaves that test the same value. */
@@ -33,7 +33,7 @@ export interface ProofSetting {
 
 const WITNESSED_OPS: readonly CompareOp[] = ['eq', 'ne', 'in', 'lt', 'lte', 'gt', 'gte'];
 
-/** No double equals it. */
+/** An integer that no double represents exactly. */
 const WIDE_INTEGER = 2n ** 63n - 1n;
 
 const COMMON_WITNESSES: readonly Subject[] = [
@@ -52,10 +52,10 @@ const COMMON_WITNESSES: readonly Subject[] = [
   -WIDE_INTEGER,
 ];
 
-/** Comparing so many characters takes about as long as judging a number. */
+/** Comparing this many characters costs one unit of the work budget, about as much as testing a number. */
 const CHARACTERS_PER_UNIT = 4;
 
-/** Making the key of a literal or a leaf takes about so many times as long. */
+/** The work units that `keyOf` costs for a literal or a leaf. */
 const KEY_UNITS = 8;
 
 export function claimOf(leaf: Leaf, truth: Truth): Claim {
@@ -93,7 +93,7 @@ function isLongerText(inner: TextLeaf, outer: TextLeaf): boolean {
   return inner.kind === 'contains' && inner.pattern.includes(outer.pattern);
 }
 
-/** Witnesses would take the square of a long list's length. */
+/** True if `outer` lists every literal of `inner`. A shortcut: witnesses take quadratic time on long lists. */
 function isShorterList(inner: CompareLeaf, outer: CompareLeaf, { budget }: ProofSetting): boolean {
   if (!['eq', 'in'].includes(inner.op) || outer.op !== 'in') return false;
   if (!budget.spend((inner.literals.length + outer.literals.length) * KEY_UNITS)) return false;
@@ -172,14 +172,14 @@ function scalarIn(term: Term): Scalar | undefined {
   return typeof value === 'number' && Number.isFinite(value) ? { kind: 'double', value } : undefined;
 }
 
-/** As `relation` in `../term.ts` has it. An error stands as a missing value. */
+/** The rules of `relation` in `../term.ts` for values that don't compare. An error is treated as a missing value. */
 function rulesOf(op: CompareOp): Undecided {
   const unequal = op === 'ne' ? MATCH : NO_MATCH;
   const other = ['eq', 'ne', 'in'].includes(op) ? unequal : UNKNOWN;
   return { missing: UNKNOWN, nullValue: other, incomparable: other, notANumber: unequal, flagsMismatch: false };
 }
 
-/** Two functions can have one name. */
+/** Gives each function a number for `keyOf`, because two functions can have the same name. */
 const calleeNumbers = new Map<unknown, number>();
 
 /** Returns equal texts for parts of trees that mean the same. */

@@ -9,7 +9,7 @@ export interface FilterSummary {
   readonly readsHeaders: boolean;
   /** Paths as the filter's language spells them. */
   readonly paths: readonly string[];
-  /** Those of the paths whose presence a condition of its own tests. */
+  /** The paths that have a presence test, such as `has(a)`. */
   readonly optionalPaths: readonly string[];
   readonly headerKeys: readonly string[];
   readonly cost: FilterCost;

@@ -3,8 +3,8 @@
  * (docs/contract/laser-filter.md §3 "Comparison of a payload field", docs/contract/net-filter.md §4,
  * docs/contract/iii-filter.md §3).
  *
- * The rules come from the table in `compare.ts`. Values are compared in place: text as bytes of the record, 64-bit
- * integers as two words, and arrays and objects on the tape.
+ * The rules come from the table in `compare.ts`. Values are compared without copying: text as bytes of the record,
+ * 64-bit integers as two words, and arrays and objects on the tape (their parsed form, a flat array of cells).
  */
 import { meaningAt } from '../../../core/record/meaning.js';
 import {
@@ -86,7 +86,7 @@ export function comparisonOf(leaf: CompareLeaf, texts: Texts, tape: ValueTape | 
   return new Comparison(texts, opCode(op), prepared[0]!, wholes[0]!, leaf);
 }
 
-/** Compiles a comparison leaf whose value is in a slot. Without `readTyped`, it takes the plain reading. */
+/** Compiles a comparison of the extracted value in `slot`. Without `readTyped`, logical types are ignored. */
 export function compareTest(source: SlotSource, slot: number, leaf: CompareLeaf, readTyped?: TypedReader): Test {
   const comparison = comparisonOf(leaf, source.texts, null);
   const typed = new TypedComparison(source.texts, leaf, comparison, readTyped);
@@ -154,7 +154,7 @@ function textEqualityTest(
   };
 }
 
-/** Holds the plain reading of a typed value. */
+/** Scratch slot for a typed value without its logical type, such as an enum as a plain number. */
 const PLAIN = new Slots(1);
 
 /** Compares a typed value (docs/contract/typed-values.md). Only `cel` sees such values, so these are its rules. */
@@ -168,7 +168,7 @@ class TypedComparison implements ValueComparison {
   private literals: readonly Operand[] | undefined;
   /** The floats that the literals round to. */
   private floats: NumberPlaces | undefined;
-  /** The same for a lone number, which needs no table. Otherwise NaN. */
+  /** If the only literal is a number, the float that it rounds to, which saves the table. Otherwise NaN. */
   private readonly onlyFloat: number;
 
   constructor(texts: Texts, leaf: CompareLeaf, plain: ValueComparison, read: TypedReader | undefined) {
@@ -206,7 +206,7 @@ class TypedComparison implements ValueComparison {
     return incomparable(texts, leaf.undecided);
   }
 
-  /** True if the plain reading of the value gives the same result. It is quicker. */
+  /** True if ignoring the value's logical type, which is quicker, gives the same result. */
   private isPlainEnough(kind: number, slots: Slots, index: number): boolean {
     switch (kind) {
       case SLOT_STRING:
@@ -216,7 +216,7 @@ class TypedComparison implements ValueComparison {
       case SLOT_OBJECT:
         return !meaningAt(this.texts.walker, slots, index).meetsLiterals;
       case SLOT_DOUBLE:
-        // Both readings of a float lie on the same side of a number that rounds to another float.
+        // A 32-bit float needs the typed comparison only if a literal rounds to exactly that float.
         if (!Number.isNaN(this.onlyFloat)) return slots.numbers[index] !== this.onlyFloat;
         return (this.floats ??= new NumberPlaces(this.leaf.literals.map(floatOf))).placeOf(slots, index) < 0;
       default:

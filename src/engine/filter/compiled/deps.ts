@@ -1,6 +1,6 @@
 /**
- * The dependencies of a program. The caller supplies them, because this folder knows codecs, schemas and header blocks
- * only through interfaces.
+ * The dependencies of a program (a set of compiled filters). The caller supplies them, because this folder knows
+ * codecs, schemas and header blocks only through interfaces. A walker parses payloads and extracts values into slots.
  */
 import type { SchemaFinder, ValueRead } from '../../codec/schema-source.js';
 import type { SchemaFamily } from '../../codec/value.js';
@@ -53,8 +53,8 @@ export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
    */
   makeWalker(codec: PlainCodec, paths: readonly Path[], limits: DecoderLimits): PayloadWalker;
   /**
-   * Creates a walker for a codec with schemas. `schemas` lists each of its schemas that the filters use, once. With
-   * `reads`, it needn't unpack a value that none of them looks into.
+   * Creates a walker for a codec with schemas. `schemas` lists each of its schemas that the filters use, once. Given
+   * `reads`, the walker may skip unpacking a value, such as a Protobuf `Any`, that no read looks into.
    */
   makeSchemaWalker(
     codec: SchemaFamily,
@@ -63,24 +63,24 @@ export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
     schemas: readonly Schema[],
     reads?: readonly ValueRead[],
   ): SchemaWalker;
-  /** Creates readers that use no kernel. They are slow, but disturb no other reader and take any schema. */
+  /** Creates readers that don't use the shared WebAssembly kernel. They are slow, but isolated and take any schema. */
   readonly portable: Pick<ProgramDeps<Schema>, 'makeWalker' | 'makeSchemaWalker' | 'makeHeaders'>;
-  /** Returns what a compressed payload or key holds, or words about why it can't be unpacked. */
+  /** Decompresses a payload or key, or returns a diagnosis of why that failed. */
   unpackPayload(payload: Uint8Array, maxPayloadBytes: number, isKey?: boolean): Uint8Array | Diagnosis;
   makeNameReader(rules: NameRules, finder: SchemaFinder<Schema>): NameReader<Schema>;
   /** Returns a schema that reads the payloads of `writer` as `reader` sees them. */
   resolveSchema(writer: Schema, reader: Schema): Schema;
   /**
-   * Returns false only if every text or key at or below `path` (null: anywhere) that contains `text` lies whole in the
-   * payload, right after its length.
+   * Returns false only if searching the raw bytes for `text` is safe: every string or key at or below `path` (null:
+   * anywhere) that contains `text` is stored verbatim in the payload, right after its length.
    */
   mayHideText(writer: Schema, reader: Schema | undefined, path: Path | null, text: string): boolean;
-  /** Returns false only if the reads see nothing inside a packed value, where every text may be hidden. */
+  /** Returns false only if no read looks into a packed value, such as a Protobuf `Any`, which may hide any text. */
   mayReadPacked(writer: Schema, reads: readonly ValueRead[]): boolean;
   /** Returns false only if a filter sees no field of bytes in the writer's payloads. */
   mayHaveBytes(writer: Schema, reader: Schema | undefined): boolean;
   readonly writeHeadersTape: WriteHeadersTape;
-  /** Tests each header in a valid block, whose value is in slot 0. It leaves out the one whose value is at `keyStart`. */
+  /** Calls `test` with each header's value in slot 0, until one passes. Skips the record key, stored at `keyStart`. */
   readonly someHeader: (
     bytes: Uint8Array,
     start: number,

@@ -9,11 +9,11 @@
  *
  * The index must never change a result or a count, so it falls back to evaluation in these cases:
  * - The header block is malformed: every filter that validates it is evaluated, and faults.
- * - The payload is broken or foreign: every filter that may read it is evaluated, and gives that reason unless a header
- *   decides first.
- * - The value is missing, null or of another kind: filters that a later fault or mismatch could deliver it to are
- *   evaluated. If it is of another kind, so are the filters that count that as a mismatch.
- * - A test that the index runs in place of many filters has a fault, or finds no value: those filters are evaluated.
+ * - The payload is broken or in another codec: every filter that may read it is evaluated, and gives that reason unless
+ *   a header decides first.
+ * - The value is missing, null or of another type: a filter is evaluated if its policy could still deliver the record
+ *   after a fault or mismatch in a later condition. For another type, so are the filters that count a mismatch.
+ * - A gate (a test that the index runs once for many filters) faults or finds no value: those filters are evaluated.
  *
  * The index reads a payload only if evaluation would read it too, or if testing the headers for every filter would
  * cost too much. It allocates nothing per record.
@@ -35,10 +35,10 @@ import type { ProgramRecord } from './record.js';
  */
 const BYTES_PER_EVALUATION = 10;
 
-/** So many filters share one reading of a payload of any size, because one of them is likely to need it. */
+/** With this many filters, a payload of any size is parsed first, because one of them is likely to need it. */
 const SHARED_READING_FILTERS_MIN = 64;
 
-/** A gate costs about one evaluation, and may leave another. With fewer filters, it would save next to nothing. */
+/** A gate costs about one evaluation, and a filter may still need its own. With fewer filters, it saves too little. */
 const GATE_FILTERS_MIN = 4;
 
 /**

@@ -7,8 +7,8 @@
  *
  * - Children that don't read the payload run first, so no bad payload comes before a header equality.
  * - On a valid record, only a `regex` or an expression can fault (a text may be too long, or the work too much). Such
- *   a leaf is a *hazard*. An equality that is evaluated after one is left out, unless only the equality reads the
- *   payload: no order of writing avoids that, so the index tests those hazards first.
+ *   a leaf is a *hazard*. An equality that is evaluated after a hazard is not indexed. The exception is a payload
+ *   equality after hazards that read no payload: those always run first, so the index tests them itself.
  * - The caller must check that the header block and the payload are valid.
  */
 import { MATCH, NO_MATCH } from '../../../core/record/truth.js';
@@ -40,9 +40,9 @@ export interface Equality {
   readonly countsMismatch: boolean;
 }
 
-/** An equality of texts or integers whose value has no slot, like `record.key.org == "a"` or `int(headers.org) == 7`. */
+/** An equality on a computed text or integer, like `record.key.org == "a"` or `int(headers.org) == 7`. */
 export interface ComputedEquality extends Pick<Equality, 'kind' | 'literals'> {
-  /** Its term gives the value. Two subjects with the same `text` give the same. */
+  /** The expression that computes the value. Two subjects with the same `text` compute the same value. */
   readonly subject: ExpressionLeaf;
 }
 
@@ -66,12 +66,12 @@ export interface FilterEqualities {
   readonly judgesHeaders: boolean;
   /** The hazards in the children that read no payload. They come before every equality on the payload. */
   readonly earlyHazards: readonly Hazard[];
-  /** All that may fault if an equality on a header is undecided, and if one on a valid payload is. */
+  /** The hazards still evaluated if a header equality is unknown, and if an equality on a valid payload is. */
   readonly headerUndecided: readonly Hazard[];
   readonly payloadUndecided: readonly Hazard[];
 }
 
-/** A program is compiled again whenever a filter joins it. */
+/** A cache, because all filters of a program are compiled again whenever one filter is added. */
 const known = new WeakMap<LoweredFilter, FilterEqualities>();
 
 export function equalitiesOf(filter: LoweredFilter): FilterEqualities {
@@ -119,7 +119,7 @@ export function literalKey(literal: Scalar): string {
   return `${literal.kind} ${'value' in literal ? String(literal.value) : ''}`;
 }
 
-/** Returns a key that is the same for hazards that fault alike, if their filters read the payload alike. */
+/** Returns a key that is equal for hazards that fault on the same records, given the same `payloadKey`. */
 export function hazardKey(leaf: Hazard): string {
   return JSON.stringify(leaf.node === 'expression' ? [leaf.text, leaf.workMax] : leaf);
 }
@@ -148,8 +148,8 @@ export function equalityOf(node: Predicate): Equality | undefined {
 }
 
 /**
- * Like `equalityOf`, for an expression. The limits on CEL leave each leaf four times `QUICK_WORK_MAX`, so the comparison
- * can't fault once the index has got the subject's value.
+ * Like `equalityOf`, for a CEL expression. The index computes the subject within the budget `QUICK_WORK_MAX`. Each leaf
+ * has at least four times that budget, so if the index succeeds, the filter's own comparison can't run out and fault.
  */
 export function computedEqualityOf(node: Predicate): ComputedEquality | undefined {
   if (node.node !== 'expression') return undefined;
@@ -204,7 +204,7 @@ function hazardsOf(node: Predicate): Hazard[] {
   return hazards;
 }
 
-/** Returns true if the slots of the headers are all that the subtree needs, and it is quick enough to run untimed. */
+/** True if the subtree reads only named headers, and is quick enough to run without checking the time limit. */
 export function isQuickOnHeaders(node: Predicate): boolean {
   let holds = true;
   forEachLeaf(node, (leaf) => {

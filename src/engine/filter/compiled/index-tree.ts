@@ -41,6 +41,7 @@ type BranchList = 'headers' | 'sure' | 'guarded';
 export class IndexNode {
   /** Evaluated whenever this node is reached. */
   filters: readonly number[] = NONE;
+  /** Branches on a header, on a payload that is read in any case (`sure`), and on one that a header test may spare. */
   headers: readonly Branch[] = NONE;
   sure: readonly Branch[] = NONE;
   guarded: readonly Branch[] = NONE;
@@ -62,7 +63,7 @@ export class IndexNode {
   }
 }
 
-/** A first `push` would reserve room for 17 items. SAFETY: a list other than NONE was made here, and has one owner. */
+/** A first `push` would allocate 17 items. SAFETY: a list other than NONE was made here, and has one owner. */
 function appended<Item>(list: readonly Item[], item: Item): readonly Item[] {
   if (list === NONE) return [item];
   (list as Item[]).push(item);
@@ -130,7 +131,7 @@ export class Branch extends Lookup {
     return (this.built ??= literalTable(this.kind, this.literals));
   }
 
-  /** A slower search, for a current value that `table` doesn't know. */
+  /** A slower search that handles logical types, for a current value for which `table` gave UNKNOWN_VALUE. */
   findTyped(): number {
     return this.readTyped === undefined ? UNKNOWN_VALUE : this.placeOf(this.readTyped());
   }
@@ -141,7 +142,7 @@ export class Branch extends Lookup {
   }
 }
 
-/** Looks up the subject of computed equalities. */
+/** Computes a value such as `int(headers.org)` once, and looks it up among the literals that filters compare it with. */
 class SubjectGate extends Lookup implements Gate {
   private readonly test: Test;
   private place = ABSENT;
@@ -158,7 +159,7 @@ class SubjectGate extends Lookup implements Gate {
   }
 }
 
-/** Leads to its node if none of the hazards faults. */
+/** Leads to its node if none of the hazards (leaves that can fault on a valid record, such as a regex) faults. */
 class HazardGate implements Gate {
   readonly filters: number[] = [];
   active = 0;
@@ -249,7 +250,7 @@ export class IndexBuilder {
       branch = new Branch(source, slot, kind, this.parts.typedOf(filter, from));
       parent[list] = appended(parent[list], branch);
     }
-    // The root is then at best unknown. Without a fault, that is a plain no, unless a mismatch passes or is counted.
+    // Here the filter can't match. It needs evaluating only if a mismatch is delivered or counted, or a hazard faults.
     for (const node of [branch.whenEmpty, branch.whenMistyped]) {
       if (filter.mismatchPolicy === 'pass' || (countsMismatch && node === branch.whenMistyped)) node.addFilter(index);
       else this.joinHazards(index, node, hazards);

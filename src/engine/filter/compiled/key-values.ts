@@ -1,8 +1,8 @@
 /**
  * The values inside the key of the current record, for `record.key.id` (docs/contract/schema-payloads.md §4).
  *
- * Keys are read by the adapter. They are short, and the kernel still holds the payloads of the batch. A key in
- * Glue's frame with zlib is unpacked, and read as a record of its own.
+ * Keys are decoded in TypeScript: they are short, and the WebAssembly kernel still holds the payloads of the batch. A
+ * zlib-compressed key in AWS Glue's format is decompressed, and read as a record of its own.
  */
 import { withinSmallHeap } from '../../codec/heap-budget.js';
 import type { PackedParts, ValueRead } from '../../codec/schema-source.js';
@@ -40,17 +40,17 @@ export interface KeyValues {
   readonly state: KeyState;
   /** What the key holds, if it is compressed. The values are then in these bytes, and not in the record's. */
   readonly unpacked: Uint8Array | null;
-  /** Where the values end. A window may follow them. */
+  /** Where the values end. The timestamps of a Kafka Streams windowed key may follow. */
   readonly end: number;
   /** Reads the key, once for each record. Returns the fault, or else NO_REASON and sets `state`. */
   load(): Reason;
-  /** True if the loaded key has ciphertext there. */
+  /** True if the loaded key has an encrypted field at the path that `read` names. */
   isEncrypted(read: ValueRead): boolean;
-  /** Returns the parts of the loaded key that stayed packed, if it has any. */
+  /** Returns the parts of the loaded key that couldn't be unpacked, such as a Protobuf `Any` of an unknown type. */
   packed(): PackedParts | undefined;
-  /** Takes the range of the key. The headers must be valid. A key in Glue's frame counts, also without `glue://`. */
+  /** True if the key in this range names a schema, as any in AWS Glue's format does. The headers must be valid. */
   namesSchema(start: number, end: number): boolean;
-  /** Returns the key's prefix and its schema, or null for JSON's. Undefined if it has none, or if a field is encrypted. */
+  /** Returns the key's registry prefix and schema (null for JSON). Undefined without one, or if a field is encrypted. */
   prefixed(): { readonly prefix: Uint8Array; readonly schema: FamilySchema | null } | undefined;
 }
 
@@ -167,7 +167,7 @@ function keyReader<Schema extends FamilySchema>(
     reading,
     /** Where the values of the last key end. */
     end: 0,
-    /** A key that doesn't decode whole may do so without its window. */
+    /** If the whole key doesn't decode, tries again without the suffix that Kafka Streams adds to a windowed key. */
     read(start: number, end: number): Reason {
       names.name = NO_ID;
       if (end - start > limits.maxPayloadBytes) return TOO_LARGE;

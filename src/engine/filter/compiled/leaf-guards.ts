@@ -1,7 +1,7 @@
 /**
- * Makes a leaf a fault if it reads an encrypted field (docs/contract/schema-payloads.md §6), and unknown if it rests on
- * a value that stayed packed (`../term-packed.ts`). Few records have either, so a filter is compiled a second time with
- * these guards, and only such records pay for them.
+ * Wraps a condition so that it faults if it reads an encrypted field (docs/contract/schema-payloads.md §6), and is
+ * unknown if it depends on a value that couldn't be unpacked, such as a Protobuf `Any` (`../term-packed.ts`). Few
+ * records have either, so a filter is compiled a second time with these guards, and only such records pay for them.
  */
 import { MATCH, UNKNOWN } from '../../../core/record/truth.js';
 import { NO_REASON, UNKNOWN_SCHEMA } from '../../../core/record/verdict.js';

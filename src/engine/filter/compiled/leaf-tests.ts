@@ -30,13 +30,13 @@ import { NULL, type Operand, TEXT } from './expression/operand.js';
 import { byName } from './expression/typed-operands.js';
 import { FAULTED, type SlotSource, type Texts } from './record.js';
 
-/** FAULTED is no truth: it ends the evaluation of the filter. */
+/** Match, no match or unknown, or FAULTED, which ends the evaluation of the filter. */
 export type TestResult = Truth | typeof FAULTED;
 
 /** Evaluates one node of a filter on the current record. */
 export type Test = () => TestResult;
 
-/** Reads the typed value in a leaf's slot. For a wrapper, it returns what that stands for. */
+/** Reads the value in a leaf's slot with its logical type. A Protobuf wrapper such as `StringValue` is unwrapped. */
 export type TypedReader = () => Operand;
 
 /** Returns the leaf's truth for a value it can't compare, and flags the mismatch if the language does. */

@@ -1,8 +1,8 @@
 /**
- * Tells that a record with a fault can't be that of a view's tenant, so that it is only counted. Otherwise a record that
- * belongs to nobody would stop everybody.
+ * Proves that a record that a tenant's view can't evaluate doesn't belong to that tenant. The view then counts and skips
+ * the record. Otherwise one malformed record that belongs to no tenant would stop the views of all tenants.
  *
- * Invariant: in doubt, the fault stays. Binary data may well have the tenant, and only lack its schema.
+ * Invariant: without proof, the record stays a fault. Binary data may contain the tenant, and only lack its schema.
  */
 import { FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { MARK_KEY_LAST } from '../../../core/record/record-marks.js';
@@ -15,12 +15,12 @@ import type { ProgramParts } from './expression/expression-test.js';
 import { lazyTest, type Test } from './leaf-tests.js';
 import { FAULTED, type ProgramRecord } from './record.js';
 
-/** Each of a thousand views searches such a text, which then takes about a second in all. */
+/** The largest payload that is searched for the tenant. With a thousand views, that takes about a second in all. */
 const TEXT_BYTES_MAX = 256 * 1024;
 
 const OPEN_OBJECT = 0x7b;
 
-/** Takes the fault that the filter has on the current record. */
+/** True if the current record, on which the filter has this fault, certainly doesn't belong to the tenant. */
 export type LacksTenant = (fault: Reason) => boolean;
 
 /** Returns null unless the filter is a tenant's, and validates only records that may match. */
@@ -43,7 +43,7 @@ export function lacksTenantTest(
   };
 }
 
-/** True if the filter has its tenant in the payload, and the payload is a text that has that value nowhere. */
+/** True if the filter reads its tenant from the payload, and the payload is plain text without the tenant's id. */
 export function payloadLacksTenant(filter: LoweredFilter, record: ProgramRecord): boolean {
   const condition = conditionOf(filter);
   const tenant = condition && readsPayload(condition) ? tenantIn(condition) : undefined;
@@ -63,7 +63,7 @@ function keyMayNeedSchema({ record: { marks, bytes, headersStart, headersEnd }, 
   return (marks & MARK_KEY_LAST) !== 0 && bytes[deps.recordKeyStart(bytes, headersStart, headersEnd)] !== OPEN_OBJECT;
 }
 
-/** An empty payload is such a text too. */
+/** True for a plain text, even an empty one, that has neither the tenant nor an escape that could spell it. */
 function isTextWithout(tenant: string, record: ProgramRecord): boolean {
   const { bytes, payloadStart: start, payloadEnd: end } = record;
   if (end - start > TEXT_BYTES_MAX) return false;

@@ -1,4 +1,7 @@
-/** Keeps the values of the current payload for the filters that see it alike, and walks it no more than needed. */
+/**
+ * Caches the values extracted from the current payload, for all filters that decode it the same way. A walker is a
+ * parser that validates a payload and extracts the wanted paths into slots. A walk is one run of a walker.
+ */
 import type { PackedParts } from '../../codec/schema-source.js';
 import type { PayloadWalker, RowJudge, SchemaWalker } from '../../codec/walker.js';
 import { needsSchema, takesSchemas } from '../../../core/codecs.js';
@@ -50,18 +53,18 @@ export function walkBy(walker: PayloadWalker, schema: number = NO_SCHEMA): Walk 
 /**
  * The values of the payload in one codec, whichever of the codec's walkers found them.
  *
- * The walkers may share the kernel's memory, so any walk can spoil what the one before it left. And two filters may read
- * one payload with different schemas. Therefore only the last walk holds the values, if it succeeded, and a new walk
- * makes every source load again. Walkers without schemas differ only in their limits, so they stand in for each other.
+ * The walkers may share the WebAssembly kernel's memory, so any walk can overwrite the results of the one before. And
+ * two filters may read one payload with different schemas. Therefore only the last walk's values are valid, and a new
+ * walk makes every source load again. Walkers without schemas differ only in their limits, so they share results.
  *
  * Invariant: `slots`, `texts` and `writeTape` work for a source that is ready.
  */
 export class PayloadValues {
   readonly slots: Slots;
   readonly texts: Texts;
-  /** That of the walker that reads every payload first. */
+  /** Evaluates filters on a whole batch in the kernel. It belongs to the walker that reads every payload first. */
   readonly rowJudge: RowJudge | undefined;
-  /** The sources that show these values. */
+  /** The sources through which filters read these values. */
   readonly sources: SlotSource[] = [];
   private readonly record: ProgramRecord;
   private readonly tape: ValueTape;
@@ -70,7 +73,7 @@ export class PayloadValues {
   private holder: Walk | null = null;
   private serial = 0;
 
-  /** Leaves read `slots`. `plain` is the walker without schemas that they belong to, if they do. */
+  /** Leaves read `slots`. `plain` is the schemaless walker, such as JSON's, if the codec has one. */
   constructor(record: ProgramRecord, tape: ValueTape, slots: Slots, plain?: PayloadWalker) {
     this.slots = slots;
     this.texts = new Texts(record, plain ?? record.headerTexts.walker);
@@ -90,7 +93,7 @@ export class PayloadValues {
     return this.holder!.schema === NO_SCHEMA ? this.holder!.start : -1;
   }
 
-  /** The parts of the values that stayed packed, if any did. The last read must have succeeded. */
+  /** The parts that couldn't be unpacked, such as a Protobuf `Any`. The last read must have succeeded. */
   get packed(): PackedParts | undefined {
     return this.holder!.walker.packed;
   }

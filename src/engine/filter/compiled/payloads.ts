@@ -2,8 +2,8 @@
  * Reads the payload of the current record for all filters (docs/contract/codecs.md §1 gives the order of the
  * checks).
  *
- * A payload is walked once per codec, however many filters read it. But filters of one codec can disagree on whether a
- * record is readable: they may allow other schema ids, sizes or depths, or ignore headers. Each such group gets its own
+ * A payload is walked (parsed) once per codec, however many filters read it. But filters of one codec can disagree on
+ * whether it is readable: they may allow other schema ids, sizes or depths, or ignore headers. Each group gets its own
  * `SlotSource`. Only another schema, or rules and limits that a walker has to check itself, can cost another walk.
  * `auto` shares the walk and the slots of `json`, and copies the values of Avro and Protobuf into them.
  */
@@ -45,17 +45,17 @@ export interface Payload {
   format(): PayloadFormat | null;
   /** Returns the walk for the schema of a payload format. */
   walkOf(schema: FamilySchema): Walk | null;
-  /** True if the payload is loaded, and has ciphertext there. */
+  /** True if the payload is loaded, and has an encrypted field at the path that `read` names. */
   isEncrypted(read: ValueRead): boolean;
   /** True if the payload was read, and is compressed. */
   isCompressed(): boolean;
-  /** Returns the parts that stayed packed, if the payload was read and has any. A compressed one is such a part. */
+  /** Returns the parts that weren't unpacked: a Protobuf `Any`, say, or the whole payload if it is compressed. */
   packed(): PackedParts | undefined;
 }
 
 const COMPRESSED = wholePacked('the payload is compressed');
 
-/** What the readings of one program have in common. */
+/** What the payload and key readers of one program share. */
 export interface ReadingSetting<Schema extends FamilySchema> {
   readonly record: ProgramRecord;
   readonly deps: ProgramDeps<Schema>;
@@ -66,7 +66,7 @@ export interface ReadingSetting<Schema extends FamilySchema> {
   readonly isUnpacked: boolean;
 }
 
-/** Each leaf asks for its filter's key, in every program that has the filter. */
+/** A cache, because `payloadKey` is called for each leaf of a filter, in every program that has the filter. */
 const payloadKeys = new WeakMap<LoweredFilter, string>();
 
 /** Filters with the same key read the payload from the same source. */
@@ -111,7 +111,7 @@ export function payloadSources<Schema extends FamilySchema>(
     for (const view of views.values()) {
       const limits = limitsFor(view[0]!, deps.limits);
       const walks = new SchemaWalks(view, paths, limits, deps, finder);
-      // Views can see different values, but their walkers share the kernel's slots. So each keeps a copy.
+      // Groups can see different values, but their walkers share the kernel's slots. So each group keeps a copy.
       const shared = views.size === 1 && !hasAuto ? walks.first?.slots : undefined;
       const values = plain?.values ?? new PayloadValues(record, deps.tape, shared ?? new Slots(paths.length));
       for (const reader of view) {

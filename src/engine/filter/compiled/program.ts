@@ -101,8 +101,8 @@ export interface Program {
   ): void;
   /**
    * Evaluates filter `i` on the current record and returns the packed verdict and reason. With
-   * `validate: "candidates"`, a fault in a record that lacks the filter's probes (see `prefilter/`) is only the reason
-   * of a rejection.
+   * `validate: "candidates"`, a record that lacks the byte strings that a match requires (see `prefilter/`) is rejected
+   * even if it has a fault. The fault is then given as the reason.
    */
   evaluate(i: number): Outcome;
   /** The work of the expressions in the last evaluation (`core/limits/expression-limits.ts`). */
@@ -303,7 +303,7 @@ class RunnableFilter {
   readonly test: Test;
   /** Replaces `test` for a record that contains ciphertext or a packed value (see `leaf-guards.ts`). */
   readonly guarded: Test;
-  /** Null unless the filter reads the payload, and unpacks one that is compressed. */
+  /** Null unless the filter reads the payload and decompresses compressed payloads. */
   readonly payload: Payload | null;
   readonly lacksTenant: LacksTenant | null;
   /** Whether the filter validates the whole header block, or only needs the content type. */
@@ -363,7 +363,7 @@ class RunnableFilter {
     return isOpen && record.restsOnPacked ? this.toFaultOutcome(PACKED) : this.toOutcome(truth, record);
   }
 
-  /** Bad data is always a fault; the caller applies `fault_policy`. A foreign record follows `foreign_policy`. */
+  /** Bad data is always a fault; the caller applies `fault_policy`. A record in another codec gets `foreign_policy`. */
   toFaultOutcome(reason: Reason): Outcome {
     if (reason === MISSING_SCHEMA_FAULT && this.foreignPolicy === 'pass') return outcome(FAULT, MISSING_SCHEMA);
     return outcome(isDataFault(reason) || this.foreignPolicy === 'pass' ? FAULT : REJECTED, reason);

@@ -16,10 +16,10 @@ import { FOREIGN_CODEC, NO_REASON, type Reason } from '../../../core/record/verd
 import type { HeaderReader } from './deps.js';
 import type { Unescaper } from './literal-table.js';
 
-/** Supplies the key `headers` for headers on the tape. It isn't in the record's bytes, so it poses as escaped text. */
+/** Supplies the member name `headers` for parsed headers. It isn't in the record's bytes, so `unescape` returns it. */
 const HEADERS_KEY = { unescaped: new TextEncoder().encode('headers'), unescape: () => 7 } as const;
 
-/** `agdx.ct` codes that name a codec run 0…8 (docs/contract/codecs.md §1). */
+/** Codes in the content type header `agdx.ct` that name a codec run 0…8 (docs/contract/codecs.md §1). */
 const CONTENT_TYPE_CODE_MAX = 8;
 
 /** Where and when a record was logged. The time is in microseconds, and 0 if the log has none. A `Frame` fits. */
@@ -29,7 +29,7 @@ export interface LogEntry {
   readonly timestampLow: number;
 }
 
-/** Keeps a count a small integer. */
+/** Wraps a counter so that it stays a V8 small integer, which needs no allocation. */
 export const COUNT_MASK = 2 ** 30 - 1;
 
 const UNREAD = 0;
@@ -42,7 +42,7 @@ export class ProgramRecord {
   payloadEnd = 0;
   /** Set by a leaf that saw a type it can't compare. It stays set until the next filter is evaluated. */
   mismatch = false;
-  /** The same for a leaf that is unknown because a value stayed packed. */
+  /** Like `mismatch`, for a leaf that is unknown because a value, such as a Protobuf `Any`, couldn't be unpacked. */
   restsOnPacked = false;
   /** The work of expressions since a caller set it to 0. It stops at `FILTER_WORK_MAX`, so it stays a small integer. */
   work = 0;
@@ -65,7 +65,7 @@ export class ProgramRecord {
   topicBytes: Uint8Array = new Uint8Array(0);
   /** The partition of the records, or −1 if they have none. */
   partition = -1;
-  /** The record as it is stored. That is another one if this has what its compressed payload holds. */
+  /** The record as it is stored: this one, or the original if this one holds a decompressed payload. */
   stored: ProgramRecord = this;
   /** True once the payload or the key has turned out to have ciphertext or a packed value (see `leaf-guards.ts`). */
   needsGuards = false;
@@ -183,7 +183,7 @@ export class ProgramRecord {
 /** Gives access to the text that slots and cells refer to. */
 export class Texts {
   readonly record: ProgramRecord;
-  /** Whoever filled the slots. Nobody else can decode their escaped text. */
+  /** The parser that filled the slots. Only it can decode their escaped text. */
   walker: Unescaper;
   /** The range of the last text in the bytes that were returned for it. */
   start = 0;

@@ -1,9 +1,10 @@
 /**
- * Describes a leaf as a condition that the kernel tests on many rows (`workers/kernel/row-conditions.ts` has the layout).
+ * Encodes a leaf as a condition that the WebAssembly kernel tests on a batch of records ("rows") at once.
+ * `workers/kernel/row-conditions.ts` has the layout.
  *
  * A condition has an answer for each kind of slot. `mode eq "safe"`, for example, is unknown if the path is missing,
- * tested if it has plain text, and undecided if it has escaped text or a number. Undecided means that the closures
- * decide. It is the answer to everything that this file doesn't name, so a new operator is exact without a change here.
+ * tested if it has plain text, and undecided if it has escaped text or a number. Undecided means that the filter's
+ * JavaScript closures decide. That is the default, so a new operator works correctly without a change here.
  *
  * Invariant: a value that is a mismatch is undecided, so only the closures find mismatches.
  */

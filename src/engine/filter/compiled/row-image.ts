@@ -1,10 +1,11 @@
 /**
- * Chooses the filters that the kernel judges on many rows at once, and writes them as the image that
- * `workers/kernel/row-filters.ts` describes. A condition that several filters have is written once.
+ * Chooses the filters that the WebAssembly kernel evaluates on a batch of records ("rows") at once, and encodes them as
+ * the image that `workers/kernel/row-filters.ts` describes. A condition that several filters have is written once.
  *
- * Three kinds of filter are left to the equality index, which serves them better: those that read a header, because it
- * may spare them the payload; those that may fault before the payload, as on the key, because the kernel could reject no
- * row; and those that it tells apart by many values, like a thousand times `tenant eq "…"`.
+ * Three kinds of filter are left to the equality index, which is faster for them:
+ * - Those that read a header, because the header may make parsing the payload unnecessary.
+ * - Those that may fault before the payload is read, as on the key, because the kernel could then reject no row.
+ * - Those that compare one path with many different values, like a thousand filters `tenant eq "…"`.
  */
 import type { RowJudge } from '../../codec/walker.js';
 import { pathKey } from '../../../core/record/path.js';
@@ -34,10 +35,10 @@ const NODE_NOT = 3;
 const NODE_UNDECIDED = 4;
 const NODE_MAY_FAULT = 5;
 
-/** One bit of a word for each. */
+/** The filters in a group. Each has one bit of a 32-bit result. */
 const GROUP_FILTERS = 32;
 
-/** On a valid payload, leaves of these kinds and sources fault only in a regex. Any other leaf is assumed to. */
+/** On a valid payload, leaves of these kinds and sources fault only in a regex. Any other leaf may fault. */
 const KNOWN_LEAVES: ReadonlySet<string> = new Set(['compare', 'coerce', 'presence', 'text', 'some', 'constant']);
 const KNOWN_SOURCES: ReadonlySet<string> = new Set(['payload', 'within', 'element']);
 
@@ -167,7 +168,7 @@ class ImageWriter {
       case 'not':
         return [NODE_NOT, ...wordsOf(node.child)];
       default:
-        // With `candidates`, the prefilter learns from the records that are evaluated, which shows in `unvalidated`.
+        // Not with `candidates`: the prefilter adapts to the evaluated records, so skipping would change `unvalidated`.
         return node.node === 'text' && node.kind === 'regex' && filter.validate !== 'candidates'
           ? this.regexWords(node, payload)
           : [this.leafWord(node, payload)];

@@ -1,5 +1,5 @@
 /**
- * Decides which schema reads a payload or a key, or that it is JSON, and has it walked. It follows the tables of
+ * Decides which schema decodes a payload or a key, or that it is JSON, and runs the parser. It follows the tables of
  * docs/contract/schema-payloads.md §2.
  *
  * Invariant: a result never depends on what the worker has cached, unless it is SCHEMA_PENDING.
@@ -37,7 +37,7 @@ import {
 const OPEN_OBJECT = 0x7b;
 const OPEN_ARRAY = 0x5b;
 
-/** A `Reader` takes the datums of one schema. For a filter it is a walk, and for hidden fields a rewriter. */
+/** A `Reader` processes the data of one schema: it extracts values for a filter, or masks a view's hidden fields. */
 export interface ReadingParts<Schema extends FamilySchema, Reader> {
   readonly record: ProgramRecord;
   readonly finder: SchemaFinder<Schema>;
@@ -63,7 +63,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
   private readonly rules: NameRules;
   private readonly parts: ReadingParts<Schema, Reader>;
   private readonly hasRegistry: boolean;
-  /** True if no schema can be had, so that everything is read as JSON. */
+  /** True if the codec is `json`, or `auto` without any source of schemas. Everything is then read as JSON. */
   private readonly isJsonOnly: boolean;
   /** The id of the schema for a record that names none, or NO_ID. */
   private readonly onlyId: number;
@@ -95,8 +95,8 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
   }
 
   /**
-   * Says how `read` takes every payload with the current record's payload format, without reading one. Returns null if
-   * it has no schema for them. The headers must be valid.
+   * Describes how `read` would decode payloads with the current record's headers and prefix, without decoding one.
+   * Returns null if their schema is unavailable. The headers must be valid.
    */
   format(): PayloadFormat | null {
     const { record, names, headers, walks, readJson } = this.parts;
@@ -128,7 +128,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     if (schema === null)
       return { encoding: 'json', encrypted, datumStart, allows: datumStart > start ? ANY_BYTE : NO_PREFIX };
     let bare = readJson !== null ? NEITHER_PREFIX_NOR_JSON : isLenient ? NO_PREFIX : ANY_BYTE;
-    // Such a payload gets no second try, so it may begin like a prefix, as Avro does with a null first field.
+    // The headers name the schema, so a first byte that looks like a registry prefix is data, such as an Avro null.
     if (record.schemaId === NO_ID && inHeader === NO_REASON) bare = readJson !== null ? NO_JSON_OBJECT : ANY_BYTE;
     return {
       encoding: schema.family,
@@ -140,7 +140,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     };
   }
 
-  /** True if these bytes or the headers name a schema. A small long doesn't count, though it seems to name schema 0. */
+  /** True if these bytes or the headers name a schema. A small 8-byte integer, which looks like schema id 0, doesn't. */
   namesSchema(start: number, end: number): boolean {
     const { record, names, headers, isKey } = this.parts;
     if (names.readHeaders(record.bytes, record.headerSlots, headers) !== MISSING_SCHEMA) return true;
@@ -148,7 +148,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     return names.readPrefix(record.bytes, start, end) && (names.name !== 0 || end - start > 8);
   }
 
-  /** True if the payload names a schema, but was read without it because it can't be had. The headers must be valid. */
+  /** True if the payload names a schema that is unavailable, and was read without it. The headers must be valid. */
   lacksSchemas(): boolean {
     const { record, names } = this.parts;
     const { bytes, payloadStart: start, payloadEnd: end } = record;
@@ -167,7 +167,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     return this.isLookedUp && this.schema !== null ? names.typeName(this.schema, record.bytes, this.datumStart) : null;
   }
 
-  /** Sets `id` after a payload was read. JSON is read without its schema, so its GUID may not be known yet. */
+  /** Sets `id` after a payload was read. JSON is read without its schema, so a schema GUID may still need a lookup. */
   findId(): Reason {
     if (this.isLookedUp) return NO_REASON;
     const { record, names, headers, finder } = this.parts;
@@ -228,7 +228,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     if (encrypted !== null) this.parts.record.needsGuards = true;
   }
 
-  /** Reads a record that has `agdx.sid`. A prefix counts only if the payload is no valid datum of that schema. */
+  /** Reads a record with the schema id header `agdx.sid`. A registry prefix is tried only if that schema fails. */
   private readById(id: number, start: number, end: number): Reason {
     const { names, record } = this.parts;
     const schema = names.schemaOf(id);
@@ -248,7 +248,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     if (names.isPacked && this.misfitsReader(names.schemaOf(names.name))) return UNKNOWN_SCHEMA;
     if (schema !== UNKNOWN_SCHEMA || hasRegistryFor(names.name, finder.options))
       return this.readWith(schema, names.datumStart, end);
-    // Without a registry, a datum may only seem to have a prefix, and nobody can tell the id of a JSON Schema.
+    // Without a registry, the apparent prefix may be data, or may name a JSON Schema, which isn't needed for reading.
     if (this.onlyId !== NO_ID) {
       return names.name !== this.onlyId && this.readBare(start, end) === NO_REASON ? NO_REASON : schema;
     }
@@ -258,7 +258,10 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     return json === NO_REASON ? json : schema;
   }
 
-  /** Such a record has the same fault with zlib as without. As `malformed`, the policy `drop` would lose it. */
+  /**
+   * True if the reader schema can't read this writer schema. A compressed record is checked too, so that it gets the
+   * same fault as an uncompressed one. If it counted as `malformed`, the policy `drop` would lose it.
+   */
   private misfitsReader(schema: Schema | null | Reason): boolean {
     return typeof schema !== 'number' && schema !== null && this.parts.walks.of(schema) === null;
   }
@@ -296,7 +299,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     return this.beginsContainer(names.datumStart, end) ? names.datumStart : start;
   }
 
-  /** The same for Glue's plain frame. That needs no name, so it works without Glue too. */
+  /** Like `jsonStart`, for AWS Glue's uncompressed header. It looks up no schema, so it works without a Glue registry. */
   private jsonStartInFrame(start: number, end: number): number {
     const { bytes } = this.parts.record;
     const isPlain = this.rules.findsSchemas === true && isPlainGlueFrame(bytes, start, end);

@@ -1,9 +1,9 @@
 /**
- * The walkers for Avro and Protobuf of the filters that have the same limits and reader schema. A smaller size limit
+ * The Avro and Protobuf walkers (parsers) for filters that have the same limits and reader schema. A smaller size limit
  * needs its own walkers, because it also limits the number of values, and Avro values can take zero bytes.
  *
- * The listed schemas of a codec share one walker. Any other schema gets its own when a record first names it, so a new
- * one never costs more than its own plan.
+ * The schemas that the filters list share one walker per codec. Any other schema gets its own walker when a record
+ * first names it, so the existing walkers needn't be rebuilt.
  */
 import type { SchemaFinder, ValueRead } from '../../codec/schema-source.js';
 import type { SchemaFamily } from '../../codec/value.js';
@@ -78,7 +78,7 @@ export class SchemaWalks<Schema extends FamilySchema> {
     }
     const { makers, paths, limits } = this;
     const seen = unlessRefused(() => [this.asSeen(writer)]);
-    // The kernel's plan for a schema can be too large. The adapter needs none.
+    // A schema's tables may be too large for the WebAssembly kernel. The portable TypeScript walker needs none.
     const walker =
       seen &&
       (unlessRefused(() => makers.makeSchemaWalker(writer.family, paths, limits, seen, this.reads)) ??

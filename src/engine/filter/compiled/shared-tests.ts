@@ -1,7 +1,7 @@
 /**
  * The tests that the equality index runs once on a record, in place of many filters that have them in common.
  *
- * No clock is read while the index selects, so these tests give up once they have done `QUICK_WORK_MAX` on a record.
+ * The time limit isn't checked while the index selects, so these tests stop after `QUICK_WORK_MAX` work on a record.
  * They then return FAULTED, as for any fault, and the filters are evaluated one by one.
  */
 import { QUICK_WORK_MAX, UNPACKED_BYTE_WORK } from '../../../core/limits/expression-limits.js';
@@ -26,11 +26,11 @@ export function hazardTest(filter: LoweredFilter, leaf: Hazard, parts: ProgramPa
   return textTest(source, slot, leaf, regex, parts.typedOf(filter, leaf.source));
 }
 
-/** Like `expressionTest`, with little work. */
+/** Like `expressionTest`, but with a work budget of at most `QUICK_WORK_MAX`. */
 export function quickTest(filter: LoweredFilter, leaf: ExpressionLeaf, parts: ProgramParts, then?: ValueTest): Test {
   const { record } = parts;
   const { inputs } = leaf;
-  // A search has work of its own, and may unpack values.
+  // `search` has a separate work budget and may decompress values, so it is never quick.
   if (inputs.some(({ from }) => from === 'search')) return () => FAULTED;
   const test = expressionTest(filter, { ...leaf, workMax: Math.min(leaf.workMax, QUICK_WORK_MAX) }, parts, then);
   const key = inputs.some(({ from }) => from === 'key') ? parts.keyOf(filter) : null;

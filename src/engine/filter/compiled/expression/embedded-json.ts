@@ -1,9 +1,9 @@
 /**
- * Writes the JSON inside a text to a tape, by the rules for JSON payloads. The kernel can't do this, because it still
- * holds the payloads of the batch.
+ * Parses the JSON inside a string, for `json(text)`, onto a tape (a flat array with one cell per value). It follows the
+ * rules for JSON payloads. The WebAssembly parser can't be used, because its memory still holds the batch's payloads.
  *
- * The text is first copied to the room. Strings are then decoded in place, because an escape is never shorter than
- * what it stands for. Numbers are checked, but read only when a term needs them.
+ * The text is first copied to the scratch buffer `room`. Strings are then unescaped in place, because an escape is
+ * never shorter than its character. Numbers are validated, but converted only when the expression needs them.
  */
 import { EMBEDDED_JSON_DEPTH_MAX } from '../../../../core/limits/expression-limits.js';
 import { pastByteOrderMark } from '../../../../core/record/byte-order-mark.js';
@@ -70,7 +70,7 @@ export class EmbeddedJson {
     return isTooDeep(text) ? IS_TOO_DEEP : IS_MISMATCH;
   }
 
-  /** Decodes a valid string into the room. The range begins after its first quote, and includes its second. */
+  /** Unescapes a valid string into `room`. The range begins after the opening quote, and includes the closing one. */
   unescape(bytes: Uint8Array, start: number, end: number, out: Operand): Operand {
     this.at = this.room.copy(bytes, start, end, out).start;
     this.end = out.end;
@@ -196,7 +196,7 @@ export class EmbeddedJson {
   }
 }
 
-/** Counts the open brackets outside strings. As in a payload, too many of them win over any other flaw. */
+/** Counts the open brackets outside strings. As in a payload, "too deep" is reported in preference to other errors. */
 function isTooDeep({ bytes, start, end }: Operand): boolean {
   let depth = 0;
   let isInString = false;

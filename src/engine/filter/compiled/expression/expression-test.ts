@@ -1,4 +1,7 @@
-/** Compiles an `expression` leaf: connects its inputs to the record, and turns its result into a truth. */
+/**
+ * Compiles an `expression` leaf, a CEL condition such as `size(items) > 3`, into a test. It connects the expression's
+ * inputs to the record, and turns its result into match, no match, unknown or a fault.
+ */
 import { NO_ID } from '../../../codec/walker.js';
 import { FILTER_WORK_MAX } from '../../../../core/limits/expression-limits.js';
 import { windowedTextEnd } from '../../../../core/record/key-window.js';
@@ -55,7 +58,7 @@ import { type CompiledInput, TermCompiler } from './terms.js';
 export interface ProgramParts extends SearchParts {
   /** Returns the slot that has the value of a filter's leaf. */
   readonly placeOf: (filter: LoweredFilter, source: ValueSource) => readonly [source: SlotSource, slot: number];
-  /** Returns what reads that slot as an operand, or undefined if the filter takes the plain reading. */
+  /** Returns a reader of that slot's value with its logical type, or undefined if the filter ignores such types. */
   readonly typedOf: (filter: LoweredFilter, source: ValueSource) => TypedReader | undefined;
   readonly tapeTests: TapeTests;
 }
@@ -63,7 +66,7 @@ export interface ProgramParts extends SearchParts {
 /** Turns a value or an error into a condition. The value is valid only during the call. */
 export type ValueTest = (value: Operand) => Operand;
 
-/** With `then`, the leaf's term may give any value. */
+/** With `then`, the expression needn't be a condition: `then` gets its value and decides. */
 export function expressionTest(
   filter: LoweredFilter,
   leaf: ExpressionLeaf,
@@ -80,7 +83,7 @@ export function expressionTest(
     input.from === 'search' ? [{ at, test: searchTest(filter, input, parts) }] : [],
   );
   const texts = payload?.texts ?? record.headerTexts;
-  // An input is read once in an evaluation, because finding it on the tape may take long.
+  // Each input is cached for one evaluation, because finding it in the parsed payload may take long.
   const known = leaf.inputs.map((): Operand | null => null);
   const inputs = leaf.inputs.map((input, at): CompiledInput => {
     if (input.from === 'search') return { value: () => known[at]!, isPresent: () => true };
@@ -88,7 +91,7 @@ export function expressionTest(
     return { value: () => (known[at] ??= value()), isPresent };
   });
   const compiled = new TermCompiler(run, inputs, deps.regex).compile(leaf.term);
-  // A loop frees the cells and texts that were made inside it, so these inputs are made before the term runs.
+  // A loop frees the values that were built inside it. These inputs are cached, so they are built before any loop.
   const early = inputs.filter((_, at) => ['key', 'headers'].includes(leaf.inputs[at]!.from));
   const withEarly = (): Operand => {
     for (const input of early) if (input.value() === IS_TOO_LARGE) return IS_TOO_LARGE;
@@ -168,7 +171,7 @@ function inputOf(filter: LoweredFilter, input: Exclude<TermInput, SearchInput>, 
   };
 }
 
-/** Shows a value of the key like one of `json(text)`, because a term's other cells have the texts of the payload. */
+/** Reads a value in the record's key. It is copied to the tape of `json(text)`, as the main tape is the payload's. */
 function keyInput(key: KeyValues, path: Path, { embedded, room }: TermRun, out: Operand): CompiledInput {
   const slot = key.slots.get(pathKey(path))!;
   const isPresent = () => key.state === 'structured' && (key.values.slots.kinds[slot]! & SLOT_PLAIN) !== SLOT_MISSING;

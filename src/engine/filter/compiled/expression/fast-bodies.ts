@@ -1,6 +1,6 @@
 /**
- * The functions that the engine runs on its operands, without allocating. Each must give what the bodies in its
- * declaration give (`../../functions/`), and spend the same work. `test/engine/filter/functions/` compares the two.
+ * Allocation-free implementations of CEL functions. Each must return the same result, and charge the same work, as the
+ * reference implementation in `../../functions/`. `test/engine/filter/functions/` compares the two.
  *
  * A function that isn't listed here works too, through `obvious-body.ts`.
  */
@@ -99,7 +99,10 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
   }),
 );
 
-/** A float or a typed list or object is converted by its meaning, and so is a value that means the `wanted` kind. */
+/**
+ * Wraps a conversion. It gets a typed value's logical value (`meant`) if the value is a float, list or object, or if
+ * the logical value has the `wanted` kind, as for `timestamp(x)` on an Avro timestamp. Otherwise it gets the raw value.
+ */
 function converter(convert: Conversion, wanted?: number): BodyMaker {
   return ({ room }, out) =>
     (given) => {

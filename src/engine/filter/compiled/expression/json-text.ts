@@ -12,7 +12,7 @@ const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
   return escape.length > 1 ? escape : undefined;
 });
 
-/** The text so far. The run's own room takes the pieces, such as decoded strings. */
+/** The output so far. Temporary pieces, such as unescaped strings, go to the separate buffer `run.room`. */
 const json = new TextRoom();
 const piece = new Operand();
 
@@ -22,7 +22,7 @@ export function jsonText(run: TermRun, container: Operand, out: Operand): Operan
   return text;
 }
 
-/** Returns false if the work is used up. The finished text will count as work too, so it stops when that is sure. */
+/** Returns false if the work budget is used up. The output is charged too, so this stops once it exceeds the budget. */
 function write(run: TermRun, whole: Operand, depth: number): boolean {
   const typed = run.counted(whole);
   const value = shownAs(typed);
@@ -40,7 +40,7 @@ function writeEntries(run: TermRun, container: Operand, depth: number): boolean 
   const cells = run.cellsOf(container);
   const isObject = container.kind === OBJECT;
   const fields = declaredOrder(cells, container);
-  // A fault makes the caller ask the record itself.
+  // The decoder didn't keep the order of the members. Fault, so that the caller evaluates the original record.
   if (fields === 'lost') return false;
   const { used } = run.room;
   writeAscii(isObject ? '{' : '[');
@@ -58,7 +58,7 @@ function writeEntries(run: TermRun, container: Operand, depth: number): boolean 
   return true;
 }
 
-/** Returns the cells of a container's entries if their order is not that of `cells.entry`, or says that it is lost. */
+/** Returns an object's cells in schema order if `cells.entry` has another order, or `lost` if the order is unknown. */
 export function declaredOrder(cells: TermCells, container: Operand): number[] | 'lost' | undefined {
   const order = container.kind === OBJECT ? cells.texts?.walker.memberOrder : undefined;
   if (order === 'lost') return order;
@@ -83,7 +83,7 @@ function writeText({ bytes, start, end }: Operand, isQuoted: boolean): void {
   if (isQuoted) writeAscii('"');
 }
 
-/** Bytes that a term has put into a container look like those of a payload. */
+/** Prints bytes as a list of numbers, the same way as a payload's bytes field. */
 function writeNumbers({ bytes, start, end }: Operand): void {
   writeAscii('[');
   for (let at = start; at < end; at++) writeAscii(at > start ? `,${bytes[at]}` : `${bytes[at]}`);

@@ -1,9 +1,9 @@
 /**
- * Builds the lists and objects that terms make, on the tape that `json(text)` uses too.
+ * Builds the lists and maps that an expression creates, such as `[a, b]`, on the tape (array of cells) of `json(text)`.
  *
- * A text becomes a cell like any other. Every other entry is a cell that *holds* a copy of its operand, so it can be a
- * time, keep its meaning, or refer to a container of the payload. The cells that were added while an entry was worked out
- * lie inside its cell, where no walk finds them.
+ * A string is stored as an ordinary cell. Any other entry is a `HELD` cell, which points to a copy of its operand, so
+ * it can be a time, keep its logical type, or refer to a container in the payload. Temporary cells that were added
+ * while an entry was computed lie within that entry's range, so iteration skips them.
  */
 import { HEADER_MAP_ENTRIES_MAX, HOLD_WORK } from '../../../../core/limits/expression-limits.js';
 import { MARK_KEY_LAST, RECORD_KEY_HEADER } from '../../../../core/record/record-marks.js';
@@ -23,7 +23,7 @@ export function nextCell(run: TermRun): number {
   return run.embedded.tape.add();
 }
 
-/** Ends the container at `cell` after its last entry, and shows it in `out`. */
+/** Closes the container at `cell` after its last entry, and returns it in `out`. */
 export function finish(run: TermRun, cell: number, kind: number, out: Operand): Operand {
   const { tape } = run.embedded;
   tape.slots.kinds[cell] = kind === LIST ? SLOT_ARRAY : SLOT_OBJECT;
@@ -31,7 +31,7 @@ export function finish(run: TermRun, cell: number, kind: number, out: Operand): 
   return run.embedded.value(cell, out);
 }
 
-/** Pays for a value and for all that is in it, and puts it into an entry's cell. Returns false if the work is used up. */
+/** Stores a value in an entry's cell, and charges its deep size as work. Returns false if the budget is used up. */
 export function put(run: TermRun, cell: number, value: Operand): boolean {
   return run.spendOn(value, 0) && keep(run, cell, value);
 }
@@ -49,7 +49,7 @@ function fill(run: TermRun, cell: number, value: Operand): void {
   tape.past[cell] = tape.count;
 }
 
-/** Takes a text, an integer or a boolean without a meaning. */
+/** Stores an entry's key, which must be a text, an integer or a boolean without a logical type. */
 export function putKey(run: TermRun, cell: number, key: Operand): void {
   const { keyKinds, keyStarts, keyEnds } = run.embedded.tape;
   store(run, key, keyKinds, keyStarts, keyEnds, cell);
@@ -72,7 +72,7 @@ function store(
   }
 }
 
-/** Bytes and cells stay where they are until the evaluation ends. Only the digits of a decimal are overwritten. */
+/** Makes a shallow copy: bytes and cells stay valid until the evaluation ends. Only a decimal's digits get reused. */
 function copyOf(value: Operand, copy?: Operand): Operand {
   if (value.kind <= BOOLEAN) return value;
   const { typing } = value;
@@ -87,7 +87,7 @@ function copyOf(value: Operand, copy?: Operand): Operand {
 
 const element = new Operand();
 
-/** The term `join`. */
+/** Implements `+` where the operands may be lists or bytes (the term `join`). */
 export function joined(run: TermRun, left: Operand, right: Operand, out: Operand): Operand {
   if (asBytes(left).kind === BYTES && asBytes(right).kind === BYTES) {
     run.room.join(asBytes(left), asBytes(right), out).kind = BYTES;
@@ -112,7 +112,7 @@ function putAll(run: TermRun, list: Operand): boolean {
 
 const KEY_NAME = new Operand().setConstant(RECORD_KEY_HEADER);
 
-/** Returns what makes the input `headers`. The record's header block must be valid. */
+/** Returns a function that builds the map `headers` for the current record, whose header block must be valid. */
 export function headerMap(
   run: TermRun,
   record: ProgramRecord,

@@ -1,6 +1,6 @@
 /**
- * Lets the engine run a function that has no fast body. It copies the operands to the reference evaluator's kind of
- * values, calls the body in the function's declaration, and makes an operand of the result. All of that allocates.
+ * Runs a CEL function that has no implementation in `fast-bodies.ts`. It converts the operands to ordinary JavaScript
+ * values, calls the function's reference implementation, and converts the result back. All of that allocates.
  */
 import { type PlainValue, Typed, type Value } from '../../../codec/value.js';
 import { COPY_WORK_FACTOR } from '../../../../core/limits/expression-limits.js';
@@ -39,7 +39,7 @@ export function obviousBody(run: TermRun, out: Operand, call: Call): Body {
   };
 }
 
-/** Returns what copies an argument, but no more of a list or an object than these parameters pay for. */
+/** Returns a converter for one argument. It copies a container's entries only if a parameter charges work for them. */
 function readerOf(run: TermRun, parameters: readonly Parameter[]): (argument: Operand) => TermValue {
   const entriesWork = parameters.find((parameter) => parameter.entriesWork !== undefined)?.entriesWork;
   const isCounted = parameters.some(({ onlyCounts }) => onlyCounts);
@@ -51,7 +51,7 @@ function readerOf(run: TermRun, parameters: readonly Parameter[]): (argument: Op
   };
 }
 
-/** The copy is paid for once it exists. One that would use up the work must not be made. */
+/** Checks the work budget in advance, because a copy is only charged after it was made. */
 function canPayForCopy(run: TermRun, container: Operand): boolean {
   const { workLeft } = run;
   run.workLeft = Math.floor(workLeft / COPY_WORK_FACTOR);
@@ -61,21 +61,21 @@ function canPayForCopy(run: TermRun, container: Operand): boolean {
 }
 
 /**
- * Unless the function `looksInside`, it hasn't paid for what a list or an object holds, and gets null for each entry.
- * A decimal or a time is always copied whole, because its entries are its value.
+ * Converts an operand. Unless `looksInside`, the function isn't charged for a container's entries, and gets a
+ * placeholder with null for each. A decimal or a time is always copied whole, because its entries are its value.
  */
 function valueOf(run: TermRun, operand: Operand, looksInside: boolean): TermValue {
   const { kind, typing } = operand;
   const plain = kind < LIST ? operand.toConstant() : entriesOf(run, operand, looksInside || Boolean(typing?.meant));
   if (typing === null) return plain;
-  // A meaning is worked out from the entries, so a stand-in has none.
+  // The logical value is computed from the entries, so a placeholder gets no logical type.
   return kind < LIST || looksInside || typing.meant !== null ? new Typed(plain as PlainValue, typing.meaning) : plain;
 }
 
 function entriesOf(run: TermRun, container: Operand, looksInside: boolean): PlainValue {
   const cells = run.cellsOf(container);
   const order = looksInside ? declaredOrder(cells, container) : undefined;
-  // A fault makes the caller ask the record itself.
+  // The decoder didn't keep the order of the members. Fault, so that the caller evaluates the original record.
   if (order === 'lost') throw new Fault(TOO_LARGE);
   const entries = order ?? Array.from({ length: container.entries }, (_, place) => cells.entry(container, place));
   const { used } = run.room;

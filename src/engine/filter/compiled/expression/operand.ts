@@ -1,5 +1,5 @@
 /**
- * The value of a term in the fast engine. Every term has its own operand and fills it again for each record.
+ * A mutable value in a compiled expression. Each term (node of the expression) reuses its own operand for every record.
  *
  * Numbers, times and durations are pairs of `number` and `rest`, which order exactly without a `bigint`:
  *
@@ -28,7 +28,7 @@ export const TEXT = 7;
 export const BYTES = 8;
 export const LIST = 9;
 export const OBJECT = 10;
-/** The kinds from here on are no values. Of two, the higher one wins. */
+/** The kinds from here on are errors, not values. If two errors meet, the higher one is the result. */
 export const ABSENT = 11;
 export const MISMATCH = 12;
 export const FAULT_TOO_LARGE = 13;
@@ -56,9 +56,9 @@ export class Operand {
   cell = 0;
   isEmbedded = false;
   entries = 0;
-  /** Set for a value with a meaning. The other members then show the plain value, so operations may ignore this. */
+  /** Set for a value with a logical type, such as an enum. The other members hold the raw value, such as its number. */
   typing: Typing | null = null;
-  /** The operand that shows this one's value if that has a meaning. No operand is typed at one time and plain at another. */
+  /** The operand that is used instead if the value has a logical type. So an operand is always typed, or never. */
   twin: Operand | null = null;
 
   constructor(kind: number = NULL) {
@@ -156,16 +156,16 @@ export class Operand {
   }
 }
 
-/** The readings of a typed operand (`core/record/meaning.ts`). */
+/** The raw and the logical value of an operand with a logical type, or "meaning" (`core/record/meaning.ts`). */
 export class Typing {
-  /** The same value without a meaning. */
+  /** The raw value, such as a timestamp's count of milliseconds. */
   readonly plain: Operand;
   meaning: Meaning;
-  /** What the value means, unless it is a wrapper, a message, or beyond the limits of its meaning. */
+  /** The logical value, such as the time. Null for a wrapper, a message, or a value beyond the limits of its type. */
   meant: Operand | null = null;
-  /** What a wrapper stands for. */
+  /** The value inside a Protobuf wrapper, such as the string of a `StringValue`. */
   inner: Operand | null = null;
-  /** Room for these two. `meantOut` owns its `bytes`, so a meaning whose bytes lie elsewhere goes to `bytesOut`. */
+  /** Reusable operands for `meant` and `inner`. `meantOut` owns its `bytes`; `bytesOut` points to bytes elsewhere. */
   readonly meantOut = new Operand();
   readonly bytesOut = new Operand();
   readonly innerOut = new Operand();
@@ -193,7 +193,7 @@ export function booleanOf(holds: boolean): Operand {
   return holds ? YES : NO;
 }
 
-/** The result of an operation that doesn't take these operands. If the first is an error, it is passed on. */
+/** Returns the error for operands of the wrong type: absent for a null, else a mismatch. An error in `first` is kept. */
 export function refused(first: Operand, second: Operand = first): Operand {
   if (first.kind >= ABSENT) return first;
   return first.kind === NULL || second.kind === NULL ? IS_ABSENT : IS_MISMATCH;

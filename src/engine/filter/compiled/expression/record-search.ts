@@ -1,8 +1,8 @@
 /**
  * Looks for a text anywhere in the current record, for `search("…")` (docs/contract/expressions.md).
  *
- * JSON is searched where it lies, so a number counts as it is written. Other codecs are searched on the tape. The order
- * of the parts decides which fault shows, so it is the same as in the reference evaluator: headers, payload, key.
+ * JSON is searched in its raw bytes, so a number matches as it is written. Other codecs are searched on the tape, the
+ * parsed form. The order decides which fault is reported, so it is that of the reference evaluator: headers, payload, key.
  */
 import { FILTER_WORK_MAX, PRINT_WORK, TERM_WORK } from '../../../../core/limits/expression-limits.js';
 import { isCompressedField } from '../../../../core/record/compression.js';
@@ -32,7 +32,7 @@ const COLON = 0x3a;
 const BACKSLASH = 0x5c;
 const OPEN_OBJECT = 0x7b;
 
-/** Outside strings, only numbers begin with these bytes, and only they have the second set. */
+/** The bytes with which a JSON number can begin (including NaN and Infinity), and those with which it can continue. */
 const BEGINS_NUMBER = byteSet(/[-\dNI]/);
 const IS_IN_NUMBER = byteSet(/[-+.\w]/);
 
@@ -48,7 +48,7 @@ export interface SearchParts {
   readonly deps: Pick<ProgramDeps, 'regex' | 'tape' | 'recordKeyStart' | 'someHeader' | 'unpackPayload' | 'limits'>;
 }
 
-/** What gives the whole payload, its cell on the tape, and the whole decoded key. */
+/** Functions that return the whole payload, its cell on the tape, and the whole decoded key. */
 export interface SearchedValues {
   readonly payload: CompiledTerm;
   readonly payloadCell: (keepsCells: boolean) => number;
@@ -71,7 +71,7 @@ export class RecordSearch {
   private doubt: Reason = NO_REASON;
   private workLeft = 0;
   private sifts = true;
-  /** Copies of this record's fields of bytes that are compressed. */
+  /** Copies of this record's `bytes` fields that hold compressed data. */
   private compressed: Uint8Array[] | null = null;
 
   constructor(
@@ -105,7 +105,7 @@ export class RecordSearch {
     this.workLeft = 0;
     const result = this.testOnce();
     if (this.workLeft >= 0) return result;
-    // The sieve may spend more than the exact search, and only that decides whether a record is too large.
+    // The quick pre-check (`TapeSieve`) may charge more work than the exact search, so retry without it.
     this.sifts = false;
     return this.testOnce();
   }
@@ -158,7 +158,7 @@ export class RecordSearch {
     if (!sought.mayBeInNumber) return false;
     const { isNumber, typing } = run.taped.scalar(slots, 0, out);
     if (!isNumber) return false;
-    // Replies show all digits of a 32-bit float, so both of its readings count.
+    // Replies print all digits of a 32-bit float, so search both that form and its shortest decimal.
     if (this.isInText(printed(out, out, run.room), 0)) return true;
     return typing !== null && this.isInText(printed(typing.meant!, out, run.room), 0);
   };
@@ -174,7 +174,7 @@ export class RecordSearch {
     return this.spend(payloadEnd - start) && this.isInJson(bytes, start, payloadEnd);
   }
 
-  /** Decoding a key allocates, so the stored bytes are asked first. */
+  /** A quick check on the key's raw bytes, because decoding a key allocates. */
   private mayBeInKey(start: number): boolean {
     const { bytes, headersEnd: end } = this.record;
     if (bytes[start] === OPEN_OBJECT) for (let at = start; at < end; at++) if (bytes[at] === BACKSLASH) return true;
@@ -196,7 +196,7 @@ export class RecordSearch {
     return isNamed && key.unpacked ? this.sought.isInBytes(key.unpacked) : this.sought.isInBytes(bytes, start, end);
   }
 
-  /** Takes valid JSON, for whose bytes the caller has paid. */
+  /** The JSON must be valid, and the caller must have charged its bytes as work. Member names are not searched. */
   private isInJson(bytes: Uint8Array, start: number, end: number): boolean {
     const { sought, run } = this;
     for (let at = start; at < end;) {
@@ -229,7 +229,7 @@ export class RecordSearch {
     return kind < FAULT_TOO_LARGE && number === 1;
   }
 
-  /** It goes on after a find, so that the work doesn't depend on the order of an object's members. */
+  /** Continues after a match, so that the work charged doesn't depend on the order of an object's members. */
   private isInValue(whole: Operand, depth: number): boolean {
     const { run, sought } = this;
     const { used } = run.room;
@@ -248,7 +248,7 @@ export class RecordSearch {
     let isFound = kind === BYTES && sought.isInBytes(bytes, start, end);
     if (kind === BYTES && isCompressedField(bytes, start, end))
       (this.compressed ??= []).push(Buffer.from(bytes.subarray(start, end)));
-    // Bytes that hold no text are also the numbers that they print as.
+    // Bytes that aren't UTF-8 print as a list of numbers, so those numbers are searched too.
     if (kind === BYTES && isUtf8(bytes, start, end)) return isFound;
     const cells = run.cellsOf(value);
     for (let place = 0; place < value.entries && run.workLeft >= 0; place++) {
@@ -258,7 +258,7 @@ export class RecordSearch {
     return isFound;
   }
 
-  /** Afterwards the room is free again from `used` on. */
+  /** Searches a temporary text, and frees the scratch buffer from position `used` on. */
   private isInText({ bytes, start, end }: Operand, used: number): boolean {
     this.run.room.used = used;
     return this.sought.isIn(bytes, start, end);

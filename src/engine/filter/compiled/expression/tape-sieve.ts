@@ -1,9 +1,9 @@
 /**
- * Rules out a payload on the tape for `search`, at a fraction of the exact search's cost. It indexes no object, and
- * prints no number that is too short for a text of digits, such as an order number.
+ * A quick pre-check for `search("…")` on a parsed payload (the tape), at a fraction of the exact search's cost. It
+ * builds no index of objects, and doesn't print a number that has too few digits to contain the sought text.
  *
- * Invariant: it rules out only what the exact search wouldn't find, and has then spent at least as much work. Members
- * that a later one replaces and defaults that aren't used can only make it say "may".
+ * Invariant: it rules out only what the exact search wouldn't find, and has then charged at least as much work. It also
+ * sees overridden members and unused defaults, but those can only cause false positives.
  */
 import { ENTRY_WORK, MEMBER_WORK, PRINT_WORK, TERM_WORK } from '../../../../core/limits/expression-limits.js';
 import { type Meaning, meaningAt } from '../../../../core/record/meaning.js';
@@ -18,7 +18,7 @@ const CELL_WORK = TERM_WORK + Math.max(ENTRY_WORK, MEMBER_WORK);
 /** A printed year has at most this many digits. */
 const YEAR_DIGITS = 6;
 
-/** Prices and quantities have no more decimals. Below the bound, a double tells exactly whether it has more. */
+/** Prices and quantities rarely have more than 4 decimals. Under `below`, a double shows exactly whether it has. */
 const SHORT_FRACTION = { digits: 4, scale: 1e4, below: 1e11 } as const;
 
 /** A decimal of up to so many bytes is exact as a double. */
@@ -28,7 +28,7 @@ export class TapeSieve {
   private readonly sought: SoughtText;
   private readonly run: TermRun;
   private readonly isIn: (value: Operand) => boolean;
-  /** The integers below this have too few digits. */
+  /** Integers below this have too few digits to contain the sought text. */
   private readonly shortBelow: number;
   private readonly out = new Operand();
 
@@ -98,7 +98,7 @@ export class TapeSieve {
     return this.isIn(out) || this.run.workLeft < 0;
   }
 
-  /** Returns an integer that has each run of the printed value's digits that is long enough for a text, or NaN. */
+  /** Returns an integer that contains every run of the value's printed digits long enough to match. NaN if unknown. */
   private longDigitsOf(cell: number, meaning: Meaning | undefined): number {
     const { slots, past } = this.run.taped.tape;
     const { digitsMin } = this.sought;

@@ -1,12 +1,13 @@
 /**
- * Shows the cells of a tape to terms. A term may ask for a container's size or for any of its entries inside a loop, so
- * each container gets an index on its first use in an evaluation. After that, these take constant time.
+ * Reads parsed values for expressions from a tape: a flat array with one cell per value. A loop may need a container's
+ * size or any entry, so each container gets an index on its first use in an evaluation. These then take constant time.
  *
  * An index is a run of words in one pool: a head, the cells of the entries, and for an object a hash table of its keys.
  * A bucket has two words, the entry and its key's hash, so a search never decodes a long key that it doesn't want.
- * A repeated key has one entry, at the place of the first member and with the value of the last.
+ * A repeated key has one entry, at the position of the first member and with the value of the last.
  *
- * In place of the table, a list that means bytes has those bytes, and a UUID has its text.
+ * Instead of a hash table, the index of a `bytes` value (a list on the tape) has its bytes, and that of a UUID its text.
+ * An object may also have *shared* members: schema defaults that are stored once for many objects.
  */
 import { TERM_MEMORY_BYTES_KEPT } from '../../../../core/limits/expression-limits.js';
 import {
@@ -66,7 +67,7 @@ import type { TextRoom } from './term-texts.js';
 import { innerCell, typedTwin } from './typed-operands.js';
 import { NOWHERE } from '../values.js';
 
-/** The kind of a cell or key whose value is `held[starts]`. SLOT_TYPED is added if that has a meaning. */
+/** The kind of a cell or key whose value is `held[starts]`. SLOT_TYPED is added if the value has a logical type. */
 export const HELD = UNREAD_NUMBER + 1;
 
 // The head of an index. ENTRIES includes the shared members, and OWN doesn't. PAST is where the next index begins.
@@ -88,15 +89,15 @@ const SCALE = new Operand().setConstant('scale');
 
 export class TermCells {
   readonly tape: ValueTape;
-  /** Those of the payload. Null for the cells of `json(text)`, whose texts are in the room. */
+  /** Gives access to the payload's strings. Null for the cells of `json(text)`, whose strings are in `room`. */
   texts: Texts | null = null;
-  /** Without `texts`, the only typed cells are those of the record's key. This walker wrote them. */
+  /** If `texts` is null, only cells copied from the record's key have logical types. This walker knows those types. */
   keyWalker: MeaningSource = {};
   /** The entries and keys of the containers that terms have made (`made-containers.ts`). */
   readonly held: Operand[] = [];
   private readonly room: TextRoom;
   private pool: Int32Array = new Int32Array(0);
-  /** The same memory. An operand keeps the old one if the pool grows. */
+  /** The same memory as `pool`, as bytes. If the pool grows, existing operands keep pointing to the old memory. */
   private poolBytes: Uint8Array = new Uint8Array(0);
   private used = FIRST_INDEX;
   /** For each cell: where its index is in the pool, or 0. */
@@ -126,7 +127,7 @@ export class TermCells {
     this.tape.count = count;
   }
 
-  /** Returns the value in a slot that holds no container. It is `out`, its twin or a shared operand. */
+  /** Returns the value in a slot that holds no container: `out`, its typed copy or a shared constant. */
   scalar(slots: Slots, index: number, out: Operand): Operand {
     const kind = slots.kinds[index]!;
     if (kind < SLOT_TYPED) return this.plainScalar(kind, slots, index, out);
@@ -183,7 +184,7 @@ export class TermCells {
     return twin;
   }
 
-  /** Fills in the second reading of a typed container. */
+  /** Computes the logical value of a typed container, such as the time of a `Timestamp` message. */
   private readContainer(cell: number, typing: Typing): void {
     const { meaning, meantOut, innerOut } = typing;
     if (meaning.kind === 'wrapper') {
@@ -231,7 +232,7 @@ export class TermCells {
     return this.text(keyKinds[member]!, keyStarts[member]!, keyEnds[member]!, out);
   }
 
-  /** Returns the cell of the member with this key, or NOWHERE. Only a made object has keys that are no texts. */
+  /** Returns the cell of the member with this key, or NOWHERE. Only maps that an expression built have non-text keys. */
   member(object: number, key: Operand): number {
     const index = this.indexOf(object);
     const entry = this.pool[this.bucketOf(index, key)]!;
@@ -253,7 +254,7 @@ export class TermCells {
     return member;
   }
 
-  /** A double is kept in its cell, because it may have any number of digits. */
+  /** Parses a number that is still text. A double is cached in its cell, because it may have any number of digits. */
   private number(cell: number, out: Operand): Operand {
     const { kinds, numbers, starts, ends } = this.tape.slots;
     if (readNumber(this.room.bytes, starts[cell]!, ends[cell]!, out).kind === DOUBLE) {
@@ -377,7 +378,7 @@ export class TermCells {
   }
 }
 
-/** Returns the length of the bytes or the text that a list of so many entries means, or 0. */
+/** Returns the byte length of a `bytes` value or a UUID's text that is stored as a list. 0 for any other list. */
 function meantBytes(meaning: Meaning | undefined, entries: number): number {
   return meaning?.kind === 'bytes' ? entries : meaning?.kind === 'uuid' ? UUID_TEXT_BYTES : 0;
 }

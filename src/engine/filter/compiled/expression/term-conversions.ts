@@ -1,5 +1,5 @@
 /**
- * The conversions of operands that have no meaning any more. Each function returns `out`, its operand, or an error.
+ * CEL's conversions, such as `int(x)`, on operands without a logical type. Each returns `out`, its operand, or an error.
  *
  * Usual values are handled in place. The rare ones go to the rules in `term-values.ts`, which allocate: numbers in odd
  * spellings such as `.5`, `string()` of a fraction, a decimal or a time, and decimals of more than 15 digits.
@@ -39,7 +39,7 @@ const ZERO = 0x30;
 const BOOLEAN_TEXTS = ['false', 'true'].map((text) => new Operand().setConstant(text));
 const DOUBLE_OF_DECIMAL = new Operand();
 
-/** Returns the reading in which people see a value that is no wrapper, as `shownAs` in `typed-values.ts` does. */
+/** Returns the form of an unwrapped value that people see, such as an enum's name. See `shownAs` in `typed-values.ts`. */
 export function shownAs(value: Operand): Operand {
   const meant = value.typing?.meant ?? null;
   return meant === null || meant.kind === BYTES || value.kind === TEXT || isBeyondRange(meant) ? value : meant;
@@ -124,7 +124,7 @@ export function bigEndian(value: Operand, out: Operand): Operand {
   return out.settleInteger();
 }
 
-/** For a count of units, of which so many make a second. */
+/** Converts a count since 1970 to a time. `perSecond` is the unit: 1000 for milliseconds. */
 export function timeOfCount(count: Operand, perSecond: number, out: Operand): Operand {
   if (count.kind === DECIMAL) return timeOfCount(nearestDouble(count, DOUBLE_OF_DECIMAL), perSecond, out);
   if (!count.isNumber) return count.kind === TIME ? count : refused(count);

@@ -1,4 +1,4 @@
-/** Says when an `expression` leaf can't fault, so that a shortcut may leave it out. In doubt, it can. */
+/** Proves that an expression can't fault, as by using up its work budget, so that an optimization may skip it. */
 import { ENTRY_WORK, TERM_WORK } from '../../../../core/limits/expression-limits.js';
 import { SOURCE_NAME_BYTES_MAX } from '../../../../core/limits/limits.js';
 import type { Callee } from '../../functions/declaration.js';
@@ -20,7 +20,7 @@ export function expressionMayFault(
   // Even `has` of these needs the record's schema, which may be unknown.
   if (inputs.some((input) => input.from === 'key' || (input.from === 'record' && input.field === 'schema_id')))
     return true;
-  // A search can fault on the key too. A caller that bounds the payload must see to that (`../prefilter/`).
+  // A search can also fault on the record's key. A caller that passes `payloadBytes` must check that (`../prefilter/`).
   if (inputs.some((input) => input.from === 'search' && payloadBytes > input.workMax)) return true;
   let terms = 0;
   let calls = 0;
@@ -76,7 +76,7 @@ export function isLinear(term: Term, level: number = -1): boolean {
   }
 }
 
-/** The prefilter takes each entry that a linear term finds for a part of the payload, so none may be made by a function. */
+/** Excludes functions that build containers: the prefilter assumes that a linear term's entries are in the payload. */
 function isLinearCallee({ cost, overloads }: Callee): boolean {
   return cost.growth !== undefined && !overloads.some(({ gives }) => gives.includes('a list or an object'));
 }

@@ -116,7 +116,7 @@ function scaleInteger(op: Arithmetic, left: Operand, right: Operand, out: Operan
   return op === 'divide' && a % b !== 0 ? asDouble(out) : out.settleInteger();
 }
 
-/** The operator in `-a`, for a value that has no meaning any more. */
+/** Implements `-a`, for a value without a logical type. */
 export function negated(value: Operand, out: Operand, room: TextRoom): Operand {
   if (value.kind === INTEGER) return addIntegers(INTEGER_ZERO, -1, value, out);
   if (value.kind === DECIMAL) return withDecimal('subtract', INTEGER_ZERO, value, out, room);

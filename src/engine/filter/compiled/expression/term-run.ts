@@ -1,6 +1,6 @@
 /**
- * The state of one evaluation of an `expression` leaf: its texts, its containers and the work that is left
- * (`core/limits/expression-limits.ts`). Leaves never run inside each other, so all programs on one tape share one.
+ * The state of one evaluation of an expression: its temporary strings and containers, and its remaining work budget
+ * (`core/limits/expression-limits.ts`). Evaluations never nest, so all programs with the same tape share one `TermRun`.
  */
 import { ENTRY_WORK, JSON_BYTE_WORK, MEMBER_WORK, TERM_WORK } from '../../../../core/limits/expression-limits.js';
 import { SLOT_STRING, SLOT_STRING_ESCAPED, SLOT_TYPED } from '../../../../core/record/slots.js';
@@ -45,12 +45,13 @@ export function runOn(tape: ValueTape): TermRun {
 
 export class TermRun {
   readonly room = new TextRoom();
+  /** The parsed payload. `embedded` has the values of `json(text)`, and the containers that the expression builds. */
   readonly taped: TermCells;
   readonly embedded = new TermCells(new ValueTape(), this.room);
   /** True once an operand may refer to the tape, which must then not be cleared. */
   holdsCells = false;
   workLeft = 0;
-  /** Is made when an evaluation meets its first such pattern. */
+  /** Regexes whose pattern is computed from the record. Created on first use in an evaluation. */
   patterns: ComputedPatterns | null = null;
   readonly parser = new EmbeddedJson(this.embedded.tape, this.room);
   /** Two operands for each level of the containers that are being compared. */
@@ -88,8 +89,8 @@ export class TermRun {
   }
 
   /**
-   * Counts the work of a term that gave this result. Returns the result, or the fault if the work is used up. For a
-   * wrapper, it returns what that stands for.
+   * Charges the work of a term that gave this result. Returns the result, or a fault if the budget is used up. A
+   * Protobuf wrapper such as `StringValue` is unwrapped.
    */
   counted(result: Operand): Operand {
     return unwrap(this.countedWrapped(result));
@@ -120,7 +121,7 @@ export class TermRun {
     return this.parser.writeTape(text, isLenient) ?? this.embedded.value(cell, out);
   }
 
-  /** The term `bytes`. */
+  /** Converts a text, or a list of integers 0…255, to bytes. Returns any other value unchanged. */
   bytes(value: Operand, out: Operand): Operand {
     if (value.kind === TEXT) return out.setBytes(BYTES, value.bytes, value.start, value.end);
     if (value.kind !== LIST) return value;
@@ -156,7 +157,7 @@ export class TermRun {
     for (let place = 0; place < container.entries && this.workLeft >= 0; place++) {
       const cell = cells.entry(container, place);
       const kind = cells.tape.slots.kinds[cell]!;
-      // Decoding a text is only paid for if the item is a text too, or one of the two is typed.
+      // Skip without decoding or charging if exactly one of the two is a text, and neither has a logical type.
       const areUntyped = kind < SLOT_TYPED && item.typing === null;
       if (areUntyped && (kind === SLOT_STRING || kind === SLOT_STRING_ESCAPED) !== (item.kind === TEXT)) continue;
       const element = unwrap(cells.value(cell, this.element));

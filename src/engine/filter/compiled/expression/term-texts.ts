@@ -1,4 +1,4 @@
-/** The texts that terms make, and the tests on two texts. */
+/** A scratch buffer for the strings that expressions create, and `contains`, `startsWith` and `endsWith` on bytes. */
 import { TERM_MEMORY_BYTES_KEPT } from '../../../../core/limits/expression-limits.js';
 import { LOWER_ASCII } from '../../text/text-search.js';
 import { isText, type Operand, TEXT } from './operand.js';
@@ -73,7 +73,7 @@ export function hasSuffix({ bytes, start, end }: Operand, part: Operand): boolea
   return isText(part, bytes, Math.max(start, end - part.end + part.start), end);
 }
 
-/** Serves every part but a very long one. */
+/** The reusable failure table of the Knuth–Morris–Pratt search. A longer substring allocates its own. */
 const SHORTER = new Int32Array(4096);
 
 /** Searches in linear time like `LiteralSearch`, but for a part that may differ in every call. */

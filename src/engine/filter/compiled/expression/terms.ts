@@ -1,5 +1,5 @@
 /**
- * Compiles the terms of an expression into closures over operands. `term.ts` says what each term means.
+ * Compiles the terms (nodes) of an expression into closures that return operands. `term.ts` says what each term means.
  *
  * Invariant: whoever calls a term passes the result through `run.counted` or its like, so work is counted as in the
  * reference evaluator.
@@ -59,7 +59,7 @@ type Binary = (left: Operand, right: Operand) => Operand;
 
 interface Loop {
   range: Operand;
-  /** The cells of the entries, if the loop needs them in another order than they have. */
+  /** The cells of the entries in schema order, if that differs from their stored order. */
   order: readonly number[] | undefined;
   place: number;
 }
@@ -68,7 +68,7 @@ export class TermCompiler {
   private readonly run: TermRun;
   private readonly inputs: readonly CompiledInput[];
   private readonly regex: RegexEngine;
-  /** For each loop around the term that is being compiled: what gives its current element. */
+  /** For each loop around the term that is being compiled: a function that returns the loop's current element. */
   private readonly variables: CompiledTerm[] = [];
 
   constructor(run: TermRun, inputs: readonly CompiledInput[], regex: RegexEngine) {
@@ -328,7 +328,7 @@ export class TermCompiler {
     return this.unary(of, (container) => {
       if (container.kind < LIST) return refused(container);
       const order = declaredOrder(run.cellsOf(container), container);
-      // A fault makes the caller ask the record itself.
+      // The decoder didn't keep the order of the members. Fault, so that the caller evaluates the original record.
       if (order === 'lost') return IS_TOO_LARGE;
       loop.range = container;
       loop.order = order;

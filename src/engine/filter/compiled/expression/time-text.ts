@@ -20,12 +20,12 @@ const FRACTION_DIGITS = 9;
 const TIME_RANGE = RANGES.time.map((nanos) => new Operand().setConstant({ kind: 'time', nanos }));
 const DURATION_RANGE = RANGES.duration.map((nanos) => new Operand().setConstant({ kind: 'duration', nanos }));
 
-/** Settles `out` as a time or duration. It is a mismatch if it is out of range. */
+/** Normalizes `out` as a time or duration. Returns a mismatch if it is out of range. */
 export function checkedNanos(kind: number, out: Operand): Operand {
   return isBeyondRange(out.settleNanos(kind)) ? IS_MISMATCH : out;
 }
 
-/** True for a time or duration that CEL doesn't have. */
+/** True for a time or duration outside CEL's range. */
 export function isBeyondRange(value: Operand): boolean {
   if (value.kind !== TIME && value.kind !== DURATION) return false;
   const range = value.kind === TIME ? TIME_RANGE : DURATION_RANGE;

@@ -1,6 +1,7 @@
 /**
- * Gives typed operands their second reading, and picks the one that an operation takes. It follows `typed-values.ts`,
- * but allocates only the first time that it meets a name.
+ * A typed operand has two readings: its raw value, and the logical value that its schema type ("meaning") gives it. An
+ * enum is a number and a name, and a timestamp a count and a time. This file computes the logical value, and picks the
+ * reading for an operation. It follows `typed-values.ts`, but allocates only on the first use of a meaning's names.
  */
 import type { Meaning } from '../../../../core/record/meaning.js';
 import { SLOT_INTEGER, SLOT_TYPED } from '../../../../core/record/slots.js';
@@ -26,7 +27,7 @@ import { readTime } from './time-text.js';
 
 const DAY_SECONDS = 86_400;
 
-/** Only a count of milliseconds gives more seconds than this. */
+/** Beyond this, seconds may be inexact. Only a 64-bit count of milliseconds can get there. */
 const EXACT_SECONDS_MAX = 1e15;
 
 interface Names {
@@ -50,7 +51,7 @@ export function hasName(meaning: Meaning, bytes: Uint8Array, start: number, end:
   return namesOf(meaning).table.placeOf(bytes, start, end) >= 0;
 }
 
-/** Returns the typed twin of `plain`. A scalar gets its second reading here, and a container from the caller. */
+/** Returns a typed copy of `plain`. A scalar gets its logical value here; for a container, the caller sets it. */
 export function typedTwin(plain: Operand, meaning: Meaning): Operand {
   const twin = (plain.twin ??= new Operand());
   const typing = (twin.typing ??= new Typing(plain, meaning));
@@ -102,8 +103,8 @@ function nanosOfCount({ number, rest }: Operand, { kind, scale }: Meaning, out: 
 
 /** Returns the cell of what the wrapper at `cell` holds, which may be another wrapper, or NOWHERE for null. */
 export function innerCell(tape: ValueTape, cell: number): number {
-  // A wrapper has one field, which is written or has its default. Of those of a `Value`, at most one is set, and an
-  // `Any` has its message first.
+  // Take the first field. A wrapper has only one, which is set or has its default. A Protobuf `Value` has at most one
+  // set, and an unpacked `Any` has its message first.
   const own = tape.firstMember(cell);
   const shared = tape.sharedOf(cell);
   const inner = own < tape.past[cell]! ? own : shared < 0 ? NOWHERE : shared + 1;
