@@ -148,7 +148,7 @@ const FORM_ROUNDED = 3;
  *
  * Doubles and integers within ±(2^53−1) are stored in `number`. A wider integer is stored in `high` and `low` (two's
  * complement if `negative`, as in a slot), and its `number` is NaN unless a double represents it exactly. `bytes` is
- * the UTF-8 of a string. The contents of arrays and objects are prepared in `engine/values.ts`.
+ * the UTF-8 of a string. The contents of arrays and objects are prepared in `compiled/values.ts`.
  */
 export class CompareLiteral {
   readonly valueClass: ValueClass;

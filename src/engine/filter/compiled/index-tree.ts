@@ -142,7 +142,7 @@ export class Branch extends Lookup {
   }
 }
 
-/** Computes a value such as `int(headers.org)` once, and looks it up among the literals that filters compare it with. */
+/** Computes a value such as `int(headers.org)` once, and looks it up among the literals of its filters. */
 class SubjectGate extends Lookup implements Gate {
   private readonly test: Test;
   private place = ABSENT;

@@ -50,7 +50,7 @@ export interface KeyValues {
   packed(): PackedParts | undefined;
   /** True if the key in this range names a schema, as any in AWS Glue's format does. The headers must be valid. */
   namesSchema(start: number, end: number): boolean;
-  /** Returns the key's registry prefix and schema (null for JSON). Undefined without one, or if a field is encrypted. */
+  /** The key's registry prefix and schema (null for JSON). Undefined without one, or if a field is encrypted. */
   prefixed(): { readonly prefix: Uint8Array; readonly schema: FamilySchema | null } | undefined;
 }
 

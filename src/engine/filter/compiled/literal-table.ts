@@ -191,7 +191,7 @@ export class NumberPlaces {
     return ABSENT;
   }
 
-  /** The same for a 32-bit float, which equals its exact value and its shortest decimal. UNKNOWN_VALUE if both occur. */
+  /** Finds a 32-bit float by its exact value or its shortest decimal. UNKNOWN_VALUE if the table has both. */
   placeOfFloat(slots: Slots, index: number): number {
     SHORTEST.numbers[0] = slots.numbers[index]!;
     if (this.hasOthers || !Number.isFinite(SHORTEST.numbers[0])) return UNKNOWN_VALUE;

@@ -1,6 +1,6 @@
 /**
- * Proves that a record that a tenant's view can't evaluate doesn't belong to that tenant. The view then counts and skips
- * the record. Otherwise one malformed record that belongs to no tenant would stop the views of all tenants.
+ * Proves that a record that a tenant's view can't evaluate doesn't belong to that tenant. The view then counts and
+ * skips the record. Otherwise one malformed record that belongs to no tenant would stop the views of all tenants.
  *
  * Invariant: without proof, the record stays a fault. Binary data may contain the tenant, and only lack its schema.
  */

@@ -3,7 +3,7 @@
  *
  * For each filter the kernel says that it rejects the row, selects it, or is undecided. Only undecided filters run
  * their closures. The answers are used only if the payload loads just as an evaluation would load it. A record that is
- * broken, in another codec, a tombstone, has a schema or a registry prefix, or is in no batch goes to the equality index,
+ * broken, in another codec, a tombstone, has a schema or registry prefix, or is in no batch goes to the equality index,
  * so no policy is applied here. After one record has loaded, `skipAlike` skips the rejected records that would load in
  * the same way, so that no JavaScript runs for them.
  */

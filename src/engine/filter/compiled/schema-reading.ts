@@ -140,7 +140,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     };
   }
 
-  /** True if these bytes or the headers name a schema. A small 8-byte integer, which looks like schema id 0, doesn't. */
+  /** True if these bytes or the headers name a schema. A small 8-byte integer only looks like schema id 0. */
   namesSchema(start: number, end: number): boolean {
     const { record, names, headers, isKey } = this.parts;
     if (names.readHeaders(record.bytes, record.headerSlots, headers) !== MISSING_SCHEMA) return true;
@@ -299,7 +299,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     return this.beginsContainer(names.datumStart, end) ? names.datumStart : start;
   }
 
-  /** Like `jsonStart`, for AWS Glue's uncompressed header. It looks up no schema, so it works without a Glue registry. */
+  /** Like `jsonStart`, for AWS Glue's uncompressed header. It looks up no schema, so it needs no Glue registry. */
   private jsonStartInFrame(start: number, end: number): number {
     const { bytes } = this.parts.record;
     const isPlain = this.rules.findsSchemas === true && isPlainGlueFrame(bytes, start, end);

@@ -1,6 +1,7 @@
 /**
- * A program in which some filters are those of views with `as_table`. It runs their parts (`../table/table-judge.ts`) and
- * all other filters in one inner program, so a payload is still walked once.
+ * A program (a set of compiled filters) that includes views with `as_table`, which treat change events as table rows.
+ * `../table/table-judge.ts` splits such a view's filter into parts. A *trigger* is a part that makes the view a
+ * candidate for a record. All parts and other filters run in one inner program, so a payload is parsed once.
  *
  *   inner filters:   other filters and triggers, which are indexed │ parts that are evaluated only when asked
  *
@@ -20,12 +21,13 @@ import type { InspectableProgram, Program } from './program.js';
 import type { LogEntry } from './record.js';
 import type { ProgramPlaces } from './value-reader.js';
 
-/** The views that agree on which records are ordinary. */
+/** Views that share `isOrdinary`. If that is true for a record, their triggers suffice; otherwise all are evaluated. */
 interface Family extends Pick<TableJudge, 'isOrdinary'> {
   readonly members: number[];
   active: number;
 }
 
+/** One filter of this program. */
 interface Member extends Pick<TableJudge, 'judge'> {
   readonly filter: LoweredFilter;
   readonly triggers: readonly number[];
@@ -138,7 +140,7 @@ export class TableProgram implements Program {
     return this.activeTables > 0 ? 0 : this.placed().skipRejected(frames, bytes, from, end);
   }
 
-  /** A pass with a table has none, because a record without the filter's texts may still remove rows. */
+  /** Returns no prefilter if a view has `as_table`: a record without the filter's texts may still remove a row. */
   prefilterFor(filters: readonly number[] = [...this.members.keys()]): Prefilter | null {
     const hasTable = filters.some((i) => this.members[i]!.family !== undefined);
     return this.inner.prefilterFor(hasTable ? [] : filters.flatMap((i) => this.members[i]!.triggers));
@@ -191,7 +193,7 @@ export class TableProgram implements Program {
     };
   }
 
-  /** It is evaluated once for a record, however many views share it. */
+  /** Adds a part, whose result is cached for the current record, however many views share it. */
   private partOf(filter: LoweredFilter): Part {
     const at = this.parts.push(filter) - 1;
     let serial = -1;

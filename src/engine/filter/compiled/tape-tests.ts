@@ -3,10 +3,10 @@
  * path segments that may be a key or an index, and the headers as one object (docs/contract/net-filter.md §3;
  * docs/contract/iii-filter.md §1 and the sections after it).
  *
- * The first leaf that needs a slot's value writes it to the worker's tape, where all filters of the program can then
- * use it. An array is therefore parsed once per record. Each condition on it only pays for its own tests, up to the
- * first element that matches. Only the outermost values are written: if filters need both `a` and `a.b`, then `a` is
- * written and `b` is found inside it.
+ * The first leaf that needs a slot's value writes it to the worker's tape (a flat array with one cell per value), where
+ * all filters of the program can use it. An array is therefore parsed once per record. Each condition on it only pays
+ * for its own tests, up to the first element that matches. Only the outermost values are written: if filters need both
+ * `a` and `a.b`, then `a` is written and `b` is found inside it.
  *
  * All but `contains` are two-valued. A leaf below a `some` never writes to the tape, so cells don't move during a loop
  * over elements. Nothing is allocated per record unless the tape has to grow.
@@ -89,7 +89,7 @@ export class TapeTests {
   private readonly headers: TapedValue;
   /** The payload values that leaves need, by `tapedKey`. */
   private readonly taped = new Map<string, TapedValue>();
-  /** What reads each typed value that a leaf has met in its slot, by `tapedKey`. */
+  /** The cached readers of values with a logical type, by `tapedKey`. */
   private readonly typed = new Map<string, TypedReader>();
   private readonly payloadOf: (filter: LoweredFilter) => Payload;
 
@@ -134,20 +134,20 @@ export class TapeTests {
     };
   }
 
-  /** Returns what finds the cell of an expression's input, as `TapedValue.find` does. Its slot must not be missing. */
+  /** Returns a function that finds an expression input's cell, like `TapedValue.find`. The value must exist. */
   finder(filter: LoweredFilter, input: ValueSource): (keepsCells: boolean) => number {
     const { texts } = this.payloadOf(filter).source;
     const [value, steps] = this.placeOf(filter, input);
     return (keepsCells) => stepInto(this.tape, texts, value.find(keepsCells), steps);
   }
 
-  /** Returns what reads a leaf's value if that is typed. Most never are, so all work is put off until then. */
+  /** Returns a reader for a leaf's value if that has a logical type. Most values have none, so it is built lazily. */
   typedReader(filter: LoweredFilter, source: ValueSource): TypedReader {
     let read: TypedReader | undefined;
     return () => (read ??= this.sharedReader(filter, source))();
   }
 
-  /** Like `typedReader`, for the header in `slot`. Undefined if the filter takes the plain reading. */
+  /** Like `typedReader`, for the header in `slot`. Undefined if the filter ignores the logical types of headers. */
   headerReader(filter: LoweredFilter, { slots }: SlotSource, slot: number): TypedReader | undefined {
     if (!readsTypedHeaders(filter)) return undefined;
     let out: Operand | undefined;
@@ -179,7 +179,7 @@ export class TapeTests {
       for (let length = 0; length <= path.length; length++) {
         const value = this.taped.get(tapedKey(filter, path.slice(0, length)));
         if (value === undefined) continue;
-        // A step with an index would also take a key. But the leaves that have indexes here check their slot first.
+        // An index step also matches an object's key. That is harmless: these leaves have already checked their slot.
         const steps = path
           .slice(length)
           .map((key) => ({ key: String(key), index: typeof key === 'number' ? key : -1 }));
@@ -253,7 +253,7 @@ function tapedKey(filter: LoweredFilter, path: Path): string {
   return `${valuesKey(filter)} ${pathKey(path)}`;
 }
 
-/** A path step, with a cache of its last search among the members that objects share. */
+/** A path step. It caches its last search among shared members: schema defaults, stored once for many objects. */
 interface PreparedStep {
   readonly key: MemberKey;
   readonly index: number;

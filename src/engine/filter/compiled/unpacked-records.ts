@@ -1,8 +1,8 @@
 /**
- * Judges a record whose payload is compressed on what it holds (docs/contract/typed-values.md "Compressed payloads").
+ * Evaluates filters on the decompressed payload of a record (docs/contract/typed-values.md "Compressed payloads").
  *
- * That takes a second program, without the kernel, which is compiled for the first such record. So the record as it is
- * stored stays as the other languages see it, and records that aren't compressed pay nothing.
+ * This uses a second program without WebAssembly, which is compiled for the first such record. So filter languages that
+ * don't decompress still see the stored bytes, and records that aren't compressed pay nothing.
  */
 import { FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { FAULT, isDataFault, type Outcome, reasonOf, SCHEMA_PENDING, verdictOf } from '../../../core/record/verdict.js';
@@ -33,7 +33,7 @@ export class UnpackedRecords {
     this.compile = compile;
   }
 
-  /** Returns undefined if the current payload can't be unpacked, or if the filter has a fault on what it holds. */
+  /** Returns undefined if the current payload can't be decompressed, or if the filter faults on the result. */
   evaluate(filter: number): Outcome | undefined {
     const { record } = this;
     if (this.serial !== record.serial) this.begin();

@@ -1,4 +1,4 @@
-/** Shows one value of a program's current record exactly as a filter's leaves get it, so that it can be kept. */
+/** Reads one value of a program's current record exactly as a filter sees it, for column caches and for counts. */
 import type { ValueRead } from '../../codec/schema-source.js';
 import { pathKey } from '../../../core/record/path.js';
 import { SLOT_MISSING, SLOT_PLAIN, type Slots } from '../../../core/record/slots.js';
@@ -11,7 +11,7 @@ import type { SlotSource, Texts } from './record.js';
 /** The headers that the value depends on are malformed. */
 export const BROKEN_HEADERS = -2;
 
-/** Where a program has its values. */
+/** The buffers and sources that hold the values that a program has extracted from its current record. */
 export interface ProgramPlaces {
   readonly tape: ValueTape;
   readonly headers: SlotSource;
@@ -32,7 +32,7 @@ export class ValueReader {
   private readonly wanted: ValueRead | null;
   private readonly needsAllHeaders: boolean;
   private readonly needsContentType: boolean;
-  /** True if the filter doesn't see a meaning that the slot may have. */
+  /** True if the filter ignores the logical type that the value may have. */
   private readonly isPlain: boolean;
 
   /** `filter` must be one of the program's, and read `source`. */

@@ -1,7 +1,7 @@
 /**
- * Compares and searches values where they are, in slots or on the tape (docs/contract/laser-filter.md §3,
- * docs/contract/net-filter.md §4, docs/contract/iii-filter.md §4). Text is compared as bytes, and 64-bit integers as
- * two words.
+ * Compares and searches values without copying them, in slots or on the tape, a flat array with one cell per value
+ * (docs/contract/laser-filter.md §3, docs/contract/net-filter.md §4, docs/contract/iii-filter.md §4). Text is compared
+ * as bytes, and 64-bit integers as two words.
  *
  * Members and elements are searched one by one, which is fastest for typical values. But a filter may ask for hundreds
  * of members of a value that has hundreds of thousands. So a wide object gets a map of its keys after a few searches,

@@ -24,7 +24,7 @@ type WithDefault = Exclude<OptionsLike<{ default: unknown }>, Outside> | 'codec'
  */
 export type FilterOptions = Values<WithDefault> & Partial<Values<Exclude<OptionName, WithDefault | Outside>>>;
 
-/** The options that act outside the language, such as `validate`. One that wasn't given is absent. */
+/** The options that the engine applies, not the language's compiler, such as `validate`. Absent if not given. */
 export type OutsideOptions = Partial<Values<Outside>>;
 
 /**
@@ -93,7 +93,7 @@ export interface TenantFilter {
 
 /** Each method throws a `Refusal` for a text that doesn't parse. */
 export interface Tenancy {
-  /** Returns what writes a tenant's filter, as canonical text. */
+  /** Returns a function that writes the filter for one tenant, as canonical text. */
   filtersOf(field: string, filter: string | undefined): (value: TenantValue) => string;
   tenantIn(text: string): TenantFilter | undefined;
   /**
@@ -106,7 +106,7 @@ export interface Tenancy {
 }
 
 export interface CompileOptions {
-  /** True if the whole expression may be `search([…])`. Such a list is too large to save, or to run beside others. */
+  /** True if the whole expression may be `search([…])`. Such a list is too large to save, or to share a scan. */
   readonly takesTextList?: boolean;
   /**
    * Also warn about things that are legal but probably mistakes. Off by default: it takes about as long as compiling,

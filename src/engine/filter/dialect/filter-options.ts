@@ -10,7 +10,7 @@ import type { FilterOptions, OptionRules, OutsideOptions } from './compiled-filt
 /** The options that a language compiles a filter with. */
 export const LANGUAGE_OPTIONS = FILTER_OPTION_LIST.filter((option) => !actsOutside(option));
 
-/** The options that act outside the language, such as `validate`. */
+/** The options that the engine applies, not the language's compiler, such as `validate`. */
 export const OUTSIDE_OPTIONS = FILTER_OPTION_LIST.filter(actsOutside);
 
 /** Returns the given options, and the language's default for each of the others. It checks nothing. */
@@ -28,7 +28,7 @@ export function optionDefaults(rules: OptionRules): FilterOptions {
   return withDefaults(rules, {});
 }
 
-/** Returns the given options that act outside the language. */
+/** Returns those of the given options that are in `OUTSIDE_OPTIONS`. */
 export function outsideOptionsOf(given: GivenOptions): OutsideOptions {
   const options: Record<string, unknown> = {};
   for (const { name, key } of OUTSIDE_OPTIONS) if (given[name] !== undefined) options[key] = given[name];

@@ -193,7 +193,7 @@ export function booleanOf(holds: boolean): Operand {
   return holds ? YES : NO;
 }
 
-/** Returns the error for operands of the wrong type: absent for a null, else a mismatch. An error in `first` is kept. */
+/** The error for operands of the wrong type: absent for a null, else a mismatch. An error in `first` is kept. */
 export function refused(first: Operand, second: Operand = first): Operand {
   if (first.kind >= ABSENT) return first;
   return first.kind === NULL || second.kind === NULL ? IS_ABSENT : IS_MISMATCH;

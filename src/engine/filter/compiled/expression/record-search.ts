@@ -2,7 +2,7 @@
  * Looks for a text anywhere in the current record, for `search("…")` (docs/contract/expressions.md).
  *
  * JSON is searched in its raw bytes, so a number matches as it is written. Other codecs are searched on the tape, the
- * parsed form. The order decides which fault is reported, so it is that of the reference evaluator: headers, payload, key.
+ * parsed form. To report the same fault as the reference evaluator, the order is: headers, payload, key.
  */
 import { FILTER_WORK_MAX, PRINT_WORK, TERM_WORK } from '../../../../core/limits/expression-limits.js';
 import { isCompressedField } from '../../../../core/record/compression.js';

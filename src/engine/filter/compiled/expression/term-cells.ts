@@ -6,7 +6,7 @@
  * A bucket has two words, the entry and its key's hash, so a search never decodes a long key that it doesn't want.
  * A repeated key has one entry, at the position of the first member and with the value of the last.
  *
- * Instead of a hash table, the index of a `bytes` value (a list on the tape) has its bytes, and that of a UUID its text.
+ * Instead of a hash table, the index of a `bytes` value (a list on the tape) has its bytes, and a UUID's has its text.
  * An object may also have *shared* members: schema defaults that are stored once for many objects.
  */
 import { TERM_MEMORY_BYTES_KEPT } from '../../../../core/limits/expression-limits.js';
@@ -232,7 +232,7 @@ export class TermCells {
     return this.text(keyKinds[member]!, keyStarts[member]!, keyEnds[member]!, out);
   }
 
-  /** Returns the cell of the member with this key, or NOWHERE. Only maps that an expression built have non-text keys. */
+  /** Returns the cell of the member with this key, or NOWHERE. Only maps built by expressions have non-text keys. */
   member(object: number, key: Operand): number {
     const index = this.indexOf(object);
     const entry = this.pool[this.bucketOf(index, key)]!;

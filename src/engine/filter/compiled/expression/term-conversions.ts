@@ -1,5 +1,5 @@
 /**
- * CEL's conversions, such as `int(x)`, on operands without a logical type. Each returns `out`, its operand, or an error.
+ * CEL conversions such as `int(x)`, on operands without a logical type. Each returns `out`, its operand, or an error.
  *
  * Usual values are handled in place. The rare ones go to the rules in `term-values.ts`, which allocate: numbers in odd
  * spellings such as `.5`, `string()` of a fraction, a decimal or a time, and decimals of more than 15 digits.
@@ -39,7 +39,7 @@ const ZERO = 0x30;
 const BOOLEAN_TEXTS = ['false', 'true'].map((text) => new Operand().setConstant(text));
 const DOUBLE_OF_DECIMAL = new Operand();
 
-/** Returns the form of an unwrapped value that people see, such as an enum's name. See `shownAs` in `typed-values.ts`. */
+/** Returns the display form of an unwrapped value, such as an enum's name. See `shownAs` in `typed-values.ts`. */
 export function shownAs(value: Operand): Operand {
   const meant = value.typing?.meant ?? null;
   return meant === null || meant.kind === BYTES || value.kind === TEXT || isBeyondRange(meant) ? value : meant;

@@ -1,19 +1,19 @@
 /**
- * Finds out where an expression wants the stored bytes of a value that Winnow would otherwise unpack
- * (docs/contract/typed-values.md): of an `Any` in `hex(event.value)`, and of a key with its window in
- * `hex(record.key)`.
+ * Finds where an expression wants the stored bytes of a value that Winnow would otherwise unpack
+ * (docs/contract/typed-values.md): a Protobuf `Any` in `hex(event.value)`, or a Kafka Streams key including its window
+ * suffix in `hex(record.key)`.
  */
 import { parametersAt } from '../../functions/call.js';
 import { calleeNamed } from '../../functions/table.js';
 import { isBytes } from './made-values.js';
 import { type CelNode, childrenOf, isRecordKey, isRoot, textOf } from './tree.js';
 
-/** True if it reads any field called `value` as bytes. */
+/** True if the expression reads any field called `value` as bytes. */
 export function readsValueAsBytes(node: CelNode): boolean {
   return operandsAsBytes(node).some(isValueField) || childrenOf(node).some(readsValueAsBytes);
 }
 
-/** Returns the operands that are `record.key` as it is stored. A header may be a copy of that. */
+/** Returns the `record.key` operands that need the stored bytes: those used as bytes, or compared with a header. */
 export function storedKeysIn(node: CelNode): CelNode[] {
   const isBesideHeader = node.kind === 'call' && (node.name === '==' || node.name === '!=') && node.args.some(isHeader);
   return (isBesideHeader ? node.args : operandsAsBytes(node)).filter(isRecordKey);

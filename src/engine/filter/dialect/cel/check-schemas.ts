@@ -31,7 +31,7 @@ const COMPARABLE: Readonly<Record<string, readonly ShapeType[]>> = {
   number: ['integer', 'double'],
 };
 
-/** The type with which a typed value is compared too. */
+/** The extra type that each logical type can be compared with. For example, an enum also compares with a string. */
 const MEANT: Partial<Record<Meaning['kind'], ShapeType>> = {
   decimal: 'double',
   Decimal: 'double',
@@ -39,7 +39,7 @@ const MEANT: Partial<Record<Meaning['kind'], ShapeType>> = {
   uuid: 'string',
 };
 
-/** The meanings that are compared with the result of each function. */
+/** For each function, the logical types that can be compared with its result. */
 const TEMPORAL: Readonly<Record<string, readonly Meaning['kind'][]>> = {
   timestamp: ['time', 'timeText', 'Timestamp'],
   duration: ['span', 'clock', 'Duration'],
@@ -190,7 +190,7 @@ class SchemaCheck {
     if (hint !== undefined) this.findings.push({ at: literal.start, reason: 'type_never_compares', hint });
   }
 
-  /** Warns about digits that are sought in `string` of an enum, which gives its name. Returns true if they are. */
+  /** Warns about `string(status) == "2"` for an enum, where `string` gives the name. True if the test is like that. */
   private digits(subject: CelNode, literal: CelNode, elements: Elements, textTest?: string): boolean {
     const text = textOf(literal) ?? '';
     if (!/\d/.test(text)) return false;
@@ -307,7 +307,7 @@ function temporalOf(node: CelNode): string | undefined {
   return node.kind === 'call' && node.name in TEMPORAL ? node.name : undefined;
 }
 
-/** Returns what these operators combine into the node, or the node itself. */
+/** Flattens nested calls of these operators: `a + b + c` gives `a`, `b` and `c`. Any other node gives itself. */
 function operandsOf(node: CelNode, operators: readonly string[]): readonly CelNode[] {
   const isCombined = node.kind === 'call' && operators.includes(node.name);
   return isCombined ? node.args.flatMap((arg) => operandsOf(arg, operators)) : [node];

@@ -282,7 +282,7 @@ class Check {
   private arithmetic(node: NodeOf<'call'>, left: Types, right: Types): Types {
     const rule = (a: Atom, b: Atom): Atom | undefined => calculate(ARITHMETIC[node.name]!, a, b);
     if (node.joins !== true) return this.tried(node, left, right, rule);
-    // Beside bytes, a text is taken as bytes.
+    // When joined with bytes, a text is taken as bytes.
     if (isBytes(node))
       return this.tried(node, asText(left), asText(right), rule).map((type) => (type === 'a string' ? 'bytes' : type));
     const areMaps = node.args.some((arg) => shapeOf(arg) === 'map');
@@ -309,7 +309,7 @@ class Check {
     return unionOf(fitting.map(({ gives }) => gives));
   }
 
-  /** The arguments from `first` on are words, and no overload has them. */
+  /** Refuses a call whose keyword arguments from `first` on, such as "ms" in `timestamp(a, "ms")`, fit no overload. */
   private refuseWords({ name, args }: NodeOf<'call'>, first: number): never {
     const { overloads, wrongWord, example } = FUNCTIONS.get(name)!;
     const wordsAt = (at: number): string[] => parametersAt(overloads, at).flatMap(({ words = [] }) => words);
@@ -339,7 +339,7 @@ class Check {
     }
   }
 
-  /** Refuses a list or a map beside what is never one, as in `headers != null`, because every record gives the same. */
+  /** Refuses comparing a list or map with a type that never equals it, as in `headers != null`, which is constant. */
   private comparison(node: NodeOf<'call'>, left: Types, right: Types): Types {
     const shapes = node.args.map((arg, at) => ([left, right][at]!.length === 1 ? shapeOf(arg) : undefined));
     const at = shapes.findIndex((shape) => shape === 'list' || shape === 'map');
@@ -385,7 +385,7 @@ function doesNotTake(name: string, operands: readonly Types[]): string {
   return `\`${name}\` does not take ${operands.map(nameOf).join(' and ')}.`;
 }
 
-/** A lone list stays the same object, by which `nameOf` knows a field. */
+/** Returns a single list unchanged, because `nameOf` recognizes a field's types by the list's identity. */
 function unionOf(lists: readonly Types[]): Types {
   return lists.length === 1 ? lists[0]! : [...new Set(lists.flat())];
 }

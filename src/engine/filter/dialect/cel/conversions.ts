@@ -74,7 +74,7 @@ function settingsNotes({ codec, schemaRefs, faultPolicy, foreignPolicy, heedsHea
   ];
 }
 
-/** Returns the converted text. A refusal loses its place, because the user has never seen that text. */
+/** Checks that the converted text compiles. A refusal omits its position, because the user never sees that text. */
 function accepted(compile: CompileFilter, text: string, { regex }: ConvertOptions): string {
   try {
     compile(text, { strict: true, regex });

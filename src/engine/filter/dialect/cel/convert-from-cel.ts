@@ -37,7 +37,7 @@ export type FieldTest<Written> = { readonly field: TestedField } & (
   | { readonly kind: 'elements'; readonly isEvery: boolean; readonly where: Written }
 );
 
-/** Refuses the test, with a sentence that says why. */
+/** Refuses a test that has no exact form in the target language, with a sentence that says why. */
 export type Inexact = (why: string) => never;
 
 export interface TargetDialect<Written> {

@@ -1,8 +1,8 @@
 /**
  * The parts of text from which `convert-to-cel.ts` builds an expression.
  *
- * Each part is true exactly where it says. Everywhere else it may be false or an error, so it must never be negated.
- * Expressions have no test for a type. A part gets one from an operation that fails on all other types.
+ * Each part is true for exactly the values that its name describes. For others it may be false or an error, so it must
+ * never be negated. Types are tested by an operation that fails on all other types, such as `x % 1 == 0` for integers.
  */
 import type { Path } from '../../../../core/record/path.js';
 import { KEYWORDS, RESERVED, ROOTS } from './tree.js';

@@ -1,4 +1,4 @@
-/** Where expressions and the other languages agree about numbers, letters and patterns. Conversions stay inside this. */
+/** The numbers, letters and patterns that mean the same in CEL and the other languages. Only those are converted. */
 import type { TextKind } from '../../ir.js';
 
 /** From this magnitude on, two integers can round to one double. */

@@ -49,7 +49,7 @@ export function expressionOf(root: Predicate): string {
   return partText(written(root, true, 0));
 }
 
-/** Is true exactly if the node is a match (`wanted`) or a no match. `level` counts the `some`s around it. */
+/** Returns CEL that is true exactly if the node matches (`wanted`) or gives no match. `level` counts outer `some`s. */
 function written(node: Predicate, wanted: boolean, level: number): CelPart {
   switch (node.node) {
     case 'all':
@@ -99,7 +99,7 @@ function variable(level: number): string {
   return level === 1 ? 'e' : `e${level}`;
 }
 
-/** A step of digits is a key or an index, so a leaf may have several places. A record has at most one of them. */
+/** A step of digits is a key or an index, so a leaf may have several paths. A record has at most one of them. */
 function placesOf(leaf: ValueLeaf, level: number): readonly ValueAddress[] {
   const { source } = leaf;
   switch (source.from) {
@@ -134,7 +134,7 @@ function stepped(leaf: Leaf, start: ValueAddress, steps: readonly Step[]): reado
   return places;
 }
 
-/** `exists` and `all` also take the keys of an object, which `some` doesn't. */
+/** Converts `some`. It needs a test for a list, because CEL's `exists` and `all` also loop over an object's keys. */
 function elements({ where }: SomeLeaf, value: string, wanted: boolean, level: number): CelPart {
   if (where === null) return wanted ? hasElements(value) : or(`size(${value}) == 0`, isOtherThan('list', value));
   const test = `${variable(level + 1)}, ${partText(written(where, wanted, level + 1))}`;

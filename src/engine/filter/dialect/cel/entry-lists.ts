@@ -69,7 +69,7 @@ export function entryMistakes(tree: CelNode, lists: readonly string[], schemas: 
       return lists.includes(name!) && uses.asEntries.some((other) => nameOf(other) === name);
     return schemas.some(({ schema }) => {
       const has = (...steps: Path): boolean => schema.describe([...path, ...steps], true).kind !== 'closed-missing';
-      // Only a written-out map takes both a number and a text.
+      // Only a map that the schema declares as a list of entries can be indexed by both a number and a text.
       return (
         has(0) &&
         has('') &&
@@ -106,7 +106,7 @@ export function entryMistakes(tree: CelNode, lists: readonly string[], schemas: 
   ];
 }
 
-/** The fields in whose elements `key` or `value` is read, and those in which a text is sought. */
+/** The fields used as lists of entries (`tags[0].key`), and those used as maps (`"a" in tags`). */
 interface Uses {
   readonly asEntries: CelNode[];
   readonly asMap: CelNode[];

@@ -1,4 +1,4 @@
-/** Lowers any checked condition to one `expression` leaf. Parts that read nothing are worked out here, once. */
+/** Lowers any checked condition to one `expression` leaf of the IR. Constant parts are folded here, once. */
 import { CEL_LIMITS, EXPRESSION_WORK_MAX } from '../../../../core/limits/expression-limits.js';
 import { PATH_BYTES_MAX, PATH_INDEX_MAX, PATH_SEGMENTS_MAX } from '../../../../core/limits/limits.js';
 import { callOf, countBeforeWords, parametersAt, resultOf } from '../../functions/call.js';
@@ -29,7 +29,7 @@ import {
   textOf,
 } from './tree.js';
 
-/** The level of a loop that the lowering adds. No written one is so deep. */
+/** The nesting level of a loop that the lowering itself adds. No loop that a user writes is this deep. */
 const OWN_LEVEL = CEL_LIMITS.depth_max;
 
 const STORED_KEY: TermInput = { from: 'record', field: 'stored_key' };
@@ -40,7 +40,7 @@ export function expressionLeaf(node: CelNode, patterns: Patterns): ExpressionLea
   return { node: 'expression', inputs: lowering.inputs, term, workMax: EXPRESSION_WORK_MAX, text: canonicalText(node) };
 }
 
-/** What a node reads, if the walkers can fetch it. The rest of a longer path is followed by `member` terms. */
+/** Returns what a node reads, if a parser can extract it directly. `member` terms follow the rest of a longer path. */
 export function inputOf(node: CelNode): TermInput | undefined {
   if (isRoot(node, 'headers')) return { from: 'headers' };
   if (node.kind === 'member' && isRoot(node.of, 'headers')) return headerNamed(node.key);
@@ -110,8 +110,8 @@ class TermLowering {
   }
 
   /**
-   * Lowers values that are compared or joined. Beside bytes, all of them are taken as bytes, except for a list that the
-   * expression makes.
+   * Lowers values that are compared or joined. If one of them is bytes, all are converted to bytes, except for a list
+   * that the expression builds.
    */
   private compared(nodes: readonly CelNode[]): Term[] {
     const terms = nodes.map((node) => this.term(node));
@@ -207,7 +207,7 @@ class TermLowering {
     }
   }
 
-  /** As in grep, every record has the empty text. */
+  /** As in grep, searching for the empty text matches every record. */
   private search(sought: CelNode, ignoresCase: boolean): Term {
     const texts = (sought.kind === 'list' ? sought.items : [sought]).map((item) => textOf(item)!);
     if (texts.length === 0 || texts.includes('')) return { term: 'constant', value: texts.length > 0 };
@@ -222,7 +222,7 @@ class TermLowering {
   }
 }
 
-/** Values don't say whether they are unsigned or a type, so `type` has to learn that from the text. */
+/** At run time, values don't record whether they are unsigned or a type, so `type(…)` is resolved from the syntax. */
 function calleeOf({ name, args: [first] }: NodeOf<'call'>): Callee | undefined {
   if (name === 'type' && isTypeCall(first!)) return knownType('type');
   if (name === 'type' && integerTypeOf(first!) === 'uint') return knownType('uint');

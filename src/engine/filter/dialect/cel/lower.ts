@@ -103,9 +103,9 @@ function compareLeaf(subject: CelNode, op: Relation | 'in', others: readonly Cel
 /** Finds a rule under which every number compares with these literals by exact value. */
 function exactRule(literals: readonly (bigint | number)[], isEquality: boolean): NumberRule | undefined {
   if (literals.every((one) => typeof one === 'bigint' && BigInt(Number(one)) === one)) return 'exact';
-  // Only integers above 2^53 are rounded, and they stay beyond such a literal.
+  // Rounding to a double only changes integers beyond 2^53, so it can't change their order against these literals.
   if (literals.every((one) => Math.abs(Number(one)) <= Number.MAX_SAFE_INTEGER)) return 'doubles';
-  // No double equals such an integer.
+  // No double equals these integers, so the rule `spelled`, by which an integer never equals a double, is exact.
   const areNoDoubles = literals.every((one) => typeof one === 'bigint' && BigInt(Number(one)) !== one);
   return isEquality && areNoDoubles ? 'spelled' : undefined;
 }

@@ -1,16 +1,16 @@
 /**
- * Tells from the text alone where an expression has bytes, lists and maps of its own.
+ * Finds, from the syntax alone, where an expression itself builds ("makes") bytes, lists or maps, such as `[a, b]`.
  *
- * Two operators depend on that. Beside bytes, a text or a list of bytes is compared as bytes. And `+` joins lists or
- * bytes only where the text shows them: on two fields, `a + b` adds numbers or joins texts, and nothing else. So it
- * keeps its verdicts, needs no room for a copy, and lets the prefilter work.
+ * Two rules depend on that. A text or a list of bytes that is compared with bytes is converted to bytes. And `+` joins
+ * lists or bytes only if the syntax shows them. On two fields, `a + b` only adds numbers or joins texts, so existing
+ * filters keep their results, no list is copied, and the prefilter still works.
  */
 import { givesOnly } from '../../functions/table.js';
 import { type CelNode, isRoot } from './tree.js';
 
 export type Shape = 'bytes' | 'list' | 'map';
 
-/** Returns what a node gives, if that is certain and one of these three. */
+/** Returns the node's result type, if that is certainly bytes, a list or a map. */
 export function shapeOf(node: CelNode): Shape | undefined {
   switch (node.kind) {
     case 'literal':
@@ -41,7 +41,7 @@ export function isMade(node: CelNode): boolean {
   return node.kind !== 'root' && shapeOf(node) !== undefined;
 }
 
-/** Lets a sum join lists and bytes, and so the sums in it. Any other node stays as it is. */
+/** Marks a `+`, and each `+` nested in it, as allowed to join lists and bytes. Any other node stays as it is. */
 export function joining(node: CelNode): CelNode {
   if (node.kind !== 'call' || node.name !== '+' || node.joins === true) return node;
   return { ...node, joins: true, args: node.args.map(joining) };

@@ -27,7 +27,7 @@ export interface Optional extends TextSpan {
 
 const WRITTEN_OUT = 'once its optional fields are written out with `has`';
 
-/** Serves one expression. */
+/** Rewrites the optionals of one expression, and limits their total size. */
 export class OptionalRewriter {
   private readonly refuseAt: RefuseAt;
   /** About the bytes of all rewritten text. A rewrite repeats its operands, so nested ones would grow exponentially. */

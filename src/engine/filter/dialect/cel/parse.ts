@@ -1,6 +1,6 @@
 /**
  * Parses an expression with `@bufbuild/cel`, and turns its tree into ours: names are resolved, functions are checked,
- * and each node gets its place in the written text.
+ * and each node gets its position in the written text.
  *
  * The library is given the tokens without comments, and `_` for each name. It would otherwise stumble over a comment
  * in the last line and over names such as `true_count`, and would expand `exists` into a general loop.
@@ -269,7 +269,7 @@ class TreeBuilder {
     return FUNCTIONS.has(name) ? name : undefined;
   }
 
-  /** The shortest stretch that holds a token and some other places, and in which all brackets pair up. */
+  /** Returns the shortest range of the text that covers a token and the `others`, and in which all brackets pair up. */
   private place(index: number, others: readonly TextSpan[] = []): TextSpan {
     const { tokens } = this;
     let first = index;
@@ -290,7 +290,7 @@ class TreeBuilder {
   }
 }
 
-/** Reads the operands of a comparison in the light of each other. */
+/** Adjusts each operand of a comparison to the other one. For example, in `type(a) == int`, `int` is a type name. */
 function operandsOf(name: string, args: readonly CelNode[]): readonly CelNode[] {
   const [left, right] = args as [CelNode, CelNode];
   if (name === 'in') {
@@ -302,7 +302,7 @@ function operandsOf(name: string, args: readonly CelNode[]): readonly CelNode[] 
   return args.some((arg) => isMade(arg) && !isBytes(arg)) ? args.map(joining) : args;
 }
 
-/** `int`, `list` and `type` are fields everywhere but beside a call of `type`. */
+/** Turns a name such as `int` or `list` into a type. Unless it is compared with `type(…)`, such a name is a field. */
 function asTypeName(node: CelNode): CelNode {
   const value = pathOf(node)?.join('.');
   const { start, end, at } = node;

@@ -23,7 +23,7 @@ export class Patterns {
     this.refuseAt = refuseAt;
   }
 
-  /** A `text` leaf has `(?i)` apart from its pattern. */
+  /** Returns the pattern for a `text` leaf, which stores a leading `(?i)` as a separate flag. */
   forLeaf(node: CelNode): { readonly pattern: string; readonly caseInsensitive: boolean } {
     const whole = this.rewritten(node);
     const caseInsensitive = whole.startsWith(IGNORE_CASE);
@@ -44,7 +44,7 @@ export class Patterns {
     const written = textOf(node)!;
     this.count += 1;
     if (this.count > COMPILED_PATTERNS_MAX) {
-      // Those after it haven't been counted.
+      // Later patterns haven't been counted yet, so the message can't give the total.
       const detail = `An expression may have at most ${COMPILED_PATTERNS_MAX} patterns; this is pattern ${this.count}.`;
       refuseAt(start, detail, { limit: COMPILED_PATTERNS_MAX, given: this.count });
     }

@@ -28,7 +28,7 @@ import {
 
 const NOWHERE: TextSpan = { start: 0, end: 0, at: 0 };
 
-/** They give the value of a key that isn't stored as text. */
+/** The functions that give the value of a key that isn't stored as text. */
 const KEY_READERS: readonly string[] = ['decoded', 'bigEndian'];
 
 const FIELD_ADVICE =
@@ -89,15 +89,16 @@ function mentions(node: CelNode, isPart: (node: CelNode) => boolean): boolean {
 }
 
 /**
- * A condition that reads no payload runs before a tenant in the payload, so one tenant's overlong header would be a fault
- * in every view. `|| payload == null` makes it run later. It adds no match, because a null payload has no tenant.
+ * Conditions that read no payload run first. If the tenant is in the payload, one tenant's overlong header could then
+ * fault in every tenant's view. Appending `|| payload == null` makes such a condition run after the tenant's test. It
+ * adds no match, because a null payload has no tenant.
  */
 function afterTenant(condition: CelNode): CelNode {
   if (mentions(condition, isPayload) || !mayFaultEarly(condition)) return condition;
   return { ...NOWHERE, kind: 'call', name: '||', args: [...chainedBy('||', condition), parsed('payload == null')] };
 }
 
-/** It goes by the syntax, so that a table gives the same filters whatever the engine's limits are. */
+/** Decides by syntax alone, so that a table of tenants gives the same filters whatever the engine's limits are. */
 function mayFaultEarly(node: CelNode): boolean {
   if (node.kind === 'call' && ['!', '&&', '||'].includes(node.name)) return node.args.some(mayFaultEarly);
   return !isPlainHeaderTest(node) && (mentions(node, isHeaders) || mentions(node, isRecordKey));

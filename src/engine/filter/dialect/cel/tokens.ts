@@ -13,7 +13,7 @@ import { shown } from '../filter-reader.js';
 import { KEYWORDS, refuseOver, RESERVED } from './tree.js';
 
 export interface Token {
-  /** `true`, `false` and `null` are constants, like numbers. `in` is a mark. */
+  /** `true`, `false` and `null` are constants, like numbers. A `mark` is an operator, such as `in`, or punctuation. */
   readonly kind: 'name' | 'constant' | 'text' | 'mark' | 'end';
   readonly text: string;
   readonly start: number;

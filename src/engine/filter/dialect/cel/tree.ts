@@ -24,7 +24,7 @@ export type CelNode = TextSpan &
       }
     /** One of `ROOTS`. The plain name `a` is a member of the root `payload`. */
     | { readonly kind: 'root'; readonly name: string }
-    /** `made-values.ts` explains `isMade`, and the `joins` of a sum. */
+    /** A loop's variable. `isMade` is true if it loops over a list or map that the expression builds. */
     | { readonly kind: 'variable'; readonly name: string; readonly level: number; readonly isMade?: boolean }
     /** Both `a.b` and `a["b"]`. */
     | { readonly kind: 'member'; readonly of: CelNode; readonly key: CelNode }
@@ -39,6 +39,7 @@ export type CelNode = TextSpan &
         readonly name: string;
         readonly args: readonly CelNode[];
         readonly isMethod?: boolean;
+        /** True for a `+` that may also join lists or bytes (`made-values.ts`). */
         readonly joins?: boolean;
       }
     /** `where` is a condition, but in `map` it is any value. */

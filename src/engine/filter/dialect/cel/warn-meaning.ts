@@ -29,13 +29,13 @@ const ESCAPED: Readonly<Record<string, string>> = {
   v: 'a vertical tab',
 };
 
-/** Strings as they are typed, in which even `\n`, `\r` and `\t` are no separators: `C:\temp`, `logs\new.txt`, `CORP\tom`. */
+/** Windows names, in which even `\n`, `\r` and `\t` aren't meant as escapes: `C:\temp`, `logs\new.txt`, `CORP\tom`. */
 const WINDOWS_PATH = /^\^?[A-Za-z]:\\|\\[a-z][\w-]{1,64}\.[a-z]{2,4}$/;
 const WINDOWS_ACCOUNT = /^[A-Z][A-Z\d-]+\\[a-z]{2}[\w.$-]*$/;
 
 type Scalar = FieldDefault['forms'][number];
 
-/** The tests that are tried on a default. `!=` isn't among them, because it gets `not_over_missing`. */
+/** The tests that are tried on a field's default. `!=` is left out, because it gets the warning `not_over_missing`. */
 const TESTS: Readonly<Record<string, (left: Scalar, right: Scalar) => boolean>> = {
   '==': (left, right) => left === right,
   '<': (left, right) => left < right,

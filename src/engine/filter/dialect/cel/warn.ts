@@ -59,7 +59,7 @@ export function findMistakes(tree: CelNode, lowered: LoweredCel, regex: RegexEng
   return [...walk.findings, ...contradictions(lowered, regex), ...costs(lowered)];
 }
 
-/** The fields whose presence the expression tests somewhere, as canonical texts. Their absence has been thought of. */
+/** The fields whose presence the expression tests somewhere, as canonical texts. They need no warning about absence. */
 export function soughtFields(node: CelNode): readonly string[] {
   const field = soughtBy(node);
   return [...(field === undefined ? [] : [canonicalText(field)]), ...childrenOf(node).flatMap(soughtFields)];
@@ -81,7 +81,10 @@ export function isNamed(node: CelNode): node is NodeOf<'member'> {
   return node.kind === 'member' && textOf(node.key) !== undefined && !isRoot(node.of, 'record');
 }
 
-/** Writes the test that a field is missing. A change event without its row, such as a delete, may be anyone's, so it fails. */
+/**
+ * Writes the test that a field is missing, such as `!has(a) || !has(a.b)`. For a column of Debezium's `after` or
+ * `before`, the row must exist: an event without it, such as a delete, may belong to any row, and must not match.
+ */
 export function absenceOf(field: CelNode, write: (node: CelNode) => string = quoted): string {
   const tests: string[] = [];
   for (let at = field; isNamed(at); at = at.of) {
@@ -188,7 +191,7 @@ class MistakeWalk {
     }
   }
 
-  /** Is given the nodes whose fraction nothing drops. */
+  /** Warns that `/` keeps the fraction. It isn't called for the argument of `int` or `uint`, which drop it. */
   private division(node: CelNode): void {
     if (node.kind !== 'call' || node.name !== '/' || node.args.some(isDouble)) return;
     const [left, right] = node.args.map(quoted);

@@ -89,8 +89,8 @@ class Lowering {
   private clause(clause: IiiClause, around: ValueSource): readonly Predicate[] {
     switch (clause.node) {
       case 'or':
-        // An empty filter makes the whole `$or` match. The node limit doesn't count empty filters, so they must be
-        // free.
+        // An empty filter makes the whole `$or` match. The node limit doesn't count empty filters, so they must not
+        // cost any time per record.
         if (clause.filters.some(({ clauses }) => clauses.length === 0)) return [constant(MATCH, around)];
         return [
           group(

@@ -1,4 +1,4 @@
-/** Leads from `now` to the time range of a search. A filter has no clock, so that a record's verdict never changes. */
+/** Advises users of `now` to set a search's time range. A filter has no clock, so its verdicts never change. */
 import { type CelNode, isPayload, textOf } from '../tree.js';
 
 /** CEL's `now - duration("1h")` and Kibana's `now-1h`, with the units that `--since` takes too. */

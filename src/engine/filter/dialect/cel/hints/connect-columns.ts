@@ -44,7 +44,7 @@ export const NUMERIC_SETTINGS =
 /** By the scale of a time. */
 const UNITS = { 0: ['', 'days'], 3: ['ms', 'milliseconds'], 6: ['us', 'microseconds'], 9: ['ns', 'nanoseconds'] };
 
-/** All integers of this many digits fit the 8 bytes of `bigEndian`, and all of that many a double. */
+/** Every integer of 18 digits fits the 8 bytes of `bigEndian`, and every one of 15 digits is exact as a double. */
 const [INTEGER_DIGITS, DOUBLE_DIGITS] = [18, 15];
 
 /** Returns undefined unless the field is in Connect's envelope, and has such a type there. */
@@ -134,7 +134,7 @@ function ofCount(record: Specimen, site: Site, use: Use, meaning: Meaning): Read
   return fixes.length > 0 ? wrong(fixes) : undefined;
 }
 
-/** Texts have the order of their times only if zone and fraction are alike, so the record has to show the mistake. */
+/** Times as strings sort correctly only if zone and fraction agree, so this hints only if the record shows an error. */
 function ofTimeText(record: Specimen, site: Site, use: Use): Reading | undefined {
   const fixes = use.calls.length > 0 ? [] : typedTest(site, use, `timestamp(${use.field})`, 'timestamp');
   if (fixes.length === 0) return undefined;

@@ -24,7 +24,7 @@ type Read = (text: string) => TermValue | undefined;
 /** A value, and how an expression names it. */
 type Part = readonly [field: string, value: TermValue];
 
-/** A test for a text that a part has in an encoding. Unless it is `found`, only other records may have it there. */
+/** A test that finds the sought text in an encoded value. Unless `evidence` is `found`, it is a guess. */
 interface Hidden {
   readonly part: Part;
   readonly what: string;
@@ -32,25 +32,25 @@ interface Hidden {
   readonly evidence: 'found' | 'likely' | 'possible';
 }
 
-/** A sink's value is over a third of its line. A cursor or a token in an ordinary record is less. */
+/** In a file from a Kafka sink, the encoded value is over a third of the line. An ordinary token or cursor is less. */
 const GUESSED_SHARE_MIN = 1 / 3;
-/** A key, a value and a header. */
+/** The most fields that one guess names: enough for a key, a value and a header. */
 const GUESSED_FIELDS_MAX = 3;
-/** Random bytes don't have a text of this length. */
+/** A text of this length is unlikely to occur in random bytes by chance. */
 const UNLIKELY_LENGTH = 6;
 /** Shorter texts than `{"id":1}` in base64 are mostly words. */
 const BASE64 = /^[A-Za-z\d+/]{6,}={0,2}$/;
 /** Fewer digits are in many bytes by chance. */
 const HEX = /^(?:[\da-f]{2}){4,}$/i;
 const INTEGER = /^-?\d+$/;
-/** A sink writes at most a key, a value, an offset, a time and headers. */
+/** The most CSV cells or JSON strings examined. A Kafka sink writes only a key, value, offset, time and headers. */
 const CELLS_MAX = 8;
-/** Each level is a call, and a deeper field makes too long a fix. */
+/** Limits the recursion. A deeper field would also make the fix too long. */
 const DEPTH_MAX = 16;
 
 /** Says how a key that is UTF-8 differs from the plain texts that it is compared with, if it does. */
 export function otherEncodingOf(key: string, { node, parent }: Site, literals: readonly CelNode[]): string | undefined {
-  // `contains` finds a text in any of them.
+  // `contains` is left out, because it finds the text in each of these encodings.
   const isFromStart = parent?.kind === 'call' && /^(?:==|in|startsWith)$/.test(parent.name);
   const arePlain = literals.length > 0 && literals.every((one) => /^[^"{\0]/.test(textOf(one) ?? ''));
   return isRecordKey(node) && isFromStart && arePlain ? keyEncodingOf(Buffer.from(key)) : undefined;
@@ -72,7 +72,7 @@ export function* keyFixes(record: Specimen, site: Site, key: TermValue, literals
   const isObject = plainOf(unwrapped(decoded)) instanceof Map;
   if (isObject && !record.mayQuote) return;
   const parts = [...partsIn(record, [isObject ? 'record.key' : 'decoded(record.key)', decoded])];
-  // The sample seldom has the wanted key. But `ORD-7` looks more like `ORD-1400` than `acme` does.
+  // The sample seldom has the wanted key, so rank by shape: `ORD-7` looks more like `ORD-1400` than `acme` does.
   const shapeOf = (text: string): string => text.replaceAll(/\d+/g, '0');
   const wanted = textOf(literals[0]!) ?? '';
   const rankOf = ([field, value]: Part): number => {
@@ -119,7 +119,7 @@ export function ofSearch(record: Specimen, input: SearchInput, read: Read, holds
   return sightingOf(longest, { stage: 0, start: 'the text may be in another encoding', isGuess: true });
 }
 
-/** No expression reads the bytes of a payload, so only the record's place finds it. */
+/** No expression reads the raw bytes of a payload, so the fix selects the record by its partition and offset. */
 function ofBinaryPayload(read: Read): Sighting {
   const places = ['record.partition', 'record.offset'].map((field) => [field, read(field)] as const);
   const test = places
@@ -177,7 +177,7 @@ function inBase64(part: Part, input: SearchInput): Hidden | undefined {
   return { part, what: `\`${field}\` is base64`, test, evidence };
 }
 
-/** The values in a value, other than lists and objects. */
+/** Yields the scalar values in nested objects, each with its path. Lists are skipped. */
 function* partsIn(record: Specimen, [field, typed]: Part, depth = 0): Generator<Part> {
   const value = plainOf(unwrapped(typed));
   if (!(value instanceof Map)) {
@@ -206,7 +206,7 @@ function integerIn(bytes: Buffer): string | undefined {
       : undefined;
 }
 
-/** A zero byte and a schema's id, which is small but not 0. */
+/** True if the bytes begin like Confluent's prefix: a zero byte, then a schema id that is small but not 0. */
 function hasFrame(bytes: Buffer): boolean {
   return bytes.length > 5 && bytes.readUInt16BE() === 0 && bytes.readUInt32BE(1) > 0;
 }

@@ -1,5 +1,5 @@
 /**
- * Offers what to write instead of a field or a conversion, given the values of one record. The likeliest comes first.
+ * Suggests replacements for a field or conversion that doesn't work on a sample record. The likeliest fix comes first.
  */
 import { decodeJson } from '../../../../codec/json/decode.js';
 import { plainOf, Typed, unwrapped } from '../../../../codec/value.js';
@@ -37,7 +37,7 @@ export interface Site {
   readonly parent: CelNode | undefined;
   /** The nodes around it, the outermost first. */
   readonly above: readonly CelNode[];
-  /** False if the filter's other conditions settle this record alone. */
+  /** False if the filter's other conditions already decide this record. */
   readonly decides: (record: Specimen) => boolean;
   /** The innermost condition around the node, and the variables of the loops around it. */
   readonly condition: CelNode;
@@ -46,17 +46,20 @@ export interface Site {
   readonly loops: readonly NodeOf<'loop'>[];
   /** True if the filter asks anywhere whether this field, or one inside it, is there or null. */
   readonly isGuarded: (owner: CelNode, path: Path) => boolean;
-  /** Takes a node in the same loops, or the text of what the record has of its own, such as `payload`. */
+  /** Evaluates a node inside the same loops, or a text that needs no loop, such as `payload`. One value per element. */
   readonly valuesOf: (record: Specimen, node: CelNode | string) => TermValue[];
 }
 
-/** A value that is written as `field`, and the steps still to find in it. `loops` are like `items.exists(x, `. */
+/**
+ * A step in the search for a missing field: a value, the CEL text that names it (`field`), and the path that is left to
+ * find in it. `loops` are the openings of the loops around it, such as `items.exists(x, `.
+ */
 interface Spot {
   readonly value: TermValue | undefined;
   readonly field: string;
   readonly rest: Path;
   readonly loops?: readonly string[];
-  /** True below a key that wasn't typed. A misspelling on top of that would be a wild guess. */
+  /** True below a key that the user didn't write. Assuming a misspelling as well would be a wild guess. */
   readonly isDeeper?: boolean;
 }
 
@@ -69,7 +72,7 @@ const DAYS_MAX = 84_006n;
 /** MongoDB's JSON wraps a value in an object, as in `{"$oid": "65f0…"}`. */
 const MONGO_WRAPPER = /^\$(?:oid|date|number(?:Int|Long|Double|Decimal))$/;
 
-/** Looks for a missing field: under a like name, deeper down, in lists, in JSON texts, and under the other roots. */
+/** Looks for a missing field: under a similar name, deeper, in lists, in JSON strings, and in headers or the key. */
 export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: Path): Generator<Fix> {
   const { text, node, parent, valuesOf, variables } = site;
   const top = canonicalText(owner, variables);
@@ -82,13 +85,13 @@ export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: P
     yield* constantFixes(site, parent, constant[1] === undefined ? written.toLowerCase() : 'null');
   const queue =
     owner.kind === 'root' ? [] : valuesOf(record, owner).map((value): Spot => ({ value, field: top, rest: path }));
-  // A hidden field comes first: `headers.host` may be `payload.headers.host`.
+  // A field that a built-in name shadows comes first: `headers.host` may be `payload.headers.host`.
   if (owner.kind === 'root' && text.slice(owner.start, owner.end) === top)
     queue.push(...own('payload', [top, ...path]));
   if (top === 'payload' || top === 'headers')
     queue.push(...own(top, path), ...own(top === 'payload' ? 'headers' : 'payload', path));
   if (top === 'payload' && PAYLOAD_NAMES.has(first) && others.length > 0) queue.push(...own('payload', others));
-  // Whoever writes `payload.size` means a field.
+  // Someone who writes `payload.size` means a payload field, not `record.size`.
   if (top === 'payload' && PART_NAMES.has(first) && !written.startsWith('payload'))
     queue.push(...own(PART_NAMES.get(first)!, others).filter(({ value }) => value !== null));
   if ((top === 'payload' || top === 'record') && first === 'key') {
@@ -133,8 +136,8 @@ function constantFixes(site: Site, test: NodeOf<'call'>, constant: string): Fix[
 }
 
 /**
- * Fixes a `payload` that stands for the field of that name, as in the lines of `kcat -J`. If that field is an object, as
- * in Connect's envelope, the whole payload may well be meant, and so a search that selects something isn't told.
+ * Fixes a `payload` that was meant as the field of that name, as in `kcat -J` output. If that field is an object,
+ * as in Kafka Connect's envelope, the whole payload may be meant, so the hint shows only if the search finds nothing.
  */
 export function innerPayloadFixes(site: Site, inner: TermValue): Fix[] {
   const field = fieldText(['payload']);
@@ -228,7 +231,7 @@ export function kindOf(value: TermValue): string {
   return typeof value === 'boolean' ? 'a boolean' : 'a number';
 }
 
-/** A double would round a long id. */
+/** Picks `int` for a number of 16 or more digits, such as a long id, which a double would round. */
 export function numberConversion({ text }: Site, value: string, literals: readonly CelNode[]): 'int' | 'double' {
   const ids = [value, ...literals.map(({ start, end }) => text.slice(start, end))];
   return ids.some((one) => /^[+-]?\d{16,}$/.test(one)) ? 'int' : 'double';
@@ -389,7 +392,7 @@ export function searchFixes(site: Site): Fix[] {
   return fix(search, advice, edited(site, [condition, search]));
 }
 
-/** The conversions that make a likely time of this value. `factor` is the field as `*` takes it. */
+/** Returns the calls that would turn this value into a plausible time. `factor` is `field`, in brackets if needed. */
 export function timeForms(field: string, value: TermValue | undefined, factor = field): string[] {
   if (isNumber(value)) {
     const unit = likelyUnitOf(value);
@@ -405,7 +408,7 @@ export function timeForms(field: string, value: TermValue | undefined, factor = 
   return timeForms(`${to}(${field})`, convert(to, value));
 }
 
-/** Many small numbers are no dates. */
+/** Words the advice with caution if it treats the value as days since 1970, because most small numbers aren't. */
 function verbFor(form: string): string {
   return form.includes(' * 86400)') ? 'if it counts days, write' : 'write';
 }

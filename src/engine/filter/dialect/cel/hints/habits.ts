@@ -1,6 +1,7 @@
 /**
- * Rewrites a refused expression that was written for jq, SQL, Kibana or another Kafka UI, or that has a hyphen or a dot in
- * a name. An offer is valid, and selects what the other tool selects. Where that depends on the records, a note says so.
+ * Suggests CEL for a refused expression that was written for jq, SQL, Kibana or another Kafka UI, or that has a hyphen
+ * or a dot in a name. A "habit" is such foreign syntax. A suggestion is valid, and selects what the other tool selects.
+ * Where that depends on the records, a note says so.
  */
 import type { CodecName } from '../../../../../core/codecs.js';
 import { Refusal } from '../../../../../core/error-codes.js';
@@ -28,7 +29,7 @@ const DOTTED_HEADER = /(?<![\w.])(?:record\.headers?|headers)\.(\w+(?:-\w+)*(?:\
 
 type Habit = readonly [RegExp, string];
 
-/** How a script of Redpanda Console begins, or a query of yozefu that reads the whole topic. */
+/** The start of a Redpanda Console script (`return`), or of a query in the Kafka tool yozefu (`from begin`). */
 const OPENING = /^\s*(?:return|from\s+begin(?:ning)?(?:\s+where)?)\b(?=\s*[\w("]|\s*!(?!=))(?!\s+in\b)/;
 
 /** A statement of JavaScript. Its first word is no field. */
@@ -45,11 +46,11 @@ const VARIABLES: readonly Habit[] = [
   [/\.length\b/g, '.size()'],
   [/(payload(?:\.\w+)+)\s*!==?\s*undefined\b/g, 'has($1)'],
   [/(payload(?:\.\w+)+)\s*===?\s*undefined\b/g, '!has($1)'],
-  // There, a missing field is unequal to every text and number.
+  // In those tools, a missing field is unequal to every text and number.
   [/(?<=(?:^|[(&|])\s*)(payload(?:\.\w+)+)\s*!==?\s*("\d+"|\d+)(?=\s*(?:$|[;)&|]))/g, '(!has($1) || $1 != $2)'],
 ];
 
-/** Each text in quotes is `"N"` while these apply, also one that they write. They apply in order. */
+/** Applied in order. String literals are masked as `"0"`, `"1"` and so on, including those that a rule writes. */
 const HABITS: readonly Habit[] = [
   // JavaScript.
   [/([=!]=)=/g, '$1'],
@@ -59,7 +60,7 @@ const HABITS: readonly Habit[] = [
   [/\s+contains\s+("\d+")/g, '.contains($1)'],
   [/\s+starts\s+with\s+("\d+")/g, '.startsWith($1)'],
   [/(?<=(?<![\w.-])\d[\d_]*)_(?=\d)/g, ''],
-  // kafbat leaves the value out of a tombstone.
+  // In Kafbat UI, a tombstone has no `record.value`.
   [/!\s*has\(\s*record\.value(?:AsText)?\s*\)/g, '(payload == null)'],
   [/(?<![\w.])has\(\s*record\.value(?:AsText)?\s*\)/g, '(payload != null)'],
   [/(?<![\w.])record\.valueAsText(?=\s*[=!]=\s*null\b)/g, 'payload'],
@@ -131,7 +132,7 @@ const NOW = /(?<![\w.])now\b|\.now\s*\(/;
 /** Returns the CEL for a text, or undefined if it is refused. */
 type Offer = (text: string | undefined) => string | undefined;
 
-/** Returns the detail of a refusal at `index`, with the whole expression in CEL as its advice if that can be told. */
+/** Returns the message of a refusal at `index`, extended by a CEL version of the whole expression if there is one. */
 export function withHabitsAdvice(detail: string, text: string, index: number, codec: CodecName): string {
   const offer: Offer = (rewritten) => {
     const tree = rewritten === undefined ? undefined : validTree(rewritten, codec);
@@ -153,11 +154,11 @@ export function withHabitsAdvice(detail: string, text: string, index: number, co
     if (NOW.test(bare)) translated.push(clockAdvice(text));
     return [mistake, ...translated].join(' ');
   }
-  // The habits keep `!=`, which selects a null in CEL but not in SQL.
+  // Don't just rewrite SQL with `!=`: that operator selects a null in CEL, but not in SQL.
   const meant = isShort && !(isSql && bare.includes('!=')) ? offer(withoutHabits(text)) : undefined;
   const isKibana = isShort && meant === undefined && looksLikeKibana(text);
   const names = NAMES.flatMap(([name, advice]) => (name.test(bare) ? advice : []));
-  // The checker takes an unknown `record.x` for a field of the payload, which another tool's name is not.
+  // For an unknown `record.x`, the checker advises a payload field. Drop that advice if `x` is another tool's name.
   const fallback = names.length > 0 && text.endsWith('record.', index) ? names : [...ownAdvice, ...names];
   const advice = isKibana ? kibanaAdvice(text, offer) : habitsAdvice(bare, meant, fallback, codec);
   const words = isShort && joinsWords(text) ? offer(fromKibana(text)) : undefined;
@@ -197,7 +198,7 @@ function kibanaAdvice(text: string, offer: Offer): string[] {
   return [suggestionSentence(meant), ...others];
 }
 
-/** `bare` is the expression with empty texts. */
+/** `bare` is the expression with its string literals emptied. `meant` is its translation, if there is one. */
 function habitsAdvice(bare: string, meant: string | undefined, fallback: string[], codec: CodecName): string[] {
   if (meant === undefined) {
     if (SCRIPT.test(bare))
@@ -226,7 +227,7 @@ export function validTree(text: string, codec: CodecName): CelNode | undefined {
   }
 }
 
-/** Returns undefined if the text has none. The result may be refused. */
+/** Rewrites other tools' syntax as CEL. Returns undefined if there is none. The result may still be invalid. */
 export function withoutHabits(text: string): string | undefined {
   const quoted: string[] = [];
   const mask = (one: string): string => (one.startsWith('//') ? '' : `"${quoted.push(one) - 1}"`);

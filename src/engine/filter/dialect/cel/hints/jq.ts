@@ -39,7 +39,7 @@ type Value =
   | { readonly kind: 'field' | 'length'; readonly path: Steps }
   | { readonly kind: 'default'; readonly path: Steps; readonly literal: Literal };
 
-/** The list of `.Records[] | select(…)`. A file's outer list is split without being named. */
+/** Matches the `.Records[] |` before `select(…)`. A plain `.[]` needs no option: files are split at an outer list. */
 export const JQ_LIST = /^\s*(\.\S*\[\])\s*\|(?=\s*select\b)/;
 
 const STRING = /"(?:[^"\\\p{Cc}]|\\["\\/bfnrt]|\\u(?![dD][89a-fA-F]|0000)[\da-fA-F]{4})*"/uy;

@@ -32,7 +32,7 @@ const CIDR = /^(?:\d+(?:\.\d+){3}|[\da-f]*:[\da-f]*:[\da-f:.]*)\/\d+$/i;
 /** Lucene's patterns, date math, an operator where a value should be, and `?`, which is a wildcard only in Lucene. */
 const OTHER_SYNTAX = /^(?:\/.*\/|now(?:[-+/].*)?|and|or|not|(?!["'])(?:[^\\?]|\\.)*\?.*)$/i;
 
-/** True if the text has a term such as `level:ERROR`. A `?` makes the colon CEL's. */
+/** True if the text has a term such as `level:ERROR`. After a `?`, the colon belongs to CEL's `a ? b : c` instead. */
 export function looksLikeKibana(text: string): boolean {
   const bare = withoutTexts(text);
   return BEGINS_TERM.test(bare) && !/==|\s\?|[{,]\s*"_"\s*:/.test(bare);
@@ -47,7 +47,7 @@ function withoutTexts(text: string): string {
   return text.replaceAll(/"(?:[^"\\]|\\.)*"|'[^']*'/g, '"_"');
 }
 
-/** Returns undefined if the text is no such query. The result has spare brackets, and may be refused. */
+/** Returns undefined if the text is no such query. The result has redundant brackets, and may be invalid CEL. */
 export function fromKibana(text: string, mapping: Mapping = {}): string | undefined {
   return new Translation(text, mapping).whole();
 }

@@ -1,4 +1,4 @@
-/** Plain names that other tools give to parts of a record. Here they are fields, so only records or a schema can tell. */
+/** Other tools' names for parts of a record. In Winnow they are valid field names, so they only lead to hints. */
 import type { Path } from '../../../../../core/record/path.js';
 import { clockAdvice } from './clock.js';
 
@@ -16,7 +16,7 @@ export const PART_NAMES: ReadonlyMap<unknown, string> = new Map([
   ['header', 'headers'],
 ]);
 
-/** Adds to the message that a schema lacks this field. */
+/** Extends the message "the schema lacks this field" with advice, if the name is one from another tool. */
 export function withOtherName(message: string, [name, ...deeper]: Path): string {
   if (deeper.length > 0) return message;
   if (name === 'now') return `${message} ${clockAdvice()}`;

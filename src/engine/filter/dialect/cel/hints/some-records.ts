@@ -25,8 +25,8 @@ const TYPE_TESTS: Record<string, string> = {
 };
 
 /**
- * Returns further suspects for the field of `suspect`. `expects` tells whether the filter anywhere expects a kind of
- * value in the field, as `a == 1 || a == "1"` expects both a number and text.
+ * Returns further checks ("suspects") for the field of `suspect`. `expects` tells whether the filter anywhere expects a
+ * kind of value in the field, as `a == 1 || a == "1"` expects both a number and text.
  */
 export function advisorySuspects(suspect: Suspect, site: Site, expects: (kind: string) => boolean): Suspect[] {
   const { parent } = site;
@@ -46,7 +46,7 @@ export function advisorySuspects(suspect: Suspect, site: Site, expects: (kind: s
   return suspects;
 }
 
-/** Ways in which servers log an IPv4 client that Kubernetes' rules refuse, such as `::ffff:10.0.0.1` and `10.0.0.1:443`. */
+/** Ways in which servers log an IPv4 client that `ip()` refuses, such as `::ffff:10.0.0.1` and `10.0.0.1:443`. */
 const INVALID_ADDRESSES = [
   {
     pattern: /^::ffff:\d+\./,
@@ -81,7 +81,7 @@ function ofSecondType(record: Specimen, site: Site, suspect: Suspect, expects: (
   const field = text.slice(node.start, node.end);
   const { kinds, literals } = useOf(site);
   const isDenied = (operator === '!=') === (suspect.wanted === MATCH);
-  // A schema gives a `Typed` value several readings, and null is no second type.
+  // Skip null, and values with a schema's logical type, which compare with several types by design.
   const isPlain = (value: TermValue): boolean => value !== null && !(value instanceof Typed);
   const seen = (what: string, end: string, fixes?: Fix[]): Sighting => {
     if (columnOf(record, site, node) !== undefined) return undefined;
@@ -130,7 +130,7 @@ function ofSecondType(record: Specimen, site: Site, suspect: Suspect, expects: (
   return NOTHING;
 }
 
-/** Writes the field so that both this value and one of the `wanted` kind are of that kind, if they mean the same. */
+/** Returns a conversion such as `double(a)` that makes both this value and the usual ones of the `wanted` kind. */
 function conversionOf(
   site: Site,
   field: string,

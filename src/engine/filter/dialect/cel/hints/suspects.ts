@@ -1,4 +1,8 @@
-/** Finds the fields and conversions of an expression, and says what is wrong with each in a record. */
+/**
+ * Lists the *suspects* of an expression: the fields and conversions that may be mistakes. Each checks sample records,
+ * and reports a symptom (what is wrong) with possible fixes. `advice/hints.ts` turns these into hints. A check returns
+ * undefined if the suspect works in the record, which ends its checks, and NOTHING if the record is inconclusive.
+ */
 import { childOf, plainOf, Typed, unwrapped, type Value } from '../../../../codec/value.js';
 import type { Path } from '../../../../../core/record/path.js';
 import { MATCH, negate, NO_MATCH, type Truth } from '../../../../../core/record/truth.js';
@@ -60,7 +64,7 @@ import { advisorySuspects } from './some-records.js';
 
 type Sighting = ReturnType<Suspect['symptomIn']>;
 
-/** What all conditions of a filter add to. */
+/** State that is collected across all conditions of a filter. */
 interface Gathered {
   /** The fields that the filter treats as optional. */
   readonly guards: Set<string>;
@@ -69,21 +73,21 @@ interface Gathered {
   readonly advisory: Suspect[];
 }
 
-/** The stages of a value that is there come after those of the longest path. */
+/** A symptom of a higher stage is preferred. A missing field's stage is its depth, so these rank above all of those. */
 const [STAGE_NULL, STAGE_VALUE, STAGE_PADDED, STAGE_HIDING] = [100, 101, 102, 103];
 const NOTHING: Sighting = { symptom: { stage: -1 } };
-/** It is never told, but makes a search look on for a value. */
+/** Never reported, because it has no fix. It keeps the suspect under examination until a record has a value. */
 const NULL_IN_COLUMN: Sighting = { symptom: { stage: STAGE_NULL, needsFix: true, isOfType: true } };
 const ANY_KIND = 'any';
 const KEYS_SHOWN = 8;
-/** The other conditions are tried on each record beside a column's, so they may cost what two fixes do. */
+/** The longest text of the other conditions, which are evaluated on each record to see whether a suspect matters. */
 const CONTEXT_LENGTH_MAX = 2 * FIX_LENGTH_MAX;
 const YEAR_NANOS = 365n * 86_400n * SECOND_NANOS;
 
 /** The base64 of 1 to 8 bytes that ends in padding, as that of most decimals does. */
 const SHORT_BASE64 = /^(?:[A-Za-z\d+/]{4}){0,2}[A-Za-z\d+/]{2}[A-Za-z\d+/=]=$/;
 
-/** A preview asks in every slice, and parsing a long filter takes longer than a slice. */
+/** A cache, because a preview needs the suspects in each of its tasks, and parsing a long filter is slow. */
 const known = new WeakMap<LoweredFilter, readonly Suspect[]>();
 
 export function suspectsOf(filter: LoweredFilter, regex: RegexEngine): readonly Suspect[] {
@@ -117,7 +121,7 @@ export function suspectsOf(filter: LoweredFilter, regex: RegexEngine): readonly 
   return known.set(filter, [...suspects, ...gathered.advisory].slice(0, SUSPECTS_MAX)).get(filter)!;
 }
 
-/** It needs only the lowered condition, so a list of any length has one. */
+/** Returns the suspect for a `search(…)`. It needs no parsing, so it also works for a long list of texts. */
 function searchSuspects(leaf: Predicate, wanted: Truth, filter: LoweredFilter, regex: RegexEngine): Suspect[] {
   const input = leaf.node === 'expression' && wanted === MATCH ? loneSearchOf(leaf) : undefined;
   if (input === undefined) return [];
@@ -221,7 +225,7 @@ function readsFieldOf(node: CelNode, level: number): boolean {
   return isField || childrenOf(node).some((child) => readsFieldOf(child, level));
 }
 
-/** A misread value never equals a literal, so `a == 1` gives no wrong matches. */
+/** True if misreading the field could select wrong records. Not so for `a == 1`: a misread value just fails. */
 function mayMisread({ node, parent }: Site, wanted: Truth): boolean {
   const use = parent?.kind === 'call' ? parent.name : '';
   const isPlain = use === 'has' || (wanted === MATCH && (use === '==' || use === 'in'));
@@ -255,7 +259,7 @@ function convertsOneValue({ name, args: [first, ...others] }: NodeOf<'call'>): b
   return isOfOneValue && !takesContainer;
 }
 
-/** In `request-id`, the name goes on where the first field ends. */
+/** Checks whether a subtraction such as `request-id` was meant as one field name with a hyphen. */
 function ofSubtraction(record: Specimen, site: Site): Sighting {
   const { text, node, valuesOf } = site;
   let first = node;
@@ -280,7 +284,7 @@ function ofConversion(record: Specimen, site: Site): Sighting {
   while (field.kind === 'call' && CONVERSION.test(field.name)) field = field.args[0]!;
   const kind = columnOf(record, site, field)?.meaning.kind;
   const isOfColumn = CONVERSION.test(call.name) || call.name.startsWith('get') || (call.isMethod && kind === 'time');
-  // The hint about the field says more.
+  // The hint about the Kafka Connect column itself is more precise.
   if (isOfColumn && kind !== undefined && kind !== 'timeText' && !isInBranch(site)) return NOTHING;
   const results = valuesOf(record, node);
   const [result] = results;
@@ -307,7 +311,7 @@ function isNearEpoch(value: TermValue | undefined): boolean {
   return isNanos(value) && value.kind === 'time' && value.nanos > -YEAR_NANOS && value.nanos < YEAR_NANOS;
 }
 
-/** A count that is no time in any unit may be a time of day, or be compared with another such count. */
+/** True if a time near 1970 may be intended: the count may be a time of day, or be compared with another such count. */
 function isEpochMeant(record: Specimen, { node, parent, valuesOf }: Site, count: TermValue): boolean {
   if (parent?.kind !== 'call' || !isNumber(count) || likelyUnitOf(count) !== undefined) return false;
   const isRelative = parent.args.some((one) => one !== node && !valuesOf(record, one).some(isFarFromEpoch));
@@ -329,7 +333,7 @@ function isInBranch({ above }: Site): boolean {
   return above.some((one) => one.kind === 'call' && one.name === '?:');
 }
 
-/** Looks at a field to which Connect's schema gives a meaning. Returns undefined if that has no bearing on its test. */
+/** Checks a field with a logical type in Kafka Connect's schema. Undefined if that type doesn't affect the test. */
 function ofColumn(record: Specimen, site: Site, value: TermValue, name: string): Sighting {
   const column = isInBranch(site) ? undefined : columnOf(record, site, site.node);
   if (column === undefined) return undefined;
@@ -414,7 +418,7 @@ function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
   const lacking = `${stage === 0 && top === 'payload' ? 'the payload' : 'its object'} has no \`${shown(String(path[stage]))}\``;
   const detail = [lacking, `it has ${others}${more}`] as const;
   const hasDetail = keys.length > 0 && (record.mayQuote || (stage === 0 && top === 'payload'));
-  // Where `a` is null, it is `a` that `a.b` lacks.
+  // For `a.b` where `a` is null, it is `a` that counts as missing.
   const lacked = path.slice(0, plain === null ? stage : stage + 1);
   const isExpected = isGuarded(owner, lacked) && nearName(String(path[stage]), keys) === undefined;
   return {
@@ -439,7 +443,7 @@ function ofValues(record: Specimen, values: TermValue[], site: Site, name: strin
   if (ofType !== undefined) return ofType;
   const compression = compressionIn(value);
   if (compression !== undefined && (operator === 'string' || kinds.includes('text'))) {
-    // It starts as for other bytes, so that a record in which they aren't compressed doesn't clear it.
+    // `start` is the same as for uncompressed bytes, so that records of both kinds count as one symptom.
     const [start, end] = [`${name} is binary in `, `, such as bytes that are compressed with ${compression}`];
     return { symptom: { stage: STAGE_VALUE, start, records: 'all', end }, fixes: searchFixes(site) };
   }
@@ -492,7 +496,7 @@ function valueText(value: TermValue): string {
   return isNanos(value) || isScaled(value) ? atomText(value) : readableJson(value);
 }
 
-/** The kinds of a value's meaning and of its plain reading. The first is undefined for a wrapper or a message. */
+/** The kinds of a value's logical and raw forms. The first is undefined for a Protobuf wrapper or message. */
 function kindsOf(value: TermValue): [string | undefined, string] {
   const meant = value instanceof Typed ? meantOf(value) : value;
   return [meant === undefined ? undefined : kindOf(meant), kindOf(plainOf(value))];
