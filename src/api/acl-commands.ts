@@ -5,7 +5,7 @@ interface AclCommands {
   readonly missing_commands?: readonly string[];
 }
 
-/** Those for the rights that are missing, or else those for a further reader, which follow the login's. */
+/** Returns the commands for missing ACLs. If none is missing, returns all but the first, which is for Winnow itself. */
 export function commandsToShow({ commands, missing_commands: missing = commands }: AclCommands): readonly string[] {
   return missing.length > 0 ? missing : commands.slice(1);
 }

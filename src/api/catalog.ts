@@ -24,7 +24,7 @@ const ID_MAX = 0xffffffff;
 
 const Id = (description: string) => Type.Integer({ minimum: 1, maximum: ID_MAX, description });
 
-/** The member that every change accepts. */
+/** The idempotency key, which every request that changes the catalog accepts. */
 export const OPERATION_MEMBER = {
   operation_id: Type.Optional(
     Type.Union([OperationId, Type.Integer({ minimum: 1 })], {
@@ -206,7 +206,7 @@ export const ResetGroupSchema = Type.Object({
   ),
 });
 
-/** What a view's definition has beside its revision (`catalog/views/definition.ts`). */
+/** The properties of a view that aren't part of its filter's revision (`catalog/views/definition.ts`). */
 export const VIEW_PROPERTY_MEMBERS = {
   private: Type.Optional(
     Type.Literal(true, { description: "Its consumers need Read on the view's topic, and no ACL on the base." }),
@@ -240,8 +240,8 @@ export const ViewObjectSchema = Type.Object({
 export type ViewTenant = NonNullable<Type.Static<typeof ViewObjectSchema>['tenant']>;
 
 /**
- * The outcome of a change (docs/contract/catalog.md §2). The change request itself gets a rejection as a problem, with
- * the same id and position.
+ * The outcome of a catalog change (docs/contract/catalog.md §2). If the change is rejected, the request that made it
+ * gets a problem document instead, with the same `operation_id` and `catalog_position`.
  */
 export const OutcomeSchema = Type.Object(
   {

@@ -11,7 +11,7 @@ import { type Problem, Refusal } from '../core/error-codes.js';
 import { pointerToken } from '../core/json/json-pointer.js';
 import { quickCheckOf } from './quick-check.js';
 
-/** Begins a problem's detail in place of an empty pointer. */
+/** What an error message calls the root of the body, whose JSON pointer is empty. */
 export const WHOLE_BODY = 'The body';
 
 interface SchemaFault {
@@ -51,7 +51,7 @@ export function checked<T extends Schema>(schema: T, value: unknown): Checked<T>
   throw new Refusal(problems.length > 1 ? { ...first, errors: problems } : first);
 }
 
-/** A schema's `x-advice` says what to send instead, by the name of a member that is often wrong. */
+/** Appends the schema's `x-advice` for the invalid member, if it has any. The advice says what to send instead. */
 function advised(schema: Schema & { readonly 'x-advice'?: object }, problem: Problem): Problem {
   const advice = Object.entries(schema['x-advice'] ?? {}).find(([name]) => name === problem.field?.split('/')[1]);
   return advice === undefined ? problem : { ...problem, detail: `${problem.detail} ${advice[1]}` };

@@ -69,7 +69,7 @@ export type ContinuationStart =
 export interface ContinuationHint {
   readonly segment: number;
   readonly position: number;
-  /** Stands in for that check if frames carry no offset (`scan/hint-proof.ts`). */
+  /** Replaces the check of the offset in formats whose frames carry no offset (`scan/hint-proof.ts`). */
   readonly proof?: number;
 }
 
@@ -309,7 +309,7 @@ function checkResolved(bytes: Buffer, resolved: ResolvedPolicy | undefined, fiel
       { field },
     );
   }
-  // A group that moves to another revision only for `validate` keeps its generation, and its readers go on.
+  // Changing only the option `validate` doesn't raise a group's policy generation, so its tokens stay valid.
   const isSamePolicy = isOfGroup
     ? bytes.readBigUInt64LE(140) === BigInt(group!.policy_generation)
     : bytes.readUInt32LE(124) === revision?.filter_id && bytes.readUInt32LE(128) === revision.revision;
@@ -319,15 +319,15 @@ function checkResolved(bytes: Buffer, resolved: ResolvedPolicy | undefined, fiel
     });
 }
 
-/** The longest continuation of a search. It has a place for each partition (`search/continuation.ts`). */
+/** The longest continuation of a search, which holds a position for each partition (`search/continuation.ts`). */
 export const SEARCH_CONTINUATION_CHARACTERS_MAX = 7 * 1024 * 1024;
 
-/** Signs the continuation of a search. Its key is derived from `key`, so that no scan takes it for one of its own. */
+/** Signs the continuation of a search with a key derived from `key`, so that it is never valid as a scan's token. */
 export function writeSearchToken(key: Uint8Array, bytes: Uint8Array): string {
   return Buffer.concat([bytes, macOf(searchKeyOf(key), bytes)]).toString('base64url');
 }
 
-/** Returns what was signed. Throws `invalid_request` unless one of `keys` did that. */
+/** Returns the signed payload. Throws `invalid_request` unless the token was signed with one of `keys`. */
 export function readSearchToken(keys: readonly Uint8Array[], token: string, field: string): Uint8Array {
   const detail =
     "The continuation was changed, isn't from a search, or was signed with a key that is not in continuation.keys. " +
@@ -337,7 +337,7 @@ export function readSearchToken(keys: readonly Uint8Array[], token: string, fiel
   return bytes?.subarray(0, -MAC_BYTES) ?? refuse('invalid_request', detail, { field });
 }
 
-/** Another layout of the signed bytes needs another label. */
+/** Derives the signing key for searches. If the token's layout changes, change the label to invalidate old tokens. */
 function searchKeyOf(key: Uint8Array): Uint8Array {
   return macOf(key, Buffer.from('winnow.search 1'));
 }

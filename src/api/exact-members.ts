@@ -1,7 +1,7 @@
-/** The members of a body that stay JSON text in either encoding, so that a worker can parse them exactly. */
+/** The members of a request body that stay JSON text, even in MessagePack, so a worker can parse numbers exactly. */
 export const EXACT_BODY_MEMBERS: readonly string[] = ['filter', 'record', 'input_schema', 'output_schema'];
 
-/** The members of a body whose own `filter` stays JSON text, like that of each entry of `filters`. */
+/** The two entries of a diff request. Their `filter` stays JSON text too, as in each entry of `filters`. */
 export const FILTER_HOLDERS: readonly string[] = ['a', 'b'];
 
 const EXACT_POINTER = new RegExp(
@@ -9,8 +9,8 @@ const EXACT_POINTER = new RegExp(
 );
 
 /**
- * None of those pointers is longer. A regex copies a pointer that was joined from parts, so under a name of megabytes
- * it would copy that name for every value.
+ * Every JSON pointer that `EXACT_POINTER` matches fits in this length. Test the length first: a regex flattens (copies)
+ * a concatenated string, so a member name of megabytes would be copied for every value below that member.
  */
 export const KNOWN_POINTER_LENGTH_MAX = 24;
 

@@ -1,8 +1,8 @@
 /**
- * How the readers of a body tell `http/known-filters.ts` where the body's list of filters is, and how they are told
- * which list they may skip.
+ * The interface between the body parsers and the cache of filter lists (`http/known-filters.ts`). A parser reports the
+ * byte range of `filters` in the body, and the cache tells the parser which known list it may skip without parsing.
  *
- * Invariant: an array of JSON or MessagePack ends by itself. So if a known list's bytes are at the position where the
+ * Invariant: a JSON or MessagePack array is self-delimiting. So if a known list's bytes are at the position where the
  * top-level `filters` begins, `filters` is that list. The same bytes at any other position mean nothing.
  */
 
@@ -21,8 +21,8 @@ export interface FilterListHint {
 }
 
 /**
- * The entries of `filters`, or none if the reader has skipped the known list. No caller can forge the named members,
- * because the arrays of JSON and MessagePack have none.
+ * The entries of `filters`, or none if the parser has skipped a cached list. A client can't forge `range` or
+ * `isSkipped`, because arrays in JSON and MessagePack have no named properties.
  */
 export type LocatedFilters = unknown[] & { readonly range: FilterListRange; readonly isSkipped: boolean };
 

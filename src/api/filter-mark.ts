@@ -1,4 +1,4 @@
-/** Tells a filter from plain text, for `winnow grep` and the console alike. */
+/** Distinguishes a CEL filter from plain search text, for both `winnow grep` and the console. */
 
-/** Every condition but a plain field has one of these. */
+/** Matches an operator or a parenthesis. Every CEL condition has one, except for a bare field name. */
 export const CEL_MARK = /[=<>!(]|&&|\|\|| in /;

@@ -22,7 +22,7 @@ export const OPTION_MEMBERS = membersOf<Exclude<OptionName, JsonSchemaName | Vie
 /** The options that only a view's own filter takes. */
 export const VIEW_MEMBERS = membersOf<ViewOptionName>(({ scope }) => scope === 'view');
 
-/** They go with a view's filter, but are no options: they hold for one request, and are never saved. */
+/** Confirmations sent with a change of a view's filter. They apply to that one request, and are never saved. */
 export const CONSENT_MEMBERS = {
   leave_tenant: Type.Optional(
     Type.Boolean({
@@ -36,7 +36,7 @@ export const CONSENT_MEMBERS = {
   ),
 } as const;
 
-/** It is a property of the view, and no option of its filter. */
+/** The condition that restricts a view to one tenant. It is a property of the view, not an option of its filter. */
 export const TENANT_MEMBER = {
   tenant_condition: Type.Optional(
     Type.String({

@@ -1,6 +1,6 @@
 /**
- * Makes warnings and findings, and says what they mean, for the service and its clients alike
- * (docs/contract/filter-check.md). The makers take only the codes of `api/warning-codes.ts`, at a level that it allows.
+ * Creates and classifies warnings and findings, for the service and its clients (docs/contract/filter-check.md). A
+ * finding is a warning with a level. The types allow only the codes and levels listed in `api/warning-codes.ts`.
  */
 import { type CodeOf, usualLevelOf, type WarningCode } from './warning-codes.js';
 import type { Finding } from './filter-request.js';
@@ -14,7 +14,7 @@ export function note(reason: CodeOf<'note'>, hint: string): Finding {
   return findingAt('note', reason, hint);
 }
 
-/** `why` is whole sentences. */
+/** Reports that `what` couldn't be checked. `why` must be whole sentences. */
 export function unchecked(reason: CodeOf<'unchecked'>, what: string, why: string): Finding {
   return findingAt('unchecked', reason, `Couldn't check ${what}. ${why}`);
 }
@@ -33,23 +33,23 @@ export function hintWarning({ text }: { readonly text: string }): Warning {
   return warning('no_record_fits', text);
 }
 
-/** Gives a warning that lacks a level its usual one. If it has none, or is of a later release, it counts as a mistake. */
+/** Adds the code's default level to a warning without one. An unknown code, or one with no default, is a `mistake`. */
 export function withLevel(given: Warning): Finding {
   const usual = usualLevelOf(given.reason);
   return { level: usual === undefined || usual === 'warning' ? 'mistake' : usual, ...given };
 }
 
-/** Returns a test for these codes, which the compiler checks although a warning's own may be any string. */
+/** Returns a predicate for these codes. Unlike a comparison with `reason`, which is any string, it is type-checked. */
 export function hasCode(...codes: readonly WarningCode[]): (given: Pick<Warning, 'reason'>) => boolean {
   return ({ reason }) => codes.some((code) => code === reason);
 }
 
-/** These findings all say that a view shows more, so `widen` makes them notes. It waives nothing else. */
+/** The findings that say that a view exposes more than before. `widen: true` downgrades only these to notes. */
 export const isWaivable = hasCode('shows_more', 'list_dropped', 'path_dropped');
 
 /**
- * Returns the findings for which `views.strict` refuses a view. `isLiving` is false for a new or deleted one. A failed
- * check never keeps an owner from showing less.
+ * Returns the findings for which `views.strict` refuses a view. `isLiving` is false for a new or deleted view. A check
+ * that couldn't run (`unchecked`) doesn't block a change of an existing view unless the change exposes more data.
  */
 export function refusedFindings(findings: readonly Finding[], isLiving: boolean): Finding[] {
   const showsMore = !isLiving || findings.some(hasCode('shows_more'));

@@ -152,7 +152,7 @@ const GroupMemberSchema = Type.Object({
   partitions: Type.Optional(Type.Array(Uint53, { description: 'Those of this topic. Absent if they are not known.' })),
 });
 
-/** Only if one group or one view is asked for. Then there is either `members` or `members_problem`. */
+/** The live consumers. Sent only for a single group or view, and then with either `members` or `members_problem`. */
 const MembershipSchema = Type.Object({
   members: Type.Optional(Type.Array(GroupMemberSchema, { description: 'The live consumers, by their id.' })),
   members_problem: Type.Optional(Type.Object(LagProblemSchema.properties, { description: 'Why they are unknown.' })),
@@ -177,7 +177,7 @@ const PlaceRiskSchema = Type.Object({
   ...PLACE_MEMBERS,
 });
 
-/** Only for a Kafka group that reads a view or has a filter. */
+/** Partitions in which the group may skip matches. Only for a Kafka group that reads a view or has a filter. */
 const PlaceRisksSchema = Type.Object({
   may_miss: Type.Optional(
     Type.Array(PlaceRiskSchema, {

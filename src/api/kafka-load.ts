@@ -35,5 +35,5 @@ export const KafkaLoadSchema = Type.Object(
 
 export type LoadRow = Type.Static<typeof LoadRowSchema>;
 export type KafkaLoad = Type.Static<typeof KafkaLoadSchema>;
-/** All that a replica knows, in no order. */
+/** All load rows of a replica, before they are sorted and limited. */
 export type LoadReport = Required<Omit<KafkaLoad, 'replica' | 'omitted'>>;

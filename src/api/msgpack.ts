@@ -30,8 +30,8 @@ export function decodeMsgpack(bytes: Uint8Array): unknown {
 }
 
 /**
- * Like {@link packed}, for another thread of this process. Nobody else sees the form of its integers, so they are left to
- * the library. PERF: V8 takes 100 ms to optimise the walks below, which is much for a command.
+ * Like {@link packed}, for another thread of this process. No client sees the result, so integers aren't converted.
+ * PERF: V8 takes 100 ms to optimise the recursive conversions below, which is a lot for a short command.
  */
 export function packedForThread(value: unknown): Uint8Array {
   return packr.pack(value, RESET_BUFFER_MODE);

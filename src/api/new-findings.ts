@@ -6,7 +6,7 @@ interface Finding {
   readonly hint: string;
 }
 
-/** These say that the new filter was hardly tried, which is news at each change. */
+/** These notes say that the new filter was tested on few or no records, so they are repeated at every change. */
 const ABOUT_THE_CHECK = ['no_records', 'few_records'];
 
 /** Leaves out the notes that the view's `present` definition has too, in the same words. Other findings always stay. */

@@ -1,4 +1,4 @@
-/** The warning that says why others may be missing. */
+/** Creates the warning that a check of a filter didn't run, so that other warnings may be missing. */
 import type { Warning } from './warnings.js';
 
 export function notChecked(how: string, why: string): Warning {

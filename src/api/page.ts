@@ -31,7 +31,7 @@ export const FaultCauseSchema = Type.String({
   description: 'A stable code for what the detail says, such as `cut_off` or `no_registry`. More may be added.',
 });
 
-/** The schema that a record names, beside its fault. */
+/** Sent with a record that couldn't be evaluated: the id of the writer schema that the record refers to. */
 export const FAULT_SCHEMA_MEMBERS = {
   schema_id: Type.Optional(Type.Integer({ minimum: 0, description: 'The id of the schema that the record names.' })),
   schema_guid: Type.Optional(Type.String({ description: 'Its GUID, if the record names it that way.' })),
@@ -175,7 +175,7 @@ export const COUNT_MEMBERS = {
   examined_bytes: uint53('The stored bytes of the examined records.'),
 } as const;
 
-/** How far a filter has got. */
+/** A filter's progress in the partition: where to resume, and which offset can be acknowledged. */
 export const PLACE_MEMBERS = {
   next_scan_offset: Type.Optional(uint53('Where to go on. Absent if there was no progress.')),
   safe_ack_offset: Type.Optional(uint53('The offset to acknowledge once every record up to it is handled.')),

@@ -86,7 +86,7 @@ const Examples = Type.Array(Type.Integer({ minimum: 0, maximum: OFFSET_MAX }), {
   description: 'The offsets of the first 10 such records, at most.',
 });
 
-/** Where a record of a sample is from. Only the commands name an `input`, if they have several. */
+/** Where a sampled record comes from. Only the command line sets `input`, when it reads several inputs. */
 const ORIGIN_MEMBERS = { partition: Type.Optional(Uint53), input: Type.Optional(Type.String()) };
 export type Origin = Type.Static<Type.TObject<typeof ORIGIN_MEMBERS>>;
 
@@ -129,8 +129,8 @@ export const PROGRESS_MEMBERS = {
 export type RangeRead = Type.Static<Type.TObject<typeof PROGRESS_MEMBERS>>;
 
 /**
- * A node of the funnel, mirroring the expression. At every node `match + no_match + unknown + unjudged + not_reached`
- * is the number of records examined; `mismatch` is a part of `unknown`.
+ * A node of the funnel, a tree of counts that mirrors the expression. At every node, `match + no_match + unknown +
+ * unjudged + not_reached` is the number of records examined; `mismatch` is a part of `unknown`.
  */
 export interface FunnelNodeReply {
   readonly label: string;

@@ -4,8 +4,8 @@
  * The same schemas validate requests and appear in `/openapi.json`. The planner checks two things that JSON Schema
  * can't express: lengths in bytes, and the range of a 64-bit number given as a string.
  *
- * The document shows a schema's `x-published` in its place, if it has one. That is a plainer form, which generated
- * clients can handle. A schema with an `$id` becomes a named type there.
+ * If a schema has `x-published`, the OpenAPI document shows that instead. It is a simpler form, which generated clients
+ * can handle. A schema with an `$id` becomes a named type in the document.
  */
 import * as Type from 'typebox';
 import { INTEGER_DIGITS_MAX, OFFSET_MAX } from '../core/limits/limits.js';
@@ -44,7 +44,7 @@ export function Budget(least: 0 | 1, meaning: string) {
   });
 }
 
-/** A record's time in a reply. A producer can set any, so the document must allow the text too. */
+/** A record's timestamp in a reply. A producer can set any 64-bit value, so a decimal string is allowed too. */
 export const RecordTime = Type.Union([Type.Integer(), Type.String({ pattern: '^-?[0-9]+$' })], {
   $id: 'RecordTime',
   description:
@@ -81,8 +81,8 @@ export function JsonValue(description: string) {
 }
 
 /**
- * One of several objects in a reply. The document shows one object with the members of all, because a generated client
- * takes the first variant that it can fill, and drops the other members. `common` replaces those that differ.
+ * A union of objects in a reply. OpenAPI shows one object with the members of all variants, because a generated client
+ * takes the first variant that fits and drops the other members. `common` defines members that differ among variants.
  */
 export function anyObjectOf<Variants extends Type.TObject[]>(
   variants: [...Variants],

@@ -75,7 +75,7 @@ export function problemDocument(problem: Problem, requestId: string, instance?: 
     status,
     ...(instance === undefined ? {} : { instance }),
     ...members,
-    // The frames of a streamed reply hold records too, so they aren't masked as a whole.
+    // Mask secrets here: a streamed reply also holds records, so its frames aren't masked as a whole.
     detail: masked(problem.detail),
     retryable: retryable ?? (row.retryable || status === 408),
     request_id: requestId,

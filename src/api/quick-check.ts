@@ -1,9 +1,9 @@
 /**
- * Builds a quick test for valid bodies from a schema, once, out of closures. The library reads the schema anew for
- * every body, and its compiler would generate code from strings.
+ * A fast path for validating request bodies: compiles a schema, once, into closures. TypeBox's own check interprets the
+ * schema again for every body, and its compiler would generate code from strings.
  *
- * Invariant: a test says true only if the library would. False means "ask the library", which words every refusal. So a
- * keyword that isn't known here makes a body slower, never valid.
+ * Invariant: a check returns true only if TypeBox would. False means "validate with TypeBox", which writes all error
+ * messages. So a keyword that isn't known here makes validation slower, but never accepts an invalid body.
  */
 export type QuickCheck = (value: unknown) => boolean;
 
@@ -29,7 +29,7 @@ interface Kind {
   build(schema: Schema): QuickCheck;
 }
 
-/** Keywords that don't limit a value. Those with a tilde are the library's own marks. */
+/** Keywords that don't constrain a value. Those with a tilde are internal to TypeBox. */
 const NOTES = [
   '$id',
   'description',
@@ -87,7 +87,7 @@ function numberCheck({ minimum = -Infinity, maximum = Infinity }: Schema, isOfTy
   return (value) => typeof value === 'number' && isOfType(value) && value >= minimum && value <= maximum;
 }
 
-/** The library counts characters. A text has at most `length` of them, and at least one unless it is empty. */
+/** TypeBox counts characters, not UTF-16 units. `length` is an upper bound, but proves a minimum of at most 1. */
 function textCheck({ minLength = 0, maxLength = Infinity, pattern }: Schema): QuickCheck {
   if (minLength > 1) return UNSURE;
   const regex = pattern === undefined ? undefined : new RegExp(pattern, 'u');
@@ -97,7 +97,7 @@ function textCheck({ minLength = 0, maxLength = Infinity, pattern }: Schema): Qu
 
 function listCheck({ items = {}, minItems = 0, maxItems = Infinity }: Schema): QuickCheck {
   const check = build(items);
-  // A frozen list is one that comes again and again (`http/known-filters.ts`), and stays valid.
+  // A frozen list comes from the cache of filter lists (`http/known-filters.ts`), so it needs validating only once.
   const validLists = new WeakSet<unknown[]>();
   return (value) => {
     if (!Array.isArray(value) || value.length < minItems || value.length > maxItems) return false;

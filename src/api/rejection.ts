@@ -1,10 +1,10 @@
-/** What `why` asks of a preview of one record, and what it gets. Only the service itself can ask that. */
+/** Internal members by which `winnow view why` learns from a preview of one record why the filter rejected it. */
 import type { TableForm } from '../core/options/filter-options.js';
 import type { TestedField } from './view-why.js';
 
 export interface RejectionQuestion {
   readonly asTable: TableForm | undefined;
-  /** Without it, only missing fields are named. */
+  /** True if field values may appear in the result. Otherwise only missing fields are named. */
   readonly mayQuote: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** Says whether deleting offsets would hit a group that runs. The commands and the console share it. */
+/** Warns before offsets are deleted for a group that has live consumers. The commands and the console share it. */
 import type { WarningCode } from './warning-codes.js';
 
 interface Membership {

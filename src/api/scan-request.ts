@@ -35,7 +35,7 @@ export const REPLY_FORMS = ['records', 'headers', 'offsets', 'count'] as const;
 /** The longest wait for records. Many proxies and clients give up on a reply that hasn't begun after 30 s. */
 export const WAIT_MS_MAX = 20_000;
 
-/** The partitions in `wait_for`. They go into every waiting Fetch, twice a second. */
+/** The most partitions in `wait_for`. All go into every waiting Fetch, twice a second. */
 export const WAIT_FOR_MAX = 1024;
 
 const Microseconds = uint64Input('Microseconds since 1970.');

@@ -6,7 +6,10 @@ interface MeasuredGroup {
   readonly partitions: readonly { readonly floor?: number }[];
 }
 
-/** Undefined if it isn't measured. Commits at the log's end need no measurement, but a floor may have matches below it. */
+/**
+ * Returns the match lag, or undefined if it wasn't measured. A plain lag of 0 implies a match lag of 0, unless a
+ * partition has only a floor (the offset at which a group without a commit began): matches may lie below a floor.
+ */
 export function shownLag({ lag, match_lag, partitions }: MeasuredGroup): number | undefined {
   return match_lag ?? (lag === 0 && partitions.every(({ floor }) => floor === undefined) ? 0 : undefined);
 }

@@ -1,12 +1,12 @@
-/** The sample that the checks of many tenants' views share. */
+/** HTTP headers for changing many tenants' views at once. They let the checks share one sample of the source topic. */
 
-/** Names the sample. An earlier release would refuse a member of the body, but ignores a header. */
+/** The id of a shared sample. It is a header, since an older service refuses unknown body members but not headers. */
 export const SAMPLE_HEADER = 'winnow-tenant-sample';
 
-/** Says that the view comes from a table with `tenants`. It is a header for the same reason. */
+/** Says that the view comes from a TOML table with `tenants` (`winnow apply`). Older services ignore it. */
 export const TENANT_HEADER = 'winnow-tenant-view';
 
-/** Names a run of changes, whose histories may share one reading of the groups' offsets. */
+/** The id of a batch of view changes. Their history entries may share one snapshot of the groups' offsets. */
 export const BATCH_HEADER = 'winnow-change-batch';
 
 export const BATCH_HEADERS = {
@@ -16,7 +16,7 @@ export const BATCH_HEADERS = {
   },
 };
 
-/** For the declarations of the routes that read them. */
+/** The OpenAPI descriptions of the two tenant headers. */
 export const SAMPLE_HEADERS = {
   [TENANT_HEADER]: {
     type: 'string',
@@ -28,7 +28,7 @@ export const SAMPLE_HEADERS = {
   },
 };
 
-/** A sample counts no longer value. A tenant is part of a topic's name, which has this limit. */
+/** Longer values aren't counted in a sample: a tenant is part of a topic name, which Kafka limits to this length. */
 export const TENANT_LENGTH_MAX = 249;
 
 /** For each tenant in the sample, as text: the partition of each of its matches. */

@@ -1,4 +1,4 @@
-/** The refusal of a body with too many values. It is `too_large`, so that a caller splits it as it does a long list. */
+/** Rejects a body with too many values. The code is `too_large`, so that clients split the request and retry. */
 import { refuse } from '../core/error-codes.js';
 import { JSON_VALUES_MAX } from '../core/limits/limits.js';
 

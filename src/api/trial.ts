@@ -1,4 +1,4 @@
-/** What a worker finds when it tries a view on recent records. `POST /v1/filters/check` makes its reply of it. */
+/** A worker's result of trying a view on recent records. `POST /v1/filters/check` builds its reply from it. */
 import type { FilterCheck } from './filter-request.js';
 import type { PreviewReply, RangeRead } from './preview.js';
 
@@ -8,8 +8,8 @@ export type Trial = RangeRead &
     Pick<FilterCheck, 'findings' | 'records'> &
       Pick<PreviewReply, 'policy' | 'hints' | 'optional_hints' | 'advisory_hints'>
   > & {
-    /** `findings` are about the lists. These are about what the filter lets through, and about readers' tables. */
+    /** Findings about what the filter lets through, and about consumers' tables. `findings` are about hidden fields. */
     readonly ofReaders: FilterCheck['findings'];
-    /** What to say if these are the oldest records of a table. */
+    /** The findings to report if the sample consists of a table's oldest records. */
     readonly ofOldest: FilterCheck['findings'];
   };

@@ -1,4 +1,4 @@
-/** What the readers of a view gain by a change of its definition (docs/contract/views.md "Showing more"). */
+/** What extra data a change of a view exposes to its readers: a "gain" (docs/contract/views.md "Showing more"). */
 import type { HidingOptions } from '../core/options/filter-options.js';
 
 /**
@@ -17,15 +17,15 @@ export type GainKind = (typeof GAIN_KINDS)[number];
 export interface Gain {
   readonly kind: GainKind;
   /**
-   * Set if the gain comes from something that the earlier definition had, and the new one lacks altogether. A definition
-   * doesn't show whether its request left that out, or wrote `true` or an empty list.
+   * Set if the gain comes from dropping the whole filter or a whole option, such as the list of masked fields. The new
+   * definition doesn't show whether its request omitted that part, or explicitly sent `true` or an empty list.
    */
   readonly lacks?: 'filter' | keyof HidingOptions;
-  /** The listed paths that it is about. They may be those of the earlier definition. */
+  /** The field paths concerned. They may come from the earlier definition. */
   readonly paths: readonly string[];
-  /** Whole sentences. */
+  /** The message for the user, in whole sentences. */
   readonly text: string;
-  /** The same without any path or text of the earlier definition. */
+  /** The message for a caller who may not see the earlier definition. It quotes no path or text of that definition. */
   readonly discreetText: string;
 }
 

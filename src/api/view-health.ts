@@ -1,17 +1,17 @@
 /**
- * The one verdict on a view's health: the conditions that its status shows. The commands, the console and the metrics
- * only present them, and the docs' table is generated from this one. So a new condition takes one row here.
+ * Derives a view's health from its status, as a list of conditions such as `stuck`. The commands, the console and the
+ * metrics only display them, and the docs' table is generated from `CONDITIONS`. So a new condition takes one row here.
  *
  * Invariants:
  * - A view is "ok" only if it has no condition.
- * - A member that the status lacks gives no condition. So a group's status fits too, and that of any release.
+ * - A member that the status lacks gives no condition. So this works on a group's status too, and on any release's.
  */
 import { REASON_CODES } from './warning-codes.js';
 
 /** A `problem` makes `winnow kafka check` exit with 1. */
 export type Severity = 'problem' | 'warning' | 'note';
 
-/** The states of the gauge `views`. A view counts in the first that one of its conditions has. */
+/** The states of the gauge `views`, by precedence. A view is counted under the first state that a condition has. */
 export const HEALTH_STATES = ['broken', 'paused', 'stuck', 'drifted', 'unmeasured', 'ok'] as const;
 export type HealthState = (typeof HEALTH_STATES)[number];
 
@@ -67,16 +67,16 @@ export interface ConditionRow {
   /** True if consumers get nothing. */
   readonly stops?: true;
   readonly meaning: string;
-  /** Without it, the condition is one of the status's `problems`. */
+  /** Detects the condition. Without `find`, the condition is looked up by its code in the status's `problems`. */
   find?(status: HealthFacts): boolean | readonly Occurrence[];
 }
 
 const stopping = (meaning: string) => ({ severity: 'problem', stops: true, meaning }) as const;
 const problem = (meaning: string) => ({ severity: 'problem', meaning }) as const;
-/** The view may still be right, as if its topic has other tables, so this must not fail its check. */
+/** Only a warning, so that `kafka check` passes: the view may still be right, e.g. if its topic has other tables. */
 const drifted = (meaning: string) => ({ severity: 'warning', state: 'drifted', meaning }) as const;
 
-/** The condition that a warning of the status is. */
+/** Declares a condition that holds when the status has a warning with this code. */
 function warned(code: keyof typeof REASON_CODES, severity: Severity, label: string) {
   const find = ({ warnings = [], access }: HealthFacts): Occurrence[] =>
     [...warnings, ...(access?.warnings ?? [])].flatMap(({ reason, hint }) => (reason === code ? { detail: hint } : []));

@@ -6,7 +6,7 @@ import { WarningsSchema } from './warnings.js';
 
 export const RewindRequestSchema = Type.Object(
   {
-    // Each takes about ten round trips, and a client waits for 30 s.
+    // Each group takes about ten round trips to the broker, and a client times out after 30 s.
     groups: Type.Array(Type.String(), { minItems: 1, maxItems: 500, description: 'Kafka groups without members.' }),
     to_change: Type.Optional(
       Type.Integer({ minimum: 1, description: "The first wrong change, by its number in the view's history." }),

@@ -1,6 +1,6 @@
 /**
- * The rules for giving a view the definition of an earlier change. `winnow view undo` and the console both ask here, and
- * each says the outcome in its own words. The types name only what the rules read of a status or a history.
+ * The rules for restoring an earlier definition of a view, shared by `winnow view undo` and the console. Each writes
+ * its own messages. The types declare only those members of a status or history that the rules read.
  */
 import { rewritesRecords, tableFormOf } from '../core/options/filter-options.js';
 import { droppedLists, listsIn } from '../core/options/view-options.js';
@@ -37,7 +37,7 @@ interface Check {
 export interface UndoPlan {
   /** `rate` sets only the byte rate, and `filter` makes a change. The others say why nothing can be done. */
   readonly step: 'rate' | 'filter' | 'only_tenant' | 'dropped' | 'paused';
-  /** Like `tenantCondition`, it is undefined if it stays. */
+  /** The new rate: null removes it, and undefined leaves it unchanged. An undefined `tenantCondition` does the same. */
   readonly byteRate: number | null | undefined;
   readonly tenantCondition: string | undefined;
 }
@@ -73,14 +73,14 @@ export function optionsOff(wanted: Revision, present: Revision): object {
 /** The filter of the change that restores `wanted`. */
 export function restoredFilter(wanted: Revision, present: Revision): FilterName | { dialect: string; filter: string } {
   const { filter_id, revision, beside, dialect, filter_text: filter } = wanted;
-  // Only a text takes lists, and the service's present secret.
+  // To hide fields, send the filter as text: only then are the field lists and the current hash secret applied.
   const named = rewritesRecords(beside) ? { ...beside, dialect, filter } : { filter_id, revision };
   return { ...named, ...optionsOff(wanted, present) };
 }
 
 /**
- * Nobody types the lists of an undo, so it mustn't show a field unasked. More records are what it is for. Where the check
- * can't tell, as when it fails or the service is older, only the same lists pass.
+ * True if an undo would expose hidden fields, which needs consent because the user hasn't typed the field lists. More
+ * records are fine. If the check can't tell (it failed, or the service is older), any difference in the lists counts.
  */
 export function baresFields({ gains, findings }: Check, present: Revision, next: Revision): boolean {
   const isUntold = findings.some(({ reason }) => reason === 'shows_more' || reason === 'filter_not_checked');
@@ -99,7 +99,7 @@ export function firstWrong<One extends Change>(changes: readonly One[], restored
   );
 }
 
-/** True if a rewind would leave the rows that a wrong filter selected. With `upsert`, each gets a tombstone. */
+/** True if a rewind would leave wrongly selected rows in consumers' tables. With `upsert`, they get tombstones. */
 export function needsRebuild({ definition }: Change): boolean {
   return tableFormOf(definition?.beside ?? {}) === 'debezium';
 }

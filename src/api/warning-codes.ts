@@ -1,6 +1,6 @@
 /**
  * The codes of all warnings about views, checks and offsets, each with its usual level and its meaning. The reference is
- * generated from this table. A message stays where its warning is made, with the makers of `api/findings.ts`.
+ * generated from this table. The messages are written where the warnings are created, through `api/findings.ts`.
  *
  * The warnings of `validate` are in `filter/advice/warning-reasons.ts`, and a view's conditions in `view-health.ts`.
  *
@@ -9,12 +9,12 @@
  * - On the wire, a code is any string, because the other side may be of another release.
  */
 
-/** A `warning` tells what an operation does or did, and has no `level` on the wire. */
+/** A code's default level. A `warning` describes what an operation does or did, and has no `level` on the wire. */
 export type UsualLevel = 'mistake' | 'unchecked' | 'note' | 'warning';
 
 export interface CodeRow {
   readonly level: UsualLevel;
-  /** True if a milder case is a note. */
+  /** True if harmless cases are reported at the level `note` instead. */
   readonly mayBeNote?: true;
   /** Markdown, for a page in `docs/reference`. */
   readonly meaning: string;
@@ -59,7 +59,7 @@ export const REASON_CODES = {
   topic_kept: warning('The topic stays locked, because groups have offsets there.'),
   owner_unknown: warning("The catalog doesn't know who made the topic."),
 
-  // Who gets what
+  // Access: who can read which records
   no_acl: mistake('No ACL matches, so on an open cluster everyone can read the view.'),
   open_base: mistake('Everyone can read the base.'),
   shows_more: orNote(mistake('Readers [get more](../contract/views.md#showing-more).')),
@@ -81,7 +81,7 @@ export const REASON_CODES = {
   null_passes: note('A test such as `region != "us"` passes null.'),
   unknown_fields: note('Without `keep`, nested Protobuf messages keep undeclared fields.'),
 
-  // Tenants and files
+  // Tenants, and the files of `winnow apply`
   tenant_removed: mistake("`apply` finds an unlisted tenant's view."),
   tenant_type: orNote(mistake('A tenant is ambiguous.')),
   name_changed: mistake('`apply` finds a renamed entry.'),
@@ -158,7 +158,7 @@ export const REASON_CODES = {
   not_noted: warning('The catalog may lack a rewind or a copy, so `view why` can be wrong.'),
 } as const satisfies Record<string, CodeRow>;
 
-/** What only `winnow kafka check` finds. It also reports some of the above, and the conditions of views and groups. */
+/** Codes that only `winnow kafka check` reports. It also reports some `REASON_CODES`, and health conditions. */
 export const CHECK_CODES = {
   listener_unreachable: mistake("The listener, or an address that it advertises, doesn't answer."),
   listener_bypassed: mistake('An address leads to a broker.'),

@@ -38,7 +38,7 @@ export const FindingSchema = Type.Object(
   { $id: 'Finding' },
 );
 
-/** The member of every other reply to a request with a filter. */
+/** The optional `warnings` member, for replies to requests with a filter. (`validate` always has the member.) */
 export const WARNINGS_MEMBER = {
   warnings: Type.Optional(
     Type.Array(WarningsSchema.items, {

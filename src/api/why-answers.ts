@@ -1,4 +1,4 @@
-/** Arranges the answers about one record so that each reason appears once. The command and the console share this. */
+/** Groups the results of `winnow view why` so that each reason appears once. The command and the console share it. */
 
 interface Verdict {
   readonly detail: string;

@@ -1,11 +1,12 @@
 /**
- * Measures all groups and views when the metrics are scraped, or a status wants match lags (docs/contract/catalog.md §8).
+ * Measures all groups and views for a metrics scrape, or when a status request needs match lags (the lag from the first
+ * uncommitted match). One such measurement is a "round" (docs/contract/catalog.md §8).
  *
  * Invariants:
  * - A slow or failed catalog or log never fails a scrape.
  * - A scrape gets the figures of the last round only while they can be trusted: not while the catalog is down, after a
  *   round that failed, or when the next is overdue. What was `ok` is then `unmeasured`.
- * - The waits of this replica's readers are as new as the scrape.
+ * - The figures of waiting consumers don't come from a round. They are read from this replica at each scrape.
  */
 import type { Catalog, ViewProgress } from '../server/catalog/catalog.js';
 import type { StoredView } from '../server/catalog/views/view.js';
@@ -34,10 +35,10 @@ import { faultPlace } from '../server/http/log.js';
 import { lagMeasurementOf } from '../server/http/routes/group-log.js';
 import { byTopicAndGroup, type KnownGroups, warningsInStatus, withFalls } from '../views/http/routes/view-status.js';
 
-/** A sound broker lists ACLs in milliseconds. A later answer serves the next round. */
+/** A healthy broker lists ACLs in milliseconds. A response that comes later is used by the next round. */
 const ACCESS_WAIT_MS = 250;
 
-/** Returns a test of whether the catalog answers within a scrape's wait. Scrapes share a question that is open. */
+/** Returns a probe for whether the catalog answers within `SCRAPE_WAIT_MS`. Concurrent scrapes share one query. */
 export function catalogProbeOf(catalog: Pick<Catalog, 'position'>): () => Promise<boolean> {
   let open: Promise<boolean> | undefined;
   const ask = async (): Promise<boolean> => {
@@ -55,11 +56,11 @@ export class GroupGauges implements GaugeRounds {
   readonly #running: RunningGroups;
   /** Resolves when the latest round has ended or has been waited for long enough. */
   #waited: Promise<void> | undefined;
-  /** The same for a status without recent figures, which also waits for a long search. */
+  /** Like `#waited`, for a status request without recent figures. It also waits for a long search for matches. */
   #searched: Promise<void> | undefined;
-  /** Infinite while a round runs. */
+  /** When the next round may start. Infinite while a round runs. */
   #dueAtMs = -Infinity;
-  /** Those of the last round that succeeded. */
+  /** The figures of the last round that succeeded. */
   #figures = new GroupFigures();
   #matchLags: NonNullable<GaugeSeries['group_match_lag']> = [];
   #measuredAtMs: number | undefined;
@@ -68,7 +69,7 @@ export class GroupGauges implements GaugeRounds {
   #lateAtMs = Infinity;
   #lastRoundMs = 0;
   #lastSearchMs = 0;
-  /** What a round costs. It grows only slowly, because a round that waits for a broker takes long but costs nothing. */
+  /** A round's usual duration. It rises slowly, because a round that waits for a broker is long but uses no CPU. */
   #usualRoundMs = 0;
 
   constructor(options: AppOptions) {
@@ -105,7 +106,7 @@ export class GroupGauges implements GaugeRounds {
     });
   }
 
-  /** Shares the rounds of the scrapes and their rests, so any number of callers costs no more than those. */
+  /** Uses the same rounds and pauses as scrapes do, so any number of status requests adds no load beyond that. */
   async refreshMatchLags(isLaterPage: boolean): Promise<void> {
     const { catalog, clock } = this.#options;
     if (catalog === undefined) return;
@@ -137,13 +138,13 @@ export class GroupGauges implements GaugeRounds {
     this.#waited = withinWait(released);
   }
 
-  /** The listener may know of views that no round has seen. */
+  /** Returns figures in which everything is `unmeasured`, including views that so far only the Kafka proxy knows. */
   #unmeasured(): GroupFigures {
     const views = this.#options.kafka?.lastTopics()?.views ?? [];
     return this.#figures.unmeasured(views.flatMap((view) => this.#known(view) ?? []));
   }
 
-  /** A round knows whether a fault still stops its reader, so the waits at faults count only without one. */
+  /** Adds this replica's waiting consumers. Those stopped at a bad record count only if no trusted round exists. */
   #addWaits(figures: GroupFigures, isTrusted: boolean): void {
     const waits = this.#options.groupMonitor?.tallies.waits;
     for (const group of waits?.groups() ?? []) {
@@ -153,7 +154,7 @@ export class GroupGauges implements GaugeRounds {
     }
   }
 
-  /** Returns what this replica last found out of a view's status, without asking anyone. A deleted view doesn't count. */
+  /** Returns a view's status from this replica's caches, without any request. Undefined for a deleted view. */
   #known(view: StoredView, revision?: ViewProgress['revision']): KnownView | undefined {
     const { kafka } = this.#options;
     if (view.state === 'deleted' || kafka === undefined) return undefined;
@@ -178,7 +179,8 @@ export class GroupGauges implements GaugeRounds {
     const startedAtMs = clock.nowMs();
     this.#dueAtMs = Infinity;
     this.#lateAtMs = startedAtMs + 2 * this.#lastRoundMs + ROUND_LATE_MS;
-    // A longer search for matches is paid for by the time before it. A rest for it would make the next one longer still.
+    // Search time beyond the minimum doesn't lengthen the pause after the round. A search grows with the time since the
+    // previous one, so a longer pause would make the next search longer still.
     let paidMs = 0;
     try {
       await groupMonitor?.saved();
@@ -222,7 +224,7 @@ export class GroupGauges implements GaugeRounds {
         if (stopped.aborted) return;
       }
       const searchedAtMs = clock.nowMs();
-      // The other figures don't wait for the search, but they must not bring back match lags that were withdrawn.
+      // Publish the other figures before the search for matches. Drop stale match lags, so that they don't reappear.
       if (searchedAtMs > this.#staleAtMs) this.#matchLags = [];
       this.#figures = figures;
       if (this.#matchLags.length === 0) this.#measuredAtMs = startedAtMs;
@@ -234,7 +236,7 @@ export class GroupGauges implements GaugeRounds {
       this.#measuredAtMs = startedAtMs;
       this.#lastRoundMs = clock.nowMs() - startedAtMs;
       this.#usualRoundMs = Math.min(this.#lastRoundMs, Math.max(this.#usualRoundMs * ROUND_GROWTH, ROUND_MS_MIN));
-      // The next round ends after a rest and about the same time again.
+      // The next round should end after the pause plus about the duration of this round.
       this.#staleAtMs = clock.nowMs() + this.#lastRoundMs * (SCRAPE_REST_FACTOR + 1) + SCRAPE_OVERDUE_MS;
     } catch (thrown) {
       this.#staleAtMs = -Infinity;
@@ -248,7 +250,7 @@ export class GroupGauges implements GaugeRounds {
   }
 }
 
-/** Reads a page at a time, because an embedded catalog answers on this thread. */
+/** Reads the views' progress one page at a time, because an embedded catalog blocks this thread during a query. */
 async function* withProgress(
   { progress, topicNotes }: Catalog,
   views: readonly StoredView[],

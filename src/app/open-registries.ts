@@ -14,7 +14,7 @@ import { Registries, type Registry } from '../server/run/registries.js';
 
 export interface OpenRegistry extends Registry {
   readonly client: SchemaRegistry | undefined;
-  /** As the workers have them. */
+  /** The registry's options as they are passed to the worker threads. */
   readonly options: SchemaOptions;
 }
 

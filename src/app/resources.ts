@@ -13,7 +13,7 @@ import { SEARCH } from '../search/http/search.js';
 import { TOPICS } from '../search/http/topics.js';
 import { VIEWS } from '../views/http/routes/views.js';
 
-/** Searches and views each add one route to a resource of the scan service, which can't import them. */
+/** The search and drift routes are added to their groups here, since `src/server` can't import searches or views. */
 export const RESOURCES: readonly RouteGroup[] = [
   { ...SCANS, routes: [...SCANS.routes, SEARCH] },
   TOPICS,

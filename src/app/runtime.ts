@@ -36,12 +36,12 @@ export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   'metrics' | 'policies' | 'loopDelay' | 'onSlice' | 'inputs'
 > {
   readonly config: Pick<Config, 'admission' | 'slice' | 'limits'> & Partial<Pick<Config, 'views'>> & RegistriesConfig;
-  /** True if lists that aren't saved hash with `views.hash_secret` too. Only a command may, whose user has the secret. */
+  /** True if trials of unsaved views also hash with `views.hash_secret`. Only for the CLI, whose user knows it. */
   readonly triesWithSecret?: boolean;
   /** How many tasks run at once. */
   readonly workers: number;
   readonly modules: WorkerModules;
-  /** The writer schemas of the folder. */
+  /** The writer schemas from `schemas.folder`. */
   readonly schemas: readonly (IdentifiedSchema & Pick<RegisteredSchema, 'file' | 'bytes'>)[];
   /** The default registry. */
   readonly registry?: RegistrySettings | undefined;
@@ -49,13 +49,13 @@ export interface RuntimeOptions<Pool extends TaskPool = TaskPool> extends Pick<
   readonly listenersCluster?: string | undefined;
   /** Newest first. The first key signs, all of them verify. */
   readonly continuationKeys: readonly Uint8Array[];
-  /** Where workers find columns. Without it they use none. */
+  /** Where workers find the column cache. Without it they use none. */
   readonly columns?: ColumnSetup | undefined;
-  /** Called with each stretch of time for which a broker's quota makes Winnow wait. */
+  /** Called with the duration of each wait that a broker's quota imposes on Winnow. */
   readonly onThrottle?: (ms: number) => void;
   /** `kafka.cache_max`, for a runtime that serves the Kafka listener. */
   readonly cacheBytesMax?: number | undefined;
-  /** Gets what only a mistake in Winnow can throw while fetches are filtered. */
+  /** Called with unexpected exceptions (bugs in Winnow) that are thrown while a Fetch is filtered. */
   readonly onFetchFault?: (fault: unknown) => void;
   /** Starts the pool that runs tasks. It may run `warmUp`, a tiny scan, to find out early that a worker is broken. */
   startPool(options: Pick<PoolOptions, 'workers' | 'setup' | 'killAfterMs'>, warmUp: WorkerTask): Promise<Pool>;
@@ -67,7 +67,7 @@ export interface Runtime<Pool extends TaskPool = TaskPool> {
   readonly admission: Admission;
   readonly pool: Pool;
   readonly registries: Registries<OpenRegistry>;
-  /** That of the Kafka listener's cluster. */
+  /** The schemas fetched from the registry of the Kafka listener's cluster. */
   readonly fetched: FetchedSchemas | undefined;
   readonly listenersRegistry: string | undefined;
   /** Stops the pool and disconnects from the brokers. Call `runner.drain` first to let scans finish their pages. */
@@ -86,11 +86,11 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
   );
   const registries = openRegistries(config, options.registry, schemas);
   const { fetched, name: listenersRegistry } = registries.of(options.listenersCluster);
-  // Workers see how many tasks wait for a turn. While none is urgent, a scan with nothing to send needn't return to the
-  // main thread between slices. The counts are in shared memory, because a busy worker reads no messages.
+  // Tells workers how many tasks are queued. While none is urgent, a scan with nothing to send can run its next slice
+  // without returning to the main thread. The counts are in shared memory, because a busy worker reads no messages.
   const turns = new Int32Array(new SharedArrayBuffer(TURNS_CELLS * Int32Array.BYTES_PER_ELEMENT));
   const { records_max: recordsMax, bytes_max: bytesMax, time_max: timeMaxMs } = config.slice;
-  // An operator who has lowered a bound wants short waits, so every waiting task is urgent then.
+  // An operator who has lowered a `slice` limit wants low latency, so then every queued task counts as urgent.
   const allowsLongSlices = recordsMax >= SLICE_RECORDS_DEFAULT && bytesMax >= SLICE_BYTES_DEFAULT;
   const busyShards = new BusyShards();
   const admission = createAdmission(

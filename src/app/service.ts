@@ -68,7 +68,7 @@ export interface Service {
   readonly app: App;
   /** `http://HOST:PORT` or `https://HOST:PORT`, with the port that was taken. Empty without a port. */
   readonly address: string;
-  /** The same for a browser. With TLS, its host is one that the certificate lists, if there is any. */
+  /** The address to open in a browser. With TLS, its host is a name from the certificate, if that lists any. */
   readonly linkAddress: string;
   /** `HOST:PORT` of the Kafka listener, if it is on. */
   readonly kafkaAddress?: string | undefined;
@@ -92,7 +92,7 @@ export interface Service {
 
 export interface ServiceOptions extends Pick<RuntimeOptions, 'inputs'> {
   readonly log: Logger;
-  /** What the configuration was made from. With it, the files of `auth.keys` and `auth.jwt_key` are followed. */
+  /** The raw settings. If given, the files of `auth.keys` and `auth.jwt_key` are reloaded when they change. */
   readonly given?: GivenSettings;
   /** The workers' entry point and its loader. They default to the compiled files of this package. */
   readonly workerUrl?: URL;
@@ -136,7 +136,7 @@ export async function startService(config: Config, options: ServiceOptions): Pro
   });
   if (catalog === undefined) return startWithCatalog(config, options, renewals);
   try {
-    // A misspelt path makes a new catalog, and the listener would pass every view on as an empty topic.
+    // Warn, since a misspelt path creates an empty catalog, and the Kafka proxy would serve each view as an empty topic.
     if ((await catalog.position()) === 0)
       options.log[config.kafka ? 'warn' : 'info'](
         { code: 'catalog_new', file: file || undefined },

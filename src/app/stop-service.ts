@@ -11,7 +11,7 @@ const IDLE_CHECK_MS = 50;
 /** Resolves when `http.drain_time` is over and the Kafka connections have moved. HTTP is served until then. */
 export async function handOver(drainMs: number, graceMs: number, kafka: KafkaListener | undefined): Promise<void> {
   if (drainMs === 0) return kafka?.handover.leave();
-  // The remaining Kafka connections don't wait for HTTP, because a client that needs one replica would stall.
+  // Close the remaining Kafka connections without waiting for HTTP: a client that needs one replica would stall.
   await Promise.all([pause(drainMs), kafka?.handover.leave().then(() => kafka.close(graceMs))]);
 }
 
@@ -32,7 +32,7 @@ export async function stopService(
   });
   await Promise.race([Promise.allSettled([drained, closed]), isOver]);
   clearTimeout(grace);
-  // Slices that still run are answered with a problem, which is the last frame of their streams.
+  // Closing the pool fails the tasks that still run, so each of their streams ends with an error frame.
   await pool.close();
   await drained;
   await new Promise((resolve) => setImmediate(resolve));

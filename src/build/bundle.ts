@@ -51,7 +51,7 @@ const PARTS: readonly Part[] = [
 
 const EXTENSIONS = { cjs: '.cjs', esm: '.js' } as const;
 
-/** Its files get their own prefix, because their names say nothing. */
+/** Chunks of the AWS SDK get the prefix `aws-sdk`, because their generated names aren't recognisable. */
 const AWS_SDK = /node_modules[\\/]@(?:aws-sdk|smithy)[\\/]/;
 
 /** This library is bundled although it is in `dependencies`. It is installed because the client's types import it. */
@@ -94,7 +94,7 @@ export async function writeBundle(): Promise<string[]> {
         chunkFileNames: ({ moduleIds }) =>
           `${moduleIds.some((id) => AWS_SDK.test(id)) ? 'aws-sdk' : name}-[name]${EXTENSIONS[format]}`,
         footer: ({ isEntry, isDynamicEntry }) => (format === 'cjs' && !isEntry && !isDynamicEntry ? QUICK_EXPORTS : ''),
-        // Node reads a file faster if it is short and all ASCII. Lines stay, because Node prints that of an uncaught error.
+        // Node reads a short, all-ASCII file faster. Keep line breaks: Node prints the whole line of an uncaught error.
         minify: {
           compress: { keepNames: { function: true, class: true } },
           mangle: { toplevel: true, keepNames: true },

@@ -9,12 +9,12 @@ import { code, codeList, table } from './markdown.js';
 
 const program = await newProgram();
 
-// Only `src/cli` imports the library that defines these.
+// The types are derived from `program`, because only `src/cli` may import commander.
 type Command = typeof program;
 type Argument = Command['registeredArguments'][number];
 type Option = Command['options'][number];
 
-/** A flag of this many commands is shared. With fewer, it is easier to find beside each of them. */
+/** A flag that this many commands have goes into the table of shared flags. Others are listed with each command. */
 const SHARED_FROM = 3;
 
 interface Flag {
@@ -97,7 +97,7 @@ function flagRow({ flags, description, argChoices, defaultValue, envVar, mandato
   return [code(argChoices === undefined ? flags : flags.replace(/<.*>/, argChoices.join('|'))), parts.join('; ')];
 }
 
-/** Help is no Markdown, where `<` would begin a tag. */
+/** Escapes help text for Markdown, where `<` would begin an HTML tag. */
 function plainText(help: string): string {
   return help.replaceAll('<', '&lt;');
 }

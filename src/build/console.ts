@@ -10,7 +10,7 @@ import { BUNDLE, ROOT } from './paths.js';
 
 const SOURCE = join(ROOT, 'src/console');
 
-/** The console never reads as a group's member, but the bundler can't drop what a method of the client names. */
+/** Stubs out the client's group consumer. The console never uses it, but tree shaking keeps what a method refers to. */
 const WITHOUT_GROUP_READER: Plugin = {
   name: 'without-group-reader',
   load: {

@@ -7,7 +7,7 @@ import { code, codeList, table } from './markdown.js';
 
 export const CONSOLE_FUNCTIONS_FILE = 'src/console/cel/functions.ts';
 
-/** The types of `POST /v1/fields` that the checker's types stand for. */
+/** Maps each type of the CEL type checker to the type names that `POST /v1/fields` reports. */
 const SAMPLED_TYPES: Readonly<Record<ValueType, readonly string[]>> = {
   null: [],
   'a condition': ['bool'],
@@ -93,7 +93,7 @@ function completionOf({ name, form, completion, overloads }: CelFunction): strin
   return inside.includes('|') ? `${name}(${inside})` : `${name}(${inside})|`;
 }
 
-/** The first argument is usually a field. A text after it is usually a literal, so it gets its quotes. */
+/** Returns the argument template for autocompletion, with `|` for the caret. Strings after the first get quotes. */
 function roomFor({ takes }: Signature, form: CelFunction['form']): string {
   const isText = ({ types }: Parameter): boolean => types.length === 1 && types[0] === 'a string';
   const rooms = takes.map((parameter, at) => (at > 0 && isText(parameter) ? '"|"' : '|'));

@@ -8,6 +8,6 @@ for (const [path, update] of Object.entries(GENERATED_FILES)) {
   const file = join(ROOT, path);
   const present = readFileSync(file, 'utf8');
   const wanted = update(present);
-  // The tests and cargo go by the times of files, and would take an unchanged source for a new one.
+  // Don't rewrite an unchanged file: the tests and cargo use modification times to detect changes.
   if (wanted !== present) writeFileSync(file, wanted);
 }

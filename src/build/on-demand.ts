@@ -1,7 +1,7 @@
 /**
- * Lets the bundle load some modules only when one of their exports is first used. The source imports them as usual, by
- * names, so this also serves synchronous code and libraries. Each use passes a proxy, so list nothing that a loop over
- * records calls.
+ * A bundler plugin that loads some modules lazily, when one of their exports is first used. The source keeps its static
+ * named imports, so this also works for synchronous code and libraries. Each use goes through a `Proxy`, so don't list
+ * a module that is called once per record.
  */
 import { join } from 'node:path';
 import type { Plugin } from 'rolldown';

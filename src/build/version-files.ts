@@ -4,7 +4,7 @@
  */
 import { createRequire } from 'node:module';
 
-/** The package's own name leads to the same file from `src` and from `dist`. */
+/** Resolving by the package's own name finds the same `package.json` from `src` and from `dist`. */
 const MANIFEST: { version: string } = createRequire(import.meta.url)('winnow/package.json');
 
 /** Each pattern matches only the version itself, and not that of a dependency or of an earlier release. */

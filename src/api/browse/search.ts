@@ -19,19 +19,19 @@ import { ProblemSchema } from '../problem.js';
 import { CATALOG_MEMBERS, FILTER_MEMBERS, ScanRequestSchema } from '../scan-request.js';
 import { WARNINGS_MEMBER, WarningsSchema } from '../warnings.js';
 
-/** The key goes to a worker with every window, and into warnings. Real ones have a few dozen characters. */
+/** The longest `key`. It is copied into every worker task and into warnings. Real keys have a few dozen characters. */
 const KEY_CHARACTERS_MAX = 4096;
 
-/** Few records have more, and a thousand values of this size don't freeze a browser. */
+/** The default of `max_value_bytes`. Few records are larger, and a thousand such values don't freeze a browser. */
 export const VALUE_BYTES_DEFAULT = 64 * 1024;
 
-/** The most that a request may list. In a store, the grant for each is checked again before every slice. */
+/** The most partitions that a request may list. In a store, access to each is checked before every worker task. */
 const PARTITIONS_MAX = 4096;
 
 /** Each name is compared with every topic of the cluster. Patterns can stand for more topics. */
 const TOPIC_NAMES_MAX = 1000;
 
-/** Each path is looked up in every match. A table has room for fewer. */
+/** The most paths in `select`, `count_by` or `count_each`. Each is looked up in every matching record. */
 const PATHS_MAX = 32;
 
 /** A path is repeated in every record and count of the reply. */

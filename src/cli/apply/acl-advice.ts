@@ -19,11 +19,11 @@ export async function grantsOfNewTenants({ winnow }: ServiceAccess, steps: reado
   if (views === undefined) return ['`winnow view show NAME` prints the commands that let a tenant read.', NO_PREFIX];
   const accesses = views.flatMap(({ name, access }) => (names.has(name) && access ? [access] : []));
   const lines = accesses.flatMap(grantLines);
-  // Commands share their introduction. A policy needs the line that says whose it is.
+  // Print the repeated introduction of `kafka-acls` commands once. IAM policies each keep their own heading.
   return [...(accesses.some(({ policies }) => policies) ? lines : new Set(lines)), NO_PREFIX];
 }
 
-/** Says which ACLs outlast a view. The service lists only those of a private one. */
+/** Says which ACLs remain after a view is deleted. The service lists ACLs only for a private view. */
 export function remainingAcls({ name, access }: ViewStatus): string | undefined {
   if (access?.acls?.length === 0) return undefined;
   if (access?.acls === undefined) return `Any ACLs or roles for ${name} remain.`;

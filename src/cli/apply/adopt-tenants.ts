@@ -1,4 +1,4 @@
-/** Tells the service the tenants of views that are as the file wants them, but were made without one, as by 0.6.0. */
+/** Records the tenant of views that already match the file, but were created without a tenant (as 0.6.0 did). */
 import { ServiceError } from '../../client/errors.js';
 import { View } from '../../client/view.js';
 import { tenantCondition } from '../../engine/scan/plan/expression-entry.js';
@@ -9,7 +9,7 @@ import { printProgress } from './printer.js';
 import type { HeldCatalog } from './read-catalog.js';
 import { tenantFilterOf } from './tenants.js';
 
-/** Each view gets the revision that it has, so its readers notice nothing. That is why this is no step of the plan. */
+/** Rebinds each view to its current revision. Its consumers notice nothing, so this isn't a step of the plan. */
 export async function adoptTenants(
   { sampling, output }: ApplyAccess,
   held: HeldCatalog,
@@ -27,7 +27,7 @@ export async function adoptTenants(
     const { filter_id, revision } = binding!;
     const obstacle = await new View(sampling, name).change({ filter_id, revision }, { ifChangedAt: changed_at }).then(
       (adopted) => {
-        // A step that sets its rate must not take this for someone else's change.
+        // Update the ETag, or a later step that sets this view's byte rate would see a concurrent change.
         view.changed_at = adopted.changed_at;
         return adopted.tenant ? undefined : 'Upgrade the service, and apply again.';
       },
