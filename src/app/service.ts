@@ -136,7 +136,7 @@ export async function startService(config: Config, options: ServiceOptions): Pro
   });
   if (catalog === undefined) return startWithCatalog(config, options, renewals);
   try {
-    // Warn, since a misspelt path creates an empty catalog, and the Kafka proxy would serve each view as an empty topic.
+    // Warn: a misspelt path creates an empty catalog, and the Kafka proxy would serve each view as an empty topic.
     if ((await catalog.position()) === 0)
       options.log[config.kafka ? 'warn' : 'info'](
         { code: 'catalog_new', file: file || undefined },

@@ -17,7 +17,7 @@ export interface CommandOutput {
   readonly error: (line: string) => void;
 }
 
-/** The process's own output. It escapes what could command a terminal, and masks passwords in messages. */
+/** The process's own output. It escapes terminal control characters, and masks passwords in messages. */
 export const STANDARD_OUTPUT: CommandOutput = {
   out: (line) => process.stdout.write(`${escaped(line, '\t\n')}\n`),
   error: (line) => process.stderr.write(`${escaped(masked(line), '\n')}\n`),
@@ -53,7 +53,7 @@ export function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }
 
-/** Formats a refusal for the terminal: the message, the place in the filter, and the limit. */
+/** Formats a refusal for the terminal: the message, the location in the filter, and the limit. */
 export function problemLines(problem: Problem): string[] {
   const place = problem.filter_field ?? optionAt(problem.field);
   const lines = problem.detail.split('\n');
@@ -76,7 +76,7 @@ const MEMBERS_WITH_FLAG: ReadonlySet<string | undefined> = new Set([
 
 /** Turns a pointer into the command's own request into the option behind it: `/filters/0/net_compat` is `--net-compat`. */
 function optionAt(field: string | undefined): string | undefined {
-  // The user gave these, but never saw such names for them.
+  // These members come from positional arguments or `--where`, so their names would mean nothing to the user.
   if (/^(\/filters\/0|\/source)?\/(filter_text|name|topic)$/.test(field ?? '')) return undefined;
   const [, member] = /^(?:\/filters\/0)?\/(\w+)/.exec(field ?? '') ?? [];
   if (MEMBERS_WITH_FLAG.has(member)) return `--${member!.replaceAll('_', '-')}`;

@@ -18,12 +18,12 @@ export function register(program: Command): void {
     .action(async (shell: Shell, { clusters }: { clusters?: boolean }) => {
       if (!clusters) return STANDARD_OUTPUT.out([wordsFunction(program), CLUSTERS, SHELL_PARTS[shell]].join('\n'));
       const { namedClusters } = await import('./input/named-clusters.js');
-      // bash expands its candidates.
+      // Print only plain names, because bash applies shell expansion to completion candidates.
       for (const name of namedClusters({}).names) if (/^\w[\w-]*$/.test(name)) STANDARD_OUTPUT.out(name);
     });
 }
 
-/** Takes the command and the word being completed. It starts no process for a word that can't be a name. */
+/** A shell function that lists cluster names. It gets the command and the word, and skips words that can't be names. */
 const CLUSTERS = `_winnow_clusters() {
   case "$2" in -*|*[!A-Za-z0-9_-]*) return 0 ;; esac
   case "$1" in grep|topics|fields|scan|preview|diff|ui|mcp) winnow completion bash --clusters 2>/dev/null ;; esac

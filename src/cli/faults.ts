@@ -1,6 +1,6 @@
 /**
- * How commands tell of records that a filter couldn't judge: the one that stopped it, the counts of those that it left
- * out, and what to do about them.
+ * Messages about records that a filter couldn't evaluate ("faults"): the record that stopped a command, the counts of
+ * records that were left out, and advice on what to do.
  */
 import { saysMismatch } from '../core/older-services.js';
 import { hidesFields } from '../core/options/filter-options.js';
@@ -20,10 +20,10 @@ import { EXPRESSION_DIALECT, type GivenFilter } from './filter-options.js';
 import type { LocalDeps } from './local-engine.js';
 import { figure, withDetail } from './terminal-text.js';
 
-/** Returns whole sentences, or nothing. */
+/** Returns advice about a fault in whole sentences, or the empty string. */
 export type Adviser = (fault: NamedFault) => string;
 
-/** Advises in the words of requests and settings. */
+/** Gives advice in terms of request members and service settings, not of command-line flags. */
 export const SERVICE_ADVISER: Adviser = (fault) => faultAdvice(fault);
 
 export const GROUP_ADVISER: Adviser = (fault) => groupAdvice([fault]).join(' ');
@@ -39,10 +39,10 @@ export const TOO_LARGE_DECODED: NamedFault = {
 /** Finds a field of the key, or the decoded key, in an expression. A method such as `record.key.size()` is neither. */
 const DECODES_KEY = /\brecord\.key(\[|\.\w+\b(?!\())|\bdecoded\(record\.key/;
 
-/** Finds a call in an expression. `has` takes any value. */
+/** Finds a function call in an expression. `has` doesn't count, because it can't cause a type mismatch. */
 const CALL = /\b(?!has\()\w+\(/;
 
-/** Advises the options that a command without a service lacks. Only CEL can do without a codec and a list of ids. */
+/** Advises which flags to give a command that runs locally. The advice on codecs and schemas applies only to CEL. */
 export function localAdviser(filter: GivenFilter, deps: LocalDeps): Adviser {
   return (fault) => {
     if (fault.cause === TOO_LARGE_DECODED.cause) return 'To count such matches without decoding them, give -c.';
@@ -62,7 +62,7 @@ export function localAdviser(filter: GivenFilter, deps: LocalDeps): Adviser {
     const namesSchema = schemaText(fault) !== '' || cause === 'no_registry';
     switch (fault.reason) {
       case 'malformed':
-        // The detail names the codec that would fit.
+        // The fault's detail names another codec that would fit, but fields can't be hidden in that codec.
         if (hidesFields(filter) && (cause === 'other_codec' || cause === 'plain_text')) return HIDING_CODECS;
         return namesSchema && changes !== '' ? `For Avro or Protobuf, ${changes}.` : '';
       case 'type_mismatch': {
@@ -72,7 +72,7 @@ export function localAdviser(filter: GivenFilter, deps: LocalDeps): Adviser {
           : advice;
       }
       case 'packed':
-        // Commands that pass such records report each one, so they need no word about policies or previews.
+        // With the policy `pass`, the command reports each such record, so omit the advice on policies and previews.
         if (filter.foreign_policy !== 'pass') return SERVICE_ADVISER(fault);
         return `A value couldn't be unpacked, and may match. ${UNPACK_ADVICE}`;
       case 'foreign_codec':
@@ -96,14 +96,14 @@ function hasRegistry({ registry, registries = {} }: LocalDeps): boolean {
   return registry !== undefined || Object.values(registries).some(Boolean);
 }
 
-/** Lists all that keeps a command from the schema that a record names, so that one more try is enough. */
+/** Lists every change of flags needed to get the record's schema, so that the user has to retry only once. */
 function schemaChanges({ schema_id: id }: NamedFault, filter: GivenFilter, deps: LocalDeps): string {
   const isAtHand = hasRegistry(deps) || deps.schemas?.some((schema) => schema.id === id) === true;
   return [
     filter.codec === 'json' && 'leave out --codec',
     filter.schema_refs?.includes(id ?? -1) === false && 'leave out --schema-ref',
     !isAtHand && 'give --schema-registry URL (or add the schema to the folder of --schemas)',
-    // The first half of such an id is zero.
+    // An 8-byte schema id that is read as 4 bytes gives 0.
     id === 0 && deps.idBytes !== 8 && "give --schema-id-bytes 8 if the ids are Apicurio's",
   ]
     .filter(Boolean)
@@ -130,7 +130,7 @@ export function addLeftOut(total: LeftOut, more: LeftOut = {}): void {
 export function leftOutLines(leftOut: LeftOut | undefined, advise: Adviser): string[] {
   const total = Object.values(leftOut ?? {}).reduce((sum, count) => sum + count, 0);
   if (leftOut === undefined || total === 0) return [];
-  // `--latest` leaves out records without keys too, and the advice on those is for tables.
+  // No advice for records without a key: `--latest` leaves them out too, but the advice is about `as_table`.
   const advice = new Set(Object.keys(leftOut).map((reason) => (reason === NO_KEY ? '' : advise({ reason }))));
   advice.delete('');
   return [
@@ -139,7 +139,7 @@ export function leftOutLines(leftOut: LeftOut | undefined, advise: Adviser): str
   ];
 }
 
-/** Drops the advice that a sample has ruled out: a hint names the exact field, or the codec reads most records. */
+/** Drops needless advice: on type mismatches if a hint names the field, and on the codec if most records decode. */
 export function adviserAfter(
   advise: Adviser,
   { malformed = 0 }: LeftOut = {},

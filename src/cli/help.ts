@@ -34,7 +34,7 @@ export function addOptions(command: Command, heading: Heading, options: readonly
 
 /** For `configureHelp` of the program. Its commands inherit it. */
 export const HELP_LAYOUT: HelpConfiguration = {
-  // A command's own help shows its arguments. Here they would leave no room for what it does.
+  // List subcommands by name only. With their arguments, no width would be left for the descriptions.
   subcommandTerm: (command) => command.name(),
 
   visibleOptions(command) {

@@ -1,6 +1,7 @@
 /**
- * Reads and writes entries as TOML (docs/guides/multi-tenancy.md "Filters in git"). The names are in the headings, so
- * TOML itself refuses a duplicate, unless it comes from a list of tenants.
+ * Reads and writes the TOML file of `winnow apply`. Each table is an entry: a saved filter, a group or a view
+ * (docs/guides/multi-tenancy.md "Filters in git"). Names are in the table headings, so the TOML parser itself rejects
+ * duplicates, except for views that are generated from a list of tenants.
  *
  * Invariant: equal entries are written as equal text.
  */
@@ -196,7 +197,7 @@ function entryOf(section: ApplyEntry['section'], names: string[], table: EntryTa
   };
 }
 
-/** Puts an entry's heading before a refusal, be it ours or the service's. */
+/** Prefixes the message of a refusal, local or from the service, with the heading of the entry that caused it. */
 export function placed(heading: string, thrown: unknown): unknown {
   if (!(thrown instanceof Refusal || thrown instanceof ServiceError) || thrown.code === 'backend') return thrown;
   const { code, detail, filter_field } = thrown.problem;
@@ -212,7 +213,7 @@ export function inOrder<One extends ApplyEntry>(entries: ReadonlyMap<string, One
   return [...entries].sort(([, a], [, b]) => compareByCodePoint(keyOf(a), keyOf(b)));
 }
 
-/** Leaves out the text of a saved filter where its own entry has the same. */
+/** For an export: omits the filter text of a group or view if it equals that of the saved filter that it names. */
 export function exported(entry: ApplyEntry, entries: ReadonlyMap<string, ApplyEntry>): ApplyEntry {
   const latest = entry.saved === undefined ? undefined : entries.get(headingOf('filters', entry.saved))?.definition;
   return isSame(entry.definition, latest) ? { ...entry, definition: undefined } : entry;

@@ -1,6 +1,6 @@
 /**
- * Checks the filters that a plan gives to consumers, and the deletions that a typo may have caused, before any step
- * runs.
+ * Checks a plan of `winnow apply` before any step runs: the filters that consumers would get, and deletions that a typo
+ * may have caused. A view's "lists" are its lists of hidden fields, and its "base" is its source topic.
  */
 import { droppedLists, EVERY_RECORD } from '../../server/catalog/views/hiding.js';
 import { type CheckTarget, SavedFilters } from '../../client/filters.js';
@@ -15,23 +15,23 @@ import type { ApplyAccess } from './plan.js';
 import { printProgress } from './printer.js';
 import { tenantFilterOf } from './tenants.js';
 
-/** After these findings, nobody knows whether the topic exists. */
+/** These findings mean that the check couldn't tell whether the topic exists. */
 const HIDE_THE_TOPIC: readonly string[] = ['topic_not_checked', 'filter_not_checked'];
 
 type WrittenFilter = ViewDefinition | ViewLists | ViewFaults;
 
-/** By heading. */
+/** The findings of each entry, by its TOML heading. */
 export type PlanFindings = Map<string, readonly Finding[]>;
 
 export interface PlanCheck {
   readonly findings: PlanFindings;
-  /** Those for which a service with `views.strict` would refuse a step. */
+  /** The findings for which a service with `views.strict` would refuse a step. */
   readonly refused: readonly Finding[];
 }
 
 /**
- * Checks the steps, and the topics of the file's groups whose namesakes are about to be deleted. `former` has the views
- * of the tenants that the file no longer lists.
+ * Checks the steps. Also checks the topic of each group in the file that has the same name as a group or view that the
+ * plan deletes. `former` has the views of the tenants that the file no longer lists.
  */
 export async function checkPlan(
   { winnow, sampling, output }: ApplyAccess,
@@ -57,7 +57,7 @@ export async function checkPlan(
         throw placed(placeOf(entry), thrown);
       }));
     known.set(key, found);
-    // The planner has insisted on this check for every other new view.
+    // For other new views the planner has already required the check of the name. For a tenant's, require it here.
     const ofName = entry.tenant && found.findings.find(({ reason }) => reason === 'name_not_checked');
     if (ofName) refuse('conflict', `${placeOf(entry)}: ${ofName.hint}`);
     const failures = found.findings.filter(({ reason }) => reason === 'topic_not_checked');
@@ -69,7 +69,7 @@ export async function checkPlan(
   for (const [done, { heading, before, after }] of giving.entries()) {
     printProgress(output, 'Checking', done, giving.length);
     const losesFilter = after.lacksFilter === true && before?.definition?.filter !== EVERY_RECORD;
-    // The service takes lists without a filter only beside a base, as for a new view.
+    // The service accepts field lists without a filter only if the request names the source topic, as for a new view.
     const target = targetOf(after, before === undefined || losesFilter);
     const tenantCondition = before?.tenantCondition ? undefined : after.tenantCondition;
     await check(
@@ -80,7 +80,8 @@ export async function checkPlan(
     if (!widen && before && losesTenantsFilter(before, after))
       findings.set(heading, findings.get(heading)!.map(asLostLine));
   }
-  // A misspelt group may exist since an earlier run. It has no step then, while the real one is about to be pruned.
+  // An earlier run may have created a group under a misspelt topic. That group needs no step now, but the real one is
+  // about to be pruned, so check it too.
   const deleted = deletedByName(steps);
   for (const [heading, entry] of wanted) {
     if (entry.section === 'groups' && deleted.has(entry.names.at(-1)!) && !findings.has(heading))
@@ -96,7 +97,7 @@ export async function checkPlan(
   return { findings, refused };
 }
 
-/** The service gets the tenant's condition as a filter, so it can't tell that the table has lost the line `filter`. */
+/** True if the `filter` line was removed from a table. The service can't tell: it still gets the tenant's condition. */
 function losesTenantsFilter(before: ApplyEntry, { tenant }: ApplyEntry): boolean {
   return tenant?.hasFilter === false && tenantFilterOf(before)?.hasFilter === true;
 }
@@ -115,7 +116,7 @@ function* removedTenants(former: ReadonlyMap<string, ApplyEntry>): Generator<[he
   }
 }
 
-/** Finds the private views that get the same base and filter in this run. The service knows only those that it has. */
+/** Finds private views that get the same base and filter in this run. The service compares only existing views. */
 function* twins(steps: readonly ApplyStep[], known: PlanFindings): Generator<[heading: string, Finding]> {
   const firsts = new Map<string | undefined, string>();
   for (const { heading, before, after } of steps) {
@@ -132,7 +133,7 @@ function* twins(steps: readonly ApplyStep[], known: PlanFindings): Generator<[he
   }
 }
 
-/** Returns the filter with the gaps that it has in the file, so that the check can tell a lost line from a change. */
+/** Returns the filter without what the file omits, so the check can tell a forgotten line from an intended change. */
 function writtenFilterOf(
   entry: ApplyEntry,
   losesFilter: boolean,
@@ -142,7 +143,7 @@ function writtenFilterOf(
   if (definition === undefined) return undefined;
   const { faults_of } = definition;
   if (faults_of !== undefined) {
-    // If the view that it follows is yet to be made, only its name can be checked.
+    // If the view named in `faults_of` doesn't exist yet, only the name of this view can be checked.
     const followed = steps.find(({ heading }) => heading === headingOf('views', faults_of));
     return followed !== undefined && followed.before === undefined ? undefined : { faults_of };
   }
@@ -151,8 +152,8 @@ function writtenFilterOf(
 }
 
 /**
- * Finds the new private views that lack the filter or a list of a deleted one of the same base. After a renaming they
- * get its readers, but the service compares only views of one name.
+ * Finds new private views that lack the filter or a field list of a deleted view of the same base. If this is a rename,
+ * the old view's readers would see more. The service can't notice that, because it compares only views of one name.
  */
 function* widerSuccessors(steps: readonly ApplyStep[], level: Finding['level']): Generator<[heading: string, Finding]> {
   const deleted = steps.filter(({ before, after }) => after === undefined && before!.private);
@@ -192,7 +193,7 @@ function* renamings(steps: readonly ApplyStep[]): Generator<[heading: string, Fi
   }
 }
 
-/** The same text for entries that give the same filter to one topic. Undefined for an entry that gives none. */
+/** Returns a key that is equal for entries with the same topic and filter. Undefined if the entry binds no filter. */
 function selectionOf({ section, names, topic, definition }: ApplyEntry): string | undefined {
   if (section === 'filters' || definition === undefined) return undefined;
   return JSON.stringify([
@@ -222,7 +223,7 @@ function isMissing({ reason }: Finding): boolean {
   return reason === 'topic_missing' || reason === 'stream_missing';
 }
 
-/** Refuses to delete a group or view whose namesake in the file reads a topic that isn't known to exist. */
+/** Refuses to prune a group or view if the file has one of the same name on a topic that may not exist (a typo). */
 export function refuseMisspeltMove(
   steps: readonly ApplyStep[],
   wanted: ReadonlyMap<string, ApplyEntry>,

@@ -25,22 +25,22 @@ export interface ApplyEntry {
   readonly topic?: string | undefined;
   readonly private?: boolean | undefined;
   readonly byteRate?: number | undefined;
-  /** What keeps a view to its tenant. A table with `tenants` gives `tenant` instead. */
+  /** The condition that restricts a view to one tenant. A table with `tenants` sets `tenant` instead. */
   readonly tenantCondition?: string | undefined;
-  /** The lists and `as_table` that the file gives a view. `definition` lacks those that turn something off. */
+  /** A view's lists of hidden fields and `as_table`, as in the file. `definition` omits empty or disabled ones. */
   readonly lists?: DeliveryOptions;
-  /** True if the file gives a view only lists. `definition` then selects every record. */
+  /** True if the file gives a view only lists of hidden fields, and no filter. `definition` then selects everything. */
   readonly lacksFilter?: boolean;
   /** The source generation of a group. */
   readonly generation?: string | undefined;
-  /** Of a saved filter, or of the filter that a group or a view owns. */
+  /** The description of a saved filter, or of the filter that a group or a view owns. */
   readonly description?: string | undefined;
   readonly archived?: boolean | undefined;
   /** The saved filter that has `definition` as one of its revisions. */
   readonly saved?: string | undefined;
-  /** Only a group that reads unfiltered has none. */
+  /** The filter. Undefined only for a group that reads unfiltered. */
   readonly definition?: AppliedFilter | undefined;
-  /** What the file wants `definition` checked against. They aren't saved, so they are never a difference. */
+  /** The JSON Schemas to check `definition` against. They aren't saved, so they never count as a change. */
   readonly jsonSchemas?: JsonSchemas | undefined;
   /** The broker or store whose registry has a saved filter's schemas. It isn't saved either. */
   readonly registry?: string | undefined;
@@ -71,12 +71,12 @@ export interface ApplyStep {
   readonly heading: string;
   readonly before: ApplyEntry | undefined;
   readonly after: ApplyEntry | undefined;
-  /** What the lines of the difference don't show. */
+  /** A consequence of the step that the printed diff doesn't show. */
   readonly note?: string | undefined;
   readonly warnings?: readonly Warning[] | undefined;
   /** True if consumers may get other records, or a group is new. */
   readonly givesFilter?: boolean;
-  /** `widen` goes with the filter of a view. */
+  /** Makes the change. `widen` (`--widen`) confirms that a view's new filter may expose more data. */
   run(widen: boolean): Promise<{ readonly warnings?: readonly Warning[] } | void>;
 }
 
@@ -112,7 +112,7 @@ export function isSame(a: AppliedFilter | undefined, b: AppliedFilter | undefine
   return JSON.stringify(a) === JSON.stringify(b);
 }
 
-/** True if saving the definition gives this revision. A `pass` policy turns `validate` into `all` on the way. */
+/** True if saving the definition would give this revision. With a `pass` policy, saving sets `validate` to `all`. */
 export function isSavedAs(definition: AppliedFilter, revision: Revision | undefined): boolean {
   if (revision === undefined) return false;
   const validate = definition.validate && { validate: validationOf(revision.options, definition.validate) };

@@ -1,11 +1,11 @@
 /**
  * Plans the steps that make a catalog equal to a file (docs/guides/multi-tenancy.md "Filters in git"). Planning only
- * reads, and refuses all that it can tell would fail.
+ * reads, and refuses a file up front if it can tell that a step would fail.
  *
  * Invariants:
  * - A group gets its filter in the change that creates it, and loses one only with `prune`.
  * - A step fails with `conflict` if its object has changed since it was read.
- * - After any step, a new plan does the rest.
+ * - If a run stops after any step, planning again yields the remaining steps.
  */
 import { checkFollowable, checkSameKind } from '../../server/catalog/views/fault-views.js';
 import * as hiding from '../../server/catalog/views/hiding.js';
@@ -39,17 +39,17 @@ import { type Held, type HeldCatalog, listOf } from './read-catalog.js';
 
 export interface ApplyAccess extends ServiceAccess {
   /**
-   * For the views of tenants. It says that they are, and names this run's sample, so that the service reads their base
-   * once.
+   * The connection for requests about tenants' views. Its headers mark them as such and carry this run's sample id, so
+   * that the service samples their source topic only once.
    */
   readonly sampling: Connection;
 }
 
 export interface Plan {
-  /** That of all views, if the file has one. */
+  /** The stream (Kafka cluster) that all views are in. Undefined if the file has no view. */
   readonly stream?: string | undefined;
   readonly steps: readonly ApplyStep[];
-  /** What isn't in the file and stays, with the reason. */
+  /** The catalog's entries that aren't in the file but are kept, each with the reason. */
   readonly left: readonly { readonly heading: string; readonly note: string }[];
 }
 
@@ -68,15 +68,15 @@ export class Planner {
   /** The entries of the file. Those that have been checked have their definition, as canonical text. */
   readonly #wanted: Map<string, ApplyEntry>;
   readonly #warnings = new Map<string, readonly Warning[]>();
-  /** By the JSON of a saved filter's name and a definition. Steps add the revisions that they make. */
+  /** Revision ids, keyed by the JSON of a saved filter's name and a definition. Steps add the revisions they create. */
   readonly #revisions = new Map<string, { filter_id: number; revision: number }>();
   /** By saved filter: the definitions that groups and views are to move to. */
   readonly #needed = new Map<string, Map<string, AppliedFilter>>();
   /** By the JSON of a stream and a topic: the heading of one of its groups. */
   readonly #topicsWithGroups = new Map<string, string>();
-  /** The tables with tenants whose filter is valid. Their texts are canonical, and `checkPlan` checks each. */
+  /** Tables with `tenants` whose filter was validated. Their texts are canonical, and `checkPlan` checks each view. */
   readonly #validTables = new Set<string | undefined>();
-  /** That of all views, once one has been planned. */
+  /** The stream that all views are in, known once the first view has been planned. */
   #stream: string | undefined;
 
   constructor(access: ApplyAccess, held: HeldCatalog, wanted: ReadonlyMap<string, ApplyEntry>, mayPrune: boolean) {
@@ -107,13 +107,13 @@ export class Planner {
     await each((heading, entry, held) => this.#check(heading, entry, held));
     const users = await each((heading, entry, held) => this.#user(heading, entry, held));
     const filters = await each((heading, entry, held) => this.#filter(heading, entry, held, dropped));
-    // An archived filter takes no more groups, so this comes after them.
+    // No group can be bound to an archived filter, so archiving comes after the groups and views.
     const archived = await each((heading, entry, held) => this.#archiving(heading, entry, held));
     const { steps: removals, left } = this.#removals();
     return { steps: [...filters, ...users, ...archived, ...removals], left, stream: this.#stream };
   }
 
-  /** Asks the service what only it knows. Saved filters come first, so their users find the canonical text. */
+  /** Has the service validate an entry. Saved filters come first, so groups and views get their canonical text. */
   async #check(heading: string, given: ApplyEntry, held: Held | undefined): Promise<void> {
     const entry = given.section === 'views' ? this.#checkedView(given, held) : given;
     const { section, names, saved, jsonSchemas, tenant } = entry;
@@ -128,12 +128,12 @@ export class Planner {
       this.#validTables.has(tenant?.pattern) || (jsonSchemas === undefined && isSavedAs(one, held?.revision));
     if (definition !== undefined && definition.faults_of === undefined && !isChecked(definition)) {
       const { filters } = this.#access.winnow;
-      // `checkPlan` checks the lists.
+      // Send the filter without its lists of hidden fields, which `checkPlan` checks.
       const sent = { ...hiding.withoutLists(definition), ...(registry && { registry }) };
       const { canonical, warnings } = await filters.validate({ ...sent, ...jsonSchemas, strict: true }, source);
       this.#warnings.set(heading, warnings);
       definition = { ...definition, filter: canonical };
-      // A missing schema is only a warning there. A test refuses it, as saving does.
+      // `validate` only warns about a missing schema. `test` refuses it, as saving would.
       await filters.test({ ...sent, ...(source && { stream: source.stream }) }, { payload: null });
       if (tenant) this.#validTables.add(tenant.pattern);
     }
@@ -155,7 +155,7 @@ export class Planner {
     return { ...entry, definition: { ...definition!, filter } };
   }
 
-  /** A saved filter that needs schemas takes them from the cluster of its first user, unless it names another. */
+  /** Picks the registry for a saved filter's schemas: the one it names, or that of the first group or view using it. */
   async #registryOf({ section, names, definition, registry }: ApplyEntry): Promise<string | undefined> {
     if (section !== 'filters' || registry !== undefined || !needsSchemas(definition!)) return registry;
     const [heading, user] = [...this.#wanted].find(([, { saved }]) => saved === names[0]) ?? [];
@@ -171,7 +171,7 @@ export class Planner {
     }
   }
 
-  /** Returns the entry with its base, which a view of faults takes from the view that it follows. */
+  /** Checks a view's entry and fills in its source topic. With `faults_of`, that is the topic of the named view. */
   #checkedView(entry: ApplyEntry, held: Held | undefined): ApplyEntry {
     const { names, lists = {}, definition } = entry;
     const followed = definition?.faults_of;
@@ -185,7 +185,7 @@ export class Planner {
     const heading = headingOf('views', followed);
     const [wanted, present] = [this.#wanted.get(heading), this.#held.entries.get(heading)];
     const other = wanted ?? (this.#mayPrune ? undefined : present);
-    // An export must apply again, also if it has a view of faults that waits for a deleted view.
+    // An exported file must stay applicable, even if its `faults_of` names a view that has been deleted.
     if (!wanted && !present && held?.definition?.faults_of === followed)
       return { ...entry, topic: entry.topic ?? held.topic };
     if (other === undefined)
@@ -202,7 +202,7 @@ export class Planner {
     if (topic === undefined) return undefined;
     if (this.#wanted.has(headingOf('views', topic))) refuse('conflict', `${topic} is a view, so it can't be a base.`);
     const present = held && this.#held.views.get(name!)!;
-    // The service knows whether a private view could take its place.
+    // Ask the service first whether a private view is possible here, since its refusal is the more useful error.
     if (present && isPrivate && !present.private) await this.#access.winnow.view(name!).check(topic, { private: true });
     if (present) checkSamePrivacy(present, isPrivate);
     // `checkPlan` checks the name of each new tenant.
@@ -280,7 +280,7 @@ export class Planner {
     return { ...step, note: notes.join(' ') || undefined, givesFilter: !isBound, run };
   }
 
-  /** Plans a saved filter: first the revisions that its users need, and last the file's text, as the latest. */
+  /** Plans a saved filter: first the revisions that groups and views need, then the file's text as the latest. */
   async #filter(
     heading: string,
     entry: ApplyEntry,
@@ -335,7 +335,7 @@ export class Planner {
     return { heading, before: { ...entry, archived: false }, after: entry, note: "This can't be undone.", run };
   }
 
-  /** Saved filters go last, when nothing runs them. */
+  /** Plans the deletions. Saved filters are deleted last, when no group or view uses them any more. */
   #removals(): Plan {
     const steps: ApplyStep[] = [];
     const left: Plan['left'][number][] = [];

@@ -1,6 +1,6 @@
 /**
- * Prints the progress, the findings and the difference of `winnow apply`. What the tenants of one table have in common is
- * printed once, in the words of the first, so that its commands still run as they stand.
+ * Prints the progress, findings and diff of `winnow apply`. Output that is the same for several tenants of one TOML
+ * table is printed once, with the first tenant's names, so that the commands in it can be run unchanged.
  */
 import { tomlValue } from '../../config/toml.js';
 import type { Warning } from '../../api/warnings.js';
@@ -11,19 +11,19 @@ import { linesOf } from './catalog-file.js';
 import { type ApplyEntry, type ApplyStep, headingOf } from './entry.js';
 import { tenantFilterOf } from './tenants.js';
 
-/** More entries than these take long enough to look like a hang, also in the log of a CI job. */
+/** Progress is printed at most once in this many entries. A longer silence looks like a hang, also in a CI log. */
 const ENTRIES_PER_LINE = 25;
 
-/** For one stage, so that the findings don't scroll away. */
+/** The most progress lines per stage, so that the findings don't scroll away. */
 const PROGRESS_LINES_MAX = 10;
 
 /** A finding names this many tenants, which fill about two lines. */
 const TENANTS_NAMED_MAX = 10;
 
-/** What may be a view's name, without the start of a heading or the end of a sentence. */
+/** Matches a word that may be a view's name. The `[views.` of a heading and a sentence's final dot aren't part of it. */
 const WORD = /\[views\.|[\w.-]*[\w-]/g;
 
-/** The service advises another filter, but the tenant's test isn't written in the file. */
+/** Added to the service's hint to fix the filter, because the tenant's condition isn't written in the file's filter. */
 const CORRECT_THE_TABLE =
   'In this table, correct tenant_field or tenants instead of the filter. There, "7" is a string and 7 is a number.';
 
@@ -53,11 +53,11 @@ function withTableAdvice(warning: Warning, entry: ApplyEntry | undefined): Warni
 export class Printer {
   readonly #output: CommandOutput;
   readonly #entries: ReadonlyMap<string, ApplyEntry>;
-  /** By likeness: the line that stands for a finding. */
+  /** The line to print for a finding, by the key from `#likenessOf`. */
   readonly #lines = new Map<string, string>();
-  /** By line: the tenants of a finding that waits. One from the shared sample quotes the same tenant for all. */
+  /** The tenants of each buffered line. A finding from the shared sample has the same text for all tenants. */
   readonly #findings = new Map<string, Set<string>>();
-  /** By likeness: the heading under which a difference was printed. */
+  /** The heading under which a diff was first printed, by the key from `#likenessOf`. */
   readonly #differences = new Map<string, string>();
 
   /** `entries` are those of the catalog and the file, by heading. */
@@ -66,7 +66,7 @@ export class Printer {
     this.#entries = entries;
   }
 
-  /** The findings of tenants wait for {@link flush}. */
+  /** Prints warnings. Those about tenants' views are buffered until {@link flush}. */
   warn(heading: string, warnings: readonly Warning[] = []): void {
     const entry = this.#entries.get(heading);
     const tenant = entry?.tenant;
@@ -111,7 +111,7 @@ export class Printer {
     for (const line of advice) this.#output.out(`  ${line}`);
   }
 
-  /** Returns the same for texts about tenants of one table, if they differ only in the tenant and its views' names. */
+  /** Returns a key that is equal for texts of one table that differ only in the tenant and its views' names. */
   #likenessOf(heading: string, text: string): string {
     const { names, tenant, description, lists } = this.#entries.get(heading) ?? {};
     if (tenant === undefined) return heading + text;

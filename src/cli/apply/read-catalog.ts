@@ -15,10 +15,10 @@ import { everyFilter } from '../admin/saved-filter.js';
 import { type ServiceAccess, unless } from '../admin/service-command.js';
 import { definitionIn, type ApplyEntry, headingOf } from './entry.js';
 
-/** An entry, and what a change of it must know. */
+/** An entry as the service's catalog has it now, with what is needed to change it. */
 export interface Held extends ApplyEntry {
   readonly changedAt: number;
-  /** What it runs, or the latest of a saved filter. */
+  /** The revision that the group or view runs. For a saved filter, its latest revision. */
   readonly revision: Revision | undefined;
   /** The saved filter itself, or the one that the group or view owns, even if it runs another. */
   readonly filter: FilterObject | undefined;
@@ -29,11 +29,11 @@ export interface Held extends ApplyEntry {
 export interface HeldCatalog {
   /** By heading. */
   readonly entries: ReadonlyMap<string, Held>;
-  /** By name, with the deleted ones whose empty topic is still there. */
+  /** By name. It includes deleted views whose empty placeholder topic still exists. */
   readonly views: ReadonlyMap<string, ViewStatus>;
 }
 
-/** A read has several requests, and another caller may change the catalog between them. */
+/** The most attempts. Reading takes several requests, and another caller may change the catalog between them. */
 const READS_MAX = 3;
 
 const CHANGING = new Refusal({
@@ -55,7 +55,7 @@ export async function readCatalog(access: ServiceAccess): Promise<HeldCatalog> {
 
 async function readOnce(access: ServiceAccess): Promise<HeldCatalog> {
   const { winnow } = access;
-  // This comes first, because it refuses a caller from whom the other lists would hide something.
+  // List the groups first: that request is refused if the caller may see only a part of the catalog.
   const groups = await everyGroup(access);
   const views = new Map((await unless(listOf(winnow.views()), 'unsupported'))?.map((view) => [view.name, view]));
   const filters = new Map((await listOf(everyFilter(winnow.filters, {}))).map((filter) => [filter.id, filter]));
@@ -101,7 +101,7 @@ async function readOnce(access: ServiceAccess): Promise<HeldCatalog> {
   return { entries, views };
 }
 
-/** A tenant whose condition an older replica has removed is left out, because no file could have it. */
+/** Omits the tenant if an older replica has removed its condition from the filter: no file can express that state. */
 function entryPropertiesOf(view: ViewStatus, revision: Revision): Partial<ApplyEntry> {
   const condition = view.tenant?.condition;
   const all: Record<keyof ViewProperties, Partial<ApplyEntry>> = {

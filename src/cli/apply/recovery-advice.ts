@@ -1,4 +1,4 @@
-/** What `winnow apply` says about the groups of a view that had a schema drift, or that has an earlier filter again. */
+/** Advises rewinding a view's groups after `winnow apply` has fixed a schema drift or restored an earlier filter. */
 import { haveSameFilter } from '../../api/view-undo.js';
 import { commandFor, type ServiceAccess, type ServiceArguments, unless } from '../admin/service-command.js';
 import { type Recovery, recoveryFromDrift, recoveryOf } from '../admin/view-recovery.js';

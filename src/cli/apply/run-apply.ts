@@ -23,7 +23,7 @@ import { formerTenants } from './tenants.js';
 /** As in `git diff --exit-code`. */
 const EXIT_DIFFERENT = 1;
 
-/** The findings that a reviewer must see, who may only read standard output. */
+/** Findings that also go into the diff on standard output, because a reviewer may not see standard error. */
 const IN_THE_DIFFERENCE: readonly string[] = ['topic_missing', 'shows_more', 'table_changed'];
 
 export interface ApplyArguments extends ServiceArguments, CheckArguments {
@@ -76,7 +76,7 @@ export async function applyFile(service: ServiceAccess, file: string, options: A
     await decide([...findings.values()].flat(), options, dryRun ? undefined : keyboard, refused);
   };
   for (const [heading, found] of findings) printer.warn(heading, worthTelling(found, options, keyboard));
-  // A new secret is no difference, so no check has told of it for a view that stays as it is.
+  // A changed `views.hash_secret` isn't a change in the file, so no check has reported it for unchanged views.
   for (const { name, problems } of held.views.values()) {
     const heading = headingOf('views', name);
     const problem = problems.find(({ code }) => code === 'hash_secret');
@@ -92,7 +92,7 @@ export async function applyFile(service: ServiceAccess, file: string, options: A
     if (!dryRun) printProgress(output, 'Changing', done, steps.length);
     const { heading, before, after } = step;
     const found = findings.get(heading) ?? [];
-    // Without its check, nobody has been told what the view would gain.
+    // Send `widen` only if the check ran. Otherwise the user hasn't been shown what the view would newly expose.
     const isChecked = !found.some(({ reason }) => reason === 'filter_not_checked');
     const widen = options.widen === true && after?.section === 'views' && isChecked;
     const reply = await (dryRun ? undefined : step.run(widen))?.catch((thrown: unknown) => {

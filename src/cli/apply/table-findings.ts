@@ -1,4 +1,4 @@
-/** Checks what only a whole table with `tenants`, or the whole file, can show (docs/contract/filter-check.md). */
+/** Checks of `winnow apply` that need a whole table with `tenants`, or the file (docs/contract/filter-check.md). */
 import { readingOptionsOf } from '../../core/options/filter-options.js';
 import { FETCH_TEXTS_CACHED_MAX } from '../../core/limits/fetch-filter-limits.js';
 import type { Winnow } from '../../client/winnow.js';
@@ -15,16 +15,16 @@ type Placed = [heading: string, Finding];
 
 type FieldType = Partial<DeclaredField>;
 
-/** The records are read only for their schemas, and a topic's newest records have few. */
+/** The sample size. Records are read only to find their schemas, and the newest records use few different ones. */
 const EXAMINED_MAX = 100;
 
-/** From here on, a 32-bit float stands for several integers. */
+/** From this value on, a 32-bit float can't represent every integer, so different ids can become equal. */
 const FLOAT_EXACT_MAX = 2n ** 24n;
 
 /** The same for 64 bits. */
 const DOUBLE_EXACT_MAX = 2n ** 53n;
 
-/** Checks the views of tenants that get a filter in this run. `stream` is that of all views. */
+/** Checks the tenants' views that get a filter in this run. `stream` is the Kafka cluster that all views are in. */
 export async function tableFindings(winnow: Winnow, stream: string, steps: readonly ApplyStep[]): Promise<Placed[]> {
   const types = new Map<string, FieldType>();
   const findings: Placed[] = [];
@@ -46,7 +46,7 @@ function privacyFinding({ private: isPrivate, topic }: ApplyEntry): Finding | un
   return note('tenants_not_private', hint);
 }
 
-/** If the base can't be read, the check of each view has said so. */
+/** Samples the tenant field's type. Errors are ignored, because each view's own check reports an unreadable topic. */
 async function typeOfTenants(winnow: Winnow, stream: string, view: ApplyEntry): Promise<FieldType> {
   const range = { source: { stream, topic: view.topic! }, broker: stream, max_examined: EXAMINED_MAX };
   const reply = await unless(winnow.fields({ ...readingOptionsOf(view.definition as object), ...range }));
@@ -69,7 +69,7 @@ function typeFinding(type: FieldType, value: TenantValue): Finding | undefined {
       'note',
       `The schema has ${path} as a floating-point number. An id this large is exact only as long as that has 64 bits.`,
     );
-  // Of the names that share a number, the sample lists only the first.
+  // If enum names share a number (aliases), the sample lists only the first name.
   const at = typeof value === 'string' ? names?.indexOf(JSON.stringify(value)) : undefined;
   if (at === -1 && !types.includes('string'))
     return found(
@@ -85,7 +85,7 @@ function typeFinding(type: FieldType, value: TenantValue): Finding | undefined {
   );
 }
 
-/** `entries` are those that the catalog will have. The finding goes to the longest filter that this run gives. */
+/** Warns if the filters of `entries` exceed the cache of compiled filters. It names the longest filter of this run. */
 export function sizeFindings(entries: Iterable<ApplyEntry>, steps: readonly ApplyStep[]): Placed[] {
   const [longest] = steps
     .filter(({ after, givesFilter }) => givesFilter && after?.section === 'views')

@@ -1,8 +1,8 @@
 /**
- * Expands one table with `tenants` to a table for each tenant (docs/guides/multi-tenancy.md).
+ * Expands a TOML table with `tenants` into one view for each tenant (docs/guides/multi-tenancy.md).
  *
  * Invariant: no two of those views deliver the same record. Their values differ and have one type, each filter requires
- * its value, and whatever delivers a record that the filter hasn't selected is refused.
+ * its value, and any option that would deliver records that the filter didn't select (a `pass` policy) is refused.
  */
 import { checkTopicName } from '../../server/catalog/naming.js';
 import { tomlValue } from '../../config/toml.js';
@@ -34,7 +34,7 @@ export function tenantFilterOf({ definition }: ApplyEntry): TenantFilter | undef
   return definition && tenantIn({ dialect: definition.dialect, filter_text: definition.filter });
 }
 
-/** Returns the views that a table of the file would give, if their tenants were still in its list. All are by heading. */
+/** Finds the catalog's views whose tenant was removed from a table's list. All maps are keyed by TOML heading. */
 export function formerTenants(
   held: ReadonlyMap<string, ApplyEntry>,
   wanted: ReadonlyMap<string, ApplyEntry>,
@@ -107,7 +107,7 @@ function valuesOf(tenants: readonly unknown[]): TenantValue[] {
   if (tenants.length > TENANTS_MAX)
     refuse('invalid_request', `A table may have ${figure(TENANTS_MAX)} tenants, not ${figure(tenants.length)}.`);
   const values = tenants.map(valueOf);
-  // An enum equals both its name and its number.
+  // Refuse mixed types: an enum equals both its name and its number, so two tenants could get the same records.
   const odd = values.find((value) => typeof value !== typeof values[0]);
   if (odd !== undefined) {
     const both = `${tomlValue(values[0])} and ${tomlValue(odd)}`;

@@ -27,13 +27,13 @@ import { aligned, figure, percent, SCHEMA_FOLDED, shown } from '../terminal-text
 
 const EXIT_NO_RECORDS = 1;
 
-/** No further value is shown if it would make the column wider. `--json` has all. */
+/** The width of the column of top values. Values that don't fit are left out; `--json` has all of them. */
 const VALUES_WIDTH = 72;
 
 /** Up to this many values are shown even if none repeats, because so few records can't tell an id from a status. */
 const FEW_RECORDS = 10;
 
-/** Among too many values to count, a rarer one is only on top because it came last. */
+/** If counts are approximate, only values above this share are shown. A rarer one ranks high only by coming last. */
 const FREQUENT_SHARE = 0.01;
 
 const LIST_HINT =
@@ -127,7 +127,7 @@ function rowOf(field: Field, examined: number): string[] {
   return [shown(path), names.join(', '), percent(records, examined), topValuesText(field)];
 }
 
-/** Ids, times and amounts have no top values. */
+/** Formats the most frequent values, or says that there are none, as for ids, times and amounts. */
 function topValuesText({ records, top_values: all, is_approximate }: Field): string {
   const top = is_approximate ? all.filter((one) => one.records > Math.max(1, records * FREQUENT_SHARE)) : all;
   if (is_approximate && top.length === 0) return '(many different values)';

@@ -11,7 +11,7 @@ const TIME_UNITS: Units = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_0
 
 const UNTOLD = '-';
 
-/** Returns no cells if the broker tells nothing. */
+/** Returns no cells if the broker reports neither size, retention nor compaction. */
 export function storageCells(topic: TopicStorage): string[] {
   const { size_bytes: size, is_compacted: isCompacted } = topic;
   const cells = [

@@ -12,7 +12,7 @@ interface Naming {
   /** Only for a service's topics. */
   readonly source?: string;
   readonly hasStream: boolean;
-  /** True to show the names as an address takes them. */
+  /** True to percent-encode the names, so that they can be pasted into an address. */
   readonly isPath: boolean;
 }
 
@@ -32,7 +32,7 @@ export class TopicTable {
     const time = timeOf(BigInt(newest));
     if (this.isJson)
       STANDARD_OUTPUT.out(JSON.stringify({ source, ...(hasStream && { stream }), ...entry, newest_time: time }));
-    // Without a service, there is no telling whose view it is.
+    // A view's empty topic has no figures. Only a service can say which Winnow the view belongs to.
     const noFigures = entry.is_other_view
       ? [source === undefined ? 'view' : problem!.detail, '-']
       : ['unknown', 'unknown'];

@@ -8,7 +8,7 @@
  * | `unchecked` | refuses    | warns                       | warns     |
  * | `note`      | notes      | notes                       | notes     |
  *
- * What a service with `views.strict` would refuse is refused here, whatever the flags and without a question.
+ * A change that a service with `views.strict` would refuse is refused here, whatever the flags and without a prompt.
  */
 import type { Command } from 'commander';
 import type { ServiceError } from '../../client/errors.js';
@@ -25,10 +25,10 @@ import { confirm, type Keyboard, keyboardFor } from './question.js';
 
 const WIDEN_ADVICE = 'If readers are meant to get more, add --widen.';
 
-/** The findings that stand for a whole request that was refused or failed. */
+/** The findings that mean that the check request itself was refused or failed. */
 const NEVER_RAN: readonly string[] = ['name_not_checked', 'filter_not_checked'];
 
-/** The findings that say that the check didn't get to the records. */
+/** True for the findings that say that the check stopped before it read any records. */
 export const isCutShort = hasCode('records_not_checked', 'topic_not_checked');
 
 export interface CheckArguments {
@@ -48,14 +48,14 @@ export function widenOption(command: Command): Command {
   return command.option('--widen', 'say that readers of a view are meant to get more records, fields or values');
 }
 
-/** A filter that is about to be given. `file` is where the command has read it. */
+/** A filter that is about to be bound or saved. `file` is where the command has read it. */
 export interface Proposal {
   readonly target: CheckTarget;
   readonly filter: ViewFilter | ViewLists | ViewFaults | undefined;
   readonly file: string | undefined;
-  /** The reason of a finding that only tells what the command was run for. */
+  /** The code of a finding to ignore, because it only describes what the user asked the command to do. */
   readonly meant?: string | undefined;
-  /** What the view runs now. Its notes aren't told again. */
+  /** The view's current definition. Notes that already apply to it aren't printed again. */
   readonly present?: ViewDefinition | undefined;
 }
 
@@ -73,10 +73,11 @@ export async function checkFirst<Reply extends { readonly warnings?: readonly Wa
   const keyboard = keyboardFor(file);
   const check = await winnow.filters.check(target, filter);
   const findings = check.findings.filter(({ reason }) => reason !== meant);
-  // Whoever may not ask for the checks seldom may make the change, and only its refusal names the role that is needed.
+  // If the check couldn't run, delay its warnings: a caller who may not check usually may not make the change either,
+  // and only the change's refusal names the required role.
   const canWait =
     !options.strict && check.is_strict !== true && findings.every(({ reason }) => NEVER_RAN.includes(reason));
-  // What has kept the check from the records would make the command wait a second time.
+  // Don't check the current definition if this check couldn't read records: the second would hit the same timeout.
   const isCompared =
     present && !options.json && findings.some(({ level }) => level === 'note') && !findings.some(isCutShort);
   const old = isCompared ? await unless(winnow.filters.check(target, present)) : undefined;
@@ -94,7 +95,7 @@ export async function checkFirst<Reply extends { readonly warnings?: readonly Wa
   return reply;
 }
 
-/** An empty topic is normal. It matters only to someone who relies on the checks. */
+/** Drops the note about an empty topic, which is normal, unless `--strict` is given or the user is at a terminal. */
 export function worthTelling(findings: readonly Finding[], { strict }: CheckArguments, keyboard?: Keyboard): Finding[] {
   return findings.filter(({ reason }) => reason !== 'no_records' || strict || keyboard !== undefined);
 }
@@ -104,7 +105,7 @@ export function besides(findings: readonly Finding[], warnings: readonly Warning
   return warnings.filter(({ hint }) => !findings.some((finding) => finding.hint === hint));
 }
 
-/** The service checks again when it makes a change, and may then find more. */
+/** Returns the findings in an error of the service, which checks again when it makes a change, and may find more. */
 export function findingsOf(thrown: unknown): readonly Finding[] {
   return (thrown as Partial<ServiceError>).findings ?? [];
 }

@@ -22,10 +22,10 @@ import { EXPRESSION_DIALECT } from '../filter-options.js';
 import { SCHEMA_FOLDED, shown } from '../terminal-text.js';
 import { printWarnings } from '../warnings.js';
 
-/** As in the check's own records. */
+/** Longer values are truncated. It is the same limit as for the records that the service's check returns. */
 const VALUE_BYTES_MAX = 16 * 1024;
 
-/** A view with few records may have to read all of a long base to find them. */
+/** The search's timeout. A view with few matches may have to read all of a long source topic to find them. */
 const SEARCH_MS = 10_000;
 
 /** The members that `--json` gains. */
@@ -49,14 +49,15 @@ export async function deliveryOf(
   const { findings, records = [], has_random_secret } = await winnow.filters.check({ view: view.name }, filter, sample);
   const delivered = records.map(({ after }) => after);
   if (!has_random_secret || delivered.length === 0) return { findings, delivered };
-  // Only a read by its name has the real hashes. That fails if the view is paused, or the caller lacks its grants.
+  // The check hashes with a random secret, so search the view itself for the real hashes. That fails if the view is
+  // paused or the caller may not read it.
   const real = isSaved && (await search(winnow, view, sample, delivered.length).catch(unlessRefused));
   return real && real.records.length > 0
     ? { findings, delivered: real.records }
     : { findings, delivered, has_random_secret };
 }
 
-/** `told` are the warnings that have been printed. */
+/** `told` are the warnings that have already been printed. */
 export function printDelivery(
   output: CommandOutput,
   { stream, name, revision }: ViewStatus,
@@ -71,7 +72,7 @@ export function printDelivery(
       `as it is saved. That needs the role searcher:${stream}/${name}.`;
     for (const line of has_random_secret ? [...lines, random] : lines) output.out(line);
   }
-  // No sample changes `replica_identity`, and it was told when the view became such a table.
+  // Skip the note `replica_identity`: it doesn't depend on the sample, and was printed when `as_table` was set.
   const isTable = tableFormOf(revision?.beside ?? {}) === 'debezium';
   const isTold = ({ reason, hint }: Warning): boolean =>
     (isTable && reason === 'replica_identity') || told?.some((warning) => warning.hint === hint) === true;
@@ -81,7 +82,7 @@ export function printDelivery(
   );
 }
 
-/** Prints the newest records of a view of faults, and returns the exit code of a preview. */
+/** Prints the newest records of a `faults_of` view (those another view can't evaluate). Returns the exit code. */
 export async function previewFaults(
   { winnow, output }: Pick<ServiceAccess, 'winnow' | 'output'>,
   view: ViewStatus,

@@ -1,4 +1,4 @@
-/** Says what is lost with a group whose offsets Winnow stores. Commits in Kafka outlast its deletion. */
+/** Warns that deleting a group loses the offsets that Winnow stores. Offsets committed in Kafka aren't deleted. */
 import type { Winnow } from '../../client/winnow.js';
 import { runningFinding } from '../../api/running-groups.js';
 import type { Finding } from '../../api/filter-request.js';

@@ -1,9 +1,10 @@
 /**
  * Turns a JSON sample into CBOR for `winnow test`, because nobody writes CBOR by hand.
  *
- * Invariant: valid CBOR is never converted. Only objects and arrays are, and those can't be both. In CBOR, `{` and `[`
- * begin a string whose length has eight bytes, so a zero byte must follow, which JSON never has. White space is a whole
- * item with bytes after it, and a byte order mark is an unknown value. But `5` is JSON, and also the CBOR for −22.
+ * Invariant: valid CBOR is never converted. Only JSON objects and arrays are, and those are never valid CBOR. There, `{`
+ * and `[` begin a string with an eight-byte length, so a zero byte must follow, which JSON never has. Leading white
+ * space would be a complete item with trailing bytes, and a byte order mark an unknown value. Scalars aren't converted,
+ * because they are ambiguous: `5` is JSON, and also the CBOR for −22.
  */
 import { problemOf } from '../../core/error-codes.js';
 import { readJsonBytes } from '../../core/json/exact-json.js';

@@ -1,6 +1,6 @@
 /**
- * Formats a funnel as a table. The expression is drawn as a tree with one line per node, followed by counts,
- * percentages and example offsets. The node that rejected the most records is marked.
+ * Formats a preview's "funnel", its record counts for each node of the filter, as a table. The expression is drawn as a
+ * tree with counts, percentages and example offsets. The node that rejected the most records is marked.
  *
  * Columns that are zero for every node are left out.
  */

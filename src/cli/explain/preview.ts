@@ -157,7 +157,7 @@ function recordLines(record: PreviewRecord): string[] {
   ];
 }
 
-/** Nobody has checked that a preview's text is JSON. */
+/** Returns the payload with Kafka Connect's `schema` member collapsed. Text that isn't JSON is returned unchanged. */
 function payloadText({ payload_text: text }: PreviewRecord): string | null {
   try {
     return text && withFoldedSchema(text);

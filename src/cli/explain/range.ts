@@ -12,7 +12,7 @@ import { figure, shown } from '../terminal-text.js';
 
 const EXAMPLES_SHOWN = 3;
 
-/** A sample takes about a second, and nobody else waits for a command. So this allows a machine 300 times as slow. */
+/** The timeout of a local sample, which usually takes a second. It is generous, because it delays no other caller. */
 const SAMPLE_MS_MAX = 300_000;
 
 /** The parsed options. */
@@ -56,7 +56,7 @@ export function boundsOf({ from, examine }: BoundsArguments): { from_offset?: nu
   };
 }
 
-/** Gives a sample the time that it has without a service. */
+/** Replaces the service's deadline with the longer one of the command line. */
 export function unhurried(input: RangeInput): RangeInput {
   return { ...input, deadlineMs: SAMPLE_MS_MAX };
 }
@@ -112,7 +112,7 @@ export function troubleOf({ stop, fault, sample }: RangeRead): string | undefine
   return `stopped: ${reason ?? stop}${place}${origin}${schemaText(fault ?? {})}`;
 }
 
-/** A sample that ran out of time proves what it has found, but not that there is nothing to find. */
+/** Reports a timeout, but only if nothing was found: an incomplete sample can't show that there is no match. */
 export function lateLines({ stop }: RangeRead, hasFound: boolean): string[] {
   return stop === 'deadline' && !hasFound ? ['stopped: the time ran out before the sample was read. Try again.'] : [];
 }

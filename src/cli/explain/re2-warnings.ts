@@ -46,7 +46,7 @@ function objectionTo(pattern: string): Pick<Re2Warning, 'reason' | 'hint'> | und
   }
 }
 
-/** Before it throws, the library prints advice for its own authors. It does so with the `console.warn` of its loading. */
+/** Loads the library with `console.warn` muted. It captures that function, and prints build advice before it throws. */
 function quietBindings(): Bindings {
   const { warn } = console;
   console.warn = () => undefined;

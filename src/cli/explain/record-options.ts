@@ -50,7 +50,7 @@ export function recordOf({
   };
 }
 
-/** An editor's byte order mark is no part of a sample. A real record may have one too, so a note tells the difference. */
+/** Strips an editor's byte order mark from a JSON sample, and says so, because a real record would keep its mark. */
 function payloadIn(file: string): Buffer {
   const bytes = readWhole(file);
   const text = /^(efbbbf|fffe|feff)/.test(bytes.toString('hex', 0, 3)) && savedText(bytes);

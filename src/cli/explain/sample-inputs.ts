@@ -38,7 +38,7 @@ export interface Sampled<Answer> {
   readonly notes?: readonly string[];
   /** What the reply's `sample.partitions` counts, for `rangeLine`. */
   readonly unit?: string;
-  /** Those of the inputs' clusters, for advice. */
+  /** The schema registries of the inputs' clusters. Advice about decoding errors depends on them. */
   readonly registries?: LocalDeps['registries'];
 }
 
@@ -85,7 +85,7 @@ async function sampleList<Answer extends RangeRead>(
     const { log, partitions } = logOf(input);
     return rangesOf(runner, { ...log, partitions }, { wantsVisibleEnd: true }, createCliContext(clock), NEVER);
   };
-  // Small files come first, so that the others get what they leave.
+  // Small files come first, so that the larger inputs get the part of the record budget that they don't use.
   for (const [index, input] of inputs.toSorted((a, b) => sizeOf(a) - sizeOf(b)).entries()) {
     const named = namesInputs ? { input: input.name } : undefined;
     try {
@@ -155,7 +155,7 @@ async function readFirst(
         // `fields` and most fault policies go on after a bad line.
         if (first && !isJson(first) && (stop === 'fault' || hasPrefix(first)))
           notes = [otherTextKind(chunk.bytes) ?? []].flat();
-        // A document is alone in its file, or too large for a record.
+        // Suggest `--each` only if the first record is the file's only one, or failed, as when it is too large.
         const isDocument =
           options.each === undefined && left >= share - 1 && (stop === 'fault' || chunk.lines.length === 1);
         document = isDocument ? documentAdvice(chunk.bytes) : undefined;

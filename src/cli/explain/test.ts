@@ -66,7 +66,7 @@ export async function runTest(
   );
 }
 
-/** A language without the option names its codec in the filter. A broken filter is refused later, with the reason. */
+/** Returns the codec: the option, or in dialects without it the filter's own member. Bad JSON is reported later. */
 async function codecOf({ codec, dialect, filter_text: text }: GivenFilter): Promise<unknown> {
   const { DEFAULT_DIALECT, DIALECTS } = await import('../../engine/filter/dialect/dialects.js');
   const { optionMembers } = await import('../../engine/scan/plan/plan-options.js');

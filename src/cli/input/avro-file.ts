@@ -4,8 +4,8 @@
  *     file    "Obj" 01, metadata, sync(16), block…      metadata is an Avro map with avro.schema and avro.codec
  *     block   count, length, compressed datums, sync    numbers are zigzag varints
  *
- * Each datum gets a single-object prefix and a plain frame, and the requests bring the file's schema. So the engine reads
- * it with the code that reads a topic. A record's line is its number in the file.
+ * Each datum is wrapped in Avro's single-object encoding and an Iggy frame, and scan requests carry the file's schema.
+ * So the engine reads it with the code that reads a topic. A record's "line" is its number in the file.
  *
  * Invariant: no record of a block is handed on until its sync marker and all its lengths have been checked.
  */
@@ -75,7 +75,7 @@ class AvroChunk extends LineChunk {
   }
 }
 
-/** Reading may have to wait, and first yields the records so far. */
+/** A read that may wait for input. Before it waits, it yields the records so far. It returns the value read. */
 type Read<T> = AsyncGenerator<LineChunk, T, void>;
 
 /** An unfinished block waits for its end. If a sealed stream ends first, that is reported. */

@@ -29,7 +29,7 @@ const NAME_ADVICE = '. In a password or a name, write / as %2F, ? as %3F, @ as %
 const TOPIC_IN_OPTIONS = /[?&](sasl=[\w-]+\/|topic=|[\w./-]+$)/;
 export const TOPIC_FIRST = ' The topic goes before the ?, and the options after it.';
 
-/** A last option that ends at the first slash, and one that names a file. */
+/** Match a URL's last option: one whose value can't contain a slash, and one whose value is a file path. */
 const LAST_WORD = /[?&](?:sasl|region|client_id|connect_to|byte_rate|encrypted)=[^&/]*(\/[^&@]*)$/;
 const LAST_FILE = /[?&](?:ca|cert|key|\w+_file)=([^&]*)$/;
 
@@ -44,7 +44,7 @@ export interface BrokerArgument {
   readonly url: string;
   /** The address without its login and options, for messages. */
   readonly name: string;
-  /** Without streams, it is the broker's name. */
+  /** For Kafka, which has no streams, it is the broker's name. */
   readonly stream: string | undefined;
   readonly topic: string | undefined;
   readonly partition: number | undefined;
@@ -56,8 +56,8 @@ interface Address extends ClusterSettings, Pick<BrokerArgument, 'givenAs' | 'url
 }
 
 /**
- * Returns undefined for a file name, and refuses a malformed address. A broker without a name is called by its scheme
- * and `number`, but never like a cluster in the command's `others` arguments.
+ * Returns undefined for a file name, and refuses a malformed address. A broker given as a URL is named after its scheme
+ * and `number`, such as `kafka1`. `_` is appended while that is the name of a cluster in the `others` arguments.
  */
 export function brokerOf(
   argument: string,
@@ -73,7 +73,7 @@ export function brokerOf(
   return argumentOf(address, broker, options);
 }
 
-/** Returns all of a named cluster, whatever paths there are. */
+/** Returns a named cluster without a topic, even if a local file or folder has the same name. */
 export function wholeCluster(name: string, options: ClusterArguments): BrokerArgument {
   return argumentOf({ ...namedClusters(options).get(name), givenAs: 'name', url: name, name, path: '' }, name, options);
 }
@@ -86,7 +86,7 @@ function argumentOf(address: Address, broker: string, options: ClusterArguments)
     if (!toldWarnings(options).has(warning)) STANDARD_OUTPUT.error(`warning: ${warning}`);
     toldWarnings(options).add(warning);
   }
-  // A client's file brings its registry along, but --schema-registry must override that too.
+  // A client properties file may name a registry. Separate it from the connection, so --schema-registry overrides it.
   const { registry: _registry, ...connection } = { registry, ...settings };
   const hasOwnRegistry = registry !== undefined || 'registry' in settings;
   const [stream, topic, partition] = [
@@ -142,10 +142,10 @@ function namedAddress(argument: string, options: ClusterArguments): Address | un
   return { ...cluster, givenAs: 'name', url: name, name, path };
 }
 
-/** A command's file is read once for each set of options, because it may be a pipe. */
+/** Caches the parsed `--command-config` file for each set of options, because a pipe can be read only once. */
 const clientFiles = onceForEach((_options: ClusterArguments) => new Map<string, ReturnType<typeof readClientFile>>());
 
-/** Many files have no `bootstrap.servers`, so the argument may bring the hosts. */
+/** Resolves an argument with `--command-config`. It may name the hosts, since many files lack `bootstrap.servers`. */
 function fileAddress(argument: string, options: ClusterArguments): Address | undefined {
   const { commandConfig: file } = options;
   if (file === undefined) return undefined;
@@ -178,7 +178,7 @@ function partsOf(address: string, withStream: boolean): [server: string, path: s
   return [server, path, query.slice(0, query.length - after.length)];
 }
 
-/** In "$PROD/orders", the path follows the URL's options. Returns it if it can't be a part of the last option. */
+/** Finds a topic path after a URL's options, as in "$PROD/orders", if it can't be part of the last option's value. */
 function pathAfter(query: string): string {
   const [, value = ''] = LAST_FILE.exec(query) ?? [];
   for (const { index } of value.matchAll(/\//g)) {

@@ -26,17 +26,17 @@ class BufferPool {
   }
 }
 
-/** Two for the input that has its turn, and two for each file that is begun ahead. */
+/** Two for the input that is being processed, and two for each file that is read ahead. */
 const FREE_BUFFERS_MAX = 2 * (1 + FILES_AHEAD);
 
 export const STEP_BUFFERS = new BufferPool(STEP_BYTES);
 export const CHUNK_BUFFERS = new BufferPool(CHUNK_BYTES);
 
-/** A chunk of lines also has the start of its first line, which came with the bytes before. */
+/** A chunk of lines also holds the start of its first line, which was left over from the previous read. */
 const SHARED_BYTES = CHUNK_BYTES + STEP_BYTES;
 
 /**
- * Each thread may have one chunk that it judges and one that waits to be printed. The number must be limited, because
+ * Each thread may have one chunk that it filters and one that waits to be printed. The number must be limited, because
  * V8 doesn't count shared memory when it decides to collect, so buffers that are never released would pile up.
  */
 export const SHARED_BUFFERS_MAX = 2 * SCAN_THREADS_MAX + FILES_AHEAD;

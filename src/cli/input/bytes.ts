@@ -30,7 +30,7 @@ async function streamOf(path: string): Promise<Readable> {
 }
 
 /**
- * Reads an open file from `start` to its end, which may move on meanwhile. The first steps are short, for early matches.
+ * Reads an open file from `start` to its end, even if it grows. The first reads are small, so that matches show early.
  * Refuses if the file loses bytes that weren't read yet, as when a log is rotated with `copytruncate`.
  */
 export async function* bytesFrom(file: SegmentSource, start: number): ByteChunks {
@@ -58,13 +58,13 @@ export async function* stepsOfFile(descriptor: number, signal: AbortSignal): Byt
   }
 }
 
-/** Cuts large parts up. A decompressor works on one for long, and no progress would show meanwhile. */
+/** Splits large parts. Otherwise a decompressor would work on one for a long time, and show no progress. */
 export async function* inSteps(source: ByteChunks): ByteChunks {
   for await (const bytes of source)
     for (let at = 0; at < bytes.length; at += STEP_BYTES) yield bytes.subarray(at, at + STEP_BYTES);
 }
 
-/** Tells `reach` the position after each part, once its reader asks for more. `source` begins at `start`. */
+/** Calls `reach` with the byte position after each part has been consumed. `source` begins at `start`. */
 export async function* tracked(source: ByteChunks, reach: (position: number) => void, start: number = 0): ByteChunks {
   let position = start;
   for await (const bytes of source) {
@@ -87,7 +87,7 @@ export async function peek(
   let head = room;
   let isBorrowed = false;
   while (!isEnough(head)) {
-    // The first part is still the source's own, which may overwrite it with the second.
+    // Copy the first part: it is still the source's buffer, which the source may overwrite with the second part.
     if (isBorrowed) head = room = Buffer.from(head);
     const value = (await source.next().catch((thrown: unknown) => void failures.push(thrown)))?.value;
     if (value === undefined) break;

@@ -18,7 +18,7 @@ export function clusterOption(command: Command): Command {
   ]);
 }
 
-/** With a client's file, no input stands for its whole cluster, and not for standard input. */
+/** With `--command-config`, giving no input means the whole cluster (`/`) instead of standard input. */
 export function inputsOf(names: readonly string[], { commandConfig }: ClusterArguments): readonly string[] {
   return names.length === 0 && commandConfig !== undefined ? ['/'] : names;
 }

@@ -24,7 +24,7 @@ const OPENING = Buffer.from('{"log":"');
 const AFTER_TEXT = Buffer.from('","stream":"');
 const ENDING = /^","stream":"(stdout|stderr)",(?:"attrs":\{.*\},)?"time":"[^"]*"(?:,"attrs":\{.*\})?\}\r?$/;
 
-/** A line of which only full parts have come. */
+/** A split line whose last part hasn't arrived yet. */
 interface OpenLine extends PartedLine {
   readonly parts: Buffer[];
   readonly ending: Buffer;
@@ -49,7 +49,7 @@ export async function* withDockerLines(chunks: LineChunks, isSealed: boolean, is
     for (const { line, bytes } of open.values()) if (bytes > FRAME_BYTES_MAX) refuse('too_large', tooLongText(line));
   }
   if (open.size === 0 || !isSealed) return;
-  // What has come can still be searched.
+  // The file ends inside a split line. Search the parts that have arrived, and then report the error.
   const cut = [...open.values()];
   yield chunkOf(cut.map(closed), offset);
   const lines = cut.map(({ line }) => `line ${line}`).join(' and ');
@@ -73,7 +73,7 @@ export function mayHaveParts(source: SegmentSource, start: number, end: number):
   return false;
 }
 
-/** Stops at a line that grows too long, which stays open. */
+/** Returns the lines that this chunk completes. Stops at a line that grows too long, and leaves that one in `open`. */
 function finishedIn(chunk: LineChunk, open: Map<string, OpenLine>): PartedLine[] {
   const finished: PartedLine[] = [];
   for (const [index, line] of chunk.lines.entries()) {
@@ -89,7 +89,7 @@ function finishedIn(chunk: LineChunk, open: Map<string, OpenLine>): PartedLine[]
       finished.push({ line, parts: [entry] });
       continue;
     }
-    // The copies let go of their chunks, which may be 4 MiB for each part.
+    // Copy the parts, because a subarray would keep its whole chunk of up to 4 MiB in memory.
     const long = before ?? { line, parts: [OPENING], ending: Buffer.from(part.ending), bytes: 0 };
     open.set(part.stream, long);
     long.parts.push(Buffer.from(part.text));
@@ -108,7 +108,7 @@ function closed({ line, parts, ending }: OpenLine): PartedLine {
 
 function endingOf(entry: Buffer): { stream: string; ending: Buffer } | undefined {
   const at = entry.indexOf(AFTER_TEXT);
-  // Labels of this size would be no container's, and the pattern would be slow on them.
+  // No container has 16 KiB of labels (`attrs`), and the regex would be slow on so much text.
   if (at < 0 || entry.length - at > PART_BYTES) return undefined;
   const stream = ENDING.exec(entry.toString('latin1', at))?.[1];
   return stream === undefined ? undefined : { stream, ending: entry.subarray(at) };
@@ -122,7 +122,7 @@ function partOf(entry: Buffer): { stream: string; ending: Buffer; text: Buffer; 
   const quoted = `"${text.toString()}"`;
   if (!isJson(quoted)) return undefined;
   const log = JSON.parse(quoted) as string;
-  // A character that the cut went through has become U+FFFD, which takes three bytes for each of its own.
+  // If Docker split inside a UTF-8 character, each of its bytes became a 3-byte U+FFFD, so a full part can be longer.
   const isFull = log.length <= PART_BYTES && Buffer.byteLength(log) >= PART_BYTES;
   return { ...end, text, goesOn: isFull && !log.endsWith('\n') };
 }

@@ -6,7 +6,7 @@ export type EachStep = string | number | null;
 
 export interface EachPath {
   readonly steps: readonly EachStep[];
-  /** True if the path had no `[]`, and got one at its end. It must then name a list. */
+  /** True if the user wrote no `[]`, so that one was appended. The path must then lead to a list, not an object. */
   readonly namesList: boolean;
 }
 
@@ -39,7 +39,7 @@ export function eachText(steps: readonly EachStep[]): string {
   return parts.join('').replace(/^(?!\.)/, '.');
 }
 
-/** For an input whose records have their own frames. */
+/** Refuses `--each`, if it was given. Call it for inputs that aren't JSON text, such as logs and Avro files. */
 export function refuseEach({ each }: { readonly each?: EachPath }): void {
   if (each === undefined) return;
   refuse(

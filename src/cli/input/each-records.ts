@@ -1,4 +1,4 @@
-/** Reads the records inside the JSON documents of a stream, for `--each`. Only one record at a time needs room. */
+/** Reads the records inside the JSON documents of a stream, for `--each`. It never buffers a whole document. */
 import { Refusal, refuse } from '../../core/error-codes.js';
 import type { ByteChunks } from './bytes.js';
 import type { EachPath } from './each-path.js';
@@ -7,8 +7,8 @@ import { valueChunks, ValueSplitter } from './json-values.js';
 import type { LineChunks } from './lines.js';
 
 /**
- * Reads on where the path is missing, and fails with the count at the end. A stream may have no end, so `passOver` gets
- * the first such place at once.
+ * Skips documents that lack the path, and throws with their count at the end. A stream may never end, so `passOver` is
+ * called with the first such error as soon as it occurs.
  */
 export async function* eachChunks(
   source: ByteChunks,

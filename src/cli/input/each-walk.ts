@@ -1,7 +1,7 @@
 /**
- * Follows the path of `--each` through the documents of a text, while the splitter reads them.
+ * Follows the path of `--each` through JSON documents, driven by the tokenizer `ValueSplitter` (`json-values.ts`).
  *
- * Invariant: wherever the path ends early, that is counted. Only an empty list or object has no records in silence.
+ * Invariant: each value that lacks the path counts as a miss. Only an empty list or object silently yields no records.
  */
 import { isJson } from '../../core/json/is-json.js';
 import { shown } from '../../engine/filter/dialect/filter-reader.js';
@@ -12,12 +12,12 @@ import { type EachPath, type EachStep, eachText } from './each-path.js';
 /** The keys that are kept for "did you mean": at most 1,000 of 256 characters for each step of the path. */
 const [KEYS_MAX, KEY_LENGTH_MAX] = [1_000, 256];
 
-/** By a value's first character. */
+/** The name of a JSON value's type, by the value's first character. */
 const KINDS: Readonly<Record<string, string>> = { '[': 'a list', '{': 'an object', '"': 'a string', n: 'null' };
 
 /** An open list or object on the path. */
 interface Holder {
-  /** The step that picks among its members. It is -1 for a list of documents. */
+  /** The index of the path step that selects among its members. It is -1 for a top-level list of documents. */
   readonly at: number;
   readonly line: number;
   /** The index or key of its latest member. */
@@ -38,7 +38,7 @@ export class EachWalk {
     this.path = path;
   }
 
-  /** Takes the start of a value that is in no record, below `level` brackets. Returns true if it is a record. */
+  /** Called at the start of each value outside a record, at depth `level`. Returns true if the value is a record. */
   begin(byte: number, level: number, line: number): boolean {
     const { holders, path } = this;
     if (level > holders.length) return false;
@@ -62,19 +62,19 @@ export class EachWalk {
     return false;
   }
 
-  /** True if the keys of the innermost of `level` brackets matter. */
+  /** True if the path selects by key in the object that is open at depth `level`, so `key` must be called. */
   wantsKeys(level: number): boolean {
     return level === this.holders.length && this.stepAt(this.holders.at(-1)!.at) !== null;
   }
 
-  /** Takes such a key, in its quotes. */
+  /** Called with each key of such an object, including its quotes. */
   key(quoted: string): void {
     const holder = this.holders.at(-1)!;
     holder.member = quoted.includes('\\') && isJson(quoted) ? (JSON.parse(quoted) as string) : quoted.slice(1, -1);
     if (holder.keys.length < KEYS_MAX && holder.member.length <= KEY_LENGTH_MAX) holder.keys.push(holder.member);
   }
 
-  /** Takes a closing bracket that is in no record, after which `level` are open. */
+  /** Called for a closing bracket outside a record. `level` is the depth after it. */
   close(level: number): void {
     if (level >= this.holders.length) return;
     const { at, line, isFound, keys } = this.holders.pop()!;
@@ -91,7 +91,7 @@ export class EachWalk {
     return this.firstMiss;
   }
 
-  /** Returns what is left to say at the end of the text. */
+  /** Returns the final message: the first miss unless it was already reported, and the number of misses. */
   summary(): string | undefined {
     const count = this.misses > 1 ? `The path of --each is missing in ${figure(this.misses)} places.` : undefined;
     return [this.takeFirstMiss(), count].filter(Boolean).join(' ') || undefined;

@@ -58,7 +58,7 @@ export async function* gathered(source: ByteChunks): ByteChunks {
   const arrived = new Arrived();
   const failures: unknown[] = [];
   const state = { hasEnded: false, isClosed: false };
-  // The reading waits only while `arrived` is full, and the consumer only while it is empty. So one of them waits at most.
+  // One `wake` is enough: `readAhead` waits only while `arrived` is full, and the consumer only while it is empty.
   let wake: (() => void) | undefined;
   const woken = (): Promise<void> => new Promise((resolve) => (wake = resolve));
   async function readAhead(): Promise<void> {

@@ -41,7 +41,7 @@ export async function* gunzip(source: ByteChunks, openSteps: typeof openGunzipSt
       for (let at = 0; at < bytes.length; at += GZIP_STEP_BYTES) {
         const part = bytes.subarray(at, at + GZIP_STEP_BYTES);
         if (inflater.bytesRead === fed) yield* step(part);
-        // zlib takes a zero after a member for padding, and silently ignores all that follows.
+        // zlib treats a zero byte after a gzip member as padding, and silently ignores all that follows.
         const ignored = part.subarray(Math.max(0, inflater.bytesRead - fed));
         if (ignored.some((byte) => byte !== 0))
           refuse('source_corrupt', 'The gzip data is damaged (bytes after its end).');

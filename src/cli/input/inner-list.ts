@@ -9,12 +9,12 @@ const TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*"?)(\s*:)?|\[(?=\s*\{)()|[[\]{}]/g;
 
 /** Exports keep their records within a few levels: Elasticsearch's are in `hits.hits`. */
 const DEPTH_MAX = 4;
-/** A longer key is data, and makes no advice that one would type. */
+/** A longer key is probably data, and would give a path that nobody would type. */
 const KEY_LENGTH_MAX = 64;
 
 export interface InnerList {
   readonly keys: readonly string[];
-  /** True if it takes over half of the document, as far as that was looked at. */
+  /** True if the list takes up over half of the examined part of the document. */
   readonly isMost: boolean;
 }
 
@@ -47,13 +47,13 @@ function isUsable(quoted: string | undefined): quoted is string {
   return quoted !== undefined && quoted.length <= KEY_LENGTH_MAX && isJson(quoted);
 }
 
-/** `command` is put before the option, if the running one lacks it. */
+/** Suggests `--each`. If the running command lacks that option, `command` names one that has it: `winnow grep `. */
 export function eachAdvice({ keys }: InnerList, command = ''): string {
   const path = eachText(keys);
   return `To read each element of \`${path}\` as a record, use ${command}--each ${shellWord(`${path}[]`)}`;
 }
 
-/** Returns the advice if the record is little more than a list of others. */
+/** Returns the advice to use `--each` if the record consists mostly of one list of objects. */
 export function documentAdvice(bytes: Uint8Array, command?: string): string | undefined {
   const list = innerListOf(bytes);
   return list?.isMost === true ? eachAdvice(list, command) : undefined;

@@ -2,8 +2,8 @@
  * Chooses from the start of a text whether its records are its lines or its JSON values
  * (docs/reference/grep.md "JSON").
  *
- * Lines are the default, because a broken line costs only itself. A first line that is cut off can look like the start
- * of a document, but the third line gives it away: it begins a value where a comma would have to be.
+ * Lines are the default, because then a broken line loses only one record. A truncated first line can look like the
+ * start of a multi-line document, but the third line shows that it isn't: it begins a value where a comma must be.
  *
  * Invariant: the choice doesn't depend on how the bytes arrive.
  */
@@ -24,13 +24,13 @@ import { LINE_FEED, lineEnd } from './lines.js';
 export interface FormQuestion {
   readonly filter: LoweredFilter;
   readonly limits: EvaluationLimits;
-  /** What the printed fields need the payload to be. It counts if the filter doesn't care. */
+  /** Whether the output fields expect an object or a list as payload. Used only if the filter implies neither. */
   readonly printed?: JsonRoot | undefined;
 }
 
 export type JsonRoot = 'objects' | 'lists';
 
-/** Room for a byte order mark and a line end around the longest payload. */
+/** The extra bytes for a byte order mark and a line end around the longest payload. */
 const AROUND_BYTES = 5;
 
 /** `follows` means that the text has no end to wait for. Returns the form, and the stream from its start. */
@@ -56,7 +56,7 @@ export async function formOf(
   return [detector.opening.startsWith('[') && wanted !== 'lists' ? 'elements' : 'values', all];
 }
 
-/** `a == 1` wants objects. `payload[0] == 1` and `payload.exists(…)` want lists. */
+/** Infers what payloads the filter expects: objects for `a == 1`, lists for `payload[0]` or `payload.exists(…)`. */
 function needsOf(filter: LoweredFilter): { root?: JsonRoot; seeksText?: true } {
   const needs: ReturnType<typeof needsOf> = {};
   forEachLeaf(filter.root, (leaf) => {
@@ -71,7 +71,7 @@ function needsOf(filter: LoweredFilter): { root?: JsonRoot; seeksText?: true } {
   return needs;
 }
 
-/** Its methods return true for values, false for lines, and undefined if they need more. */
+/** Its methods return true if records are JSON values, false if they are lines, and undefined if more input is needed. */
 class FormDetector {
   /** The first characters that aren't blank. */
   opening = '';
@@ -90,7 +90,7 @@ class FormDetector {
     this.bytesMax = bytesMax;
   }
 
-  /** True if all so far is one array of objects on one line, which has no field that the expression could find. */
+  /** True if the input so far is one array of objects on one line, and the filter expects objects, not arrays. */
   get isLoneArray(): boolean {
     const { lines, isOpen } = this.splitter;
     return this.wantsObjects && lines.length === 1 && !isOpen && /^\[\s*\{/.test(this.opening);
@@ -117,7 +117,7 @@ class FormDetector {
     return this.at < this.bytesMax ? undefined : this.opening.startsWith('[') || splitter.lines.length > 1;
   }
 
-  /** A document that is cut off counts as one if records come before the cut. */
+  /** Decides at the end of the input. A truncated array of objects counts as JSON values, so its records are read. */
   end(): boolean {
     const { splitter } = this;
     splitter.end();

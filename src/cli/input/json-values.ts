@@ -2,8 +2,8 @@
  * Cuts JSON text of any layout into records, and writes each on one line without its white space.
  *
  * It checks the grammar of objects and arrays, because that decides where a record ends. Strings and numbers are copied
- * as they are, and the engine validates them. After a mistake nothing tells a nested value from a record, so the reading
- * ends there. Only RFC 7464 marks where the next record begins.
+ * as they are, and the engine validates them. After a syntax error a nested value can't be told from a record, so
+ * reading ends there. The exception is a JSON text sequence (RFC 7464), which marks where the next record begins.
  *
  * What lies around the records, such as the brackets of a split array, is checked in the same way, but isn't kept.
  */
@@ -13,7 +13,7 @@ import type { ByteChunks } from './bytes.js';
 import type { EachWalk } from './each-walk.js';
 import { LINE_FEED, LineChunk, type LineChunks, tooLongText } from './lines.js';
 
-/** `elements` are the values with each top-level array split. In a `sequence`, a record separator precedes each. */
+/** `values`: each top-level value is a record. `elements`: top-level arrays are split too. `sequence`: RFC 7464. */
 export type ValuesForm = 'values' | 'elements' | 'sequence';
 
 /** Bounds the stack. The engine refuses far shallower records, one by one. */
@@ -34,7 +34,7 @@ const IS_MARK = tableOf(/[\xef\xbb\xbf]/);
 export class ValueSplitter {
   /** The line of each finished record that has not been taken. */
   lines: number[] = [];
-  /** The mistake that ended the reading. */
+  /** The syntax or size error that ended the reading. */
   failure: string | undefined;
   private readonly form: ValuesForm;
   private readonly each: EachWalk | undefined;
@@ -78,7 +78,7 @@ export class ValueSplitter {
   }
 
   push(bytes: Buffer): void {
-    // At worst a line feed follows each byte, and one the word that was open.
+    // Worst case: each byte is followed by a line feed, plus one line feed for a number that was still open.
     const room = this.length + 2 * bytes.length + 1;
     if (room > this.out.length) this.out = Buffer.concat([this.out.subarray(0, this.length)], room + this.length);
     for (let at = 0; at < bytes.length && this.failure === undefined; at++) {
@@ -173,7 +173,7 @@ export class ValueSplitter {
     }
   }
 
-  /** Is asked about each value and key that is in no record. */
+  /** For a value or key that starts outside a record: true if it is a record, or a key that `each` needs. */
   private beginsKept(byte: number): boolean {
     const { each, form } = this;
     const level = this.closers.length;
@@ -199,7 +199,7 @@ export class ValueSplitter {
     this.start = this.length;
   }
 
-  /** What comes while nothing is being kept is left out. */
+  /** Appends a byte to the current record. Outside a record the byte is dropped, unless `mayBegin` starts one. */
   private write(byte: number, mayBegin = false): void {
     if (!this.isKeeping) {
       if (!mayBegin) return;
@@ -209,7 +209,7 @@ export class ValueSplitter {
     this.out[this.length++] = byte;
   }
 
-  /** A sequence hands on the broken record up to the wrong byte, so that it is reported and counted like a bad line. */
+  /** Ends the reading. In a sequence, emits the broken record instead, so that it is reported like a bad line. */
   private fail(byte: number, expected: string): void {
     if (this.form !== 'sequence') {
       this.failure = `The JSON is malformed in line ${this.line}: expected ${expected}. The rest was not read.`;

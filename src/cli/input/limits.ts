@@ -2,19 +2,19 @@
 
 const KIB = 1024;
 
-/** Bytes that are gathered for one request while the worker is busy. They take several times the request's own cost. */
+/** The most bytes in one scan request. Filtering them takes several times as long as the request's fixed overhead. */
 export const CHUNK_BYTES = 4096 * KIB;
 
-/** The time in which a stream gathers bytes if the worker keeps up. Each 64 KiB of a pipe would otherwise be a request. */
+/** How long to collect bytes if the worker keeps up. Otherwise each 64 KiB from a pipe would be its own request. */
 export const GATHER_MS = 10;
 
 /** Bytes that are read or unpacked in one step, so that a small file that unpacks to terabytes takes no more memory. */
 export const STEP_BYTES = 256 * KIB;
 
-/** Up to this size, a file costs more to open than to search. So it is begun before its turn. */
+/** Up to this size, opening a file costs more than searching it, so it is read ahead while earlier ones are searched. */
 export const SMALL_FILE_BYTES = 2048 * KIB;
 
-/** The small files that are begun before their turn. With more workers, each gets one. */
+/** How many small files are read ahead. If there are more workers than that, each worker gets one. */
 export const FILES_AHEAD = 4;
 
 /** How often a followed input is looked at. Polling also works on network and container mounts, which send no events. */
@@ -23,5 +23,5 @@ export const FOLLOW_POLL_MS = 200;
 /** The last bytes read from a followed file are compared, to notice that it was emptied and has grown again. */
 export const FOLLOW_TAIL_BYTES = KIB;
 
-/** Longer records get no colours. They fill several screens, and the pattern that finds their fields needs a stack. */
+/** Longer records get no colours. They fill several screens, and could overflow the stack of the highlighting regex. */
 export const COLOURED_CHARACTERS_MAX = 64 * KIB;

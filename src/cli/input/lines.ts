@@ -71,12 +71,12 @@ export class LineChunk implements Records {
     return { line: this.lines[index]!, payload: this.text(index) };
   }
 
-  /** Blank lines count for the record before them. */
+  /** True if any line is longer than `bytes`. Blank lines count towards the length of the record before them. */
   hasLineOver(bytes: number): boolean {
     return this.starts.some((start, index) => (this.starts[index + 1] ?? this.bytes.length) - start > bytes);
   }
 
-  /** The same records, for a reading whose offsets don't count the input's own lines. */
+  /** Returns the same records with other offsets, for when earlier lines were joined into fewer records. */
   movedTo(firstOffset: number): LineChunk {
     const moved = new LineChunk(this.bytes, firstOffset, this.lines, this.starts);
     moved.release = this.release;

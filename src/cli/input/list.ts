@@ -39,10 +39,10 @@ export interface TopicInput {
   readonly topics?: TopicChoice;
 }
 
-/** The topic of an address that names none. */
+/** The placeholder for the topic of a broker address that has no topic. */
 export const NO_TOPIC = '';
 
-/** The store of the temporary folder. */
+/** The name under which the engine reads the temporary folder, to which piped and compressed logs are copied. */
 export const SPOOL_STORE = 'spool';
 
 const SEGMENT = /^\d{20}\.log$/;
@@ -80,13 +80,13 @@ export class InputList {
     }
   }
 
-  /** Returns the inputs, with the partitions of each topic as one input in the place of the first. */
+  /** Returns the inputs, with all partitions of a topic merged into one input at the position of the first. */
   byTopic(): (Input | TopicInput)[] {
     const groups = new Map<unknown, (Input | TopicInput)[]>();
     for (const input of this.inputs) {
       const { broker, store, source } = input.kind === 'partition' ? input.place : {};
       const settings = broker === undefined ? undefined : this.brokers[broker]!;
-      // Without streams, the stream is a name that each input gives its broker anew.
+      // Ignore the stream for Kafka: it is only a generated broker name, which differs from argument to argument.
       const stream = settings === undefined || hasStreams(settings) ? source?.stream : '';
       const key = source ? JSON.stringify([settings ?? store, stream, source.topic]) : input;
       groups.set(key, [...(groups.get(key) ?? []), input]);
@@ -115,7 +115,7 @@ export class InputList {
       refuse('invalid_request', 'Name a topic. To list them, run winnow topics with the same --command-config.');
     if (stream === undefined || topic === undefined) {
       const missing = stream === undefined ? 'STREAM/TOPIC' : 'TOPIC';
-      // The name lacks the login and the options.
+      // `name` has no credentials or options, so suggest it as a command only if the URL had none.
       const listed = !/[@?]/.test(url) ? `"winnow topics ${name}"` : 'winnow topics with the same address';
       const order = url.includes('?') ? TOPIC_FIRST : '';
       refuse('invalid_request', `Name a topic, as in ${name}/${missing}. To list them, run ${listed}.${order}`);
@@ -209,7 +209,7 @@ export class InputList {
   }
 }
 
-/** Returns one partition as a search names it. */
+/** Converts one partition to the form that a search request takes. */
 export function logOf({ partition_id: id, ...log }: InputPlace): SearchedLog & Pick<InputPlace, 'segments'> {
   return { ...log, partitions: [id] };
 }
@@ -220,7 +220,7 @@ export async function partitionsOf({ runner, clock }: LocalEngine, input: Input 
   const { name, log } = input;
   try {
     const ids = await runner.logs.partitions(log, createCliContext(clock));
-    // Reading partition 0 of a missing topic says that it is missing.
+    // A missing topic has no partitions. Read partition 0 anyway, to get the error that the topic doesn't exist.
     return (ids.length === 0 ? [0] : ids).map((id) => ({
       kind: 'partition',
       name: `${name}/${id}`,
@@ -231,7 +231,7 @@ export async function partitionsOf({ runner, clock }: LocalEngine, input: Input 
   }
 }
 
-/** Other files beside a copied Kafka partition are read, because they may be the user's own. */
+/** True for a broker's metadata files, such as indexes. Unknown files beside Kafka segments may be the user's data. */
 function isBrokersOwn(path: string, layout: StoreLayout): boolean {
   const name = basename(path);
   if (layout === 'iggy') return !SEGMENT.test(name) && !USERS_OWN.test(name);

@@ -84,7 +84,7 @@ class NamedClusters {
     }
   }
 
-  /** For an argument that is neither a path nor a cluster. Undefined if nothing suggests that a cluster was meant. */
+  /** Returns advice for an argument that is neither a path nor a cluster, if it may be a misspelt cluster name. */
   adviceOn(argument: string): string | undefined {
     const name = leadingName(argument);
     const first = argument.split('/')[0]!;
@@ -102,7 +102,7 @@ class NamedClusters {
     const variables = Object.fromEntries(Object.entries(process.env).filter(([name]) => VARIABLE.test(name)));
     try {
       const isAbsent = this.file === '-' || (configFileOf(this.#options) === undefined && !existsSync(this.file));
-      // A pipe can be read only once, and is meant for a service.
+      // Skip a config that is a pipe: it can be read only once, and the service that this command starts needs it.
       const text = isAbsent || statSync(this.file).isFIFO() ? '' : readText(this.file);
       this.#read = givenIn(text, variables, this.file);
     } catch (thrown) {
@@ -112,7 +112,7 @@ class NamedClusters {
     return this.#read;
   }
 
-  /** For a cluster without its own. Another cluster's registry may have other schemas under the same ids. */
+  /** Warns when a cluster falls back to the default registry, which may have other schemas under the same ids. */
   #warnOfRegistry(name: string, fallback: RegistrySettings | undefined): void {
     const listed = this.#given.sections.get('registries')!;
     const stores = this.#given.sections.get('stores')!;

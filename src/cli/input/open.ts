@@ -1,4 +1,4 @@
-/** Opens an input as what it turns out to be: records that the command cuts into chunks, or a log that the engine reads. */
+/** Detects an input's format and opens it: text is cut into chunks here, and a broker's log is read by the engine. */
 import { closeSync, openSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { refuse } from '../../core/error-codes.js';
@@ -26,7 +26,7 @@ import { unpacked, unpackedAs } from './unpack.js';
 import { fromUtf16 } from './utf16.js';
 import { pastZeros, pastZerosOfFile, withZeros, zerosText } from './zeros.js';
 
-/** The first numbers of a log end before this, and a part of them may look like zeros and a line. */
+/** A binary log's header fits in this many bytes. A shorter prefix of one can look like zeros and a line of text. */
 const HEADER_BYTES_MAX = 128;
 
 /** An open file whose bytes are the text itself, so that workers can read its lines too. */
@@ -37,21 +37,21 @@ export interface PlainFile {
 }
 
 export interface InputReader {
-  /** What the records are judged by, which decides whether a lone array is split. Without it, objects are wanted. */
+  /** The filter, which decides whether a single top-level array is split into records. By default it is split. */
   readonly question?: FormQuestion | undefined;
-  /** True if offsets must count lines, as in a store. Other layouts of JSON and Avro files are then not read, and no lines are joined. */
+  /** True if offsets must equal line counts, as in a store. Then no multi-line JSON, Avro or joined lines are read. */
   readonly keepsLines?: boolean;
   /** Is called again each time a followed file was rotated. */
   lines(chunks: AsyncIterable<LineChunk>, file?: PlainFile): Promise<void>;
-  /** Takes a failure after which the reading goes on: a rotation inside a record, or a document without `--each`'s path. */
+  /** Called with a non-fatal error: a rotation inside a record, or a document that lacks the path of `--each`. */
   passOver?(thrown: unknown): Promise<void>;
-  /** Takes a message about bytes that were skipped, and are no records. */
+  /** Called with a message about skipped bytes that aren't records. */
   note?(text: string): Promise<void> | void;
-  /** Is called whenever all that a followed file has was handed on. Nothing is then read ahead. */
+  /** Called whenever a followed file has been read to its current end. Defining it turns read-ahead off. */
   caughtUp?(tail: Buffer): void;
-  /** Is told how many of the input's stored bytes were read. */
+  /** Reports progress: how many of the input's stored (compressed) bytes were read. */
   reach?(position: number): void;
-  /** Is called before a log is copied, which `log` gets only once it is whole. */
+  /** Called before a piped or compressed log is copied to a temporary file. `log` is called once the copy is done. */
   copying?(): void;
   /** `file` is the segment, if the log is a single one. */
   log(place: InputPlace, about: { readonly mayGrow: boolean; readonly file?: string }): Promise<void>;
@@ -92,7 +92,7 @@ export async function readInput(
     }
     while (!signal.aborted) {
       let isRotated = false;
-      // By its name, because that may be a link that rotation moves.
+      // Open by the given name, not the resolved path: it may be a symlink that rotation points at a new file.
       const grown = followed(input.name, signal, () => (isRotated = true), reader.caughtUp?.bind(reader));
       await reader
         .lines(chunksOf(reader.caughtUp ? grown : gathered(grown), options, reader))
@@ -117,7 +117,7 @@ async function readStream(
   const head = headOf(afterZeros, zeros);
   if (!isLog(head, afterZeros.subarray(0, HEAD_BYTES), options, reader))
     return reader.lines(chunksOf(gather(all), options, reader, zeros));
-  // A shorter head is all there is, or the stream has failed, which the copying reports.
+  // Refuse an unknown format before copying. With a shorter head the stream has ended or failed, which is reported later.
   if (head.length >= HEAD_BYTES && (options.format ?? recogniseFormat(head)) === undefined) refuseUnknown(head);
   refuseEach(options);
   reader.copying?.();
@@ -127,7 +127,7 @@ async function readStream(
   });
 }
 
-/** Cuts a stream that is no log into records. `zerosTaken` are those that came before `source`. */
+/** Cuts a text or Avro stream into records. `zerosTaken` counts the leading zero bytes that were already skipped. */
 export async function* chunksOf(
   source: ByteChunks,
   options: InputOptions,
@@ -185,7 +185,7 @@ function tellsKind(bytes: Buffer, zeros: number): boolean {
   return !mayBeHeader && looksLikeText(bytes);
 }
 
-/** True also for what is of no known format, so that it is refused as such. */
+/** True if the input is a broker's binary log. Also true for an unknown format, which the log reader then refuses. */
 function isLog(
   head: SegmentHead,
   afterZeros: Uint8Array,

@@ -9,7 +9,7 @@ const PREFIX_BYTES_MAX = 1024;
 const TIME = String.raw`\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:?\d\d)`;
 const COLOUR = String.raw`(?:\x1b\[[\d;]*m)*`;
 const FORMS = [
-  // CRI, the files of Kubernetes: `TIME stdout F `. The tag P marks a line that goes on.
+  // CRI, the log files of Kubernetes: `TIME stdout F `. The tag P marks a partial line.
   String.raw`${TIME} (?<stream>stdout|stderr) (?<tag>[FP])(?::\S*)?(?: |$)`,
   // Compose: `web-1  | `, and kubectl: `[pod/web/app] `. Both may add a time.
   String.raw`(?:${COLOUR}[\w.@-]+ +\|${COLOUR}(?: |$)${COLOUR}|\[pod/\S+\] )(?:${TIME}(?: |$))?`,
@@ -25,7 +25,7 @@ const FORMS = [
 const KNOWN = String.raw`(?:${FORMS.join('|')})(?:\xef\xbb\xbf)*`;
 const OTHER_TIME = `${TIME}(?: |$)`;
 const BEFORE_TEXT = new RegExp(`^(?:${KNOWN}|${OTHER_TIME})`);
-/** Other tools have other prefixes. Words before an object are taken for one, unless a known prefix came first. */
+/** For unknown tools, any words before a JSON object count as a prefix too, unless a known prefix matches. */
 const BEFORE_JSON = new RegExp(String.raw`^(?:${KNOWN}|(?=[^{"]*\w)[^{"]*(?=\{\s*["}])|${OTHER_TIME})`);
 
 /** True if a line seems to be a JSON object behind a prefix. */
@@ -41,7 +41,7 @@ interface Message {
   bytes: number;
 }
 
-/** A line without a prefix stays as it is. Parts are joined for each stream, because the two streams take turns. */
+/** A line without a prefix stays as it is. Partial lines are joined per stream, since stdout and stderr interleave. */
 export async function* withoutPrefixes(chunks: LineChunks, isJson: boolean, isSealed: boolean): LineChunks {
   const pattern = isJson ? BEFORE_JSON : BEFORE_TEXT;
   const open = new Map<string | undefined, Message>();
@@ -55,7 +55,7 @@ export async function* withoutPrefixes(chunks: LineChunks, isJson: boolean, isSe
       const { stream, tag } = prefix?.groups ?? {};
       const message = open.get(stream) ?? { line: chunk.lines[index]!, parts: [], bytes: 0 };
       const rest = text.subarray(prefix?.[0].length);
-      // A part that goes on may outlive its chunk.
+      // Copy a partial line, because its chunk may be reused before the rest arrives.
       if (rest.length > 0) message.parts.push(tag === 'P' ? Buffer.from(rest) : rest);
       message.bytes += rest.length;
       open.delete(stream);

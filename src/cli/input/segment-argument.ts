@@ -47,7 +47,7 @@ export interface InputArguments extends SegmentArguments {
   readonly each?: EachPath;
 }
 
-/** Adds the options that only such a command has. */
+/** Adds `--skip-prefix` and `--each`, for commands that also read text inputs. */
 export function inputOptions(command: Command): Command {
   return addOptions(command, 'files', [
     new Option('--skip-prefix', 'skip the text that Docker, Kubernetes or syslog put before each line'),
@@ -92,7 +92,7 @@ function readAs(file: string, named: string | undefined): { format: StoredFormat
   const source = openFile(file);
   try {
     const format = formatOf(file, source, named);
-    // Only a broker's own file has its folder's partition. `exports-2026/orders.log` isn't in partition 2026.
+    // Take the partition from the folder name only for a broker's segment: `exports-2026/orders.log` isn't in 2026.
     const isInLog =
       offsetsNamed([basename(file)], 'log').length > 0 && SEGMENT_FORMATS[format].partitionOf === undefined;
     return { format, partitionId: isInLog ? (partitionIn(dirname(file))?.id ?? 0) : partitionOf(source, format) };

@@ -32,7 +32,7 @@ export function formatOf(file: string, source: SegmentSource, named: string | un
 }
 
 export function refuseUnknown(head: SegmentHead): never {
-  // Read as lines, a compressed file would give "no match".
+  // Don't suggest --format for a recognised other kind of file. Read as lines, a compressed file gives "no match".
   const advice = isOfOtherKind(head) ? '' : ' If it is a log, name its format with --format.';
   refuse('invalid_request', `This file is not a log in a known format: ${describeUnknown(head)}${advice}`);
 }
@@ -51,7 +51,7 @@ export function headOfFile(file: string): SegmentHead {
   }
 }
 
-/** The bytes that tell a compression or an encoding. */
+/** How many leading bytes identify a compression or an encoding. */
 export const MAGIC_BYTES = 4;
 
 /** pzstd begins with a skippable frame. The mark of UTF-32 begins like that of UTF-16. */
@@ -71,7 +71,7 @@ export function wrappingOf(head: SegmentHead): (typeof WRAPPINGS)[number][0] | u
   return name === undefined || recogniseFormat(head) === 'iggy' ? undefined : name;
 }
 
-/** Zeros in three places of one line or around a single byte, as in a binary header or UTF-16, or a rare control. */
+/** Signs of binary data: NULs at three spots in a line, NULs around one byte (UTF-16), or a rare control character. */
 // oxlint-disable-next-line no-control-regex
 const BINARY = /\0[^\0\n]+\0+[^\0\n]+\0|\0[^\0]\0|[\x01-\x06\x0e-\x1a]/;
 

@@ -50,7 +50,7 @@ export function textKindForScan(head: Uint8Array): string | undefined {
     : (kind ?? documentAdvice(head, 'winnow grep '));
 }
 
-/** As a sink writes the values of `ByteArrayConverter`. `ey` is `{` before a quote. */
+/** True for a JSON object in base64, as Kafka Connect sinks write with `ByteArrayConverter`. `{"` encodes as `ey`. */
 function isJsonInBase64(cell: string): boolean {
   return /^ey[\w+/]+=*$/.test(cell) && Buffer.from(cell, 'base64').toString().startsWith('{"');
 }

@@ -3,7 +3,7 @@ import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import type { Input, TopicInput } from './list.js';
 
-/** Returns the name of an input's broker, which tells its registry. A file has none. */
+/** Returns the name of an input's broker, which selects the schema registry. Undefined for a file. */
 export function brokerIn(input: Input | TopicInput): string | undefined {
   if (input.kind === 'topic') return input.log.broker;
   return input.kind === 'partition' ? input.place.broker : undefined;

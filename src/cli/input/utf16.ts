@@ -8,11 +8,11 @@ export async function* fromUtf16(source: ByteChunks, isBigEndian: boolean, isSea
   for await (const part of source) {
     const bytes = Buffer.concat([rest, part]);
     let end = bytes.length & ~1;
-    // The first half of a pair waits for the second.
+    // Hold back a high surrogate at the end of a part until its low surrogate arrives.
     if (end > 0 && bytes[end - (isBigEndian ? 2 : 1)]! >> 2 === 0xd8 >> 2) end -= 2;
     const whole = bytes.subarray(0, end);
     rest = bytes.subarray(end);
-    // A half without its partner becomes a byte that no UTF-8 has. Its record is then bad, not silently changed.
+    // A lone surrogate becomes 0xFF, which is invalid UTF-8. So its record is reported as bad, not silently changed.
     const texts = (isBigEndian ? whole.swap16() : whole).toString('utf16le').split(/\p{Surrogate}/u);
     yield Buffer.concat(texts.flatMap((text) => [Buffer.of(0xff), Buffer.from(text)])).subarray(1);
   }

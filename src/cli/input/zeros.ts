@@ -57,7 +57,7 @@ export async function pastZerosOfFile(
     position += zeros;
     if (length === 0 || zeros < length) return [position, room.subarray(0, file.read(position, room, 0, HEAD_BYTES))];
     reach(position);
-    // Files are read without waiting, which would keep `winnow ui` from answering.
+    // The reads are synchronous, so yield to the event loop. Otherwise `winnow ui` couldn't answer requests.
     await setImmediate(undefined, { signal });
   }
 }
