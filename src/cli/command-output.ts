@@ -76,7 +76,7 @@ const MEMBERS_WITH_FLAG: ReadonlySet<string | undefined> = new Set([
 
 /** Turns a pointer into the command's own request into the option behind it: `/filters/0/net_compat` is `--net-compat`. */
 function optionAt(field: string | undefined): string | undefined {
-  // These members come from positional arguments or `--where`, so their names would mean nothing to the user.
+  // Print no location for these members: the user gave their values, but never saw their names in the request.
   if (/^(\/filters\/0|\/source)?\/(filter_text|name|topic)$/.test(field ?? '')) return undefined;
   const [, member] = /^(?:\/filters\/0)?\/(\w+)/.exec(field ?? '') ?? [];
   if (MEMBERS_WITH_FLAG.has(member)) return `--${member!.replaceAll('_', '-')}`;

@@ -25,7 +25,7 @@ import { STANDARD_OUTPUT } from './command-output.js';
 import { QuickTasks } from './quick-tasks.js';
 import { SPAN_BUDGETS } from './search/reader/limits.js';
 
-/** A socket thread repays its start only in a command that runs for long, and has a processor to spare for it. */
+/** A thread for broker sockets is worth starting only once a command has run this long, and if a core is free. */
 const SOCKET_THREADS = { delayMs: 1000, processorsMin: 4 } as const;
 
 let isQuotaNoted = false;
@@ -59,7 +59,7 @@ export interface LocalDeps {
   readonly stores?: Readonly<Record<string, StoreRoot>>;
   /** By name. */
   readonly brokers?: Readonly<Record<string, RemoteSettings>>;
-  /** The writer schemas of the folder. */
+  /** The writer schemas from `--schemas`. */
   readonly schemas?: RuntimeOptions['schemas'];
   readonly registry?: RuntimeOptions['registry'];
   /** By the names of the `brokers` and `stores` that don't use `registry`. */
@@ -68,7 +68,7 @@ export interface LocalDeps {
   readonly idBytes?: 4 | 8;
   /** The most threads that scan at once; default 1. */
   readonly workers?: number;
-  /** By default, several `workers` mean that the input is large. */
+  /** When to start worker threads. By default, more than one of `workers` means a large input. */
   readonly outlook?: Outlook | undefined;
   /** True to run every task in a worker, under the service's limits on time and memory. */
   readonly isIsolated?: boolean;
@@ -87,7 +87,7 @@ const NO_SECRET =
   '--hash needs a secret. Keep it, because another secret gives other hashes. To make one, run:\n' +
   '  export WINNOW_VIEWS_HASH_SECRET=$(openssl rand -hex 32)';
 
-/** No other user waits for a command's workers, so a slice ends only in time to show progress. */
+/** Limits of one worker task (slice). No other user waits for the workers, so tasks end only to report progress. */
 const LONG_SLICES = { records_max: 2 ** 20, bytes_max: 2 ** 26, time_max: 100 };
 
 /**

@@ -1,8 +1,9 @@
 /**
- * Leads from the words that other tools use to ours. A guess by spelling would answer `winnow search` with "serve".
+ * Suggests Winnow's equivalent of other tools' commands and flags. Commander's own guess goes by spelling, and would
+ * answer `winnow search` with "serve" instead of "grep".
  */
 
-/** For each answer, the words that get it. A word of a subcommand follows its command. */
+/** Each suggestion, with the unknown words that trigger it. `view add` means the word `add` after `winnow view`. */
 const ANSWERS: readonly (readonly [answer: string, words: readonly string[]])[] = [
   ['Did you mean grep?', ['search', 'find', 'query', 'cat', 'consume']],
   ['Did you mean grep --follow?', ['tail']],

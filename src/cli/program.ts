@@ -97,13 +97,13 @@ export async function newProgram(first = ''): Promise<Command> {
     program.commandsGroup(heading);
     for (const [name, load] of Object.entries(commands)) if (needs(first, name)) (await load()).register(program);
   }
-  // It goes under the last heading.
+  // The `help` command is added last, so that it is listed under the last heading.
   return program.helpCommand('help [command]', "show a command's options and examples");
 }
 
 /** Runs the command that the process's arguments name, and sets the exit code. */
 export async function runProgram(): Promise<void> {
-  // Messages that nobody reads must not end a command or change its result.
+  // Ignore write errors on standard error: a closed pipe there must not end a command or change its result.
   process.stderr.on('error', () => undefined);
   // The reader of our output may stop early, as `| head` does. That is not an error.
   process.stdout.on('error', (fault: NodeJS.ErrnoException) => {
@@ -112,7 +112,7 @@ export async function runProgram(): Promise<void> {
     if (fault.code !== 'EPIPE') process.stderr.write(`winnow: The output can't be written (${fault.message}).\n`);
     process.exit(fault.code === 'EPIPE' ? 0 : EXIT_TROUBLE);
   });
-  // Node ends with 1 after an error that nobody catches, but 1 is a verdict here. `serve` has exit codes of its own.
+  // Node exits with 1 after an uncaught error, but here 1 means "no match". `serve` has exit codes of its own.
   if (process.argv[2] !== 'serve')
     process.on('uncaughtExceptionMonitor', () => process.once('exit', () => (process.exitCode = EXIT_TROUBLE)));
 

@@ -1,4 +1,4 @@
-/** Gives `fetch` certificates and the proxy in `HTTPS_PROXY`, for the client and the sign-in code, which also run in browsers. */
+/** Adds TLS options and `HTTPS_PROXY` to `fetch`. The client and sign-in code can't, as they also run in browsers. */
 import { fetchWithTls } from '../config/fetch-with-tls.js';
 import type { TlsOptions } from '../core/tls/options.js';
 

@@ -1,12 +1,12 @@
 /**
- * Tells the tasks that no record can make slow. A command's own thread runs them without a time limit, which would cost
- * a plain search of a topic about 0.2 ms for each chunk.
+ * Recognises scan tasks that no record can make slow. A command runs those on its main thread without a timeout,
+ * because setting one up would cost a plain search of a topic about 0.2 ms for each chunk.
  *
  * `search("7f3a")` and `level == "error" && has(user)` are quick on JSON: their work grows only with the bytes that they
- * read, and a slice looks at its clock as it goes. A pattern or a loop may take a second for one record. With a schema
+ * read, and the scan checks the time as it goes. A regex or a loop may take a second for one record. With a schema
  * any filter may be slow, because one byte of a payload can stand for a name of any length.
  *
- * Invariant: a task that isn't known to be quick counts as slow. That only costs it the time limit.
+ * Invariant: a task that isn't known to be quick counts as slow, which only adds the overhead of the timeout.
  */
 import { hidesFields } from '../core/options/filter-options.js';
 import { EXPRESSIONS } from '../engine/filter/dialect/dialects.js';
@@ -15,17 +15,17 @@ import type { WorkerTask } from '../engine/scan/task.js';
 import type { WorkerSetup } from '../engine/scan/worker-setup.js';
 import { decodeFromThread } from '../api/msgpack.js';
 
-/** A parenthesis, unless it belongs to one of the functions that only read. It also finds those in quoted texts. */
+/** Matches `(` unless it calls one of the cheap functions. It also matches inside string literals, which is safe. */
 const OTHER_CALL = /(?<!\b(?:search|has|contains|startsWith|endsWith|size))\(/;
 
 const JOINS_CONDITIONS = /&&|\|\||\?/;
 
-/** One condition may take half a second on the worst payload, and a worker is stopped after two. */
+/** The most conditions in a quick filter. Each may take 0.5 s on the worst payload, and the timeout is 2 s. */
 const CONDITIONS_MAX = 4;
 
 export class QuickTasks {
   private readonly hasSchemas: boolean;
-  /** By the spec, which all slices of a scan share. */
+  /** Caches the result by the scan's spec, a buffer that all tasks of one scan share. */
   private readonly known = new WeakMap<SharedArrayBuffer, boolean>();
 
   constructor({ schemas = [], registries }: Pick<WorkerSetup, 'schemas' | 'registries'>) {
@@ -33,7 +33,7 @@ export class QuickTasks {
   }
 
   has(task: WorkerTask): boolean {
-    // These judge no record. They list files, or compile the filter.
+    // These tasks evaluate no record. They list files, or compile the filter.
     if (task.kind === 'list' || task.kind === 'topic' || task.kind === 'validate') return true;
     if (this.hasSchemas || (task.kind !== 'slice' && task.kind !== 'chunks')) return false;
     if (!this.known.has(task.spec)) {

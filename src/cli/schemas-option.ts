@@ -30,7 +30,7 @@ export function schemasOption(command: Command): Command {
   ]);
 }
 
-/** Those that a service doesn't take from a command, because it has settings of its own. */
+/** Returns the registry flags, which can't be sent to a service because it has its own settings for them. */
 export function registryOptionsOf({ options }: Command): Option[] {
   return options.filter(({ long }) => long === '--schema-registry' || long === '--schema-id-bytes');
 }

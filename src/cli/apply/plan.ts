@@ -202,7 +202,7 @@ export class Planner {
     if (topic === undefined) return undefined;
     if (this.#wanted.has(headingOf('views', topic))) refuse('conflict', `${topic} is a view, so it can't be a base.`);
     const present = held && this.#held.views.get(name!)!;
-    // Ask the service first whether a private view is possible here, since its refusal is the more useful error.
+    // Before advising to replace the view with a private one, ask the service whether a private view is possible.
     if (present && isPrivate && !present.private) await this.#access.winnow.view(name!).check(topic, { private: true });
     if (present) checkSamePrivacy(present, isPrivate);
     // `checkPlan` checks the name of each new tenant.

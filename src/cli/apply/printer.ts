@@ -20,7 +20,7 @@ const PROGRESS_LINES_MAX = 10;
 /** A finding names this many tenants, which fill about two lines. */
 const TENANTS_NAMED_MAX = 10;
 
-/** Matches a word that may be a view's name. The `[views.` of a heading and a sentence's final dot aren't part of it. */
+/** Matches a word that may be a view's name, without the `[views.` of a heading or the final dot of a sentence. */
 const WORD = /\[views\.|[\w.-]*[\w-]/g;
 
 /** Added to the service's hint to fix the filter, because the tenant's condition isn't written in the file's filter. */

@@ -1,7 +1,7 @@
 /**
  * Turns a JSON sample into CBOR for `winnow test`, because nobody writes CBOR by hand.
  *
- * Invariant: valid CBOR is never converted. Only JSON objects and arrays are, and those are never valid CBOR. There, `{`
+ * Invariant: valid CBOR is never converted. Only JSON objects and arrays are, which are never valid CBOR. In CBOR, `{`
  * and `[` begin a string with an eight-byte length, so a zero byte must follow, which JSON never has. Leading white
  * space would be a complete item with trailing bytes, and a byte order mark an unknown value. Scalars aren't converted,
  * because they are ambiguous: `5` is JSON, and also the CBOR for −22.

@@ -71,7 +71,7 @@ function needsOf(filter: LoweredFilter): { root?: JsonRoot; seeksText?: true } {
   return needs;
 }
 
-/** Its methods return true if records are JSON values, false if they are lines, and undefined if more input is needed. */
+/** Its methods return true if records are JSON values, false if they are lines, and undefined to get more input. */
 class FormDetector {
   /** The first characters that aren't blank. */
   opening = '';

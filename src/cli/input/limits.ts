@@ -11,7 +11,7 @@ export const GATHER_MS = 10;
 /** Bytes that are read or unpacked in one step, so that a small file that unpacks to terabytes takes no more memory. */
 export const STEP_BYTES = 256 * KIB;
 
-/** Up to this size, opening a file costs more than searching it, so it is read ahead while earlier ones are searched. */
+/** Up to this size, opening a file costs more than searching it, so it is opened while earlier ones are searched. */
 export const SMALL_FILE_BYTES = 2048 * KIB;
 
 /** How many small files are read ahead. If there are more workers than that, each worker gets one. */

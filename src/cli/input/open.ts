@@ -117,7 +117,7 @@ async function readStream(
   const head = headOf(afterZeros, zeros);
   if (!isLog(head, afterZeros.subarray(0, HEAD_BYTES), options, reader))
     return reader.lines(chunksOf(gather(all), options, reader, zeros));
-  // Refuse an unknown format before copying. With a shorter head the stream has ended or failed, which is reported later.
+  // Refuse an unknown format before copying. A shorter head means an ended or failed stream, which is reported later.
   if (head.length >= HEAD_BYTES && (options.format ?? recogniseFormat(head)) === undefined) refuseUnknown(head);
   refuseEach(options);
   reader.copying?.();

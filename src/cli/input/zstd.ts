@@ -1,6 +1,6 @@
 /**
- * Unpacks a zstd stream with the original C library, compiled to WebAssembly. The build that reads Kafka's batches has
- * no streaming calls. We make this one's calls ourselves, because its wrapper can't wait for input and ignores errors.
+ * Unpacks a zstd stream with the original C library, compiled to WebAssembly (`zstddec`). The build that reads Kafka's
+ * batches can't stream. We call the C functions directly, as the wrapper can't wait for input and ignores errors.
  *
  * The library verifies checksums, and bounds its memory by refusing windows over 128 MiB.
  *
@@ -45,7 +45,7 @@ class Loader extends ZSTDDecoder {
 /** PERF: if there is a `fetch`, the package decodes its own base64 with it, which loads Node's whole HTTP client. */
 function loadLibrary(): Promise<void> {
   const descriptor = Object.getOwnPropertyDescriptor(globalThis, 'fetch');
-  // The package looks for it at once, so no other code runs while it is missing.
+  // The package checks for `fetch` synchronously, so no other code runs while it is missing.
   Reflect.deleteProperty(globalThis, 'fetch');
   try {
     return new Loader().init();
@@ -60,7 +60,7 @@ export async function* unzstd(source: ByteChunks): ByteChunks {
   const described = library.malloc(2 * (DESCRIPTION_BYTES + STEP_BYTES));
   const input = described + 2 * DESCRIPTION_BYTES;
   const output = input + STEP_BYTES;
-  // Any call may grow the memory, which ends all views of it.
+  // Any call may grow the WebAssembly memory, which detaches all typed arrays over it. So make a new one each time.
   const words = (): Uint32Array => new Uint32Array(library.memory.buffer, described, 6);
   const buffer = STEP_BUFFERS.take();
   let status = 0;

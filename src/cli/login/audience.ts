@@ -1,6 +1,6 @@
 /**
- * Checks whom a token is meant for, before a service gets it. The service chooses the client, the scopes and the
- * audience to ask for, so only the token's own `aud` tells.
+ * Warns before a token or a sign-in goes to an unexpected origin. The service chooses the client, the scopes and the
+ * audience to ask for, and may be malicious. So only the token's own `aud` claim shows where the token is valid.
  */
 import { refuse } from '../../core/error-codes.js';
 import { claimsOf, type Setup } from '../../client/oidc/public-client.js';
@@ -14,7 +14,7 @@ export function audiencesOf(token: string): string[] {
 
 /** Warns of a token for another origin (RFC 9728, 3.3). At a terminal, it refuses unless the person agrees. */
 export async function confirmAudiences({ bearer }: Login, address: string, isAgreed = false): Promise<void> {
-  // Auth0 adds its endpoint to the audiences. The metadata can't vouch for that, since the service says where it is.
+  // Ignore the /userinfo audience that Auth0 adds. Derive it from `iss`, since the service controls the metadata's URL.
   const userinfo = `${String(claimsOf(bearer).iss).replace(/\/$/, '')}/userinfo`;
   const audiences = audiencesOf(bearer).filter((one) => one !== userinfo);
   const others = audiences.filter(
@@ -28,8 +28,9 @@ export async function confirmAudiences({ bearer }: Login, address: string, isAgr
 }
 
 /**
- * The service chooses the issuer too. Its own could pair another provider's page with its token endpoint, and redeem the
- * code itself (RFC 9700, 4.4). A redirect or a device code would hide that page from us, so the receiver is always named.
+ * Prints which origins receive the sign-in, and asks if they differ. A malicious service could name an issuer that
+ * pairs a real provider's login page with its own token endpoint, and steal the code (RFC 9700, 4.4). A redirect or a
+ * device code can hide the real page from us, so the token endpoint's origin is always printed.
  */
 export async function confirmProvider({ metadata }: Setup, isAgreed = false): Promise<void> {
   const originsOf = (...urls: (string | undefined)[]): string[] => [

@@ -20,7 +20,7 @@ const CALLBACK_PATH = '/callback';
 /** Enough to find a password and a second factor. A script that calls `login` by mistake still ends. */
 const SIGN_IN_MS_MAX = 15 * 60_000;
 
-/** Consent takes one click, and the command succeeds without it. */
+/** The timeout of the optional consent step. It takes one click, and the login succeeds without it. */
 const CONSENT_MS_MAX = 60_000;
 
 /** RFC 8628 gives this as the default pause between polls, and as what `slow_down` adds to it. */
@@ -81,7 +81,7 @@ export async function signInWithDevice(setup: Setup, say: Say): Promise<Tokens> 
   throw lateError();
 }
 
-/** Unlike a message, it isn't masked: two URLs in its query look like a user and a password. */
+/** Prints a URL without password masking, which would mistake two URLs in its query for a user and a password. */
 function showAddress(url: string): void {
   process.stderr.write(`\n  ${escaped(url)}\n\n`);
 }

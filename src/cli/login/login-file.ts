@@ -87,7 +87,7 @@ export class LoginFile {
     for (const path of [this.path, `${this.path}.new`]) rmSync(path, { force: true });
   }
 
-  /** Runs `change` while no other does, in any process. */
+  /** Runs `change` under a lock file, which excludes other processes too. */
   async locked<T>(change: () => Promise<T>): Promise<T> {
     const lock = `${this.path}.lock`;
     try {

@@ -34,7 +34,7 @@ interface LoginArguments extends TlsArguments {
 }
 
 interface Attempt extends LoginArguments {
-  /** The client that the service names. */
+  /** The OIDC client id of the web console, as the service reports it. */
   readonly consoleClient: string | undefined;
   readonly asksConsent?: boolean;
 }
@@ -108,7 +108,7 @@ async function withLoginFile(name: string, address: string, work: (file: LoginFi
   });
 }
 
-/** It never sends a stored login, which may be what needs replacing. */
+/** Creates a client that never sends the stored login, which may be expired or invalid. */
 function clientOf(address: string, tls: ServiceTls, token?: string): Winnow {
   const options = { address, ...tls, patience: new Patience(), ...(token && { token }) };
   return new Winnow(options);

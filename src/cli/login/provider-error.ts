@@ -1,4 +1,4 @@
-/** Words a failed request to the identity provider for the terminal. */
+/** Turns a failed request to the identity provider into an error message for the terminal. */
 import { WinnowError } from '../../client/errors.js';
 import { HTTPS_ADVICE, tlsTrouble } from '../../core/tls/diagnosis.js';
 import { failureOf } from '../../client/oidc/failure.js';

@@ -1,6 +1,6 @@
 /**
- * Renews a stored login. Commands take turns and read the file again, because a provider that rotates refresh tokens
- * takes the second use of one for theft, and ends the session.
+ * Renews a stored login. Concurrent commands take a lock and then read the file again, because a provider that rotates
+ * refresh tokens treats the second use of a token as theft, and ends the session.
  */
 import { WinnowError } from '../../client/errors.js';
 import { WALL_CLOCK } from '../../core/clock.js';
@@ -34,7 +34,7 @@ async function renew(file: LoginFile): Promise<string> {
   return bearer;
 }
 
-/** For tokens that have just arrived. */
+/** Returns when to renew the tokens and when they expire. Call it as soon as they arrive. */
 export function timesOf({ lifeMs }: Tokens): Pick<Login, 'renewAtMs' | 'endsAtMs'> {
   const nowMs = WALL_CLOCK.unixMs();
   return { renewAtMs: nowMs + renewalAgeMs(lifeMs), endsAtMs: nowMs + lifeMs };

@@ -1,11 +1,11 @@
-/** Makes the client for one call of a tool. All its requests end with the call, and an outage is told in time. */
+/** Creates the Winnow client for one MCP tool call. Its requests are aborted with the call, and retry only briefly. */
 import type { ConnectionOptions } from '../../client/connection.js';
 import { Patience } from '../../client/network/patience.js';
 import { Winnow } from '../../client/winnow.js';
 
 /**
- * No attempt starts later than this after the first. A service has tried a broker for as long when it gives up, and
- * many hosts wait only 30 s for a whole call.
+ * No retry starts later than this after the first attempt. A service that reports a broker as down has already tried
+ * for this long, and many MCP hosts time out a whole call after 30 s.
  */
 const RETRY_MS_MAX = 5_000;
 

@@ -1,26 +1,26 @@
-/** Tells an assistant when its matches are versions of keys, and not the keys' present states. */
+/** Warns an assistant when its matches come from a compacted topic, and so may be outdated values of their keys. */
 import type { Winnow } from '../../client/winnow.js';
 import type { PlacedTopic } from './topic-places.js';
 
 /** Beyond this many topics, the whole list takes fewer requests than asking about each. */
 const SINGLE_TOPICS_MAX = 20;
 
-/** The result is ready. With the search's own 20 s, the call still ends before a host gives it up. */
+/** The timeout of the lookup, which follows the search. With the search's 20 s, it stays under an MCP host's 30 s. */
 const LOOKUP_MS_MAX = 6_000;
 
-/** A note has room for about ten names. */
+/** The most topic names in one note. */
 const NAMED_TOPICS_MAX = 10;
 
 /** It serves one search with all its continuations, and asks about a topic only once. */
 export class CompactedTopics {
   readonly #candidates: readonly PlacedTopic[];
   readonly #clientFor: (signal: AbortSignal) => Winnow;
-  /** By name, for the topics that the service has told of. */
+  /** By topic name. A topic is absent until the service has answered about it. */
   readonly #isCompacted = new Map<string, boolean>();
 
   /** All topics must be of one source. */
   constructor(topics: readonly PlacedTopic[], clientFor: (signal: AbortSignal) => Winnow) {
-    // The service tells no settings of a file or a view.
+    // The service reports no cleanup policy for a file or a view.
     this.#candidates = topics.filter(({ source, is_view }) => source.kind === 'broker' && !is_view);
     this.#clientFor = clientFor;
   }
@@ -44,7 +44,7 @@ export class CompactedTopics {
     return topics.filter(({ topic }) => this.#isCompacted.get(topic) === isCompacted);
   }
 
-  /** A failure leaves topics unknown, and the matches stand. */
+  /** Errors are ignored: the topics stay unknown, and the search's result is still returned. */
   async #lookUp(winnow: Winnow, topics: readonly PlacedTopic[]): Promise<void> {
     if (topics.length === 0) return;
     const { source, stream } = topics[0]!;

@@ -26,7 +26,7 @@ export function fetchInProcess(server: Server): typeof fetch {
 function connectTo(server: Server): Duplex {
   const [near, far] = duplexPair();
   near.once('close', () => far.destroy());
-  // The caller may not have read all of the reply yet.
+  // End the client's side instead of destroying it, because the caller may not have read all of the reply yet.
   far.once('close', () => near.push(null));
   server.emit('connection', far);
   return near;

@@ -24,7 +24,7 @@ const SERVICE_FLAGS = new Set(serviceOptions().map(({ long }) => long));
 /** These apply to the tools, whichever service they call. */
 const TOOL_FLAGS = new Set(['--codec', '--max-reply-bytes']);
 
-/** How long the start waits for the servers to answer. Some hosts wait only 10 s for the handshake. */
+/** How long startup waits for the connection checks. Some MCP hosts wait only 10 s for the handshake. */
 const VISIT_MS_MAX = 2_000;
 
 function say(text: string): void {
@@ -45,7 +45,7 @@ export async function runMcp(names: readonly string[], options: McpArguments, co
   const { serveTools } = await import('./tool-server.js');
   serveTools({ ...service, codec: options.codec, replyBytesMax }, say);
   let hasHost = false;
-  // Without a host, someone is trying the command out, and its exit code must say whether it works.
+  // If standard input never had data, a person is testing the command. Its exit code must then say whether it works.
   const end = async (): Promise<never> => process.exit(hasHost || (await isReached) ? EXIT_DONE : EXIT_TROUBLE);
   process.stdin.once('data', () => (hasHost = true));
   process.stdin.once('end', end).once('close', end);
@@ -61,8 +61,8 @@ function replyBytesOf(text: string): number {
 }
 
 /**
- * Ends the process if a server soon shows a mistake, such as a wrong password. A server that is away is only reported,
- * because a host doesn't start its tools a second time.
+ * Checks the connection to each server. Exits if one quickly reports a configuration error, such as a wrong password.
+ * An unreachable server is only reported, because an MCP host doesn't restart a tool server that has exited.
  */
 async function visitAll({ visits, mayLackServers = false }: ToolService): Promise<{ isReached: Promise<boolean> }> {
   let mayExit = !mayLackServers;
@@ -80,7 +80,7 @@ async function visitAll({ visits, mayLackServers = false }: ToolService): Promis
   return { isReached };
 }
 
-/** The command line decides before the variables. A mix is refused, since the key wouldn't limit the inputs. */
+/** Flags take precedence over environment variables. A service plus local inputs is refused: no key limits those. */
 function wantsRunningService(names: readonly string[], options: McpArguments, command: Command): boolean {
   const flags = command.options
     .filter((option) => command.getOptionValueSource(option.attributeName()) === 'cli')

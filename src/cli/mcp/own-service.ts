@@ -62,14 +62,14 @@ export async function startOwnService(
   }
 }
 
-/** Refuses addresses that name less than the key's grants would cover. */
+/** Refuses addresses that an API key's grants can't express exactly, since the assistant could then read more. */
 function checkLimits({ brokers, files }: UiConfig): void {
   if (brokers.some(({ partition }) => partition !== undefined))
     refuse(
       'invalid_request',
       'An assistant can read all partitions of a topic. Leave the partition out of the address.',
     );
-  // A `stream:` grant holds on every server, so that of another input would open a stream of the same name here.
+  // A `stream:` grant applies to every server, so another input's grant would open a stream of that name here too.
   const limited = brokers.find(({ hasStreams, stream }) => hasStreams && stream !== undefined);
   if (limited !== undefined && (files.length > 0 || brokers.some(({ url }) => url !== limited.url)))
     refuse(

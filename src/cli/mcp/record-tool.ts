@@ -1,4 +1,4 @@
-/** The tool `record`: a search of one offset, which cuts no value. */
+/** The MCP tool `record`, which reads one whole record. It is a search of one offset that truncates no value. */
 import * as z from 'zod';
 import { searchFindings } from './search-findings.js';
 import { CODEC, definitionOf, SELECT, SOURCE, type Tool, TOPIC } from './tool.js';

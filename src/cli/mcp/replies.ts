@@ -1,11 +1,11 @@
 /**
- * Writes what a tool has found as replies of bounded size, and keeps the rest for their continuations.
+ * Pages the results of an MCP tool into replies of bounded size, and keeps the rest in memory for continuations.
  *
  * Invariants:
- * - A reply has no more bytes than its limit, also as the message that carries it.
+ * - A reply stays within its byte limit, including the MCP message around it.
  * - A reply that lacks an item or a note isn't complete.
- * - Going on gives each item once. A continuation can be used again, for a reply that never arrived.
- * - A continuation is a short name for state in this process. That of the service can have megabytes.
+ * - Following the continuations gives each item once. A continuation can be reused, in case a reply was lost.
+ * - A continuation is a short id for state in this process, because the service's own token can have megabytes.
  * - Items stay JSON text, so no number is rounded.
  */
 import { randomBytes } from 'node:crypto';
@@ -16,17 +16,17 @@ import { withoutLogin } from '../../connectors/kafka/client/refusal-reason.js';
 import { objectText } from '../../core/json/object-text.js';
 import { countThatFits, cutToSize, ENVELOPE_BYTES, piecesOf, sizeOf } from './reply-sizes.js';
 
-/** The notes get at most this share of the room for notes and items. */
+/** The notes get at most this share of a reply's content. The items get the rest. */
 const NOTES_SHARE = 1 / 4;
 
-/** The first note fits even the smallest reply, with the one that counts the others. So does an error. */
+/** The most bytes of a note and of an error. Either fits the smallest reply, a note along with "Notes left out". */
 const NOTE_SIZE_MAX = 950;
 const ERROR_SIZE_MAX = 4_000;
 
-/** For the members of a part other than its text. */
+/** The bytes reserved for `part` and `of` when a large item is split into parts. */
 const PART_HEAD_SIZE = 100;
 
-/** An assistant follows a few searches at once, and each of these may hold some megabytes. */
+/** The most continuations kept. An assistant runs only a few searches at once, and each may hold megabytes. */
 const CONTINUATIONS_MAX = 64;
 
 const NOTICE =
@@ -45,9 +45,9 @@ export interface Findings {
   readonly totals?: object;
   /** The most important first. */
   readonly notes: readonly string[];
-  /** Reads on. Absent if that would find no more. */
+  /** Fetches the next results. Absent if there are none. */
   readonly next?: ((signal: AbortSignal) => Promise<Findings>) | undefined;
-  /** True if the items of `next` replace these, as with counts. Those that don't fit are then not kept. */
+  /** True if the items of `next` replace these, as running counts do. Items that don't fit are then dropped. */
   readonly isInterim?: boolean;
 }
 
@@ -90,7 +90,7 @@ export class Replies {
     return JSON.stringify({ is_complete: false, notice: NOTICE, error });
   }
 
-  /** Refuses a continuation that is unknown, or that another call has got. */
+  /** Resumes a call. Refuses a continuation that is unknown, or that was issued for another tool or arguments. */
   goOn(call: Call, continuation: string, signal: AbortSignal): Promise<Findings> {
     const kept =
       this.#kept.get(continuation) ??
@@ -104,7 +104,7 @@ export class Replies {
   }
 
   #keep(call: Call, next: NonNullable<Findings['next']>): string {
-    // A counter would take a continuation from before a restart for one of its own.
+    // The id is random, because with a counter an id from before a restart could name another call's state.
     const continuation = randomBytes(9).toString('base64url');
     this.#kept.set(continuation, { call, next });
     if (this.#kept.size > CONTINUATIONS_MAX) this.#kept.delete(this.#kept.keys().next().value!);
@@ -112,7 +112,7 @@ export class Replies {
   }
 }
 
-/** When a broker turns a login down, the service names the user for its operator. */
+/** Removes passwords, and the user name that the service includes when a broker rejects its login. */
 function redacted(message: string): string {
   return withoutLogin(masked(message));
 }

@@ -1,5 +1,5 @@
 /**
- * Measures and cuts the texts of a reply. Hosts cut a long reply by its bytes or tokens, and keep `is_complete`.
+ * Measures and cuts the texts of a reply. MCP hosts truncate a long reply, which would then still claim `is_complete`.
  *
  * A size is in bytes of UTF-8, as the protocol's message has them. There the reply's JSON is escaped once more.
  */
@@ -7,16 +7,16 @@
 /** Codex cuts a reply at 40,000 bytes. */
 export const REPLY_BYTES_DEFAULT = 30_000;
 
-/** For the totals, the fixed texts and the protocol's envelope. */
+/** The bytes reserved for the totals, the fixed texts and the protocol's envelope. */
 export const ENVELOPE_BYTES = 2_000;
 
 /** Leaves 1,000 bytes for notes and 3,000 for items. The strictest host that we know takes 10,000. */
 export const REPLY_BYTES_MIN = 6_000;
 
-/** Texts are measured in such steps, which is quick. Escaped twice, one has at most 32 x 7 bytes. */
+/** Texts are measured 32 characters at a time, for speed. Escaped twice, such a step has at most 32 x 7 bytes. */
 const STEP = /.{1,32}/gsu;
 
-/** The size of JSON text. Its quotes pay for a comma. */
+/** The size of JSON text once it is escaped as a string. The two quotes that this counts allow for a comma. */
 export function sizeOf(json: string): number {
   return Buffer.byteLength(JSON.stringify(json));
 }

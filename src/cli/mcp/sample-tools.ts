@@ -55,7 +55,7 @@ function fieldItem(field: Field): object {
   return { ...field, top_values: field.top_values.map(({ filter, records }) => ({ filter, records })) };
 }
 
-/** Returns the tree as a list, which replies can share out. */
+/** Flattens the tree into a list with depths, so that it can be split across several replies. */
 function conditionsOf(node: FunnelNodeReply, depth: number): object[] {
   const { label, match, no_match, unknown, mismatch, not_reached, rejected, children = [] } = node;
   return [

@@ -1,5 +1,5 @@
 /**
- * Makes one request of a search, and says what it has found and what it couldn't read.
+ * Makes one request of a search for an MCP tool, and reports what it has found and what it couldn't read.
  *
  * Invariant: totals, counts and notes cover the search from its start, so its last reply alone tells how far to trust it.
  */
@@ -15,10 +15,10 @@ import type { CompactedTopics } from './compacted-topics.js';
 import type { Findings } from './replies.js';
 import type { Session } from './tool.js';
 
-/** Many hosts give a call up after 30 or 60 seconds. */
+/** The timeout of one search request. Many MCP hosts time out a call after 30 or 60 seconds. */
 export const DEADLINE_MS = 20_000;
 
-/** A wrong codec makes every record broken. The totals count them all, and a few show why. */
+/** The most bad records to describe. With a wrong codec all are bad: the totals count them, and a few show why. */
 const EXAMPLES_MAX = 5;
 
 const UNDECODED = "A payload that doesn't decode is in payload_base64. If it is plain text, give the codec text.";
@@ -36,7 +36,7 @@ export interface AskedSearch extends Pick<Session, 'clientFor'> {
   readonly compacted?: CompactedTopics | undefined;
   /** The most counts in one reply. */
   readonly countsMax?: number | undefined;
-  /** Returns the topics in whose encoding the filter's letters can't be found. */
+  /** Returns the files that aren't UTF-8, if the filter has non-ASCII text, which can't match there. */
   readonly misread?: () => string[];
 }
 
@@ -48,7 +48,7 @@ export async function searchFindings(
 ): Promise<Findings> {
   const { clientFor, options, compacted, countsMax } = asked;
   const problems: string[] = [];
-  // A continuation may get past them, so they aren't repeated.
+  // Errors of this request only. Later replies don't repeat them, because a continuation may succeed.
   const failures: string[] = [];
   const examples: string[] = [];
   const examplesMax = EXAMPLES_MAX - (options.after?.totals.broken ?? 0);
@@ -93,13 +93,13 @@ export async function searchFindings(
   };
 }
 
-/** True if the search as a whole has failed before its first record, as `latest` does on a file. Going on would too. */
+/** True if the whole search failed permanently before its first record, as `latest` does on a file. */
 function isHopeless({ stop, totals, partitions, topics = [] }: SearchSummary, thrown: unknown): boolean {
   const isOfPart = [...topics, ...partitions].some(({ problem }) => problem !== undefined);
   return stop === 'error' && totals.examined === 0 && !isOfPart && !isRetryable(thrown);
 }
 
-/** A damaged partition ends every reply with an error, whether or not the others have been read to their ends. */
+/** True if a continuation would read more. After an error, look at each partition: a damaged one fails every reply. */
 function hasMore({ stop, is_complete, partitions }: SearchSummary): boolean {
   if (stop !== 'error') return stop !== 'end_of_range' && !is_complete;
   return partitions.some(({ problem, range, read }) => problem === undefined && lengthOf(read) < lengthOf(range));
@@ -109,7 +109,7 @@ function lengthOf(range: SearchSummary['partitions'][number]['range']): number {
   return range === undefined ? 0 : (range.end ?? Infinity) - range.start;
 }
 
-/** True if the filter got to see the whole range. `latest` shows it nothing if no record has a key. */
+/** True if the filter evaluated the whole range. With `latest`, it evaluates nothing if no record has a key. */
 function isRead(summary: SearchSummary): boolean {
   const { examined, left_out } = summary.totals;
   return summary.is_complete && !isHeldBack(summary) && left_out[NO_KEY] !== examined;

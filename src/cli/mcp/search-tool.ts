@@ -11,13 +11,13 @@ import { placeOfTopics } from './topic-places.js';
 
 const LIMIT_DEFAULT = 20;
 
-/** A reply has no room for more, however small they are. */
+/** The largest `limit`. More records wouldn't fit a reply, however small they are. */
 const LIMIT_MAX = 500;
 
 /** About ten payloads of this size fit a reply. */
 const VALUE_BYTES_MAX = 2_000;
 
-/** Each is compared with every topic. Patterns can stand for more. */
+/** The most names or patterns in `topics`. Each is compared with every topic. */
 const PATTERNS_MAX = 100;
 
 const DESCRIPTION = `Finds or counts the records that match a filter, in one topic or several, in the order of time.

@@ -1,7 +1,7 @@
 /**
- * Reads the arguments of a call. Some hosts can't leave an argument out, and send null, "" or [] instead.
+ * Validates the arguments of an MCP tool call. Some hosts can't omit an argument, and send null, "" or [] instead.
  *
- * Invariant: the published schemas don't show that. Several hosts refuse a tool whose argument has two types.
+ * Invariant: the published schemas don't list null, because several hosts refuse a tool whose argument has two types.
  */
 import type { StandardSchemaWithJSON } from '@modelcontextprotocol/server';
 import * as z from 'zod';
@@ -22,7 +22,7 @@ export interface GivenArguments {
 }
 
 export class ToolArguments {
-  /** For the library, which only publishes it. Its own errors would have no bound on their size. */
+  /** The schema for the MCP library to publish. It validates nothing, as the library's errors have unbounded size. */
   readonly published: StandardSchemaWithJSON<Record<string, unknown>>;
   readonly #schema: z.ZodObject;
   readonly #optional: ReadonlySet<string>;
@@ -43,7 +43,7 @@ export class ToolArguments {
     const { data, error } = this.#schema.safeParse(Object.fromEntries(meant));
     if (error !== undefined) refuse('invalid_request', `Invalid arguments. ${error.issues.map(issueText).join(' ')}`);
     const { continuation, ...given } = data;
-    // Unlike null, an empty text or list may be a filter that got lost on its way.
+    // Unlike null, an empty string or list may mean that the assistant's filter was lost, so add a note.
     const notes = sent['filter'] !== null && isEmpty(sent['filter']) ? [EMPTY_FILTER] : [];
     return { given, continuation: continuation as string | undefined, notes };
   }

@@ -18,7 +18,7 @@ const INSTRUCTIONS =
   'Winnow searches event logs: Kafka and Iggy topics, and files. List the topics, look at the fields of one, then ' +
   'search. Each reply is JSON. Read its is_complete and notes before you answer. Copy long numbers digit for digit.';
 
-/** No valid call has more, so a longer one isn't even checked. */
+/** The most values in a call's arguments. No valid call has more, so a larger one is rejected without validation. */
 const VALUES_MAX = 200;
 
 const ONLY_READS = { readOnlyHint: true, destructiveHint: false, idempotentHint: true, openWorldHint: false };
@@ -48,7 +48,7 @@ function newServer(session: Session): McpServer {
           const findings = await (continuation === undefined
             ? tool.run(given, session, signal)
             : replies.goOn(call, continuation, signal));
-          // The continuation of a reply that nobody reads would push out one that is in use.
+          // Don't store a continuation for a cancelled call: it could evict one that is in use.
           signal.throwIfAborted();
           const text = replies.textOf(call, { ...findings, notes: [...notes, ...findings.notes] });
           // There is no `structuredContent`, because the parser of a host may round its numbers.

@@ -1,4 +1,4 @@
-/** What a tool is, and the arguments that several tools take. An assistant has no manual but their descriptions. */
+/** The interface of an MCP tool, and shared arguments. Their descriptions are an assistant's only documentation. */
 import * as z from 'zod';
 import type { FilterDefinition, Winnow } from '../../client/client.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
@@ -28,19 +28,19 @@ export interface ToolService {
   readonly clientFor: (signal: AbortSignal) => Winnow;
   /** Runs before each call, and throws if nothing may be read. */
   readonly check?: (winnow: Winnow) => Promise<void>;
-  /** True for a file of this command with a line that isn't UTF-8. It is known once the file was searched. */
+  /** True for a local input file with a line that isn't UTF-8. It is known only once the file was searched. */
   readonly hasOtherEncoding?: (topic: PlacedTopic) => boolean;
-  /** For the start. Each tries one server, and throws a `Refusal` if it can't be used. */
+  /** Connection checks for startup. Each tries one server, and throws a `Refusal` if it can't be used. */
   readonly visits: readonly (() => Promise<void>)[];
-  /** True if the tools start even though a visit shows a mistake. */
+  /** True if the tools start even though a connection check finds a configuration error. */
   readonly mayLackServers?: boolean;
-  /** Only a running service has a catalog. */
+  /** True for a separately running service. The one inside this process has no catalog, and so no views. */
   readonly mayHaveViews?: boolean;
 }
 
 /** What the command was given. */
 export interface Session extends ToolService {
-  /** For calls that name none. */
+  /** The default codec, for calls that name none. */
   readonly codec: z.infer<typeof CODEC>;
   readonly replyBytesMax: number;
 }

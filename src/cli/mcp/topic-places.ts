@@ -29,7 +29,7 @@ export async function listTopics(
   const sources = (await winnow.sources()).filter(
     (source) => onlyLabel === undefined || `${onlyLabel}/`.startsWith(`${labelOf(source)}/`),
   );
-  // Brokers that are away then delay the call only once.
+  // List the sources in parallel, so that the timeouts of unreachable brokers don't add up.
   const lists = await Promise.all(sources.map((source) => listSource(winnow, source)));
   return {
     topics: lists.flatMap(({ topics }) => topics).filter(({ label }) => label === (onlyLabel ?? label)),
@@ -72,8 +72,8 @@ export async function placeOfTopic(
 }
 
 /**
- * The service leaves views out of a pattern, because their records would count twice. If a pattern fits only views, as
- * for a key that has nothing else, they are named in its place.
+ * Returns the members of a request for several topics. The service leaves views out of a pattern, because their records
+ * would count twice. A pattern that matches only views, as when the API key allows nothing else, becomes their names.
  */
 export async function placeOfTopics(
   winnow: Winnow,

@@ -1,11 +1,11 @@
-/** The tool `topics`. It passes on no address, and nothing about the base of a view. */
+/** The MCP tool `topics`. It reveals no broker address, and nothing about the source topic of a view. */
 import * as z from 'zod';
 import type { Winnow } from '../../client/winnow.js';
 import { regexHint } from '../../server/samples/topic-hint.js';
 import type { Tool } from './tool.js';
 import { fitting, listTopics, type PlacedTopic } from './topic-places.js';
 
-/** Each takes a request that asks the broker about every partition, or reads a whole file. */
+/** The most topics that get record counts. Each takes a request that queries every partition, or reads a file. */
 const MEASURED_TOPICS_MAX = 20;
 
 const INPUT = z.object({

@@ -1,4 +1,4 @@
-/** What `winnow grep --address` has in place of its own inputs, decoder and search. */
+/** The inputs, decoder and search of `winnow grep --address`, which use a service instead of the local engine. */
 import type { Winnow } from '../../client/winnow.js';
 import { refuse } from '../../core/error-codes.js';
 import { type Adviser, localAdviser, schemaText, SERVICE_ADVISER } from '../faults.js';
@@ -40,7 +40,7 @@ export async function remoteGrep(
   };
 }
 
-/** Only the choice of a codec is up to the command. Schemas and limits are the service's. */
+/** Advises flags only for codec problems. For schemas and limits it names the service's settings. */
 function adviserOf({ filter }: GrepQuestion): Adviser {
   const local = localAdviser(filter, {});
   return (fault) => {

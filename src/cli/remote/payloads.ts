@@ -7,7 +7,7 @@ import { Payloads } from '../search/payloads.js';
 
 type Sent<Frame> = Undecoded & { readonly frame: Frame };
 
-/** `frame` must be of a search with `raw`. `topic` is for a frame that names none. */
+/** Converts a record frame of a search with `raw`. `topic` is used if the frame names none. */
 export function matchOf(frame: SearchRecord, topic: string): GrepMatch & Sent<SearchRecord> {
   const { offset, id, timestamp, origin_timestamp: origin, key, headers, header_block: block } = frame;
   const record = {
@@ -45,7 +45,7 @@ export class RemotePayloads extends Payloads {
   override readableNow(found: Undecoded): Readable {
     const { payload_json: json, schema, schema_id, schema_guid } = (found as Sent<SearchRecord>).frame;
     const names = { schema, ...schemaMembers(schema_guid), ...schemaMembers(schema_id) };
-    // The stored bytes are readable if they give the same without any schema.
+    // Print the stored bytes only if decoding them locally, without any schema, gives the same JSON as the service.
     const own = schema === undefined && json !== undefined ? this.readerOf(found).decoder.readable(found) : undefined;
     return { json, names, isPlain: own?.isPlain === true && own.json === json };
   }

@@ -16,7 +16,7 @@ export interface RemotePlace {
   readonly source: Source;
   /** The member of a request that names the source. */
   readonly log: { readonly broker: string } | { readonly store: string };
-  /** All of the source that the caller may read, without figures. */
+  /** All topics of the source that the caller may read, without offsets or sizes. */
   readonly topics: readonly TopicEntry[];
   readonly hasStreams: boolean;
   readonly stream: string | undefined;

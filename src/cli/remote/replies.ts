@@ -20,7 +20,7 @@ import { remoteProblem } from './problem.js';
 
 const NEW_KEYS = "The service has restarted without continuation.keys, so the search can't go on. Start it again.";
 
-/** Replies in a row that are cut off without getting further. So many are no outage, but a fault, as of a proxy. */
+/** The most replies in a row that may be cut off without progress. More suggest a broken proxy, not an outage. */
 const FUTILE_REPLIES_MAX = 3;
 
 export type Reply = { readonly search: Search } & (
@@ -83,7 +83,8 @@ async function fill(queue: PassThrough, winnow: Winnow, options: SearchOptions, 
       hasBegun ||= search.progress !== undefined || search.partitions.length > 0;
       if (!hasBegun) throw new Refusal(problem);
       const nowMs = PROCESS_CLOCK.nowMs();
-      // Without a continuation it would begin anew, with ranges that end later. That is the same only from old to new.
+      // Without a continuation a retry starts over, and may see newer records. That is safe if nothing was delivered,
+      // or if the search reads oldest first without `latest`.
       const hasPlace =
         search.progress !== undefined || repeats.isEmpty || (options.order !== 'newest' && options.latest !== true);
       if (lostAtMs !== undefined && problem.field === '/continuation')
@@ -97,7 +98,7 @@ async function fill(queue: PassThrough, winnow: Winnow, options: SearchOptions, 
     }
     after = search.progress;
     repeats.noteCut();
-    // If the signal aborts, the next search says so.
+    // Ignore an abort during the pause: the next search request reports it.
     await pause(OUTAGE_PAUSE_MS, undefined, { signal }).catch(() => undefined);
     winnow.renewPatience();
   }
@@ -108,7 +109,7 @@ function isAway(thrown: unknown): boolean {
   return (thrown instanceof ConnectionError || thrown instanceof ServiceError) && thrown.retryable;
 }
 
-/** A continuation repeats the frames that came after its progress. That is about a second's worth. */
+/** Drops duplicates after a reconnect: a continuation repeats the frames since the last progress, about 1 s of them. */
 class Repeats {
   private sinceProgress: string[] = [];
   private readonly expected = new Set<string>();

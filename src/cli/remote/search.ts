@@ -1,6 +1,6 @@
 /**
- * Has a service search a log for `winnow grep`, and gives the events that the command's own engine would. So both are
- * printed, counted and reported by the same code.
+ * Runs a search of `winnow grep --address` on a service, and converts its frames to the local engine's events. So local
+ * and remote results are printed, counted and reported by the same code.
  *
  * Invariant: a search that hasn't read its whole range, or up to its limit, gives a problem.
  */
@@ -32,11 +32,11 @@ export class RemoteSearch {
   private readonly run: GrepRun;
   private readonly log: GrepLog;
   private query: Partial<SearchQuery>;
-  /** The warnings and failures that were told. Each continuation repeats them. */
+  /** The warnings and failures that were already reported. Each continuation repeats them. */
   private readonly told = new Set<string>();
-  /** They wait for the next progress, because a continuation may yet read that partition. */
+  /** Failed partitions. They are held until the next progress frame, because a continuation may still read them. */
   private failures: SearchProblem[] = [];
-  /** For each partition, the offset of the last bad record that was told. A second pass meets them again. */
+  /** For each partition, the offset of the last bad record that was reported, so a second pass doesn't repeat it. */
   private readonly lastBad = new Map<string, number>();
 
   constructor(winnow: Winnow, run: GrepRun, log: GrepLog, query: Partial<SearchQuery>) {
@@ -62,7 +62,8 @@ export class RemoteSearch {
       else if (countBy === undefined || isExact(reply.progress)) yield* this.progressEvents(reply.progress);
       else break;
     }
-    // The command has room for more values than a service, and reports each match that doesn't decode.
+    // The service's counts are inexact, so search again and count the records here. The command can hold more distinct
+    // values than a service, and reports each match that doesn't decode.
     this.query = { ...this.query, countBy: undefined };
     yield* this.events(signal);
   }
@@ -120,7 +121,7 @@ export class RemoteSearch {
     if (offset === undefined) {
       if (partition !== undefined) {
         if (frame.unread === undefined) this.failures.push(frame);
-        // The totals tell of a topic that has failed, and of a wrong codec. That leaves the registry.
+        // Failed topics and wrong codecs are reported through the totals. Any other problem is the schema registry's.
       } else if (topic === undefined && problem?.code !== 'conflict') this.run.payloads.trouble ??= problem?.detail;
       yield { kind: 'found', found: [] };
     } else if (deleted !== undefined) {
@@ -221,7 +222,7 @@ function totalsOf({ examined_bytes, left_out, ...others }: SearchProgress['total
   return { ...others, examinedBytes: examined_bytes, leftOut: left_out };
 }
 
-/** Returns all counts as one run. It is never merged with another, so it needs no offsets and times. */
+/** Converts the service's counts to one `CountedRun`. It is never merged, so its offsets and times can be 0. */
 function runOf({ counts = [], totals }: SearchProgress, spec: RowSpec, paths: readonly string[]): CountedRun {
   const rows = counts.map(({ timestamp, values_json: values = {} }) => {
     const row = paths.map((path) => (Object.hasOwn(values, path) ? values[path] : undefined));

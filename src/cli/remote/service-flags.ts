@@ -3,7 +3,7 @@
  *
  * Invariants:
  * - Only `--address` chooses a service. `WINNOW_ADDRESS` doesn't, or it would change what a script reads.
- * - A flag is refused unless its command lists it as working there, so a new one can't be ignored.
+ * - With `--address`, a flag is refused unless the command lists it as supported, so none is silently ignored.
  */
 import { type Command, Option } from 'commander';
 import type { Winnow } from '../../client/winnow.js';
@@ -12,10 +12,10 @@ import { type ServiceArguments, serviceOptions, withService } from '../admin/ser
 import { guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { addOptions, HEADINGS } from '../help.js';
 
-/** Those that choose how the service decodes payloads. */
+/** The flags that choose how the service decodes payloads. */
 export const CODEC_FLAGS: readonly string[] = ['--codec', '--schema-ref', '--reader-schema'];
 
-/** By a refused flag, or by its heading. */
+/** Advice for a flag that doesn't work with `--address`, keyed by the flag or by its heading in the help. */
 const ADVICE: Readonly<Record<string, string>> = {
   '--byte-rate': "Leave it out. The service's operator can add byte_rate to its broker's URL.",
   [HEADINGS.hiding]: 'Search a view that hides these fields, or choose fields with --select.',

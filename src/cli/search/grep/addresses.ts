@@ -11,7 +11,7 @@ import type { Origin } from './print.js';
 import type { GrepInput } from './run-share.js';
 import type { GrepLog } from './search.js';
 
-/** The result is ready, so a hint mustn't keep it waiting for longer. */
+/** The timeout of the lookup for a hint. It is short, because it only delays a result that is already complete. */
 const HINT_MS_MAX = 1000;
 
 /** Gives an address its `topics` if it has a list, a pattern or no topic. Any other input stays as it is. */
@@ -32,7 +32,7 @@ function mayNameSeveral(text: string): boolean {
   return text === NO_TOPIC || /[,*]/.test(text);
 }
 
-/** Returns undefined if the text names one topic. `taken` are names that topics have. */
+/** Parses a list or pattern of topics. Undefined if the text names one topic. `taken` are the existing names. */
 export function topicChoiceOf(text: string, taken: readonly string[]): TopicChoice | undefined {
   if (!mayNameSeveral(text) || taken.includes(text)) return undefined;
   const names = text === NO_TOPIC ? [patternForAll(taken)] : text.split(',');
@@ -49,14 +49,14 @@ async function freeFormNames({ runner, clock }: LocalEngine, log: GrepLog): Prom
   return topics.map(({ topic }) => topic);
 }
 
-/** A text that is a topic's name would stand for that topic alone. */
+/** Returns `*`, or `**` and so on if a topic has that name, because an exact name would select only that topic. */
 function patternForAll(taken: readonly string[]): string {
   let pattern = '*';
   while (taken.includes(pattern)) pattern += '*';
   return pattern;
 }
 
-/** Beside other inputs, a topic goes by its whole address, because two brokers may have the same name. */
+/** Labels a topic in the output. With several inputs it is the whole address, since brokers can share topic names. */
 export function originOfTopic({ name, log }: TopicInput, topic: string, isOnlyInput: boolean): Origin {
   const parts = name.split('/');
   if (log.source.topic === NO_TOPIC) parts.push(pathPart(topic));
@@ -70,13 +70,13 @@ function topicsWithMatches(log: GrepLog, end: SearchEnd): string[] {
   return searched.filter(({ totals }) => totals.matched > 0).map(({ topic }) => topic);
 }
 
-/** Says why the matches of `--latest` may be old states if a topic is a view. */
+/** Warns for each searched view that the matches of `--latest` may be outdated values of their keys. */
 export async function latestCaveats({ runner }: LocalEngine, log: GrepLog, end: SearchEnd): Promise<string[]> {
   const views = await runner.logs.of(log).servedViews?.(topicsWithMatches(log, end), runner.stopped).catch(asRefusal);
   return views === undefined || views instanceof Refusal ? [] : views.map(viewCaveat);
 }
 
-/** Tells someone at a terminal that a count is one of versions, and not of keys. */
+/** Warns a user at a terminal that a count on a compacted topic may include old versions of a key. */
 export async function compactionHint(
   { runner }: LocalEngine,
   log: GrepLog,

@@ -66,7 +66,7 @@ export class Columns {
     this.misses = noMisses(this.spec);
   }
 
-  /** True while some path was in no row. */
+  /** True while some path has had no value in any row. */
   get hasUnseen(): boolean {
     return this.columns.some(({ isSeen }) => !isSeen);
   }
@@ -107,13 +107,13 @@ export class Columns {
     const decoded = await this.payloadOf(found, payloads, takesText);
     if (decoded === undefined) return undefined;
     const { payload, names } = decoded;
-    // A line has no headers, so `headers.host` may mean a field.
+    // Decode a line's payload even if no path needs it: lines have no headers, so `headers.host` may mean a field.
     this.example ??= ('line' in found ? (await payloads.readable(found)).json : undefined) ?? payload;
     const key = spec.fields.some(needsKey) ? await payloads.readableKey(found, spec.padsTimes) : undefined;
     return new RecordRows(found, { payload, names, key }, spec.padsTimes);
   }
 
-  /** Notes which paths the rows had that a worker has counted. */
+  /** Records which paths had values in the rows that a worker has counted. */
   noteRun(run: CountedRun): void {
     const mayLackTimes = this.spec.everyMs !== undefined && run.lowestUs <= 0;
     if (this.hasUnseen || mayLackTimes) forEachRow(run, (text) => this.noteRow(rowOfText(text)));
@@ -124,13 +124,13 @@ export class Columns {
     });
   }
 
-  /** Returns messages about all that the rows lack. */
+  /** Returns messages about missing paths and missing times. */
   unseenLines(): HintLine[] {
     const timeless = 'records without a time are counted last, in rows without an interval';
     return [...this.pathLines(), ...(this.hasTimeless ? [{ text: timeless }] : [])];
   }
 
-  /** Returns a message for each path that none of the rows had, or that some may have had unseen. */
+  /** Returns a message for each path that no row had, or that couldn't be read or fully counted in some records. */
   private pathLines(): HintLine[] {
     const { example } = this;
     return this.columns.flatMap<HintLine>((column, at) => {
@@ -161,7 +161,7 @@ function startsInList({ path, inner }: RowField): boolean {
   return path.length === 0 ? inner?.[0]!.of === 'elements' : typeof path[0] === 'number';
 }
 
-/** Looks in one payload for the path under its root's name, as one key with dots, without `value.`, and misspelt. */
+/** Guesses the intended path: with `payload` as a field, as one dotted key, without `value.`, or spelt differently. */
 function meantBy({ name, root, path, inner }: Column, payload: string): string | undefined {
   if (inner !== undefined) return undefined;
   const parent = textAt(payload, path.slice(0, -1));
@@ -201,6 +201,6 @@ export function csvLine(row: Row, isVerbatim: boolean = false): string {
     const text = json === 'null' ? '' : json[0] === '"' ? stringOf(json) : json;
     return csvCell(text, isVerbatim || /^-\d+(\.\d+)?(e[+-]?\d+)?$/i.test(text));
   });
-  // Readers skip an empty line.
+  // Write a single empty cell as "", because CSV parsers skip an empty line.
   return cells.join(',') || '""';
 }

@@ -19,7 +19,7 @@ const CONTINUATION_BYTES_MAX = 3;
 /** The characters of Windows-1252 from 0x80 to 0x9f. Node 20's `TextDecoder` reads these bytes as Latin-1's controls. */
 const BEYOND_LATIN_1 = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ';
 
-/** A character by its number, as a text or a pattern writes it. */
+/** A numeric escape in a string literal or a regex, such as `\u00e9`, `\xe9` or `\x{e9}`. */
 const ESCAPE = /\\+(?:u([\da-f]{4})|x([\da-f]{2})|x\{([\da-f]{1,4})\})/gi;
 
 /** Returns the words of an expression that go beyond ASCII, in lower case: `josé` for `name == "José" && id > 7`. */

@@ -173,7 +173,7 @@ export function register(program: Command): void {
     });
 }
 
-/** A second one would replace the first without a word. */
+/** Refuses a second `--key`, which would otherwise silently replace the first. */
 function oneKey(key: string, earlier: string | undefined): string {
   if (earlier === undefined) return key;
   throw new InvalidArgumentError('Give one key. For several, write the expression record.key in ["a", "b"].');

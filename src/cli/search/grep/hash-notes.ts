@@ -1,4 +1,4 @@
-/** Tells of the hashes in the first records that no join would match, as the check of a view does. */
+/** Warns if `--hash` is applied to values, such as bytes or ciphertext, whose hashes wouldn't match in a join. */
 import { GLUE_HEAD_BYTES, isGlueFrame } from '../../../core/record/glue-frame.js';
 import type { Undecoded } from '../../../engine/scan/describe/record-decoder.js';
 import { pathsOf, rulesOf } from '../../../engine/scan/plan/field-lists.js';
@@ -7,10 +7,10 @@ import { type HashTraps, noteHashed, trapFindings } from '../../../views/tasks/t
 import { recordTree } from '../../../views/tasks/trial/record-tree.js';
 import type { GrepRun } from './shared.js';
 
-/** The causes lie in a schema or a producer, so few records show them. Reading all 1,000 took a fifth of a short run. */
+/** The records to check per schema. A few suffice, as they share the cause. All 1,000 take a fifth of a short run. */
 const RECORDS_OF_A_SCHEMA_MAX = 32;
 
-/** A zero, and the id of a schema. */
+/** The length of Confluent's wire prefix: a zero byte and the schema id. */
 const PREFIX_BYTES = 5;
 
 export async function hashNotes({ question, sample, payloads }: GrepRun): Promise<string[]> {

@@ -2,7 +2,7 @@
  * Holds the reports of one input, and prints their totals at its end.
  *
  * A file or a single topic has one report. An address of several topics also has one for each topic, so that `-c`
- * prints a count for `orders` and another for `refunds`, and a bad record is told under the name of its topic.
+ * prints a count for `orders` and another for `refunds`, and a bad record is reported under the name of its topic.
  */
 import type { Input, TopicInput } from '../../input/list.js';
 import { originOfTopic } from './addresses.js';
@@ -48,12 +48,12 @@ export class InputReports {
     this.hasCount = true;
   }
 
-  /** Takes `open` back, because no record could be judged after all. A count of 0 would mislead. */
+  /** Undoes `open`, because no record could be evaluated after all. A count of 0 would mislead. */
   dropCount(): void {
     this.hasCount = false;
   }
 
-  /** Tells what was left out. Advice that several topics share is given once. */
+  /** Reports the records that were left out. Advice that several topics share is given once. */
   async sumUp(): Promise<void> {
     const advice = new Set<string>();
     for (const report of this.all) for (const line of await report.sumUp()) advice.add(line);

@@ -5,14 +5,14 @@
  *                  ├─▶ Selection ─▶ InputReports
  *     LogReading  ─┘
  *
- * One of the two readings gets the verdicts from the engine. `Selection` prints or counts the matches. `InputReports`
- * tells what couldn't be read, and prints the totals.
+ * One of the two readers gets the filter's results from the engine. `Selection` prints or counts the matches.
+ * `InputReports` reports what couldn't be read, and prints the totals.
  *
  * For example, `winnow grep -c 'id == 7' a.jsonl kafka://host/orders` has two inputs. The first turns out to hold lines,
  * the second is a log, and each prints its own count.
  *
- * Invariant: a small file is opened, and its first chunk judged, while those before it are read. But until its *turn* it
- * prints nothing, and changes nothing that inputs share.
+ * Invariant: a small file is opened, and its first chunk filtered, while earlier inputs are still being read. But until
+ * those have ended (this input's `turn`), it prints nothing and changes no shared state.
  */
 import { problemOf } from '../../../core/error-codes.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
@@ -52,7 +52,7 @@ export class InputGrep implements InputReader {
     this.question = { filter: run.payloads.filter, limits: run.payloads.limits, printed };
   }
 
-  /** The matches that the merge of partitions still holds. */
+  /** How many matches are still buffered in the merge of partitions. */
   get waiting(): number {
     return this.logReading.waiting;
   }
@@ -67,7 +67,7 @@ export class InputGrep implements InputReader {
       this.isSkipped = selection.isStopped;
       if (!this.isSkipped) status.begin(input);
     });
-    // The caller hears of a bug in an earlier input from that one.
+    // Avoid an unhandled rejection. An earlier input's error reaches the caller through that input's own promise.
     this.turn.catch(() => undefined);
     if (input.kind !== 'file' || input.bytes > SMALL_FILE_BYTES) await this.turn;
     if (selection.isStopped) return this.turn;

@@ -1,7 +1,7 @@
 /**
- * Gets the verdicts on an input of lines, and hands them to the selection in the order of the lines.
+ * Filters an input of lines with the engine, and hands the results to the `Selection` in the order of the lines.
  *
- * Chunks are judged side by side. For example, if chunk 2 is judged before chunk 1, it waits in `turns` until chunk 1
+ * Chunks are filtered in parallel. For example, if chunk 2 is done before chunk 1, it waits in `turns` until chunk 1
  * is printed. Printing never waits for the next chunk to arrive, so `tail -f | winnow grep` shows a match at once.
  */
 import { refuse } from '../../../core/error-codes.js';
@@ -28,7 +28,7 @@ const NO_WAY_BACK =
 
 const NO_KEYS = 'needs the keys of a Kafka log, and this input has none.';
 
-/** So many lines, or bytes, may be held while the first time is looked for. A banner has some dozen lines. */
+/** The most lines and bytes to buffer while looking for the first timestamp, past a program's startup banner. */
 const BANNER_MAX = { lines: 1000, bytes: 1024 * 1024 };
 
 export class LineReading {
@@ -36,7 +36,7 @@ export class LineReading {
   private readonly selection: Selection;
   private readonly reports: InputReports;
   private readonly encoding: EncodingWatch;
-  /** One for each chunk that is being judged or printed, in order. Only a bug rejects one. */
+  /** A promise for each chunk that is being filtered or printed, in order. Only a bug rejects one. */
   private readonly turns: Promise<void>[] = [];
 
   constructor(run: GrepRun, selection: Selection, reports: InputReports) {
@@ -46,14 +46,14 @@ export class LineReading {
     this.encoding = new EncodingWatch(run.question.wideWords, reports.whole);
   }
 
-  /** Is called again each time a followed file was rotated. Before the input's `turn`, it only judges one chunk. */
+  /** Called again after each rotation. Until `turn` resolves (earlier inputs are done), it filters only one chunk. */
   async read(chunks: AsyncIterable<LineChunk>, file: PlainFile | undefined, turn: Promise<void>): Promise<void> {
     const { run, reports, turns } = this;
     const { options, question, columns, sample, workers, printer } = run;
     if (options.newest === true) refuse('invalid_request', NO_WAY_BACK);
     if (options.latest === true) refuse('invalid_request', `--latest ${NO_KEYS}`);
     if (options.key !== undefined) refuse('invalid_request', `--key ${NO_KEYS}`);
-    // The sample is of the first records, and a missing time gets a message.
+    // Wait for earlier inputs if this one may add to the shared sample for hints, or print a message about times.
     if (!sample.isFull || run.timePath !== undefined) await turn;
     if (this.selection.isStopped) return;
     if (reports.isOpen)
@@ -76,13 +76,13 @@ export class LineReading {
     }
   }
 
-  /** Reports a failure after which the reading goes on, behind the matches that came before it. */
+  /** Reports a non-fatal error, after the matches that came before it have been printed. */
   async passOver(thrown: unknown): Promise<void> {
     await this.turns.at(-1);
     if (!this.selection.isStopped) await this.reports.whole.trouble(troubleText(thrown));
   }
 
-  /** Starts to judge the chunk at once, but hands its result to the selection only when `before` is done. */
+  /** Starts to filter the chunk at once, but hands its result to the selection only when `before` is done. */
   private async judge(chunk: LineChunk, before: Promise<void> | undefined): Promise<void> {
     const { selection } = this;
     const judged = this.run.search.lines(chunk, this.run.question, this.countedRowsOf(chunk));
@@ -90,7 +90,7 @@ export class LineReading {
     try {
       await selection.takeLines(await judged);
       if (!selection.isStopped) await this.encoding.check(chunk);
-      // The printer has copied the matches by now. After a failure, it may not have, and a lost worker may still read.
+      // Release only on success. After a failure the printer, or a worker that was given up, may still use the bytes.
       chunk.release();
     } catch (thrown) {
       await selection.fail(thrown);
@@ -121,8 +121,8 @@ export class LineReading {
   }
 
   /**
-   * Returns the rows of `--count-by` if workers may count this chunk. They return only counts, so they may not until
-   * one match has been decoded here. The advice about a mistyped path needs that match as its example.
+   * Returns the row spec of `--count-by` if workers may count this chunk. They return only counts, so first one match
+   * must be decoded here: the advice about a mistyped path needs that match as its example.
    */
   private countedRowsOf({ schemas }: LineChunk): RowSpec | undefined {
     const rows = this.selection.countedRows;
@@ -142,8 +142,8 @@ export class LineReading {
   }
 
   /**
-   * Yields the chunks once the first records have shown whether they have times. A pipe may bring a banner in chunks of
-   * its own, so those are held. `--until` alone holds none, because it also prints lines without times.
+   * Yields the chunks once the first records have shown whether they have times. A pipe may first bring only a startup
+   * banner, so such chunks are buffered. With only `--until` none is, because that also prints lines without times.
    */
   private async *withTimes(chunks: AsyncIterable<LineChunk>): LineChunks {
     const { selection } = this;

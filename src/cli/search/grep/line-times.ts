@@ -9,13 +9,13 @@ import { type Nanos, parseTime, timeOfCount } from '../../../engine/filter/term-
 import { rowFieldOf } from '../../../engine/scan/count/fields.js';
 import type { GrepArguments } from './arguments.js';
 
-/** That of the audit and the service's log, and of pino and Go's slog. */
+/** The time field in Winnow's audit and service logs, and in those of pino and Go's slog. */
 export const DEFAULT_TIME_FIELD = 'time';
 
-/** By the digits that a count has from 2001 to 2286. */
+/** The unit of an epoch timestamp, by its number of digits. That holds for the years 2001 to 2286. */
 const UNITS: Readonly<Record<number, string>> = { 10: 's', 13: 'ms', 16: 'us', 19: 'ns' };
 
-/** Python has a comma, PostgreSQL ` UTC` or `+01`, and nginx's error log slashes. Names such as `CST` are ambiguous. */
+/** Log times: Python's comma, PostgreSQL's ` UTC` or `+01`, nginx's slashes. Not `CST`, which is ambiguous. */
 const LOG_TIME = /^(\d{4})[-/](\d\d)[-/](\d\d)[T ]([\d:]{8})(?:[.,](\d+))? ?(?:Z|UTC|GMT|([-+]\d\d)(?::?(\d\d))?)?$/i;
 
 /** An access log of nginx or Apache has `31/Jan/2026:08:00:00 +0000`. */

@@ -1,5 +1,5 @@
 /**
- * Warns of a list for `-f` that a tool saved with more than its ids: a header, padding, quotes or other columns.
+ * Warns if the file of `grep -f`, exported from some tool, has more than ids: a header, padding, quotes or columns.
  *
  * Only the list is looked at, so the warnings also hold for `-v` and `--follow`. They never change what is searched for.
  */
@@ -12,25 +12,25 @@ export interface ListLine {
 }
 
 interface Shape {
-  /** Returns the lines that have this shape, or none if they are likely meant so. */
+  /** Returns the lines that have this problem, or none if they are probably intended. */
   readonly find: (lines: readonly ListLine[]) => readonly ListLine[];
   readonly fault: string;
   readonly cure: string;
 }
 
-/** A header, a footer and two marks for an empty cell. More lines than that are a kind of value. */
+/** The most unusual lines to report: a header, a footer and two empty-cell marks. More are probably real values. */
 const STRAY_LINES_MAX = 4;
-/** Shows a UUID with the start of its next column. */
+/** The most characters to quote from a line: enough for a UUID and the start of the next column. */
 const SHOWN_CHARACTERS_MAX = 50;
 
-/** Most ids have one of these, and most headers don't. */
+/** Most ids have a digit or an @, and most column headers don't. */
 const ID_MARK = /[\d@]/;
 const HEADER = /^(.*[_ ])?(id|uuid|key|name|e-?mail)$/i;
-/** A rule, a dash for an empty cell, or the footer of psql. */
+/** A separator line such as `----+---`, a dash for an empty cell, or the footer of psql. */
 const FILLER = /^[-+=?.\s]+$|^\(\d+ rows?\)$/;
 /** A comma with a space after it is prose, as in `Smith, Ann`, unless an id comes before it. */
 const SEPARATOR = /\t|[,;](?! )|^[^\s\d]*\d[^\s,;]*[,;] /;
-/** Pieces of JSON and names such as `cn=a,dc=b` have commas of their own. */
+/** Matches JSON fragments and names such as `cn=a,dc=b`, whose commas aren't column separators. */
 const PAIR = /":|\w=\w/;
 
 const having = (lines: readonly ListLine[], pattern: RegExp): ListLine[] =>
@@ -50,7 +50,7 @@ const STRAYS: Shape = {
   cure: 'Remove each such line that is no id',
 };
 
-/** Only the first that fits is told. */
+/** Only the first problem that applies is reported. */
 const SHAPES: readonly Shape[] = [
   {
     find: (lines) => having(lines, /^\d([.,]\d+)?E\+\d+$/),
@@ -99,14 +99,14 @@ function named({ number, text }: ListLine): string {
 }
 
 function withCells(lines: readonly ListLine[]): ListLine[] {
-  // A bar also joins a prefix to an id, as in `auth0|42`. Prefixes repeat, and a column of ids doesn't.
+  // `|` may also be part of an id, as in `auth0|42`. It counts as a separator only if the text before it mostly varies.
   const hasBarColumns = new Set(lines.map(({ text }) => text.split('|')[0])).size > Math.max(1, lines.length / 2);
   return lines.filter(
     ({ text }) => (SEPARATOR.test(text) || (hasBarColumns && text.includes('|'))) && !PAIR.test(text),
   );
 }
 
-/** Returns the few lines that are unlike the rest. A short one, such as `id`, is part of many other values. */
+/** Returns the few lines that are unlike the rest. A short one, such as `id`, would match many unrelated records. */
 function straysOf(lines: readonly ListLine[]): ListLine[] {
   if (lines.length === 1) return [];
   const texts = lines.map(({ text }) => text.trim());
@@ -114,11 +114,11 @@ function straysOf(lines: readonly ListLine[]): ListLine[] {
   const median = texts.map(({ length }) => length).sort((a, b) => a - b)[texts.length >> 1]!;
   const areIds = 2 * lengths.length > texts.length;
   const idLengths = new Set(lengths);
-  // A random id may have no digit by chance, but is then as long as the others. Only a header may be so too.
+  // A random id may lack digits by chance, so accept a line as long as the other ids, unless it is the first line.
   const isUnlike = (text: string, at: number): boolean =>
     areIds && (3 * text.length < median || (!ID_MARK.test(text) && (at === 0 || !idLengths.has(text.length))));
   const areFew = texts.filter(isUnlike).length <= STRAY_LINES_MAX;
-  // `Duplicate key` above `deadlock detected` is one of several phrases.
+  // A first line with a space, such as `Duplicate key`, is a header only above ids. Otherwise it is a search phrase.
   const isHeader = HEADER.test(texts[0]!) && (areIds || !texts[0]!.includes(' '));
   const isStray = (text: string, at: number): boolean =>
     FILLER.test(text) || (at === 0 && isHeader) || (areFew && isUnlike(text, at));

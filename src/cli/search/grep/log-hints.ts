@@ -1,8 +1,8 @@
 /**
- * Gathers what may explain the result of a log's search. Most of it is said after the last input (`notes.ts`).
+ * Collects hints that explain the result of a topic's search. Most are printed after the last input (`notes.ts`).
  *
- * For example, a search without a match is told that the topic is empty. If it isn't, its first records go into the
- * sample, which may show a misspelt field.
+ * For example, after a search without a match it reports that the topic is empty. If the topic isn't, its first records
+ * go into the sample, which may show a misspelt field.
  */
 import { hidesFields } from '../../../core/options/filter-options.js';
 import type { SearchEnd } from '../../../search/query.js';
@@ -23,10 +23,10 @@ export async function prepareHints(run: GrepRun, reports: InputReports, log: Gre
   if (hint !== undefined) lastNotes.add(hint);
   if (options.latest === true && options.quiet !== true)
     for (const caveat of await latestCaveats(search.engine, log, end)) lastNotes.add(caveat);
-  // The sample also shows a misspelt path in the lists, which matters most if something was printed.
+  // The sample also reveals a misspelt path in --keep, --hide or --hash, which matters most if records were printed.
   const checksPaths = hidesFields(question.filter) && options.quiet !== true;
-  // A sample takes a search of its own, so matches get one only if they may be the wrong ones. Otherwise, the hints
-  // of the search itself are told.
+  // Sampling takes a second search. After matches, do it only if a type confusion may have selected wrong records.
+  // Otherwise only the hints of the search itself are printed.
   const checksTypes = options.quiet !== true && suspectsIn(run.payloads).some(({ mayMisread }) => mayMisread);
   if ((status.selected > 0 && !checksPaths && !checksTypes) || outcome.isCutShort) return;
   const isEmpty =

@@ -1,5 +1,5 @@
 /**
- * Searches a Kafka or Iggy log, and hands each event of the search to the one that it concerns.
+ * Searches a Kafka or Iggy log for `winnow grep`, and dispatches the events of the search.
  *
  * For example, `records` go to the selection, `progress` to the status line, and the `problem` of a partition that
  * can't be read to the report of its topic.
@@ -40,7 +40,7 @@ export class LogReading {
   private readonly outage: Outage;
   private readonly told = new Set<string>();
   private shown = NOTHING_SHOWN;
-  /** As of the latest progress: the matches that were selected, and those that waited for their turn. */
+  /** As of the latest progress event: the matches that were selected, plus those still buffered in the merge. */
   private found = 0;
 
   constructor(run: GrepRun, input: Input | TopicInput, selection: Selection, reports: InputReports) {
@@ -54,7 +54,7 @@ export class LogReading {
     this.scope = { topics, order: run.options.newest === true ? 'newest' : 'oldest' };
   }
 
-  /** The matches that the merge of partitions still holds. */
+  /** How many matches are still buffered in the merge of partitions. */
   get waiting(): number {
     return Math.max(this.found - this.selection.count, 0);
   }
@@ -92,7 +92,7 @@ export class LogReading {
     const query = { ...this.scope, follow, latest: options.latest, countsOnly, countBy, limit, outage: this.outage };
     this.shown = NOTHING_SHOWN;
     const { signal } = selection;
-    // Among several topics, it is usual that some lack a field.
+    // Ask for no hints when searching several topics, because it is normal that some of them lack a field.
     const wantsHints = this.scope.topics === undefined ? { sampleId: randomUUID() } : undefined;
     const startedAtMs = search.engine.clock.nowMs();
     for await (const event of remote?.log(this.run, log, query, signal) ??
@@ -155,7 +155,7 @@ export class LogReading {
   ): void {
     const { status } = this.run;
     const { examined, matched, unvalidated = 0 } = event.totals;
-    // The selection counts the matches that are sent.
+    // If records are sent, the selection counts them itself. So add the matches only for a search that just counts.
     this.show({ examined, unvalidated, selected: countsOnly ? matched : 0 });
     this.found = event.kind === 'progress' ? this.selection.count + event.waiting : 0;
     status.keysRead = event.kind === 'progress' ? event.keysRead : undefined;
@@ -187,7 +187,7 @@ export class LogReading {
       await report.reportGaps();
       await report.reportUnread(unsure.filter((one) => one.topic === topic).map(({ partition }) => partition));
     }
-    // Without the keys no record was judged.
+    // `--latest` or `--key` failed, so no record was evaluated, and a count of 0 would mislead.
     if (end.problem?.field === '/latest' || end.problem?.field === '/key') this.reports.dropCount();
     if (end.problem !== undefined) throw new Refusal(end.problem);
     if (end.stop !== 'end_of_range' && end.stop !== 'limit') refuseEarly(end.stop);
@@ -195,7 +195,7 @@ export class LogReading {
   }
 }
 
-/** A record that is too large to send has only its place. */
+/** A record that is too large to send has only its topic, partition and offset. */
 function badRecordOf(problem: Extract<SearchProblem, { reason: string }>, log: GrepLog): GrepMatch {
   const { topic, partition, offset, record, reason } = problem;
   if (record !== undefined) return foundOf(record, log);

@@ -1,8 +1,8 @@
 /**
- * What `winnow grep` says after its result: that it is approximate, that a path is in no record, that a hash won't
- * join, or why it is empty.
+ * The notes that `winnow grep` prints after its result: that counts are approximate, that no record has a path, that
+ * hashed values won't match in a join, or why nothing matched.
  *
- * Invariant: if fields are hidden, every hint that is printed comes from rewritten records.
+ * Invariant: if fields are hidden, a hint is printed only if the redacted records give it too, so it leaks nothing.
  */
 import { hidesFields } from '../../../core/options/filter-options.js';
 import type { HintLine } from '../../../engine/filter/advice/hints.js';
@@ -64,7 +64,7 @@ async function exactNotes(run: GrepRun): Promise<Note[]> {
   if (sample.records.length === 0) notes.push(...run.searchHints);
   const hints = await hintsOf(run, sample, notes);
   if (rewrittenSample === undefined || hints.length === 0) return [...notes, ...hints];
-  // The expression sees the stored records. Alone, the rewritten ones would say that a hidden field is missing.
+  // Print only hints that both samples give. The redacted one alone would claim that a hidden field is missing.
   const texts = hints.map(textOf);
   const shown = (await hintsOf(run, rewrittenSample, notes)).filter((hint) => texts.includes(textOf(hint)));
   return [...notes, ...shown, ...(shown.length < hints.length ? [HINT_WITHHELD] : [])];
@@ -88,7 +88,7 @@ async function hintsOf(
   const otherCase = question.isText && !hasSelected ? await sample.letterCaseHint(payloads) : undefined;
   const undecoded =
     question.isText && !hasSelected ? await sample.undecodedHint(payloads, question.wideWords.length > 0) : undefined;
-  // `-i` makes the guesses needless, but not the warning that some records were never decoded.
+  // If `-i` would find a match, drop the other hints, except for the warning that some records were never decoded.
   if (otherCase !== undefined) return undecoded === undefined ? [otherCase] : [otherCase, undecoded];
   if (undecoded !== undefined) hints.push(undecoded);
   if (options.each === undefined) {

@@ -24,7 +24,7 @@ const TEXT = String.raw`"(?:[^"\\]|\\.)*"?`;
 const MEMBER = new RegExp(String.raw`(${TEXT})( *: *(?:${TEXT}|[\w.+-]*))?`, 'g');
 const NEWLINE = Buffer.from('\n');
 
-/** Several ordinary pages, so that each of those is still one write. */
+/** Flush once this much decoded output is buffered. It is several ordinary pages, so each is still one write. */
 const PENDING_LENGTH_MAX = 16 * 1024 * 1024;
 
 /** With these values of `--codec`, scripts rely on getting the stored bytes. */
@@ -32,7 +32,7 @@ const PIPED_AS_STORED: readonly unknown[] = ['cbor', 'avro', 'protobuf'];
 
 /** Where records are from: an input, or one of the topics of an address. */
 export interface Origin {
-  /** What stands before its records, counts and messages. */
+  /** The label that is printed before its records, counts and messages. */
   readonly name: string;
   /** Its path or address. */
   readonly file: string;
@@ -55,7 +55,7 @@ export class GrepPrinter {
   /** The paths of `--select` or `--count-by`, in quotes. */
   private readonly columnNames: readonly string[];
   private readonly pending: Buffer[] = [];
-  /** About how much of `pending` was made here. A record that is printed as it is stored takes no new memory. */
+  /** About how many bytes of `pending` were newly allocated. A record that is printed as stored needs none. */
   private decodedLength = 0;
   private written = Promise.resolve();
 
@@ -127,7 +127,7 @@ export class GrepPrinter {
   /** Resolves when the reader has taken all output, so a slow reader slows the search. */
   flush(): Promise<void> {
     if (this.pending.length === 0) return this.written;
-    // A pipe may end on the same terminal, as with `| jq`.
+    // Clear the status line even for a pipe, which may end on the same terminal, as with `| jq`.
     if (!this.isToFile) this.status.makeRoom();
     this.decodedLength = 0;
     const bytes = Buffer.concat(this.pending.splice(0));

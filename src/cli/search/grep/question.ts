@@ -1,4 +1,4 @@
-/** Turns the first argument and the options of `winnow grep` into what is asked, and advises where they don't fit. */
+/** Builds the query of `winnow grep` from its first argument and options, and suggests fixes for invalid ones. */
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import { masked } from '../../../core/safe-text.js';
 import { CEL_MARK } from '../../../api/filter-mark.js';
@@ -19,7 +19,7 @@ export interface GrepQuestion {
   readonly isText: boolean;
   readonly listWarnings: readonly string[];
   readonly lineBreakNote?: string | undefined;
-  /** Its words that go beyond ASCII, which only UTF-8 can match. */
+  /** The words of the expression or text that have non-ASCII characters. They match only in UTF-8 input. */
   readonly wideWords: readonly string[];
   readonly isInverted: boolean;
   readonly sinceUs: number | undefined;
@@ -32,7 +32,7 @@ const { literalText } = EXPRESSIONS.writing!;
 
 const LIST_OFFER = 'To find many ids, in any field, put one on each line of a file and give -f FILE.';
 
-/** A call of any function but these few, which cost little beside validation. */
+/** Matches a call of any function except the listed ones, which cost little compared with validating the JSON. */
 const COSTLY_CALL = /\b(?!(has|contains|startsWith|endsWith|size)\()\w+\(/;
 
 /** `listed` are the texts of `-f`, which take the place of the argument. */
@@ -88,7 +88,7 @@ export function forEveryRecord(question: GrepQuestion): GrepQuestion {
   return { ...question, filter: { ...question.filter, filter_text: 'true' }, isText: false, isInverted: false };
 }
 
-/** Guesses from the text whether records take no longer than to validate. Threads start before it can be compiled. */
+/** Guesses from the text whether the filter is cheap. The number of threads is chosen before it can be compiled. */
 export function isQuick({ filter, isText }: GrepQuestion): boolean {
   if (hidesFields(filter)) return false;
   return isText ? filter.validate === 'candidates' : !COSTLY_CALL.test(filter.filter_text);
@@ -117,10 +117,10 @@ export function refuseExpression(
     if (/\bin\s*\[|\|\|/.test(text)) lines.splice(1, 0, LIST_OFFER);
     throw new Refusal({ ...thrown.problem, detail: lines.join('\n') });
   }
-  // What has no mark of a condition is most likely text, unless it is a condition of another tool.
+  // An argument without any operator is probably search text, unless it is a condition in another tool's syntax.
   const suggestion = suggestionIn(lines[0]!);
   const meant = suggestion?.isSentence ? suggestion.meant : '';
-  // Why an id is no valid expression would only distract.
+  // For a bare id, print only the suggestions. The parser's error would distract.
   if (/^\d+$/.test(text) || meant === `search(${literalText(text)})`)
     refuse('invalid_request', `${offerOf(text)}\n${fieldTestOffer(text)}`);
   if (!CEL_MARK.test(text)) lines.splice(CEL_MARK.test(meant) ? 1 : 0, 0, offerOf(text));
@@ -136,13 +136,13 @@ function fieldTestOffer(value: string): string {
 }
 
 function offerOf(text: string): string {
-  // The message would have `***` in it, and a search for that finds nothing.
+  // Don't quote text that looks like a secret: it would be masked as `***`, and a search for that finds nothing.
   if (masked(text) !== text) return 'To search for this as text, add -F.';
   const word = /^[\w@%+=:,./-]+$/.test(text) ? text : shellWord(text);
   return `To search for this as text, give -F ${text.startsWith('-') ? '-- ' : ''}${word}`;
 }
 
-/** Such a search examines only the key's latest record, so its count says nothing of the topic. */
+/** True for `--key` with `--latest`. That examines one record, so the examined count says nothing about the topic. */
 export function isOfOneRecord({ key, latest }: GrepArguments): boolean {
   return key !== undefined && latest === true;
 }

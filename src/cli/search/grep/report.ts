@@ -1,4 +1,4 @@
-/** What `winnow grep` tells of one input, or of one of an address's topics: all that it couldn't read there. */
+/** Reports what `winnow grep` couldn't read in one input, or in one topic of an input that names several. */
 import type { Problem } from '../../../core/error-codes.js';
 import { brokenOf, causeOf, type NamedFault } from '../../../core/record/fault-advice.js';
 import { NO_KEY } from '../../../core/record/verdict.js';
@@ -16,10 +16,10 @@ const BAD_LISTED_MAX = 20;
 
 const ONLY_SAMPLED = 'Not all records were validated. To see what is wrong with each, give --validate all.';
 
-/** A codec applies to all topics of a search, so the one that fits this topic would lose the matches of the others. */
+/** Added to codec advice. `--codec` applies to all topics of a search, so it could lose other topics' matches. */
 const ON_ITS_OWN = '(in a search of only this topic)';
 
-/** The causes and the reason whose detail advises a codec. */
+/** The fault causes and reasons whose message suggests a `--codec`. */
 const NEEDS_CODEC: ReadonlySet<string> = new Set([
   'auto_codec',
   'other_codec',
@@ -37,25 +37,25 @@ export class InputReport {
   selected = 0;
   /** True for one of several topics that failed before its first record. A count of 0 would mislead. */
   isUnread = false;
-  /** They wait for `reportGaps`, so that one message names them all. */
+  /** Buffered until `reportGaps`, so that one message names all partitions. */
   readonly gaps: Gap[] = [];
   private readonly run: GrepRun;
   private bad = 0;
   private listed = 0;
-  /** True if validation found a broken record that can't match. Under `--fast` that is no bad record. */
+  /** True if a malformed record that can't match was validated anyway. With `--fast`, it doesn't count as bad. */
   private hasSampledBroken = false;
   private readonly leftOut: LeftOut = {};
   /** For each reason, the fault that the advice is about. */
   private readonly examples = new Map<string, NamedFault>();
   /** The records whose schemas were not looked up. */
   private unasked: { readonly first: Extract<GrepMatch, { record: unknown }>; count: number } | undefined;
-  /** The partitions of which it has said that an open transaction hides records. */
+  /** The partitions for which it has already reported that an open transaction hides records. */
   readonly heldBack = new Set<number>();
   /** Set while the text seems to be of another kind, such as CSV. One message then stands for all its bad lines. */
   otherKind: string | undefined;
-  /** The advice for a record that is too large because it holds the records. */
+  /** The advice to use `--each`, for a line that is too large because it is a document with the records inside. */
   private eachAdvice: string | undefined;
-  /** Of one of several topics, whose bad records get no message each. */
+  /** The first bad record, if this is one of several topics. Their bad records don't get a message each. */
   private firstBad: string | undefined;
 
   constructor(run: GrepRun, origin: Origin) {
@@ -86,10 +86,10 @@ export class InputReport {
     return advice;
   }
 
-  /** With `-v`, records with a field of another type are printed. */
+  /** Counts records that were left out. With `-v` only keyless ones count, since type mismatches are then printed. */
   leaveOut(leftOut: LeftOut): void {
     this.hasSampledBroken ||= brokenOf(leftOut) > 0;
-    // Unlike the broken records that `--fast` passes over, these may match.
+    // Records with a Protobuf Any that can't be unpacked may match, unlike those that `--fast` skips, so exit with 2.
     this.run.outcome.hasTrouble ||= 'packed' in leftOut;
     if (!this.run.question.isInverted) addLeftOut(this.leftOut, leftOut);
     else if (NO_KEY in leftOut) addLeftOut(this.leftOut, { [NO_KEY]: leftOut[NO_KEY]! });
@@ -107,7 +107,7 @@ export class InputReport {
       this.run.options.each === undefined
     )
       this.eachAdvice ??= documentAdvice(found.payload);
-    // The guess is only believed if the very first line is bad.
+    // Trust the guess that this isn't JSON (`otherKind`) only if the very first line is bad.
     if (this.bad === 1 && 'line' in found && found.line > 1) this.otherKind = undefined;
     if (this.otherKind !== undefined) return this.bad === 1 ? this.trouble(this.otherKind) : undefined;
     const { follow = false, strict = false } = this.run.options;
@@ -137,7 +137,7 @@ export class InputReport {
     return `${this.origin.hasPartitions ? `partition ${found.partition}, ` : ''}offset ${found.record.offset}`;
   }
 
-  /** Gives one message for each kind of gap. They matter even after enough matches, which may not be the first ones. */
+  /** Prints one message per kind of gap, even after `-m` matches: a gap may have held earlier matches. */
   async reportGaps(): Promise<void> {
     const gaps = this.gaps.splice(0);
     for (const kind of new Set(gaps.map(kindOf))) {
@@ -173,7 +173,7 @@ export class InputReport {
     await this.say(`an open transaction hides the newest records of ${partitionsText(news)}`);
   }
 
-  /** Says what makes the exit code 2. */
+  /** Prints an error, and makes the exit code 2. With `--strict`, it stops all inputs. */
   async trouble(text: string): Promise<void> {
     const { options, outcome } = this.run;
     outcome.hasTrouble = true;

@@ -3,10 +3,10 @@ import type { Input, TopicInput } from '../../input/list.js';
 
 export type GrepInput = Input | TopicInput;
 
-/** The speed is that of this much time. So it forgets a slow start, or a part of a file that was in the cache. */
+/** The speed is measured over this window, so a slow start or a cached part of a file soon stops counting. */
 const RECENT_MS = 10_000;
 
-/** The first steps are slow, and would promise minutes for a search of seconds. An estimate waits for one of these. */
+/** No estimate is shown before this much progress or time. A slow start would predict minutes for a short search. */
 const ENOUGH = { share: 0.05, ms: 3000 };
 
 export class RunShare {
@@ -15,7 +15,7 @@ export class RunShare {
   private total = 0;
   private readonly samples: { readonly atMs: number; readonly share: number }[] = [];
 
-  /** Files count by their size. The size of a log isn't known before its turn, so beside one all inputs count the same. */
+  /** Files are weighted by size. A log's size isn't known in advance, so with any log all inputs weigh the same. */
   constructor(inputs: readonly GrepInput[]) {
     const readable = inputs.filter(({ kind }) => kind !== 'unreadable');
     const areFiles = readable.every(({ kind }) => kind === 'file');
@@ -32,7 +32,7 @@ export class RunShare {
     return part && (part.start + part.weight * share) / this.total;
   }
 
-  /** Notes the share of the whole. Returns undefined until it has grown enough, and if it has stood still for long. */
+  /** Records the overall progress, and estimates the time left. Undefined if there was too little recent progress. */
   leftMs(share: number, nowMs: number): number | undefined {
     const { samples } = this;
     // A search can start again, as `-c` does at a bad record.

@@ -1,7 +1,7 @@
 /**
- * Runs `winnow grep`: takes the inputs in turn, or all at once if it follows them.
+ * Runs `winnow grep`: reads the inputs one after another, or all at once with `--follow`.
  *
- * Invariant: exit code 1 means that every record of every input was judged. Anything skipped or cut off makes it 2.
+ * Invariant: exit code 1 means that every record of every input was evaluated. Anything skipped or cut off makes it 2.
  */
 import type { Winnow } from '../../../client/winnow.js';
 import { schemeOf } from '../../../config/remote-url.js';
@@ -72,7 +72,7 @@ export async function runGrep(
   let status: GrepStatus | undefined;
   // With a pipe, `winnow grep src/a.ts` is more likely a search for that name.
   const hasNoInput = files.length === 0 && (process.stdin.isTTY || schemeOf(argument) !== undefined);
-  // Unpacking keeps this thread busy, which would start a worker even for files that end before that repays itself.
+  // Decompression keeps this thread busy, which would start a worker even for small files. So go by measured progress.
   const isPaced = workers === 1 && options.follow !== true && given.every(isCompressedFile);
   const shareRead = (): number | undefined => (hasTopic ? status?.reached?.share : status?.shareRead);
   const outlook = hasTopic || isPaced ? { patienceMs: PATIENCE_MS.measured, shareRead } : undefined;
@@ -83,7 +83,7 @@ export async function runGrep(
     const inputs = remote?.inputs ?? (await Promise.all(given.map((input) => withTopics(engine, input))));
     const topic = inputs.some((input) => 'topics' in input) ? undefined : topicOf(list.inputs);
     if (!remote) await warnOf(engine, filter, topic, WARNINGS_OUTPUT, given.map(brokerIn));
-    // A name such as `a.json` is a valid expression, so the command would wait for the keyboard without a word.
+    // A name such as `a.json` is a valid expression, so without this hint the command would silently wait for input.
     const slip = hasNoInput ? missingExpression(filter.filter_text, options, true) : undefined;
     if (slip !== undefined) WARNINGS_OUTPUT.error(slip);
     status = new GrepStatus(process.stderr, !quiet, options.follow === true ? [] : inputs);
@@ -147,7 +147,7 @@ async function readInTurns(greps: readonly InputGrep[], ahead: number): Promise<
   const reads: Promise<void>[] = [];
   for (const one of greps) {
     const read = one.read(reads.at(-1));
-    // A failure passes down the turns, so one of the waits below meets it.
+    // Avoid an unhandled rejection. An error propagates to the later reads, so one of the awaits below throws it.
     read.catch(() => undefined);
     if (reads.push(read) > ahead) await reads.shift();
   }

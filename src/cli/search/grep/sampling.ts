@@ -29,7 +29,7 @@ export async function sampleLines(run: GrepRun, chunk: LineChunk): Promise<void>
 /** Each topic with records gives an equal share, or the hints would be about the oldest topic alone. */
 export async function sampleLog(run: GrepRun, log: GrepLog, end: SearchEnd): Promise<void> {
   const { question, search, sample, rewrittenSample } = run;
-  // `-m` may have stopped the input already, and a sample ends by itself.
+  // Use a signal that never aborts: `-m` may have aborted the input's own, and the sample is bounded anyway.
   const { signal } = new AbortController();
   const parts = partsRead(end).slice(0, SAMPLED_PARTS_MAX);
   const limit = Math.floor(SAMPLE_RECORDS_MAX / parts.length);
@@ -40,7 +40,7 @@ export async function sampleLog(run: GrepRun, log: GrepLog, end: SearchEnd): Pro
   }
 }
 
-/** A hint speaks of the examined records, so a narrowed search is sampled within its ranges. */
+/** Hints are about the examined records. So if the filter narrowed the offsets, sample only within those ranges. */
 function partsRead({ topics, partitions, isNarrowed }: SearchEnd): SampledPart[] {
   if (!isNarrowed) return topics?.filter(({ totals }) => totals.examined > 0) ?? [{}];
   return partitions
@@ -65,6 +65,6 @@ export async function exampleIn(
   } catch (thrown) {
     if (!(thrown instanceof Refusal)) throw thrown;
   }
-  // The log is gone by now. The counts stand, and the message about the path has no guess.
+  // The log can't be read any more. The counts are still valid, and the message about the path has no suggestion.
   return 'null';
 }

@@ -1,6 +1,6 @@
 /**
- * Asks the engine for the verdicts of `winnow grep`. The filter passes what it can't judge, so each record is selected,
- * rejected or bad. `-v` takes the rejected ones. Negating the expression would lose those whose truth is unknown.
+ * Runs the filter of `winnow grep` on the engine, with the policy `pass`. So each record is selected, rejected or bad
+ * (can't be evaluated). `-v` takes the rejected ones. Negating the expression would lose those whose result is unknown.
  */
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import { type LogRecord, undecodedOf } from '../../../engine/scan/describe/record-decoder.js';
@@ -36,7 +36,7 @@ export interface GrepResult {
   readonly found: Iterable<GrepMatch>;
   /** The matches that were only counted, and are not in `found`. */
   readonly counted?: number;
-  /** The same for those that were counted by their rows. */
+  /** The matches that a worker has counted for `--count-by` or `--every`. They aren't in `found` either. */
   readonly runs?: readonly CountedRun[];
   readonly examined: number;
   readonly unvalidated: number;
@@ -68,7 +68,7 @@ export class GrepSearch {
   }
 
   /**
-   * Judges a chunk of lines. The engine returns only offsets, because we have the lines already, unless it rewrites
+   * Filters a chunk of lines. The engine returns only offsets, because we have the lines already, unless it rewrites
    * them.
    */
   async lines(chunk: LineChunk, question: GrepQuestion = this.question, countBy?: RowSpec): Promise<GrepResult> {
@@ -105,15 +105,15 @@ export class GrepSearch {
     return { found, runs: pages.flatMap(({ runs = [] }) => runs), examined, unvalidated, leftOut, failure };
   }
 
-  /** `more` adds to the question, or replaces a part of it. */
+  /** Searches a log. `more` adds to the command's query, or overrides members of it. */
   log(log: GrepLog, more: Partial<SearchQuery>, signal: AbortSignal): AsyncGenerator<SearchEvent, void, void> {
     const { isText: _isText, ...question } = this.question;
     return search(this.engine.runner, { log, ...question, ...more }, createCliContext(this.engine.clock), signal);
   }
 
   /**
-   * Yields the first records of the range. It has a limit, because a budget could run out before the merge has seen every
-   * partition. It applies `--until` itself, because a search would fetch a whole look-ahead for that again.
+   * Yields the first records of the range. It uses `limit`, since a budget could run out before the merge has seen all
+   * partitions. It applies `--until` itself, because the search would read far past that time for out-of-order records.
    */
   async *sample(
     log: GrepLog,

@@ -1,5 +1,5 @@
 /**
- * Takes the verdicts on one input, in order. It prints or counts each match, hands each bad record to its report, and
+ * Takes the filter's results for one input, in order. It prints or counts each match, reports each bad record, and
  * stops the input when it has enough.
  *
  * For example, with `-m 2` and the records match, bad, match, match, it prints the first, reports the second, prints
@@ -20,7 +20,7 @@ import type { GrepRun } from './shared.js';
 export class Selection {
   /** The matches after which the input ends, or Infinity. */
   readonly limit: number;
-  /** Set for lines whose times are read from a field. Workers know nothing of it, so they must not count. */
+  /** Set for lines whose times are read from a field. Workers can't do that, so they must not count such matches. */
   timePath: Path | undefined;
   private readonly run: GrepRun;
   private readonly reports: InputReports;
@@ -31,7 +31,7 @@ export class Selection {
     this.run = run;
     this.reports = reports;
     const { filesWithMatches = false, quiet = false } = run.options;
-    // The first match names only one of the topics.
+    // With `-l` and several topics, don't stop at the first match: the other topics may have matches too.
     this.limit = reports.hasSeveralTopics && filesWithMatches && !quiet ? Infinity : run.limit;
   }
 
@@ -55,7 +55,7 @@ export class Selection {
     return filesWithMatches && follow && this.limit === Infinity;
   }
 
-  /** The rows by which workers count. `-m` and `--strict` end at a certain record, so they take each one in its turn. */
+  /** The row spec if workers may do the counting. They may not with `-m` or `--strict`, which stop at one record. */
   get countedRows(): RowSpec | undefined {
     const { options, columns, tally, limit } = this.run;
     if (this.timePath !== undefined) return undefined;
@@ -66,10 +66,10 @@ export class Selection {
     this.stopping.abort();
   }
 
-  /** Stops the input, and says why. What goes wrong after it has given enough doesn't matter. */
+  /** Stops the input, and reports the error. Errors after the input was stopped, as by `-m`, are ignored. */
   async fail(thrown: unknown): Promise<void> {
     if (this.isStopped) return;
-    // This throws a bug again. After the stop, the next caller would take that for a failure that doesn't matter.
+    // `troubleText` rethrows a bug. Call it before `stop()`, or the next `fail` up the stack would swallow the bug.
     const text = troubleText(thrown);
     this.stop();
     this.run.outcome.isCutShort = true;

@@ -47,7 +47,7 @@ export interface GrepRun extends SpanRun {
   >;
   /** What to say once the result is printed. */
   readonly lastNotes: Set<string>;
-  /** The hints that the searches of logs have given. They are told if `sample` is empty, as it is for a service. */
+  /** The hints that the searches of logs have returned. They are printed if `sample` is empty, as with `--address`. */
   readonly searchHints: Set<string>;
   readonly hasOneInput: boolean;
   stopAll(): void;

@@ -1,4 +1,4 @@
-/** Advice for arguments that have slipped into the wrong place. */
+/** Advice for arguments of `winnow grep` that were given in the wrong position. */
 import { existsSync } from 'node:fs';
 import { schemeOf } from '../../../config/remote-url.js';
 import { refuse } from '../../../core/error-codes.js';
@@ -12,8 +12,8 @@ const FIELD_PATH = /^[a-z_]\w*(\.\w+|\[\d+\])*$/i;
 const FILE_ENDING = /\.(\w*json\w*|log|txt|csv|avro|gz|zst|\d+)$/i;
 
 /**
- * Returns advice if an input stands in the expression's place. It quotes no address, which may have a password.
- * Beside other inputs, a file's name may be meant as text, so it must be `isAlone` or come with a flag for a table.
+ * Returns advice if an input was given instead of the expression. It quotes no address, which may have a password.
+ * A file name may be meant as search text, so it must be `isAlone`, or come with a flag such as `--select` or `--key`.
  */
 export function missingExpression(text: string, options: GrepArguments, isAlone = false): string | undefined {
   const flag = flagOf(options);

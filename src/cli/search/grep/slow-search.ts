@@ -4,16 +4,16 @@ import type { SearchStatus } from '../../../search/query.js';
 import type { GrepLog } from './search.js';
 import type { GrepRun } from './shared.js';
 
-/** By then the pace has settled, and a new start would still save time. */
+/** Advice comes after this long. By then the speed is stable, and restarting with other flags still saves time. */
 const SLOW_MS = 5000;
 
 /** Until then, a search of a very distant broker still gains speed from new connections. */
 const OPENING_MS = 15_000;
 
-/** A shorter wait isn't worth a change of the broker or a service. */
+/** The advice about a distant broker is given only if more than this is left. */
 const LONG_WAIT_MS = 60_000;
 
-/** An equality with a text that has no escapes, in an expression that has only `&&` around it. */
+/** Matches `record.key == "text"`, without escapes, as the whole expression or as an operand of `&&`. */
 const KEY_TEST = /(?:^|&&)\s*record\.key\s*==\s*(?:"([^"\\]+)"|'([^'\\]+)')\s*(?:&&|$)/;
 
 const DISTANT =

@@ -1,9 +1,9 @@
 /**
- * Has workers read a file of lines for `winnow grep`, a span each. A span's offsets number its lines from 1.
+ * Has workers read a text file for `winnow grep`, one byte range ("span") each. Offsets count a span's lines from 1.
  *
- * Invariant: a span counts only if it was read to its end. Otherwise the command reads on from its start, through the
- * file that it has open. So a line that is too long for a page, that Docker has split or that isn't UTF-8, or a file
- * that is replaced, needs no rules here.
+ * Invariant: a span's results count only if it was read to its end. Otherwise the command takes over from the span's
+ * start. That fallback handles all special cases: a line that is too long for a page, that Docker has split or that
+ * isn't UTF-8, and a file that is replaced.
  */
 import { bufferOf } from '../../../core/record/buffer-of.js';
 import { type PlainPage, recordsOf } from '../../../engine/scan/pages/plain-page.js';
@@ -32,16 +32,16 @@ export interface SpanRun {
   readonly limit: number;
   /** How long the lines before the first span took. Without it, the first spans have the full size. */
   readonly headMs?: number;
-  /** Returns the rows by which workers may count the next span, if any. */
+  /** Returns the row spec of `--count-by`, if workers may count the next span. */
   readonly countBy?: () => RowSpec | undefined;
 }
 
-/** False if `record.offset` may be wanted, which doesn't count blank lines. */
+/** False if the filter or the output may use `record.offset`, which skips blank lines, unlike a span's offsets. */
 export function mayReadSpans(question: GrepQuestion, paths: readonly string[] = []): boolean {
   return (question.isText || !mayReadOffsets([question.filter])) && !paths.some((path) => /^record\b/.test(path));
 }
 
-/** Hands the findings from `from` on to `take`, in order, until `stop` aborts. Returns the first line that is left. */
+/** Passes the results from `from` on to `take`, in order, until `stop` aborts. Returns the first unread line. */
 export async function grepSpans(
   run: SpanRun,
   file: PlainFile,
@@ -54,7 +54,7 @@ export async function grepSpans(
   let onlyCounts = run.options.count === true && run.limit === Infinity;
   let place = from;
   if (stop.aborted) return place;
-  // At least two spans share the first thread.
+  // Size the first spans for half the measured speed, because at least two of them share the first thread.
   let wantedBytes = run.headMs === undefined ? Infinity : spanBytesAfter(from.position, 2 * run.headMs);
   const cutAtMs: number[] = [];
   const nextBytes = (): number => {
@@ -115,7 +115,7 @@ function findingsOf(page: PlainPage, linesBefore: number): GrepResult {
   const { frames, runs = [], matched, examined, unvalidated = 0, left_out: leftOut = {} } = page;
   const counts = { examined, unvalidated, leftOut };
   if (frames === undefined) return { found: [], counted: matched, ...counts };
-  // The frame of a line is the line.
+  // For `ndjson`, a record's frame is the line itself.
   const found = recordsOf(page).map(({ offset, frame, fault }): GrepMatch => ({
     line: linesBefore + offset,
     payload: bufferOf(frame),

@@ -1,7 +1,7 @@
 /**
  * Shows on a terminal how far `winnow grep` has read, and ends with one line that says why it stopped.
  *
- * A scan on this thread holds timers up. So the clock says when the line is due, and each step of a search asks it.
+ * A scan on the main thread delays timers. So each step of a search also checks the clock, and redraws the line if due.
  */
 import { type Clock, PROCESS_CLOCK } from '../../../core/clock.js';
 import { timeOf } from '../../../engine/scan/describe/record-text.js';
@@ -20,18 +20,18 @@ const FILE_SHARE_MAX = 0.999;
 /** What a running search has found, and would lose by Ctrl-C. */
 interface Unprinted {
   readonly tally: Tally | undefined;
-  /** The matches that wait for their turn. They are neither in `selected` nor in the tally. */
+  /** How many matches are still buffered in a merge of partitions. They are neither in `selected` nor in the tally. */
   waiting(): number;
 }
 
 export class GrepStatus {
   examined = 0;
-  /** True if that leaves out partitions or offsets that the expression rules out. */
+  /** True if `examined` excludes partitions or offsets that the expression rules out. */
   isNarrowed = false;
   selected = 0;
   bad = 0;
   unvalidated = 0;
-  /** False if the user didn't choose what is validated. A search for text skips most records, and loses no match. */
+  /** False to hide the unvalidated count, unless `--validate` was given. A text search skips most records safely. */
   showsUnvalidated = true;
   unprinted: Unprinted | undefined;
   /** Set while `--latest` reads only keys. */
@@ -75,7 +75,7 @@ export class GrepStatus {
     return ofInput === undefined ? undefined : this.runShare.at(this.input!, ofInput);
   }
 
-  /** A search's time is an estimate that can fall back. The furthest one stays. */
+  /** Records the progress in a log. The time reached is an estimate that can move back, so the furthest is kept. */
   reachInLog(timeUs: number | undefined, share: number | undefined, isBackwards: boolean = false): void {
     const before = this.reached?.timeUs;
     const further = isBackwards ? Math.min : Math.max;
@@ -94,13 +94,13 @@ export class GrepStatus {
     if (this.input?.kind === 'file') this.fileShare = Math.min(position / this.input.bytes, FILE_SHARE_MAX);
   }
 
-  /** Call this before anything else is printed. */
+  /** Erases the status line. Call this before anything else is printed. */
   makeRoom(): void {
     this.quietSinceMs = this.clock.nowMs();
     this.line.clear();
   }
 
-  /** Call this once the terminal has that output. The line comes back below it, if it has a share to show. */
+  /** Redraws the status line below the new output, if it has a percentage. Call this once the output is written. */
   resume(): void {
     if (this.outlook.length === 0) return;
     this.outlook = this.outlookAt(this.clock.nowMs());
@@ -121,8 +121,8 @@ export class GrepStatus {
   }
 
   /**
-   * The command still dies of the signal, so that a script that runs it stops too. Partial counts go to the terminal,
-   * because in a file they would pass for the result.
+   * Handles Ctrl-C, then raises SIGINT again, so that a calling script stops too. Partial counts go to the terminal,
+   * because in a redirected file they would look like the full result.
    */
   private readonly interrupt = (): void => {
     this.terminal.write('\r\u001b[K');
@@ -152,7 +152,7 @@ export class GrepStatus {
     return leftMs === undefined ? [percent(share, 1)] : [percent(share, 1), `${roughTime(leftMs)} left`];
   }
 
-  /** A narrow terminal gets fewer parts, and keeps the outlook longest. */
+  /** Draws the line. A narrow terminal gets fewer parts, and the percentage and time left are dropped last. */
   private show(): void {
     if (this.timer === undefined || this.clock.nowMs() - this.quietSinceMs < QUIET_MS) return;
     // Until a pipe's first record, its writer may be asking for a password on this line.

@@ -38,7 +38,7 @@ function timeJson(timeMs: number | undefined, hasFraction: boolean): string | un
   return hasFraction ? json : json.replace('.000Z', 'Z');
 }
 
-/** Text has quotes only if another value of its column looks the same. */
+/** A string is quoted only if it would look like another value in its column, such as "7" and 7. */
 function labelOf(json: string | undefined, column: ReadonlySet<string | undefined>): string {
   if (json === undefined) return MISSING;
   const text = json[0] === '"' ? stringOf(json) : undefined;

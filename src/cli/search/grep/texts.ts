@@ -18,7 +18,7 @@ export interface TextList {
   readonly warnings: readonly string[];
 }
 
-/** Leaves room for many repeated lines, and ends the reading of a log that was named by mistake. */
+/** The largest `-f` file. It allows many repeated lines, but stops reading a log that was named by mistake. */
 const FILE_BYTES_MAX = 16 * FILTER_TEXT_BYTES_MAX;
 
 /** A longer text would fill the screen if a note repeated it. */
@@ -48,7 +48,7 @@ export async function listOfFiles(paths: readonly string[], inputs: readonly str
     }
   }
   const texts = distinct([...files.values()].flat());
-  // Such a list is refused, and may be a large log.
+  // Skip the checks: such a list is refused later anyway, and may be a large log.
   if (texts.length > SEARCH_TEXTS_MAX) return { texts, warnings: [] };
   return { texts, warnings: texts.length === 0 ? [NO_TEXT] : [...files].flatMap((file) => listWarnings(...file)) };
 }
@@ -57,7 +57,7 @@ export async function listOfFiles(paths: readonly string[], inputs: readonly str
 export function lineBreakNote(argument: string, ignoresCase: boolean): string | undefined {
   const { length } = textsOfArgument(argument);
   if (length === 1) return undefined;
-  // With `***` in place of a secret, the expression would find nothing.
+  // Don't quote text that looks like a secret: it would be masked as `***`, and that expression would find nothing.
   const isShown = argument.length <= SHOWN_TEXT_MAX && masked(argument) === argument;
   const expression = shellWord(searchFor([isShown ? argument : 'LINE 1\nLINE 2'], ignoresCase));
   return `the text has line breaks, so each of its ${figure(length)} lines is searched for alone. To find them together, search for ${expression} without -F or -i`;

@@ -1,4 +1,4 @@
-/** Tells of the paths in `--keep`, `--hide` and `--hash` that the first records lack. A misspelt one hides nothing. */
+/** Warns of paths in `--keep`, `--hide` and `--hash` that the first records lack. A misspelt one hides nothing. */
 import { existsSync } from 'node:fs';
 import { pathsOf, rulesOf } from '../../../engine/scan/plan/field-lists.js';
 import { fieldsOf } from '../../../views/tasks/trial/field-tree.js';
@@ -27,7 +27,7 @@ export async function unknownPathNotes({ question, sample, payloads, status }: G
   return sought.slice(0, SUGGESTIONS_MAX).map(([index, { meant }]) => {
     const { list, text } = paths[index]!;
     const fact = `--${list} lists \`${text}\`, but ${none} has it`;
-    // A shell makes `users.json` of `users.*` if there is such a file.
+    // The shell expands an unquoted `users.*` to `users.json` if there is such a file.
     if (text.includes('.') && existsSync(text)) return `${fact}; a file has that name, so put a path with * in quotes`;
     return meant === undefined ? fact : `${fact}; did you mean \`${meant}\`?`;
   });

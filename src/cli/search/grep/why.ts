@@ -23,7 +23,7 @@ import { eachAdvice, innerListOf } from '../../input/inner-list.js';
 import type { GrepMatch } from './search.js';
 import { isTooLarge, type Payloads } from '../payloads.js';
 
-/** For one pass over the sample. Ordinary records take at most a third of it. */
+/** The CPU time limit for one pass over the sample. Ordinary records take at most a third of it. */
 const HINT_CPU_MS_MAX = 1000;
 
 export function suspectsIn({ dialect, filter, regex }: Payloads): readonly Suspect[] {
@@ -44,7 +44,7 @@ export class WhySample {
     this.bytes += found.payload?.length ?? 0;
   }
 
-  /** Adds records until it is full. What stands for a bad record is left out. */
+  /** Adds records until the sample is full. Bad records are skipped. */
   async fill(records: Iterable<GrepMatch> | AsyncIterable<GrepMatch>): Promise<void> {
     for await (const found of records) {
       if (found.fault === undefined) this.add(found);
@@ -53,8 +53,8 @@ export class WhySample {
   }
 
   /**
-   * Decodes the records for a hint. Small records can decode to much, so the sample ends at one that is too large to
-   * show, or once the time for hints is used up. `records` then has only those before, and the hints count no others.
+   * Decodes the records for a hint. A small record can be huge once decoded, so this stops at one that is too large to
+   * show, or when the CPU time is used up. It then truncates `records`, so that hints count only decoded records.
    */
   async *readings(
     payloads: Payloads,
@@ -70,7 +70,7 @@ export class WhySample {
     }
   }
 
-  /** For a `-F` that found nothing. A text with quotes is likely stored so, even if the sample doesn't show it. */
+  /** For a `-F` that found nothing: suggests `--codec text` if the text may be in raw JSON, such as `"a":1`. */
   storedTextHint({ sources: [source], filter }: Payloads, examined: number, hidesFields: boolean): string | undefined {
     if (source?.from !== 'search' || filter.codec === 'text') return undefined;
     const sought = SoughtText.of(source);
@@ -101,8 +101,8 @@ export class WhySample {
   }
 
   /**
-   * For a `-F` that found nothing. Nothing marks Brotli or bare deflate, so they look like any other binary payload.
-   * Text in another encoding matters only if the search `isWide`: it goes beyond ASCII.
+   * For a `-F` that found nothing: warns of binary payloads, which may be Brotli or raw deflate (no magic bytes).
+   * Text in another encoding matters only if the search `isWide`, which means that it has non-ASCII characters.
    */
   async undecodedHint(payloads: Payloads, isWide: boolean): Promise<string | undefined> {
     for await (const { found, reading } of this.readings(payloads, isBinary)) {
@@ -117,8 +117,8 @@ export class WhySample {
   }
 
   /**
-   * Offers `--each` after `notes` on fields that no record has: if the first record is little more than a list, or if a
-   * note has found the field in a list.
+   * Suggests `--each` if `notes` report a missing field, and either the first record consists mostly of a list, or a
+   * note has found the field in that list.
    */
   eachHint(notes: readonly HintLine[], expression: string): string | undefined {
     const [first] = this.records;
@@ -132,7 +132,7 @@ export class WhySample {
     return list.isMost || isFoundThere ? eachAdvice(list) : undefined;
   }
 
-  /** For a search that selected nothing. Offers `--each` if the first record is little more than a list with a match. */
+  /** For a search that selected nothing. Suggests `--each` if the first record is mostly a list with a match in it. */
   async innerMatchHint(payloads: Payloads): Promise<string | undefined> {
     const [first] = this.records;
     if (!first?.payload || !('line' in first)) return undefined;
@@ -154,7 +154,7 @@ export class WhySample {
     return hasMatch ? eachAdvice(list) : undefined;
   }
 
-  /** A search that has selected something is only told of hidden fields and of types. */
+  /** Returns the hints. After matches, only those on wrong types and fields shadowed by a name such as `record`. */
   async hints(payloads: Payloads, examined: number, hasSelected: boolean): Promise<HintLine[]> {
     const { records } = this;
     const name = hasSelected ? undefined : records.map((found) => payloads.missingKeySchema(found)).find(Boolean);
@@ -182,7 +182,7 @@ export class WhySample {
   }
 }
 
-/** A line is text, and `EncodingWatch` has looked at each one. */
+/** Always false for a line of a text file, whose encoding `EncodingWatch` has already checked. */
 function isBinary(found: GrepMatch): boolean {
   return !('line' in found) && found.payload !== null && !isPlainText(found.payload, 0, found.payload.length);
 }
@@ -192,7 +192,7 @@ async function readingIfSmall(found: GrepMatch, payloads: Payloads): Promise<Rec
   try {
     const reading = await payloads.readingOf(found);
     const { writer, decoded } = reading.datum ?? {};
-    // Only a schema makes texts that the payload doesn't hold.
+    // Check the decoded size only with a schema, whose field names and defaults can make it far exceed the payload.
     if (writer !== undefined && decoded?.ok === true) readableJson(decoded.value);
     return reading;
   } catch (thrown) {
@@ -201,7 +201,7 @@ async function readingIfSmall(found: GrepMatch, payloads: Payloads): Promise<Rec
   }
 }
 
-/** Unlike the clock, it doesn't count a busy machine or the wait for a registry. */
+/** The process's CPU time. Unlike wall time, it doesn't count a busy machine or the wait for a registry. */
 function cpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
