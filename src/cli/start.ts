@@ -6,7 +6,7 @@ import type * as Program from './program.js';
 
 export function runProgram(): Promise<void> {
   const path = fileURLToPath(new URL('program.js', import.meta.url));
-  // The service starts seldom, so it runs only installed code.
+  // `serve` starts rarely and gains little from the cache, so it runs only the installed code.
   const program: typeof Program = process.argv[2] === 'serve' ? createRequire(path)(path) : loadCached(path, true);
   return program.runProgram();
 }

@@ -5,7 +5,7 @@ import { escaped } from '../core/safe-text.js';
 
 export const SCHEMA_FOLDED = "Kafka Connect's schema is folded. To see it, add --json.";
 
-/** Control and direction characters as JSON escapes, also tabs and line ends. */
+/** Replaces control characters (also tabs and line ends) and bidirectional marks with JSON escapes. */
 export function shown(text: string): string {
   return escaped(text);
 }
@@ -16,7 +16,7 @@ export function cut(text: string, width: number): string {
   return characters.length <= width ? text : `${characters.slice(0, width - 1).join('')}…`;
 }
 
-/** A count with thousands separated. */
+/** Formats a number with thousands separators. */
 export function figure(value: number): string {
   // The first call of `toLocaleString` loads locale data, which takes longer than a short scan.
   return Number.isSafeInteger(value) ? String(value).replaceAll(/\B(?=(\d{3})+$)/g, ',') : value.toLocaleString('en');

@@ -1,4 +1,4 @@
-/** Where the command keeps what belongs to one user. */
+/** Finds the folder in which the command line keeps a user's settings. */
 import { userInfo } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 import type { Variables } from '../config/given.js';

@@ -1,4 +1,4 @@
-/** Shows the warnings of `validate` and the findings of the checks. They never change an exit code. */
+/** Prints the warnings and notes from validating and checking a filter. They never change an exit code. */
 import { Refusal } from '../core/error-codes.js';
 import { caretLines } from '../core/text-place.js';
 import type { Warning } from '../api/warnings.js';
@@ -7,7 +7,7 @@ import type { GivenFilter } from './filter-options.js';
 import type { LocalEngine } from './local-engine.js';
 import { shown } from './terminal-text.js';
 
-/** Of the checks' findings, `--strict` refuses every warning and no note. */
+/** Returns the label to print. `--strict` fails on a check's `warning`, but never on a `note`. */
 export function labelOf({ level }: Warning): 'note' | 'warning' {
   return level === 'note' ? 'note' : 'warning';
 }
@@ -25,7 +25,10 @@ export function printWarnings(output: CommandOutput, warnings: readonly Warning[
   for (const line of warnings.flatMap((warning) => warningLines(warning, text))) output.error(line);
 }
 
-/** Warns before a search. If `brokers` have one registry, the filter is checked against its latest schema of `topic`. */
+/**
+ * Validates the filter before a search, and prints its warnings. If all brokers share one schema registry, the filter
+ * is also checked against the latest schema of `topic`.
+ */
 export async function warnOf(
   { runner, clock }: LocalEngine,
   filter: GivenFilter,
@@ -43,7 +46,7 @@ export async function warnOf(
     );
     printWarnings(output, warnings, filter.filter_text);
   } catch (thrown) {
-    // If the cause matters to the search, the search is refused too.
+    // Ignore a failed validation: if its cause matters, the search itself fails with the same error.
     if (!(thrown instanceof Refusal)) throw thrown;
   }
 }

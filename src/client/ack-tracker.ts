@@ -17,7 +17,7 @@ interface OpenPage {
   readonly unfinished: Set<number>;
   /** The last offset examined by this page and any empty pages after it. */
   end: number;
-  /** The log's identity at `end`. */
+  /** The page's token that identifies the log at `end`. It is sent with the ack, to detect a replaced log. */
   logIdentity: string | undefined;
 }
 

@@ -1,7 +1,7 @@
 /**
  * Decides which new policy a reader with `autoRejoin` accepts, and tells the application (docs/contract/clients.md §4).
- *
- * Invariant: no page of a new policy is handed out or stored before the application has heard of that policy.
+ * A group's policy says which filter it runs, if any. Each change or reset raises its `policy_generation`.
+ * Invariant: no page of a new policy is delivered or acknowledged before the application's handler has been called.
  */
 import { PolicyChangedError, WinnowError } from './errors.js';
 import type { GroupAddress } from './group-address.js';
@@ -14,7 +14,7 @@ export interface PolicyChange {
   readonly after: PagePolicy;
 }
 
-/** Reading waits for it. If it throws, the read throws, and the next read calls it again. */
+/** Reading waits for this handler. If it throws, the read throws, and the next read calls the handler again. */
 export type PolicyChangeHandler = (change: PolicyChange) => Promise<void> | void;
 
 /** The default handler. */
@@ -34,7 +34,7 @@ export class AutoRejoin {
     this.handler = handler;
   }
 
-  /** Takes the policy of every page, and throws if the page must not be used. */
+  /** Call this with the policy of every page. Throws if the page must not be used. */
   async accept(after: PagePolicy): Promise<void> {
     const before = this.accepted ?? after;
     if (before.group_id !== after.group_id || before.policy_generation !== after.policy_generation) {
@@ -59,7 +59,7 @@ function checkSuccessor(before: PagePolicy, after: PagePolicy): void {
       'The group was deleted and created again, so its offsets and filter are gone. Call rejoin() to read the new group.',
     );
   }
-  // A replica caches "no filter" for up to a second after the group has got one.
+  // A service replica may cache "no filter" for up to a second after the group was given a filter.
   if (after.policy_generation! < before.policy_generation!) {
     const message =
       'The service still uses an earlier policy of the group. A replica may lag. ' +

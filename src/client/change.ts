@@ -21,7 +21,7 @@ export type ResetGroup = Extract<Result, { reset: object }>;
 /** A consumer group, as the service shows it. */
 export type GroupObject = Exclude<Extract<Result, { identity: object }>, ResetGroup>;
 
-/** The result of a change that may have a likely mistake. `warnings` is absent if there are none. */
+/** A result with warnings about likely mistakes in the change. `warnings` is absent if there are none. */
 export type Warned<T> = T & { readonly warnings?: readonly Warning[] };
 
 export interface ChangeOptions {
@@ -42,7 +42,7 @@ export interface FilterDefinition extends GivenOptions {
   readonly filter: string | object;
   /** Writer schemas to check it against, in addition to the registry's. */
   readonly schemas?: SchemaInput[];
-  /** The broker or store whose schema registry to use, where nothing else tells it. */
+  /** The broker or store whose schema registry to use, if the request doesn't already imply one. */
   readonly registry?: string;
 }
 

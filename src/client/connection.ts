@@ -24,7 +24,7 @@ export interface WinnowOptions {
   readonly address: string;
   /** API key or JWT. A function is called for every request, so it should keep a token until shortly before its end. */
   readonly token?: string | TokenSource;
-  /** The unit of isolation that this client's scans count toward; default `default`. */
+  /** The name under which the service counts this client's scans for its admission limits. Default `default`. */
   readonly shard?: string;
   /** Called for every failed attempt that will be retried. Without it, a reader that keeps failing warns. */
   readonly onRetry?: (error: WinnowError) => void;
@@ -32,13 +32,14 @@ export interface WinnowOptions {
   readonly onWarning?: (warning: Warning) => void;
   /** Called when a reader or consumer misses offsets because the broker has already deleted them. */
   readonly onSkipped?: (skipped: SkippedOffsets) => void;
-  /** Called for each page on which a reader's or consumer's filter left out records that it couldn't judge. */
+  /** Called for each page on which a reader's or consumer's filter left out records that it couldn't evaluate. */
   readonly onLeftOut?: (records: LeftOutRecords) => void;
   /** How long the service may stay silent before an attempt fails; default 30,000. Raise it for a slow machine. */
   readonly silenceMs?: number;
   /**
-   * Why you call an iterator's `next()` while an earlier call waits. With `tasks`, each call gets its own record. With
-   * `timeouts`, the latest call gets every record. The default is like `tasks`, but warns once if one may be lost.
+   * Why your program calls an iterator's `next()` while an earlier call is pending. `tasks`: several tasks share the
+   * iterator, so each call gets its own record. `timeouts`: the earlier call was abandoned after a timeout, so the
+   * latest call gets every record. The default is like `tasks`, but warns once if a record may be lost.
    */
   readonly overlappingReads?: OverlappingReads;
   /** Instead of the global `fetch`, e.g. to go through a proxy or to show a client certificate. */
@@ -47,7 +48,7 @@ export interface WinnowOptions {
   readonly timer?: Timer;
 }
 
-/** What the command line adds. */
+/** Extra options for the command line. `patience` limits its total wait for a service that doesn't answer. */
 export interface ConnectionOptions extends WinnowOptions {
   readonly patience?: Patience;
   readonly tlsAdvice?: TlsAdvice;
@@ -55,6 +56,7 @@ export interface ConnectionOptions extends WinnowOptions {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
+/** One HTTP request to the service. */
 export interface Ask {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   /** From `/v1` on, already encoded. */
@@ -70,12 +72,12 @@ export interface Ask {
 const ATTEMPTS_MAX = 6;
 const BACK_OFF_MS = 200;
 const BACK_OFF_MS_MAX = 5_000;
-/** A short outage stays out of the log, and a long one doesn't flood it. */
+/** Warn only after this many failures in a row, and at most once per WARNING_PAUSE_MS. */
 const FAILURES_TO_WARN = 3;
 const WARNING_PAUSE_MS = 60_000;
-/** No step of the service takes more than seconds, and a streamed scan sends a frame every second. */
+/** The default timeout. The service answers within seconds, and a streamed scan sends a frame every second. */
 const SILENCE_MS_MAX = 30_000;
-/** A timer that fires this late shows that the client's own process stood still, as under Ctrl-Z. */
+/** A timer that fires this late shows that the client's process was suspended, as by Ctrl-Z. */
 const PAUSED_MS_MIN = 1_000;
 
 const OUTCOME_UNKNOWN = 'The change may have been made, or may still be. Look before you repeat it.';
@@ -85,12 +87,12 @@ export class Connection {
   readonly overlappingReads: OverlappingReads | undefined;
   hasWarnedOfReads = false;
   /**
-   * By a group's path, the catalog position at which this client last saw it get or keep a filter. Its reads ask for
-   * that position, so the service refuses to read it unfiltered if a restore has lost the filter.
+   * Maps a group's URL path to the catalog position at which this client last saw the group with a filter. Reads send
+   * it as `min_catalog_position`, so they fail instead of running unfiltered if a restore has lost the filter.
    */
   readonly boundAt = new Map<string, number>();
   private readonly base: string;
-  /** For messages. It has no password. */
+  /** The service's address for error messages, without any password. */
   private readonly origin: string;
   private readonly headers: Readonly<Record<string, string>>;
   private readonly options: ConnectionOptions;
@@ -151,7 +153,7 @@ export class Connection {
     try {
       return await this.retried(attempt, ask.signal);
     } catch (error) {
-      // A final refusal is the outcome, since all attempts are one operation.
+      // A non-retryable error from the service settles the outcome, since all attempts share one operation id.
       const isUnanswered = isRetryable(error) || error instanceof ConnectionError;
       if (isOutcomeUnknown && isChange(ask) && isUnanswered) error.message += ` ${OUTCOME_UNKNOWN}`;
       throw error;
@@ -259,7 +261,7 @@ export class Connection {
       );
       if (exchange.response.ok) return exchange;
       const refusal = refusalOf(exchange.response, await exchange.wait(exchange.response.text()));
-      // A proxy has waited in our place.
+      // A proxy answered instead of the service, as with 504. Count the time as a wait without an answer.
       if (refusal instanceof ConnectionError) patience?.noteUnanswered(timer.nowMs() - openedAtMs);
       else patience?.noteAnswer();
       throw refusal;
@@ -270,8 +272,8 @@ export class Connection {
   }
 
   /**
-   * Resolves when the service has been silent for too long, or the wait is `over`. A command waits longer than usual
-   * only while the service shows that it is alive.
+   * Resolves when the request has timed out, or `over` aborts. The command line waits beyond the default timeout only
+   * while the service still answers `/livez`.
    */
   private async silence(silenceMs: number, over: AbortSignal): Promise<void> {
     const { patience } = this.options;
@@ -285,7 +287,7 @@ export class Connection {
     }
   }
 
-  /** After a pause, timers fire before sockets are read. The answer may be there, so the wait starts once more. */
+  /** Sleeps for `ms`. If the process was suspended, sleeps again: timers fire before a waiting reply is read. */
   private async listenFor(ms: number, over: AbortSignal): Promise<void> {
     const { timer } = this;
     const dueAtMs = timer.nowMs() + ms;
@@ -294,7 +296,7 @@ export class Connection {
   }
 }
 
-/** A POST may also be a question, such as a scan. Skips, acknowledgments and copies need no operation id. */
+/** True if the request changes state. Some POSTs, such as scans, only read. Those listed here change without an id. */
 function isChange({ method = 'GET', path, headers = {} }: Ask): boolean {
   return method === 'POST'
     ? 'idempotency-key' in headers || /\/(?:skip|acks|copy-offsets|recommit|rewind)$/.test(path)
@@ -312,10 +314,10 @@ interface ExchangeParts {
   readonly signal: AbortSignal | undefined;
 }
 
-/** A request on its way and the reply to it. */
+/** One HTTP request in flight and its response. */
 export class Exchange {
   response!: Response;
-  /** True if a request would now have another token than this one had. */
+  /** True if the token function now returns a different token than this request sent. */
   hasNewToken = async (): Promise<boolean> => false;
   private readonly parts: ExchangeParts;
   private readonly stop = (): void => this.parts.cut.abort();
@@ -400,7 +402,7 @@ function problemIn(text: string): ProblemDocument | undefined {
   return isProblem ? (value as ProblemDocument) : undefined;
 }
 
-/** Records of one page that a group didn't get, although its filter didn't say no to them. */
+/** Counts of one page's records that were neither delivered nor a plain "no match", such as unreadable ones. */
 export interface LeftOutRecords extends Omit<SkippedOffsets, 'count'> {
   /** By reason, such as `foreign_codec`. */
   readonly counts: LeftOut;

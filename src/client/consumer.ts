@@ -105,7 +105,7 @@ interface Yielded {
 }
 
 const BATCH_LENGTH_DEFAULT = 100;
-/** How often a waiting consumer looks at its lease and at failures in the background. */
+/** How often a waiting consumer checks its lease and any failure of background work. */
 const CHECK_MS = 100;
 
 /** Checks the `commit` option at run time, because an unknown policy would silently store nothing. */
@@ -157,7 +157,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   private runs = 0;
   /** Aborts when the last loop of a closed consumer has ended. */
   private readonly ended = new AbortController();
-  /** Records that interrupted loops didn't handle. */
+  /** Batches of records that interrupted loops didn't handle. They are delivered again first. */
   private left: (readonly WinnowRecord[])[] = [];
   private unstored = 0;
   private isClosed = false;
@@ -210,7 +210,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     const storesByItself = this.policy.when !== 'disabled';
     return withRepeatedReads(this.loop(ending.signal), this.reader.connection, {
       ending,
-      // A wrong guess would store a record that nobody has handled.
+      // Never guess that several tasks share the iterator: a wrong guess would commit an unhandled record.
       hasTasks: () => false,
       isLossFinal: storesByItself,
       onReceived: (_, isOvertaken) =>
@@ -296,29 +296,29 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     }
   }
 
-  /** Adds a loop to the member's stay in its group, which begins with the first. */
+  /** Registers a loop with the group membership. The first loop joins the group. */
   private enter(): Membership | undefined {
     if (this.membership?.isOver !== false) this.membership = this.join?.();
     if (this.membership !== undefined) this.membership.loops++;
     return this.membership;
   }
 
-  /** Moves a loop from a stay that ended at the poll limit to a new one. */
+  /** Joins the group again after the membership ended because `maxPollIntervalMs` was exceeded. */
   private async comeBack(ended: Membership): Promise<Membership | undefined> {
     await ended.givingUp;
     if (ended.failure !== undefined) throw ended.failure;
     return this.isClosed ? undefined : this.enter();
   }
 
-  /** Leaves the group on `close()`. If a record is in hand, its loop does that when it ends. */
+  /** Leaves the group on `close()`. If a record is still being handled, its loop leaves the group when it ends. */
   private async leave(): Promise<void> {
     const { membership } = this;
     if (membership?.isHandling !== true) return membership?.leave();
-    // Unlike `run`, the owner of an iterator may never come back. It gets one lease to finish its record.
+    // Unlike `run`, an iterator's owner may never call `next()` again. Give it one lease to finish its record.
     if (this.runs === 0) void this.timer.sleep(this.leaseMs, this.ended.signal).then(() => membership.leave());
   }
 
-  /** Yields a batch for as long as its partition is ours. After a rejoin or a move, the rest is read again. */
+  /** Yields a batch while this consumer holds its partition. After a rejoin or rebalance, the rest is read again. */
   private async *handOut(
     batch: readonly WinnowRecord[],
     yielded: Yielded[],
@@ -373,7 +373,10 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     }
   }
 
-  /** A program that asks for several records at once has handled none of them when its second call arrives. */
+  /**
+   * Marks yielded records as handled, except for as many as may still be on their way to the program. If a program
+   * calls `next()` several times at once, its second call doesn't mean that the first record is handled.
+   */
   private async noteHandled(yielded: Yielded[]): Promise<void> {
     while (yielded.length > (yielded[0]?.onTheirWay() ?? 0)) await this.handled(yielded.shift()!);
   }

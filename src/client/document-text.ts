@@ -1,4 +1,4 @@
-/** Writes a filter that a program gives as an object. */
+/** Serializes a filter that a program gives as an object to JSON text. */
 import { refuse } from '../core/error-codes.js';
 import { typeNameOf } from '../core/json/exact-text.js';
 import { base64Of } from './wire-text.js';
@@ -9,9 +9,10 @@ const KEPT_TYPES = new Set(['Null', 'Boolean', 'Number', 'String', 'Array', 'Obj
 const OMITTED_TYPES = new Set(['undefined', 'function', 'symbol']);
 
 /**
- * Like the rest of a request, it has bytes as base64 and a `bigint` as a decimal string. Digests depend on that.
- * Refuses (`invalid_request`) a value that JSON turns into `null` or `{}`, and a condition that it omits. Only `iii`
- * has conditions as members. The other languages refuse a filter that lacks a needed member.
+ * As in the rest of a request, bytes become base64 and a `bigint` a decimal string. Filter digests depend on this.
+ * Throws `invalid_request` for a value that JSON would turn into `null` or `{}`, such as NaN or a Map. It also throws
+ * for a condition that JSON would omit. That concerns only the `iii` dialect, whose conditions are object members. In
+ * the other dialects, the service rejects a filter that lacks a required member.
  *
  * An `undefined` condition beside others, such as an optional bound, is left out with a warning.
  */

@@ -23,7 +23,7 @@ export class WinnowError extends Error {
   }
 }
 
-/** The service refused, before its reply or in the middle of it; `problem` is what it said. */
+/** The service sent an error, as its response or in the middle of a stream. `problem` is its error document. */
 export class ServiceError extends WinnowError {
   override readonly name = 'ServiceError';
   readonly problem: ProblemDocument;
@@ -42,7 +42,7 @@ export class ServiceError extends WinnowError {
 
 /**
  * The service was unreachable, didn't answer in time, or its reply was cut off. The outcome is unknown. It isn't
- * `retryable` if TLS fails in a way that lasts, as with a certificate that isn't trusted.
+ * `retryable` after a permanent TLS failure, such as an untrusted certificate.
  */
 export class ConnectionError extends WinnowError {
   override readonly name = 'ConnectionError';
@@ -79,7 +79,7 @@ export class FilterExecutionError extends WinnowError {
   }
 }
 
-/** The filter cannot judge the record at `offset`, and its fault policy is `stop`. Code `conflict`. */
+/** The filter can't evaluate the record at `offset`, and its fault policy is `stop`. Code `conflict`. */
 export class FilterFaultError extends FilterExecutionError {
   override readonly name = 'FilterFaultError';
   /** The schema that the record names, by its id or its GUID. */

@@ -65,7 +65,10 @@ export interface TestRecord {
 /** The records to preview, and how many of them to show (docs/contract/scan-protocol.md §2). */
 export type PreviewRange = RangeRequest & Pick<PreviewRequest, 'max_records' | 'explain'>;
 
-/** Who is to get a filter. A view that is to be created has a `topic`. `widen` is as in the change. */
+/**
+ * The view, group or saved filter that would get the filter. Give `topic` for a view that doesn't exist yet. `widen`
+ * means the same as when the view is created or changed.
+ */
 export type CheckTarget =
   | ({ readonly view: string; readonly topic?: string | undefined } & Pick<
       CreateViewOptions,
@@ -107,13 +110,13 @@ export class SavedFilters {
     );
   }
 
-  /** Hides it from new bindings; existing ones keep running. */
+  /** Stops further groups from using the filter. Groups that already use it keep running. */
   archive(filterId: number, options?: ChangeOptions): Promise<FilterObject> {
     const body = { state: 'archived' };
     return change(this.connection, { method: 'PATCH', path: `/v1/filters/${filterId}`, body }, options);
   }
 
-  /** Releases every group that runs it, and returns them as `groups`. They get every record. Its name stays taken. */
+  /** Deletes the filter. The groups that ran it, returned as `groups`, now get every record. Its name stays taken. */
   drop(filterId: number, options?: DropOptions): Promise<FilterObject> {
     const path = `/v1/filters/${filterId}${options?.unused === true ? '?unused=true' : ''}`;
     return change(this.connection, { method: 'DELETE', path }, options);
@@ -212,10 +215,10 @@ export class SavedFilters {
   }
 }
 
-/** Throws again unless the change itself might still work. */
+/** Turns a failed check into a "not checked" finding. Rethrows if the change itself would fail too. */
 function uncheckedOf(thrown: unknown, reason: CodeOf<'unchecked'>, what: string): Finding {
   if (!(thrown instanceof ServiceError)) throw thrown;
-  // The service refuses this topic to everyone, so it isn't the caller who lacks a right to the check.
+  // An error about `/topic` applies to every caller, so it doesn't mean a missing permission for the check.
   if (thrown.problem.field === '/topic') throw thrown;
   const isTooOld = saysUnknownRoute(thrown.message);
   if (!isTooOld && !['forbidden', 'unavailable', 'capacity_exhausted'].includes(thrown.code)) throw thrown;

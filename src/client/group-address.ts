@@ -9,11 +9,11 @@ import { WinnowError } from './errors.js';
 export interface TopicAddress {
   readonly stream: string;
   readonly topic: string;
-  /** The source's identity, chosen by its writer. Empty by default. */
+  /** A label chosen by the topic's writer, to tell a recreated topic from the old one. Empty by default. */
   readonly generation: string;
-  /** Store root of the service that holds the partitions. */
+  /** The service's store (a configured folder of segment files) that holds the partitions. */
   readonly store: string | undefined;
-  /** Or the broker that serves them. */
+  /** The broker that serves the partitions, instead of a store. */
   readonly broker?: string | undefined;
   readonly isolation?: 'committed' | 'uncommitted' | undefined;
 }
@@ -27,7 +27,7 @@ type LogName = Partial<Pick<TopicAddress, 'store' | 'broker'>>;
 
 const foundLogs = new WeakMap<TopicAddress, LogName>();
 
-/** Returns a topic's store or broker. If the program has named neither, that is the caller's only source. */
+/** Returns a topic's store or broker. If the address names neither, uses the only one that the caller may read. */
 export async function logOf(connection: Connection, address: TopicAddress, signal?: AbortSignal): Promise<LogName> {
   const { store, broker } = foundLogs.get(address) ?? address;
   if (store !== undefined || broker !== undefined) return { store, broker };

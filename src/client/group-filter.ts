@@ -1,8 +1,8 @@
 /**
  * Manages the filter of one consumer group, which applies to all its consumers (docs/contract/catalog.md §2).
  *
- * A group that has used a filter takes a different one only with `replace`, so that no stored offset comes to cover two
- * selections of records by accident.
+ * A group that has used a filter accepts a different filter only with `replace`. The group's stored offsets would
+ * otherwise skip, by accident, earlier records that only the new filter matches.
  */
 import { type LaserDocument, laserText } from '../engine/filter/dialect/laser/build.js';
 import type { PreviewReply } from '../api/preview.js';
@@ -64,8 +64,8 @@ export class GroupFilter {
   }
 
   /**
-   * Saves a filter as the group's own and binds it, in one step. The same filter again changes nothing. With more
-   * `schema_refs`, or none, it takes the place of the earlier one, and the offsets stay.
+   * Saves a filter as the group's own and makes the group use it, in one step. Repeating the call changes nothing. The
+   * same filter with more `schema_refs`, or with none, replaces the earlier one, and the offsets stay.
    */
   configure(definition: GroupDefinition, options: ConfigureOptions = {}): Promise<Warned<GroupObject>> {
     return this.put(bodyOf(definition), options);
@@ -142,7 +142,7 @@ export class GroupFilter {
     return this.connection.askAgain({ method: 'POST', path: await this.path('/test'), body: { record, limits } });
   }
 
-  /** What the group's filter does with a range or a sample of records, with the funnel of its expression. */
+  /** Shows what the group's filter does with a range or sample of records, and how many each condition rejects. */
   preview(partitionId: number, options?: PartitionPreview): Promise<PreviewReply>;
   preview(range?: GroupPreview): Promise<PreviewReply>;
   async preview(range: GroupPreview | number = {}, options: PartitionPreview = {}): Promise<PreviewReply> {

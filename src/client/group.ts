@@ -19,7 +19,7 @@ import { type GroupDefinition, GroupFilter } from './group-filter.js';
 import { ReaderBuilder } from './reader-builder.js';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
 
-/** The group was there already, and the filter was refused. Unless the group has another one, it reads unfiltered. */
+/** The group already existed, and the filter was rejected. The group keeps its earlier filter, or has none. */
 export class ConsumerGroupSetupError extends WinnowError {
   override readonly name = 'ConsumerGroupSetupError';
   /** The identity of that group. */
@@ -42,7 +42,7 @@ export interface CreateGroupOptions extends Pick<ChangeOptions, 'operationId'> {
   readonly filter?: GroupDefinition;
 }
 
-/** A group, also with the names of LaserData's SDK. They aren't enumerable, so its JSON stays the service's. */
+/** A group, plus the property names of LaserData's SDK. Those aren't enumerable, so they don't appear in JSON. */
 export type GroupInfo = GroupObject & {
   readonly id?: number;
   readonly name?: string;
@@ -78,7 +78,7 @@ export class ConsumerGroup {
         .configure(filter, { operationId, create: true })
         .catch(async (error: unknown) => {
           if (!(error instanceof ServiceError && error.problem.field === '/operation_id')) throw error;
-          // Clients up to 0.2.0 made two changes for this id, and a retry must repeat those. Their ids were decimal.
+          // The id was already used. Clients up to 0.2.0 sent two changes for one decimal id, so repeat those two.
           if (!/^\d+$/.test(operationId)) throw error;
           const { identity } = await this.create({ operationId });
           return this.filter().configure(filter, { operationId: followingId(operationId), expectedIdentity: identity });
@@ -135,7 +135,7 @@ export class ConsumerGroup {
     return (await this.connection.askAgain<{ readonly offset: number }>({ method: 'POST', path, body })).offset;
   }
 
-  /** Ends the warning of a schema drift in these of `schema_drift.fields`. Returns those that had a warning. */
+  /** Clears the schema drift warning for `fields`, taken from `schema_drift.fields`. Returns those that had one. */
   async acceptDrift(fields: readonly string[]): Promise<string[]> {
     const path = `${await groupPath(this.connection, this.address)}/accept-drift`;
     return (await this.connection.askAgain<{ fields: string[] }>({ method: 'POST', path, body: { fields } })).fields;

@@ -14,8 +14,8 @@ import type { PagePolicy, ScanPage } from './page.js';
 
 export interface LocalGuard {
   /**
-   * Prepares to check the pages of one policy. `bound` fetches the policy's revision from the service, which requires
-   * the permission `filter:read`. Rejects if the guard's filter differs from the policy's.
+   * Prepares to check the pages of one policy (the filter that the group runs). `bound` fetches that filter's revision,
+   * which requires the permission `filter:read`. Rejects if the guard's filter differs from the policy's.
    */
   judgeOf(policy: PagePolicy, bound: () => Promise<Revision>): Promise<PageJudge>;
 }
@@ -25,7 +25,7 @@ export interface PageJudge {
   faultOf(page: ScanPage, topic?: string): string | undefined;
 }
 
-/** The judge that all partitions of a reader share until it rejoins. */
+/** Caches the `PageJudge` that all partitions of a reader share until the reader rejoins. */
 export interface Judging {
   judge?: Promise<PageJudge> | undefined;
 }
@@ -46,7 +46,7 @@ export async function guardPage(
   } catch (error) {
     // Try again with the next page: the service may have been down.
     judging.judge = undefined;
-    // In the package, the guard has its own copy of the class.
+    // Compare by name: in the published package, `winnow/guard` has its own copy of the class `Refusal`.
     if (!(error instanceof Error) || error.name !== 'Refusal') throw error;
     const { code, detail } = (error as Refusal).problem;
     throw new WinnowError(code, `The local guard cannot evaluate this group: ${detail}`, { cause: error });

@@ -1,7 +1,7 @@
 /**
  * Tells a program what its key or token allows, so that it offers only that (docs/reference/client.md). The answers
- * come from the service's own rules and the grants at the time of `winnow.me()`. A task that the service doesn't offer
- * is false too.
+ * come from the service's own rules, applied to the grants at the time of `winnow.me()`. The answer is also false for a
+ * feature that the service doesn't offer.
  */
 import { type Caller, mayDo, maySeeView, permit, type PermissionCheck } from '../core/access/caller.js';
 import { grantIn } from '../core/access/grant.js';
@@ -45,17 +45,17 @@ export class Me {
     return (group === undefined || info.has_catalog) && isAllowed(() => topicAccess(asking, log, group));
   }
 
-  /** True if `action` is allowed on a group. Without one, it asks about the saved filters that nobody owns. */
+  /** True if `action` is allowed on `group`. Without `group`, checks it for saved filters that no group owns. */
   may(action: Action, group?: Resource): boolean {
     return this.info.has_catalog && (this.caller === undefined || mayDo(this.caller, action, group));
   }
 
-  /** Pausing a group pauses its revision. So if its filter `isShared`, that needs the permission on all groups. */
+  /** Pausing a group pauses its filter's revision. So if the filter `isShared`, it needs permission on all groups. */
   onGroup(group: NonNullable<Resource>, { isShared = false } = {}): GroupRights {
     const [readFilter, change] = [this.may('filter:read', group), this.may('filter:admin', group)];
     const [see, reset] = [this.may('source:read', group), this.may('offset:store', group)];
     const pause = readFilter && (isShared ? this.may('filter:admin') : change);
-    // A skip reads the log, to make sure that it passes no other record.
+    // A skip also needs read access, because it reads the log to check that it skips no other record.
     return { see, readFilter, change, release: change, pause, skip: see && reset, reset };
   }
 

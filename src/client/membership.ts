@@ -1,13 +1,12 @@
 /**
- * One stay of a consumer or reader in its group (docs/contract/catalog.md §4). It sends heartbeats beside the program,
- * and opens and drops the reader's partitions as the service says.
- *
- * Invariants:
- * - A partition is released only after its record in hand is handled and its progress is stored. A program that
- *   acknowledges by itself has one lease for that.
- * - No record is handed out after the lease may have ended. The lease counts from when its heartbeat was sent, so it
- *   ends here before it ends in the service.
- * - The stay ends when the program hasn't read for the poll limit. A record in hand is not stored.
+ * A consumer's or reader's membership in its group, from joining to leaving (docs/contract/catalog.md §4). It sends
+ * heartbeats in the background, and opens and drops the reader's partitions as the service assigns them.
+ * A record is "in hand" while the application is handling it. Invariants:
+ * - A partition is released only after its record in hand is handled and its offset is stored. An application that
+ * acknowledges manually gets one lease period to do so.
+ * - No record is delivered after the lease may have expired. The lease counts from when its heartbeat was sent, so it
+ * expires here before it expires in the service.
+ * - The membership ends if the application hasn't read for `maxPollIntervalMs`. A record in hand is not stored.
  */
 import { HEARTBEATS_PER_LEASE } from '../core/limits/catalog-limits.js';
 import type { Assignment } from '../api/members.js';
@@ -26,7 +25,7 @@ export interface PartitionHolder {
   drop(partitionId: number): PartitionReading;
   /** True if the program has yet to acknowledge records that it got from this partition. */
   awaitsAcks(partitionId: number): boolean;
-  /** Makes a waiting read look at the membership again. */
+  /** Wakes a waiting read, so that it checks the membership again. */
   wake(): void;
 }
 
@@ -35,20 +34,20 @@ export class Membership {
   failure: unknown;
   /** Why the last heartbeat failed, if a later one may succeed. */
   trouble: WinnowError | undefined;
-  /** Set at the poll limit. It resolves when the member has left and the application has heard of that. */
+  /** Set once `maxPollIntervalMs` is exceeded. Resolves when the member has left and `onGiveUp` has run. */
   givingUp: Promise<void> | undefined;
-  /** The consumer's loops that take part in this stay. */
+  /** How many of the consumer's loops use this membership. */
   loops = 0;
-  /** When a joined reader's last read ended, or infinity while one waits. The poll limit counts from then. */
+  /** When a reader's last read ended, or infinity during a read. `maxPollIntervalMs` counts from then. */
   readEndedAtMs: number = Number.POSITIVE_INFINITY;
   private readonly connection: Connection;
   private readonly group: GroupAddress;
   private readonly reader: PartitionHolder;
   private readonly leaseMs: number;
   private readonly member = newOperationId();
-  /** A `wanted` partition must go once its record in hand is handled. A promise means that it is being stored. */
+  /** Each partition's state. `wanted`: release it once its record is handled. A promise: its offset is being stored. */
   private readonly held = new Map<number, 'reading' | 'wanted' | Promise<void>>();
-  /** When each `wanted` partition goes, even if acknowledgments are still missing. */
+  /** When each `wanted` partition is released, even if acknowledgments are still missing. */
   private readonly dueAtMs = new Map<number, number>();
   /** The time when the application got each record, or infinity once it has asked for the next. */
   private readonly inHand = new Map<WinnowRecord, number>();
@@ -90,8 +89,8 @@ export class Membership {
   }
 
   /**
-   * False if the partition is on its way to another member, or if half the lease is gone. A batch of synchronous
-   * handlers must then pause, because no heartbeat can run beside it.
+   * False if the partition is moving to another member, or if half the lease has passed. A run of synchronous handlers
+   * must then pause, because it blocks the event loop and so the heartbeats.
    */
   mayHandOut(partitionId: number): boolean {
     const isFresh = this.connection.timer.nowMs() < this.leaseEndsAtMs - this.leaseMs / 2;
@@ -105,7 +104,7 @@ export class Membership {
     return true;
   }
 
-  /** Stops the record's time. Storing it may take long, but the application is waiting by then. */
+  /** Stops counting the record against `maxPollIntervalMs`, since the application has asked for the next one. */
   noteReturn(record: WinnowRecord): void {
     if (this.inHand.has(record)) this.inHand.set(record, Number.POSITIVE_INFINITY);
   }
@@ -120,12 +119,12 @@ export class Membership {
     for (const partitionId of this.dueAtMs.keys()) this.releaseIfIdle(partitionId);
   }
 
-  /** Stores what is done and frees all partitions. Never throws: if the service is away, the lease frees them. */
+  /** Stores finished offsets and frees all partitions. Never throws: if the service is down, the lease expires. */
   leave(): Promise<void> {
     return (this.leaving ??= this.releaseAll());
   }
 
-  /** One timer serves all records: it sleeps until the oldest in hand, or the next to come, could reach the limit. */
+  /** Enforces `maxPollIntervalMs` with one timer, which sleeps until the earliest time it could be exceeded. */
   private async watch({ ms, onGiveUp = giveUpWarningFor(this.group, ms) }: PollLimit): Promise<void> {
     const { timer } = this.connection;
     while (!this.isOver) {

@@ -1,6 +1,6 @@
 /**
  * Says what a payload looks like if it isn't JSON, and what to do (docs/contract/clients.md). The other clients have
- * the same rule, and test/fixtures/not-json.json holds all of them to it. No message quotes the payload.
+ * the same rule, and all are tested against test/fixtures/not-json.json. No message quotes the payload.
  */
 import { GLUE_HEAD_BYTES, GLUE_UUID_AT, isGlueFrame } from '../core/record/glue-frame.js';
 
@@ -30,7 +30,7 @@ const JSON_START = /^[ \t\r\n]*(\{|\[[ \t\r\n]*[[{"\d-])/;
 const DESERIALIZE =
   "Decode record.payload with that registry's deserializer. A search decodes it for you, if the service has the registry.";
 
-/** The error has the class and the `code` of `cause`, because programs tell bytes from bad syntax by those. */
+/** Keeps the class and `code` of `cause`, by which programs tell invalid UTF-8 from invalid JSON syntax. */
 export function notJsonError(
   { partitionId, offset, payload }: { partitionId: number; offset: number; payload: Uint8Array },
   cause: Error,
@@ -51,7 +51,7 @@ function lookOf(payload: Uint8Array, isUtf8: boolean): [PayloadLook, says: strin
   }
 
   const head = Array.from(payload.subarray(0, GLUE_HEAD_BYTES), (byte) => byte.toString(16).padStart(2, '0')).join('');
-  // No registry gives out the id 0, and a small 64-bit number begins that way.
+  // Require an id above 0: no registry assigns 0, and a small big-endian 64-bit number also starts with zeros.
   const schemaId = Number.parseInt(head.slice(2, 2 * CONFLUENT_PREFIX_BYTES), 16);
   if (payload[0] === 0 && payload.length >= CONFLUENT_PREFIX_BYTES && schemaId > 0) {
     const says = `looks like Avro, Protobuf or JSON behind Confluent's prefix, with schema id ${schemaId}`;

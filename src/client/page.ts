@@ -38,28 +38,28 @@ export interface ScanPage {
   readonly rejected: number;
   readonly unevaluatedCount: number;
   readonly dropped: number;
-  /** Those of `rejected` and `dropped` that the filter didn't say no to, by reason. Undefined if there are none. */
+  /** Counts, by reason, the `rejected` and `dropped` records that weren't a plain "no match". Undefined if none. */
   readonly leftOut?: LeftOut | undefined;
   /** The offsets of the records that were dropped as `too_large`. They may match. Undefined if there are none. */
   readonly tooLargeOffsets?: readonly number[] | undefined;
   /** With `validate: 'candidates'`: those of `rejected` that weren't validated. Undefined if there are none. */
   readonly unvalidated?: number | undefined;
-  /** Those of `validate` on a filter's first page, hints from the first records, and warnings about segments. */
+  /** The filter's validation warnings (on its first page), hints from the first records, and segment warnings. */
   readonly warnings?: readonly Warning[] | undefined;
   readonly examinedBytes: number;
   /** Where the scan goes on; undefined if nothing was examined. */
   readonly nextScanOffset: number | undefined;
   /** What may be acknowledged once every record up to it is handled; undefined if nothing was examined. */
   readonly safeAckOffset: number | undefined;
-  /** Tells this log from a later one of the same name. An acknowledgment repeats it. */
+  /** Distinguishes this log from a recreated one with the same name. An acknowledgment sends it back. */
   readonly logIdentity?: string | undefined;
-  /** Also shows a cut in a broker's log. An acknowledgment repeats it in place of `logIdentity`. */
+  /** Like `logIdentity`, but also detects truncation of a broker's log. If present, an acknowledgment sends this. */
   readonly logMark?: string | undefined;
   /** Offsets that were wanted but that the broker had already deleted; undefined for none. */
   readonly skippedOffsets?: number | undefined;
-  /** The highest offset that is known to be there. */
+  /** The highest offset that is known to exist in the log. */
   readonly frontier: number | undefined;
-  /** How many offsets after it an open transaction hides; undefined for none. */
+  /** How many offsets after `frontier` an open transaction hides; undefined for none. */
   readonly heldBack?: number | undefined;
   readonly stop: StopName;
   readonly fault: PageFault | undefined;

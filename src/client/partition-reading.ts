@@ -2,8 +2,8 @@
  * Reads one partition for a group, page by page, and stores the offset up to which all returned records are done
  * (docs/contract/catalog.md §3, §7).
  *
- * Invariants: the stored offset never exceeds `AckTracker.done`. A page is returned only if it has the policy that
- * the reader joined. A blocked partition throws only after its earlier records were delivered.
+ * Invariants: the stored offset never exceeds `AckTracker.done`. A page is returned only if the group's policy (its
+ * filter) is still the one that the reader joined with. A blocked partition throws only after its earlier records.
  */
 import type { Page } from '../api/page.js';
 import type { StartInput } from '../api/scan-request.js';
@@ -51,7 +51,7 @@ export interface JoinedPolicy extends Judging {
   noteChange(): void;
 }
 
-/** An idle consumer notices a change of its group after this time at the latest. */
+/** Timeout of a long poll. An idle consumer notices a change of its group after this time at the latest. */
 const WAIT_MS = 10_000;
 
 export class PartitionReading {
@@ -63,9 +63,9 @@ export class PartitionReading {
   trouble: WinnowError | undefined;
   /** True if the last page reached the end of the visible records. */
   isAtEnd = false;
-  /** The end of the log, if the last read found nothing new and no wait has ended since. */
+  /** The log's end offset, if the last read found nothing new and no long poll has ended since. */
   idleAt: number | undefined;
-  /** True while the service is asked to tell when records arrive. The partition isn't read meanwhile. */
+  /** True while a long poll waits for new records. The partition isn't read meanwhile. */
   isAwaited = false;
   /** The error that stops this partition but not the others, from when it is thrown until a read succeeds. */
   stuckAt: WinnowError | undefined;
@@ -159,7 +159,7 @@ export class PartitionReading {
     }
   }
 
-  /** Resolves when this idle partition or one of `others` may have a new record. It takes none. */
+  /** Long poll: resolves when this idle partition or one of `others` may have a new record. It consumes none. */
   async awaitRecords(others: readonly PartitionReading[], signal: AbortSignal): Promise<void> {
     const more = {
       reply: 'count',
@@ -199,7 +199,7 @@ export class PartitionReading {
     return offset === undefined ? this.origin : { offset };
   }
 
-  /** False for a conflict that would only come again: one before the first page, or of a scan without a continuation. */
+  /** True if rejoining fixes the error. A conflict before the first page, or without a continuation, would recur. */
   private isMendedByRejoin(error: unknown): boolean {
     if (!(error instanceof PolicyChangedError) || this.joined.policy === undefined) return false;
     return this.continuation !== undefined || !(error.cause instanceof ServiceError);
@@ -212,7 +212,7 @@ export class PartitionReading {
     const path = `${pathNamed(this.group, await this.name())}/offsets`;
     const { offsets } = await this.connection.ask<StoredOffsets>({ path, signal });
     const stored = offsets.find(({ partition_id }) => partition_id === this.partitionId)?.offset ?? -1;
-    // A reader that replays old records is always behind the stored offset. That is no skip.
+    // A reader that replays old records is always behind the stored offset, so only an exact match is a skip.
     if (this.origin === 'next' ? stored < stuckAt.offset : stored !== stuckAt.offset) return;
     this.continuation = undefined;
     this.nextOffset = stuckAt.offset + 1;
@@ -261,12 +261,12 @@ export class PartitionReading {
     return this.scanFrom(nextOffset === undefined ? this.origin : { offset: nextOffset }, signal);
   }
 
-  /** Throws `source_changed` if the log has lost what was read and isn't stored yet. */
+  /** Throws `source_changed` if the log has lost records that were read but whose offset isn't stored yet. */
   private async checkUnstored(signal: AbortSignal): Promise<void> {
     const { readMark } = this;
     if (readMark === undefined || this.hasStored(readMark.offset)) return;
     const again = await this.scanFrom({ offset: readMark.offset }, signal, { max_examined: 1 });
-    // A reset is the way on, and it shows as a new policy.
+    // Check the policy first: resetting the group is the fix for a truncated log, and a reset changes the policy.
     await checkPolicy(again.policy, this.joined, this.group);
     checkReadMark(readMark, again);
   }

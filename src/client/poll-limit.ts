@@ -1,6 +1,4 @@
-/**
- * How long a member's program may keep a record in hand, and who hears when it doesn't (docs/contract/clients.md §4).
- */
+/** A group member's `maxPollIntervalMs`, and the handler for when it is exceeded (docs/contract/clients.md §4). */
 import type { GroupAddress } from './group-address.js';
 
 /** Called when a member has left its group, with the partitions that it had. If it throws, the next read throws. */

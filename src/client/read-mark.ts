@@ -1,8 +1,8 @@
 /**
- * Notices a log that was cut while a reader had no valid continuation (docs/contract/logs.md §3).
- *
- * The service checks the log against a continuation and against the stored offset. After a restart with another key,
- * neither covers the records that were read but not yet stored. So the reader looks at the last of them again.
+ * Detects a log that was truncated while a reader had no valid continuation (docs/contract/logs.md §3).
+ * The service checks the log against a continuation and against the stored offset. If it restarts with another signing
+ * key, continuations become invalid, and nothing covers the records that were read but not yet acknowledged. So the
+ * reader fetches the last of those records again and compares.
  */
 import { areOfTwoLogs, identityOfPage, markOfIdentity } from '../core/log-identity.js';
 import type { Page } from '../api/page.js';
@@ -20,7 +20,7 @@ export function readMarkOf(page: Page): ReadMark | undefined {
   return offset === undefined || identity === undefined ? undefined : { offset, identity };
 }
 
-/** Takes a page that examined at most one record from the mark's offset on. Throws `source_changed` if it differs. */
+/** `again` is a new scan of at most one record from the mark's offset. Throws `source_changed` if the log differs. */
 export function checkReadMark(mark: ReadMark, again: Page): void {
   if (!isCut(mark, again)) return;
   throw new WinnowError(
@@ -29,7 +29,7 @@ export function checkReadMark(mark: ReadMark, again: Page): void {
   );
 }
 
-/** False if retention or compaction has removed the record. */
+/** True if the log was truncated or replaced. Removal of the record by retention or compaction doesn't count. */
 function isCut({ offset, identity }: ReadMark, again: Page): boolean {
   const now = readMarkOf(again);
   if (now === undefined) return again.skipped_offsets === undefined && (again.frontier ?? -1) < offset;

@@ -27,8 +27,8 @@ export interface MemberOptions {
   /** How long a member may be silent before its partitions move to others. Default 10,000. */
   readonly leaseMs?: number;
   /**
-   * How long the program may take between two reads. Then the member gives up its partitions, and the records in hand
-   * come again. It joins again at the next read. By default there is no limit.
+   * How long the program may take between two reads. After that the member gives up its partitions, and unfinished
+   * records are delivered again. It rejoins at the next read. By default there is no limit.
    */
   readonly maxPollIntervalMs?: number;
   /** Called in place of a warning when `maxPollIntervalMs` has passed, with the partitions that were given up. */
@@ -70,8 +70,8 @@ export class ReaderBuilder {
   }
 
   /**
-   * Shares the topic with the group's other members, from the first read until `close()`. The start applies only to the
-   * partitions that the reader gets at once. A hand-over waits up to one lease for acknowledgments.
+   * Shares the topic with the group's other members, from the first read until `close()`. `start` applies only to the
+   * first assignment of partitions. Before a partition moves, the reader waits up to one lease for acknowledgments.
    */
   join(options: MemberOptions = {}): this {
     if (typeof options !== 'object') refuseOption("join()'s argument", 'like { leaseMs: 10000 }', options);
@@ -139,7 +139,7 @@ export class ReaderBuilder {
     const partitions = [...this.partitions];
     const plan =
       partitions.length > 0 ? this.plan : { joining: { leaseMs: LEASE_MS_DEFAULT, limit: undefined }, ...this.plan };
-    // A reader with its own position would ignore a reset, and then acknowledge past the records to repeat.
+    // With any other start, the reader would ignore a reset, and then acknowledge past the records to be repeated.
     if (plan.onPolicyChange !== undefined && plan.start !== 'next') {
       refuseOption('start', "'next' with autoRejoin", plan.start);
     }

@@ -8,8 +8,9 @@
  * from another reader, or from before `rejoin()`, can't be acknowledged. If the reader has rejoined by itself,
  * acknowledging an earlier record does nothing.
  *
- * A read that still waits when a later one is made may have lost a race with a timeout. So it leaves its records for
- * the later one too, unless the program is known to read in several tasks, or a loop has looked at the record.
+ * If a read is still pending when the program starts another, the first may have been abandoned, as by `Promise.race`
+ * with a timeout. So its records are also kept for the later read, unless the program is known to read in several
+ * tasks, or has visibly received the record from an iterator.
  */
 import { AutoRejoin, type PolicyChangeHandler } from './auto-rejoin.js';
 import type { Connection } from './connection.js';
@@ -51,7 +52,7 @@ const WAITING: OptionNames<Waiting> = { timeoutMs: true };
 interface Loop {
   /** Aborts when the program leaves the loop. */
   readonly ending: AbortSignal;
-  /** The page of each record that no other read will get. */
+  /** Maps each record that only this iterator got to its page, so that the record can be given back. */
   readonly pages: WeakMap<WinnowRecord, ScanPage>;
 }
 
@@ -65,7 +66,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   private joined: JoinedPolicy;
   /** From a joined reader's first read on. A consumer keeps its membership itself. */
   private membership: Membership | undefined;
-  /** Where the partitions of the next heartbeat begin. */
+  /** Where to start reading the partitions that the next heartbeat assigns. */
   private grantedStart: GroupStart;
   /** The reading that returned each record or page. */
   private readonly origins = new WeakMap<object, PartitionReading>();
@@ -73,21 +74,21 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   private lastRead: Promise<unknown> = Promise.resolve();
   private readonly rounds = new CallRounds();
   /**
-   * How many tasks read, once the program has shown it. Several make their reads together, or finish a record twice.
-   * `ackThrough` shows that there is one, since it would pass the records of any other.
+   * Whether one task reads or several, as inferred from the program's calls. Simultaneous reads, or finishing a record
+   * twice, mean several. `ackThrough` means one, since it would acknowledge the records of any other task.
    */
   private tasks: 'one' | 'several' | undefined;
   private overlap: 'noted' | 'warned' | undefined;
   private hasCheckedOptions = false;
   /** The partition that is asked first. */
   private turn = 0;
-  /** The page of which a read has left records, and the place of the first of them. */
+  /** A partly delivered page, and the index of its next record. */
   private begun: { readonly page: ScanPage; readonly next: number } | undefined;
-  /** Records that a loop gave back, or that a member had to hold back. They are read before anything is asked for. */
+  /** Records that an iterator gave back, or that couldn't be delivered yet. They come before any new request. */
   private unread: ScanPage[] = [];
   private readonly closing = new AbortController();
   private waking = new AbortController();
-  /** False once the service has refused a wait, as version 0.2.0 does. */
+  /** False once the service has rejected a long poll, as version 0.2.0 does. */
   private canWait = true;
 
   constructor(connection: Connection, group: GroupAddress, plan: ReaderPlan) {
@@ -119,7 +120,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     return this.readPage(this.endOf(waiting), this.noteRead());
   }
 
-  /** Asks each partition that is not resting once, and does not wait. */
+  /** Polls each partition that isn't backing off once, and does not wait. */
   tryNextPage(): Promise<ScanPage | undefined> {
     return this.readPage(Number.NEGATIVE_INFINITY, this.noteRead());
   }
@@ -173,7 +174,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     this.wake();
   }
 
-  /** Notes that a read has taken a record while a later one waited. It was a task's, or has lost a race. */
+  /** Notes that a read got a record while a later read was pending: several tasks read, or it was abandoned. */
   noteOverlap(): void {
     this.overlap ??= 'noted';
   }
@@ -225,26 +226,26 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     this.wake();
   }
 
-  /** @internal True if a hand-over must wait for the program. A consumer tells its membership that itself. */
+  /** @internal True if releasing the partition must wait for acknowledgments. Always false under a `Consumer`. */
   awaitsAcks(partitionId: number): boolean {
     return this.membership !== undefined && this.readings.get(partitionId)!.awaitsAcks;
   }
 
-  /** @internal Makes a waiting read look again. */
+  /** @internal Wakes a waiting read, so that it checks the partitions again. */
   wake(): void {
     this.waking.abort();
   }
 
   /**
-   * @internal If all partitions of a broker's topic are idle, one waiting scan takes the place of reading them again and
-   * again. It runs in the background until a record arrives, its time is over, or `signal` aborts.
+   * @internal If all partitions of a broker's topic are idle, starts one long poll instead of polling each partition.
+   * It runs in the background until a record arrives, it times out, or `signal` aborts.
    */
   awaitRecords(signal: AbortSignal): void {
     const all = this.partitions.filter(({ isLost }) => !isLost);
     if (!this.canWait || this.group.broker === undefined || all.length === 0) return;
     if (all.some(({ idleAt, isAwaited }) => idleAt === undefined || isAwaited)) return;
     const ended = (error?: unknown): void => {
-      // Any other trouble is met again by the reads that follow.
+      // Other errors can be ignored here, because the next reads run into them too.
       if (error instanceof ServiceError && error.problem.field?.startsWith('/wait_') === true) this.canWait = false;
       for (const partition of all) [partition.isAwaited, partition.idleAt] = [false, undefined];
       this.wake();
@@ -338,7 +339,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     });
     try {
       while (!ending.aborted) {
-        // The loop ends without its read, which may be queued behind one that waits for ever.
+        // Leaving the loop must not wait for the read, which may be queued behind a read that never ends.
         const record = await new Promise<WinnowRecord | undefined>((resolve, reject) => {
           stopWaiting = resolve;
           this.readRecord(Number.POSITIVE_INFINITY, loop).then(
@@ -353,7 +354,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     }
   }
 
-  /** A loop that has got its record wasn't abandoned, so the record isn't kept for a later read. */
+  /** The program has received the record, so its read wasn't abandoned. Don't keep the record for a later read. */
   private noteReceived(record: WinnowRecord, isOvertaken: boolean): void {
     const { begun } = this;
     const isKept = begun?.page.records[begun.next] === record;
@@ -387,7 +388,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     return this.connection.timer.nowMs() + (waiting.timeoutMs ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Notes a read of the program. The result tells whether the program may have given up on it since. */
+  /** Registers a read call. The returned function tells whether the program may have abandoned that read since. */
   private noteRead(): () => boolean {
     if (this.rounds.noteCall() > 0) this.tasks ??= 'several';
     const round = this.rounds.latest;
@@ -420,7 +421,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     });
   }
 
-  /** Keeps a page's records from `next` on for the next read. Those from before a rejoin couldn't be acknowledged. */
+  /** Keeps a page's records from `next` on for the next read, unless they can no longer be acknowledged. */
   private keepRest(page: ScanPage, next: number): void {
     this.begun = next < page.records.length && this.holds(page) ? { page, next } : undefined;
   }
@@ -480,7 +481,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     return at < 0 ? undefined : this.unread.splice(at, 1)[0];
   }
 
-  /** Asks partitions in turn until one has a record; waits while all of them rest or are full. */
+  /** Polls the partitions in turn until one has a record. Waits while all back off or are at `maxUnackedPages`. */
   private async awaitPage(endAtMs: number, ending?: AbortSignal): Promise<ScanPage | undefined> {
     const { timer } = this.connection;
     for (;;) {
@@ -492,7 +493,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
       const nowMs = timer.nowMs();
       const ready = this.partitions.filter((partition) => this.isReadable(partition));
       if (nowMs >= endAtMs) {
-        // A loop of reads that never wait must leave the heartbeats a turn.
+        // Yield to the event loop, or a loop of reads that never wait would starve the heartbeats.
         if (this.membership !== undefined) await timer.sleep(0);
         const trouble = ready.find((partition) => partition.trouble !== undefined)?.trouble ?? this.membership?.trouble;
         if (trouble !== undefined) throw trouble;

@@ -1,15 +1,15 @@
 /**
- * Gives each value of an iterator to one read, and keeps a read that the program has abandoned from taking a value with
- * it (docs/reference/client.md "Timeouts").
- *
- * A promise can't tell that it has lost a `Promise.race`. So a value is offered to the waiting reads one at a time,
- * oldest first, until the program looks at it. In doubt it is offered again, since a repeat is better than a loss.
+ * Wraps an async iterator so that no value is lost if the program abandons a `next()` call (a "read"), as in
+ * `Promise.race([iterator.next(), timeout])` (docs/reference/client.md "Timeouts").
+ * A promise can't tell that it has lost a race. So a value is offered to the pending reads one at a time, oldest first,
+ * until the program "looks" at it: it accesses `done` or `value` of the result, which getters detect. In doubt the
+ * value is offered again, since a duplicate is better than a loss.
  */
 import type { Timer } from './timer.js';
 
 /**
- * Tells calls that were made together, with no `await` between them, from calls that were made later. Only a later call
- * can replace one that timed out.
+ * Groups calls into rounds. A round is the calls that were made together, with no `await` between them. Only a call of
+ * a later round can be the retry of a call that timed out.
  */
 export class CallRounds {
   /** The number of the latest round. */
@@ -26,18 +26,21 @@ export class CallRounds {
   }
 }
 
-/** A program that awaits a result is back within so many microtasks, even through a few async functions of its own. */
+/** A program that awaits a result resumes within this many microtasks, even through a few async functions. */
 const MICROTASKS_TO_RETURN = 32;
 
-/** `Promise.all` shows no result before it has all. A round keeps its results this long, enough to fetch another page. */
+/**
+ * `Promise.all` looks at no result until it has all. So a round's results stay reserved for it this long, which is
+ * enough to fetch another page.
+ */
 const ROUND_WAIT_MS = 500;
 
-/** Gives the program time to look at a result that it awaits. */
+/** Waits a few microtasks, so that the program can access a result that it awaits. */
 export async function awaitLook(hasLooked: () => boolean): Promise<void> {
   for (let waited = 0; waited < MICROTASKS_TO_RETURN && !hasLooked(); waited++) await Promise.resolve();
 }
 
-/** Notices when it is first awaited. Until then, the program only keeps it for later, and it can't have lost a race. */
+/** A promise that reports when it is first awaited. Before that, it can't have lost a race. */
 class WatchedPromise<T> extends Promise<T> {
   static override readonly [Symbol.species] = Promise;
   onAwaited: (() => void) | undefined;
@@ -56,7 +59,7 @@ class WatchedPromise<T> extends Promise<T> {
 /** One outcome of the generator. */
 interface Step<T, R> {
   readonly outcome: PromiseSettledResult<IteratorResult<T, R>>;
-  /** The latest round when it arrived. */
+  /** The number of the latest round when this outcome arrived. */
   readonly arrivedIn: number;
   /** The last round that it was offered to, or 0. */
   offeredTo: number;
@@ -70,31 +73,31 @@ interface Read<T, R> {
   readonly reject: (error: unknown) => void;
 }
 
-/** Why a program reads while an earlier read waits. Both kinds make the same calls, so only the program can tell. */
+/** Why a program calls `next()` while an earlier call is pending. The calls look the same, so it has to tell us. */
 export type OverlappingReads = 'tasks' | 'timeouts';
 
 /** What all iterators of a client share. */
 interface ReadingClient {
   readonly timer: Timer;
   readonly overlappingReads: OverlappingReads | undefined;
-  /** Hears that a value went to a read that may have timed out. */
+  /** Called when a value went to a read that may have timed out. */
   noteDoubtfulRead(): void;
 }
 
 interface ReadHooks<T> {
   /** Whether several tasks are known to read. By default, reads that were made together show that. */
   readonly hasTasks?: () => boolean;
-  /** True if a value is gone for good once it is taken. Then no read takes it while a later one waits. */
+  /** True if a taken value can never be delivered again. Then no read takes a value while a later read is pending. */
   readonly isLossFinal?: boolean;
-  /** Is aborted by `return()`, which a generator would otherwise queue behind a `next()` that still waits. */
+  /** Aborted by `return()` at once. A plain generator would queue `return()` behind a pending `next()`. */
   readonly ending?: AbortController;
   /** After `return()`, gets each value that the program hasn't looked at, the latest first. */
   readonly giveBack?: (value: T) => void;
-  /** Hears that a loop has got a value, and whether a later read was waiting by then. */
+  /** Called when the program has received a value. `isOvertaken` is true if a later read was pending by then. */
   readonly onReceived?: (value: T, isOvertaken: boolean) => void;
 }
 
-/** Returns how many of a generator's latest values the program may not have had when it last asked for more. */
+/** Returns how many of the latest yielded values the program may not have received when it last called `next()`. */
 export type CountOnTheirWay = () => number;
 
 class Reads<T, R> {
@@ -102,15 +105,15 @@ class Reads<T, R> {
   private readonly client: ReadingClient;
   private readonly hooks: ReadHooks<T>;
   private readonly rounds = new CallRounds();
-  /** From the first one that wasn't taken at the latest call. */
+  /** The generator's outcomes, starting with the first that wasn't taken at the latest call of `next()`. */
   private readonly steps: Step<T, R>[] = [];
   private readonly waiting: Read<T, R>[] = [];
   private advancing: Promise<void> | undefined;
   private serving: Promise<void> | undefined;
   private wake: (() => void) | undefined;
-  /** The most reads that were made together. So many can wait without any having timed out. */
+  /** The size of the largest round so far. That many reads can be pending without any having timed out. */
   private togetherMax = 1;
-  /** The latest round began while no read waited, and nothing was looked at since. So no other task is at work. */
+  /** True if the latest round began with no read pending and nothing was looked at since, so only one task reads. */
   private isAlone = false;
   private isOffering = false;
 
@@ -153,7 +156,7 @@ class Reads<T, R> {
     return result;
   }
 
-  /** Counts the latest round's results as taken without a look, so that a loop that never looks gets on. */
+  /** Marks the latest round's results as taken, so that a loop that never looks at its results still advances. */
   private takeLoneRound(): void {
     if (!this.isAlone || this.waiting.length > 0) return;
     for (const step of this.steps) step.isTaken ||= step.offeredTo === this.rounds.latest;
@@ -172,10 +175,10 @@ class Reads<T, R> {
   }
 
   private async serve(): Promise<void> {
-    // The rest of the round begins first.
+    // Let the other calls of this round register first.
     await Promise.resolve();
     let overdue: Read<T, R> | undefined;
-    // Reads that the offers themselves set off replace none. Otherwise two tasks would overtake each other for ever.
+    // Reads triggered by our own offers don't count as later. Otherwise two tasks would overtake each other for ever.
     let { latest } = this.rounds;
     while (this.waiting.length > 0) {
       const at = this.waiting.findIndex((read) => this.stepFor(read) !== undefined);
@@ -203,11 +206,11 @@ class Reads<T, R> {
     const wasMissed = step.offeredTo > 0 && step.arrivedIn < read.round;
     step.offeredTo = read.round;
     if ('reason' in outcome) {
-      // No look shows that an error was caught, so it goes to all who wait, and to one more read.
+      // We can't detect that an error was caught, so it goes to every pending read, and to one more read.
       step.isTaken ||= wasMissed;
       read.reject(outcome.reason);
     } else if (isOvertaken && this.client.overlappingReads === 'timeouts') {
-      // This read has timed out, so no look at its result counts.
+      // This read has timed out, so give it a plain copy whose use doesn't mark the value as taken.
       read.resolve({ ...outcome.value });
     } else read.resolve(this.watched(step, { ...outcome.value }, isOvertaken));
     const hasValue = 'value' in outcome && outcome.value.done !== true;
@@ -219,8 +222,8 @@ class Reads<T, R> {
   }
 
   /**
-   * Loops and libraries look at `done`. A look at `value` alone, while a later read waits, may come from the loser of a
-   * race, as in `next().then(({ value }) => value)`.
+   * Wraps a result in getters that mark the step as taken. Loops and libraries access `done`. Accessing only `value`
+   * while a later read is pending may come from the loser of a race, as in `next().then(({ value }) => value)`.
    */
   private watched(step: Step<T, R>, result: IteratorResult<T, R>, isOvertaken: boolean): IteratorResult<T, R> {
     const { hasTasks, isLossFinal, onReceived } = this.hooks;
@@ -248,7 +251,7 @@ class Reads<T, R> {
   }
 }
 
-/** Changes a generator's `next()` so that it first returns what earlier calls got while nobody looked. */
+/** Patches a generator's `next()`, so that it first returns the values that abandoned calls received. */
 export function withRepeatedReads<T, R>(
   generator: AsyncGenerator<T, R, CountOnTheirWay>,
   client: ReadingClient,

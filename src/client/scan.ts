@@ -36,7 +36,7 @@ export interface ScanOptions extends Omit<ScanRequest, 'segments' | 'filters' | 
 /** How the filters of a scan ended. */
 export type ScanEnd = EndFrame['filters'];
 
-/** The scan broke off in the middle; `filters` says where each filter can go on. */
+/** The scan failed in the middle of its reply. `filters` says where each filter can resume. */
 export class ScanBrokenError extends ServiceError {
   readonly filters: ErrorFrame['filters'];
 
@@ -77,7 +77,7 @@ export function openScan(connection: Connection, request: ScanOptions, signal?: 
   const filters = request.filters?.map((entry) => {
     const { filter, ...others } = entry;
     if (typeof filter === 'string' && entry.filter_text === undefined) return { ...others, filter_text: filter };
-    // This only checks. A document is sent as it is, so that the service's refusals point into it.
+    // Only validate here. The document is sent as an object, so that the service's errors can point into it.
     if (filter) documentText(filter, entry.dialect);
     return entry;
   });

@@ -1,7 +1,7 @@
 /** Adds up what the replies of one search have counted (docs/contract/search.md §3). It changes none of its inputs. */
 import type { SearchFrame } from '../api/browse/search.js';
 
-/** Its totals and counts cover all requests of the search, and its `histogram` only the current one. */
+/** A search's progress. Totals and counts cover all its requests, but `histogram` only the current request. */
 export type SearchProgress = Omit<SearchFrame<'progress'>, 'frame'>;
 /** The matches of one interval, one combination of values, or both. */
 export type SearchCount = NonNullable<SearchProgress['counts']>[number];
@@ -10,13 +10,13 @@ export type SearchFieldCounts = NonNullable<SearchProgress['field_counts']>[numb
 
 type Topics = NonNullable<SearchProgress['topics']>;
 
-/** Every reply can bring new values, and a live search has no last reply. This is what `winnow grep` keeps. */
+/** Caps the distinct counts, which a live search could grow for ever. `winnow grep` has the same limit. */
 const COUNTS_MAX = 100_000;
 
-/** Far more than a list of frequent values shows, so that the ones it does show lose little. */
+/** Far more values than a top list shows, so that dropping the rest barely affects the counts that are shown. */
 const FIELD_VALUES_MAX = 2000;
 
-/** `before` is where the reply of `frame` began. A frame has all of its reply so far, so it replaces the earlier ones. */
+/** Adds a progress frame to `before`, the sum of all earlier replies. A frame is cumulative within its own reply. */
 export function sumOfProgress(frame: SearchProgress, before: SearchProgress | undefined): SearchProgress {
   if (before === undefined) return frame;
   const { totals, topics, counts, field_counts: fields } = frame;

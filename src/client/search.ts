@@ -2,8 +2,8 @@
  * Searches whole topics, and goes from one continuation to the next (docs/contract/search.md).
  *
  * Invariants:
- * - The loop ends without an error only at the end of the range or at `limit`, and only if `onProblem` has heard of
- *   all that was skipped.
+ * - The loop ends without an error only at the end of the range or at `limit`, and only if everything that was skipped
+ * has been reported to `onProblem`.
  * - Payloads stay JSON text, so no number in them is rounded.
  * - The sums in `progress` cover exactly what lies before its continuation. A request is repeated only before its
  *   first frame.
@@ -21,7 +21,7 @@ import { type SearchProgress, sumOfProgress } from './search-progress.js';
 
 /** A match. `payload_json`, `key_json` and the members of `values_json` are JSON text. */
 export type SearchRecord = Omit<SearchFrame<'record'>, 'frame' | 'payload' | 'key_value' | 'values'>;
-/** A record that can't be judged, deleted or unread offsets, or a topic, partition or registry that can't be read. */
+/** A record that can't be evaluated, deleted or unread offsets, or an unreadable topic, partition or registry. */
 export type SearchProblem = Omit<SearchFrame<'problem'>, 'frame'>;
 export type SearchSummary = Omit<SearchFrame<'end'>, 'frame' | 'stop'> & {
   readonly stop: SearchFrame<'end'>['stop'] | 'error';
@@ -34,14 +34,14 @@ type Budgets = 'max_examined' | 'max_examined_bytes' | 'deadline_ms';
 
 /** With a budget, the search is a single request. Values are cut only if you set `max_value_bytes`. */
 export interface SearchOptions extends Pick<SearchRequest, Log | Range | Result | Budgets> {
-  /** A filter, a revision of a saved one, or that of a group. */
+  /** A filter, a revision of a saved filter, or the filter of a group. */
   readonly filter:
     | FilterDefinition
     | { readonly filter_id: number; readonly revision: number }
     | { readonly group: string };
   readonly since?: Date;
   readonly until?: Date;
-  /** The `progress` of an earlier search with these options. This one goes on there, and adds to its sums. */
+  /** The `progress` of an earlier search with these options. This search resumes there, and adds to its sums. */
   readonly after?: SearchProgress | undefined;
   readonly signal?: AbortSignal;
   readonly onProgress?: (progress: SearchProgress) => void;
@@ -60,13 +60,13 @@ export class SearchIncompleteError extends WinnowError {
 
 /** Iterate it once. Leaving the loop cancels the search. */
 export class Search implements AsyncIterable<SearchRecord> {
-  /** Those about the filter and `latest` are there before the first record. The end may add what it couldn't have found. */
+  /** Warnings about the filter and `latest` are set before the first record. Later frames may add more. */
   warnings: readonly Warning[] = [];
-  /** Those that `topics` stood for when the latest request began. They are there before the first record. */
+  /** The topics that the option `topics` matched when the latest request began. Set before the first record. */
   topics: NonNullable<SearchFrame<'begin'>['topics']> = [];
-  /** Each with its range. They are there before the first record. */
+  /** The searched partitions, each with its offset range. Set before the first record. */
   partitions: SearchSummary['partitions'] = [];
-  /** The latest. Its continuation loses nothing, but repeats the records that came after it. */
+  /** The latest progress. Resuming from its continuation loses nothing, but repeats the records that came since. */
   progress: SearchProgress | undefined;
   /** Set when the last reply has ended, also if the loop then throws. */
   summary: SearchSummary | undefined;
@@ -156,7 +156,7 @@ export class Search implements AsyncIterable<SearchRecord> {
         if (frame.frame === 'progress') continue;
         const isRenewed =
           mayHaveExpired(frame, follow) && (await this.connection.retried(exchange.hasNewToken, signal));
-        // The token's end was this reply's deadline. The service checks the rights of the new one.
+        // The reply ended because the token expired. Treat that as a deadline, and continue with the new token.
         return isRenewed ? { ...frame, frame: 'end', stop: 'deadline' } : frame;
       }
     }
@@ -164,7 +164,7 @@ export class Search implements AsyncIterable<SearchRecord> {
   }
 }
 
-/** False for a reply that got nowhere, since the next token would expire at the same place. */
+/** True if the error may be an expired token. False without progress, since a retry would fail at the same point. */
 function mayHaveExpired(last: SearchFrame<'end' | 'error'>, follow = false): boolean {
   if (last.frame !== 'error' || last.problem.code !== 'forbidden' || last.problem.field !== undefined) return false;
   return follow || last.totals.examined > 0;

@@ -21,18 +21,18 @@ export interface SparseScanOptions extends Omit<ScanOptions, 'segments' | 'store
   segments: NonNullable<ScanOptions['segments']>;
 }
 
-/** The records that one filter delivers: its matches, and those that a `pass` policy delivers without a verdict. */
+/** The records that one filter delivers: its matches, and records that a `pass` policy delivers unevaluated. */
 export interface FilterMatches {
   readonly count: number;
   /** In ascending order. Empty for the reply `count`. */
   readonly offsets: readonly number[];
   /** Empty for the replies `offsets` and `count`. */
   readonly records: readonly WinnowRecord[];
-  /** The records without a verdict: by offset, the reason why the filter couldn't evaluate the record. */
+  /** Maps the offset of each unevaluated record to the reason why the filter couldn't evaluate it. */
   readonly unevaluated: ReadonlyMap<number, string>;
 }
 
-/** A record that `filter_count` filters left out without saying no. `ids` names the filters if there are at most 8. */
+/** A record that `filter_count` filters skipped for a reason other than "no match". `ids` names them, if at most 8. */
 export type LeftOutRecord = LeftOutFrame['records'][number];
 
 /** A filter that is in neither `stopped` nor `refused` has examined all its records. */
@@ -43,13 +43,13 @@ export interface SparseScanResult {
   readonly stopped: ReadonlyMap<string, ScanEnd[number]>;
   /** The filters that didn't run, each with its problem, such as a syntax error. */
   readonly refused: ReadonlyMap<string, ProblemDocument>;
-  /** The records that filters left out for another reason than their "no", in offset order. They may match. */
+  /** The records that filters skipped for a reason other than "no match", in offset order. They may match. */
   readonly leftOut: readonly LeftOutRecord[];
   /** Likely mistakes in filters and segments, by filter id. The service reports the mistakes of at most 8 filters. */
   readonly warnings: ReadonlyMap<string, readonly Warning[]>;
   /** The pages that some filters have, for details such as `skippedOffsets`. `matches` includes their records. */
   readonly pages: readonly ScanPage[];
-  /** Where a filter goes on. Undefined if it was refused or examined nothing. Throws for an id that wasn't sent. */
+  /** Where a filter resumes. Undefined if it was refused or examined nothing. Throws for an id that wasn't sent. */
   nextScanOffset(filterId: string): number | undefined;
 }
 
@@ -68,7 +68,7 @@ interface Collected {
   readonly pages: ScanPage[];
 }
 
-/** Makes one attempt. */
+/** Runs the scan once, without retries. */
 export async function scanSparse(
   connection: Connection,
   options: SparseScanOptions,

@@ -1,7 +1,6 @@
 /**
- * Decides what a consumer does when one of its partitions can't go on (docs/contract/clients.md §4).
- *
- * Invariant: the other partitions are read in the meantime, and the application hears of the error.
+ * Decides what a consumer does when one of its partitions is stuck at an error (docs/contract/clients.md §4).
+ * Invariant: the other partitions are read in the meantime, and the error is reported to the application.
  */
 import type { Clock } from '../core/clock.js';
 import type { WinnowError } from './errors.js';
@@ -10,10 +9,10 @@ import type { PartitionReading } from './partition-reading.js';
 
 export type PartitionErrorHandler = (error: WinnowError, partitionId: number) => Promise<void> | void;
 
-/** The longest that an error waits for the other partitions. Busy ones may never reach their end. */
+/** How long throwing the error is deferred while other partitions have records. Busy ones may never run out. */
 const DEFERRED_MS_MAX = 30_000;
 
-/** The default of members. If they threw, the partition would move on and end one member after another. */
+/** The default handler for group members. Throwing would move the partition to the next member and crash it too. */
 export function warningFor({ stream, topic, group }: GroupAddress): PartitionErrorHandler {
   const name = `${stream}/${topic}/${group}`;
   return ({ message }, partitionId) =>
@@ -32,8 +31,8 @@ export class StuckPartitions {
   }
 
   /**
-   * Takes each failed read of a stuck partition. The handler hears of an error once. Without a handler, the error is
-   * thrown when no partition has more to read.
+   * Call this for each failed read of a stuck partition. The handler is called once per error. Without a handler, the
+   * error is thrown once no other partition has more to read, or after DEFERRED_MS_MAX.
    */
   async note(stuck: PartitionReading, error: WinnowError, all: readonly PartitionReading[]): Promise<void> {
     const what = `${stuck.acks.done} ${error.message}`;

@@ -1,4 +1,4 @@
-/** How the client waits: its clock and sleep function, which tests replace, and the wait that a reply asks for. */
+/** The client's clock and sleep function, which tests replace, and the parser for the `Retry-After` header. */
 import { type Clock, PROCESS_CLOCK, WALL_CLOCK, type WallClock } from '../core/clock.js';
 
 export interface Timer extends Clock {
@@ -25,7 +25,7 @@ export const SYSTEM_TIMER: Timer = {
     }),
 };
 
-/** The longest wait that the service asks for. A proxy's wrong date must not stop a consumer for days. */
+/** Caps `Retry-After` at the most that the service ever asks. A proxy's wrong date mustn't stop a consumer for days. */
 const WAIT_MS_MAX = 60_000;
 
 /**

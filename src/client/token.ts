@@ -35,7 +35,10 @@ export async function tokenFrom(
   }
 }
 
-/** `fetch` would refuse such characters with an error that repeats the token, and looks like an outage. */
+/**
+ * Builds the Authorization header. Checks the characters first, since `fetch`'s own error would leak the token and look
+ * like an outage.
+ */
 export function authorizationOf(token: string): string {
   if (/[\r\n]/.test(token.trim())) throw new WinnowError('invalid_request', 'The token must be on one line.');
   const odd = /[^ -~]/u.exec(token.trim())?.[0].codePointAt(0);

@@ -3,7 +3,7 @@
 /** Has every name of `Options`, so the compiler notices a new option that is missing here. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
-/** `call` is how the program's author knows the function, such as `consumer()`. */
+/** `call` names the function in the warning, such as `consumer()`. */
 export function warnOfUnknownOptions(call: string, given: object | undefined, known: object): void {
   const names = Object.keys(known);
   const advice = names.length === 0 ? 'It takes none.' : `Its options are ${names.join(', ')}.`;

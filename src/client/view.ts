@@ -14,43 +14,45 @@ import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
 /** A filter of the view's own. Its `keep`, `hide` and `hash` are lists of paths, such as `user.email`. */
 export interface ViewDefinition extends CheckedDefinition, DeliveryOptions {}
 
-/** Lists and options without a filter. A new view then has every record. */
+/** Field lists (`keep`, `hide`, `hash`) and options without a filter. A new view then has every record. */
 export type ViewLists = Omit<ViewDefinition, 'filter'>;
 
-/** That, or a revision of a saved filter. Beside a revision, a list can only be empty, to stop hiding fields. */
+/**
+ * A view's own filter, or a saved filter's revision. With a revision, field lists may only be empty, to stop hiding.
+ */
 export type ViewFilter =
   | ViewDefinition
   | ({ readonly filter_id: number; readonly revision: number } & FieldLists & GivenOptions<'as_table'>);
 
-/** In place of a filter: the records that this other view can't read or rewrite, as they are stored. */
+/** Instead of a filter: selects the records that the view `faults_of` can't read or rewrite, as they are stored. */
 export interface ViewFaults {
   readonly faults_of: string;
 }
 
 export interface ChangeViewOptions extends ChangeOptions {
   /**
-   * Says that readers are meant to get records, fields or values that the view has kept from them. With `views.strict`
-   * the service refuses such a change without it. It holds for this call alone, and waives no other finding.
+   * Confirms that readers may now get records, fields or values that the view has withheld. With `views.strict`, such a
+   * change is rejected without this. It applies to this call only, and overrides no other finding.
    */
   readonly widen?: boolean | undefined;
-  /** Says that a tenant's view is to be that no longer, so that its filter may select other tenants' records. */
+  /** Confirms that the view is no longer restricted to one tenant, so its filter may select other tenants' records. */
   readonly leaveTenant?: boolean | undefined;
-  /** Makes the view a tenant's, as with `org == "acme"`. Its filter must have that condition, from now on. */
+  /** Restricts the view to one tenant, as with `org == "acme"`. Its filter must always include that condition. */
   readonly tenantCondition?: string | undefined;
   /** As in {@link View.setByteRate}. Without it, the view keeps its rate. */
   readonly byteRate?: number | null | undefined;
 }
 
-/** `widen` is for a view that had this name and was deleted, since its readers still have their rights. */
+/** `widen` matters if a deleted view had this name, since that view's readers still have their ACLs. */
 export interface CreateViewOptions extends ChangeViewOptions {
-  /** Its consumers then need Read on the view's topic, and no right on its base. A change of filter keeps this. */
+  /** If true, consumers need Read only on the view's topic, not on its source topic. Changing the filter keeps this. */
   readonly private?: boolean | undefined;
 }
 
 export interface DeleteViewOptions extends ChangeOptions {
-  /** Also deletes the view's empty topic, and with it its groups' offsets. First look for `topic_warning` in the status. */
+  /** Also deletes the view's empty topic, and so its groups' offsets. Check the status for `topic_warning` first. */
   readonly deleteTopic?: boolean;
-  /** Makes that topic an ordinary one instead, even if groups have offsets there. They are moved to 0. */
+  /** Turns the view's topic into an ordinary topic instead, even if groups have offsets there. Those are set to 0. */
   readonly giveBack?: boolean;
 }
 
@@ -74,10 +76,10 @@ export class View {
   }
 
   /**
-   * Throws what {@link create} would throw about this name and `topic`, and changes nothing. It warns `topic_exists` if
-   * the view would take over a topic that accepts writes, `other_winnow` if the name may be another catalog's view, and
-   * `base_differs` if that view had another base. For a private view it has the warnings about ACLs too, and
-   * `notes` where a cloud's roles grant rights.
+   * A dry run of {@link create} for this name and `topic`. It warns `topic_exists` if the view would take over a topic
+   * that accepts writes, `other_winnow` if the name may be another catalog's view, and `base_differs` if that view had
+   * another source topic. For a private view it also returns warnings about ACLs, and `notes` if a cloud provider's
+   * roles grant the access.
    */
   check(topic: string, options?: Pick<CreateViewOptions, 'private'>): Promise<ViewCheck> {
     const body = { topic, ...privacyOf(options) };
@@ -86,7 +88,7 @@ export class View {
 
   /**
    * Creates the view of `topic`, and its empty topic on the broker. The same definition again changes nothing. With
-   * lists and no filter, it has every record. A view of faults has the `topic` of the view that it follows.
+   * field lists and no filter, it has every record. With `faults_of`, `topic` is the other view's source topic.
    */
   create(
     topic: string,
@@ -105,11 +107,12 @@ export class View {
   }
 
   /**
-   * Replaces the filter and its lists. The new one applies from each consumer's position on. If the view hides fields,
-   * repeat its lists and its `hash_context`, or give empty ones to stop that. With no list at all this throws `conflict`.
-   * If it only lacks one, the warning comes when readers already get the fields, unless the service has `views.strict`.
-   * So call `filters.check` first. Other options that you leave out, such as `fault_policy`, get their defaults, with the
-   * warning `option_reset`. A filter without `as_table` keeps the view's, and `'none'` turns it off.
+   * Replaces the filter and its field lists. The new filter applies from each consumer's position on.
+   * If the view hides fields, repeat its lists and `hash_context`, or give empty ones to stop hiding. With no list at
+   * all this throws `conflict`. If just one list is missing, the change is made with a warning, so readers already get
+   * those fields, unless the service has `views.strict`. So call `filters.check` first.
+   * Other omitted options, such as `fault_policy`, get their defaults, with the warning `option_reset`. Omitting
+   * `as_table` keeps the view's setting, and `'none'` turns it off.
    */
   change(filter: ViewFilter | ViewFaults, options?: ChangeViewOptions): Promise<Warned<ViewObject>> {
     const path = `${this.path}?replace=true`;
@@ -122,7 +125,7 @@ export class View {
     return askStatus(this.connection, this.path, options);
   }
 
-  /** Says for each group what became of one record. It needs `filter:read` on the view, and the right to search its base. */
+  /** Says for each group what became of one record. Needs `filter:read`, and the right to search the source topic. */
   why(record: WhyRequest): Promise<WhyReply> {
     return this.connection.askAgain({ method: 'POST', path: `${this.path}/why`, body: record });
   }
@@ -132,7 +135,7 @@ export class View {
     return this.connection.askAgain({ path: `${this.path}/history` });
   }
 
-  /** Ends the warning of a schema drift in these of `schema_drift.fields`. Returns those that had a warning. */
+  /** Clears the schema drift warning for `fields`, taken from `schema_drift.fields`. Returns those that had one. */
   async acceptDrift(fields: readonly string[]): Promise<string[]> {
     const path = `${this.path}/accept-drift`;
     return (await this.connection.askAgain<{ fields: string[] }>({ method: 'POST', path, body: { fields } })).fields;
@@ -159,8 +162,8 @@ export class View {
   }
 
   /**
-   * Like {@link skip}, for all views of its base that the caller may move, and returns their number. Each drops the
-   * record only if it would stop there.
+   * Like {@link skip}, for all views of the same source topic in which the caller may skip. Returns their number. Each
+   * view drops the record only if it would stop there.
    */
   async skipInAllViews(partitionId: number, offset: number): Promise<number> {
     const body = { partition_id: partitionId, offset, all_views: true };
@@ -169,8 +172,8 @@ export class View {
   }
 
   /**
-   * Gives back a topic that the view took over, and then warns `topic_given_back`. If groups have offsets there, it warns
-   * `topic_kept` instead.
+   * Deletes the view. If the view took over an existing topic, that becomes an ordinary topic again, with the warning
+   * `topic_given_back`. If groups have offsets there, the topic is left as it is, with the warning `topic_kept`.
    */
   delete({ deleteTopic = false, giveBack = false, ...options }: DeleteViewOptions = {}): Promise<Warned<ViewObject>> {
     // An older service refuses a parameter that it doesn't know.
@@ -179,12 +182,12 @@ export class View {
   }
 }
 
-/** An older service refuses a member that it doesn't know. */
+/** Sends `private` only if it is set, because an older service rejects unknown request members. */
 function privacyOf(options: Pick<CreateViewOptions, 'private'> | undefined): object {
   return options?.private ? { private: true } : {};
 }
 
-/** As for `private`, each member is sent only if it is set. */
+/** Returns the request members that confirm wider access. Unset ones are omitted, for the sake of older services. */
 export function wideningOf(
   options: Pick<ChangeViewOptions, 'widen' | 'leaveTenant' | 'tenantCondition'> | undefined,
 ): object {
@@ -204,7 +207,7 @@ export interface ViewStatusOptions {
   readonly matchLag?: boolean;
 }
 
-/** A service up to 0.6.0 refuses the parameter `match_lag`, and is asked again without it. */
+/** Fetches a status. A service up to 0.6.0 rejects the parameter `match_lag`, so the request is retried without it. */
 export async function askStatus<Reply>(
   connection: Connection,
   path: string,

@@ -48,7 +48,7 @@ export class Winnow {
 
   /** Throws `invalid_request` if the address isn't an HTTP URL. */
   constructor(options: WinnowOptions) {
-    // These two are the command line's own.
+    // The command line passes these two internal options, so don't warn about them.
     warnOfUnknownOptions('new Winnow()', { ...options, patience: undefined, tlsAdvice: undefined }, OPTIONS);
     this.connection = new Connection(options);
     this.filters = new SavedFilters(this.connection);
@@ -85,7 +85,7 @@ export class Winnow {
     return this.connection.retried(() => scanSparse(this.connection, request, signal), signal);
   }
 
-  /** @internal Lets a command go on asking a service that has been silent. */
+  /** @internal Resets the command line's wait budget, so that it keeps calling a service that hasn't answered. */
   renewPatience(): void {
     this.connection.renewPatience();
   }
@@ -95,7 +95,7 @@ export class Winnow {
     return (await this.connection.askAgain<SourceList>({ path: '/v1/sources' })).sources;
   }
 
-  /** Yields the topics of a source that this caller may read, by name. `offsets: false` leaves out the figures. */
+  /** Yields the topics of a source that this caller may read, by name. `offsets: false` omits their offsets. */
   topics(
     source: string | Source,
     options: { stream?: string; topic?: string; offsets?: boolean; internal?: boolean } = {},
@@ -127,7 +127,7 @@ export class Winnow {
   groups(
     only: Partial<Record<'stream' | 'topic' | 'group', string | undefined>> & {
       page_size?: number;
-      /** False saves the scans behind `estimated_matches_left` where it can. */
+      /** If false, skips the scans that compute `estimated_matches_left` where possible. */
       estimate?: boolean;
     } = {},
   ): AsyncGenerator<GroupStatus> {
@@ -181,7 +181,9 @@ function listed<T, Cursor>(
 export interface TopicOptions {
   /** The source's identity, chosen by its writer. It changes when the source is purged or recreated. */
   readonly generation?: string | undefined;
-  /** Store root of the service that holds the topic's partitions. With several sources, give this or `broker`. */
+  /**
+   * The service's store (a folder of segment files) that has the topic. With several sources, give this or `broker`.
+   */
   readonly store?: string | undefined;
   /** A Kafka cluster of the service's configuration. The stream has the same name. */
   readonly broker?: string | undefined;

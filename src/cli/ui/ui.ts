@@ -19,7 +19,7 @@ Without an input it shows a pipe on standard input, else the configured stores a
 else your named clusters, else the current folder.
 The URL holds a secret. Other users of this machine can't read without it.`;
 
-/** Adds the options that say what the service of a command reads, and how. */
+/** Adds the input options of a command that starts a local service, such as `winnow ui`. */
 export function servedInputOptions(command: Command): Command {
   clusterOption(command)
     .addOption(configOption())

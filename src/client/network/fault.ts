@@ -18,7 +18,7 @@ const NOT_CONNECTED = new Map([
   [NO_TUNNEL, 'the proxy opened no tunnel'],
 ]);
 
-/** `request` is such as `GET /v1/views at http://127.0.0.1:7373`. */
+/** Returns the error message. `request` is a text such as `GET /v1/views at http://127.0.0.1:7373`. */
 export function networkFaultText(cause: unknown, request: string, advice = CLIENT_ADVICE): string {
   const trouble = tlsTrouble(cause, advice);
   if (trouble !== undefined) return `The service (${request}) ${trouble.text}.`;

@@ -1,17 +1,16 @@
 /**
- * How long a command waits for a service that doesn't answer. A program may retry for minutes, but a person or a script
- * should hear the cause within one. All connections of a command share one `Patience`.
- *
- * Invariant: only waits that end without an answer use it up. A command may run for as long as it gets answers.
+ * A time budget that limits how long a CLI command waits for a service that doesn't answer. A program may retry for
+ * minutes, but a person or script should get an error within a minute. All connections of a command share one budget.
+ * Invariant: only waits that end without an answer use up the budget, and every answer resets it.
  */
 
 /** With the pauses between attempts and the start of the process, this stays under a minute. */
 const UNANSWERED_MS_MAX = 45_000;
 
-/** No attempt starts later than this after the first. A whole silence of 30 s then still fits. */
+/** No retry starts later than this after the first attempt, so that its 30 s timeout still fits in the budget. */
 const RETRY_MS_MAX = 15_000;
 
-/** How often a call that may take minutes asks whether the service is alive. It adds to the time until it gives up. */
+/** How often a long call checks that the service is alive. A dead service is noticed up to this much later. */
 export const LIVE_CHECK_MS = 5_000;
 
 export class Patience {

@@ -1,4 +1,4 @@
-/** Tells apart the ways in which a request to the provider fails. No text holds a token or a code. */
+/** Classifies failed requests to the OpenID Connect provider. No message contains a token or authorization code. */
 import * as oauth from 'oauth4webapi';
 
 /** A provider's reason is a sentence or two. Entra ID adds ids for its support, which fit too. */

@@ -13,11 +13,11 @@ export interface Setup {
   readonly client_id: string;
   readonly scope: string;
   readonly metadata: oauth.AuthorizationServer;
-  /** True once the provider has given an opaque token without the parameter `resource` (RFC 8707). */
+  /** True to send the parameter `resource` (RFC 8707). Set after the provider issued an opaque token without it. */
   readonly namesResource?: boolean;
 }
 
-/** They tie a reply to its request. */
+/** The random values that tie the provider's reply to its sign-in request. */
 export interface Secrets {
   readonly state: string;
   readonly nonce: string;
@@ -25,9 +25,9 @@ export interface Secrets {
 }
 
 export interface Tokens {
-  /** The one for the service. Undefined if that is the ID token, and a renewal has brought none. */
+  /** The token to send to the Winnow service. Undefined if that is the ID token and a refresh returned none. */
   readonly bearer: string | undefined;
-  /** How long `bearer` lasts from now. It is no time of day, because this computer's clock may be wrong. */
+  /** How long `bearer` is valid from now. It is a duration, because this computer's clock may be wrong. */
   readonly lifeMs: number;
   readonly access: string;
   readonly refresh: string | undefined;
@@ -52,8 +52,8 @@ export function renewalAgeMs(lifeMs: number): number {
 }
 
 /**
- * How long a JWT that has just arrived lasts, or 0 if it doesn't say. The shorter of two answers counts, because Entra ID
- * dates `iat` five minutes back, and this computer's clock may be slow. A clock that is already past `exp` is ignored.
+ * How long a JWT that has just arrived is valid, or 0 if it doesn't say. Uses the smaller of `exp - iat` and `exp -
+ * now`: Entra ID backdates `iat` by five minutes, and our clock may be slow. A clock past `exp` is ignored.
  */
 function claimedLifeMs(jwt: string): number {
   const nowS = WALL_CLOCK.unixMs() / 1000;

@@ -1,9 +1,8 @@
 /**
- * Reads a cluster's settings from the file of another Kafka client: Java's `client.properties`, or kcat's. They are
- * translated into a broker's URL, so that all its rules hold.
- *
- * Invariants: a security setting that those clients read is honoured, or refused by name. An unknown one gets a warning.
- * No message repeats a secret.
+ * Reads a cluster's settings from the config file of another Kafka client: Java's `client.properties`, or kcat's. They
+ * are translated into a `kafka://` URL, so they are validated in the same way as such a URL.
+ * Invariants: a security setting that those clients read is honoured, or rejected by name. An unknown one gets a
+ * warning. No message repeats a secret.
  */
 import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -21,9 +20,12 @@ import { saslOf, tokenSourceWith, type UrlLogin, urlWith } from './sasl.js';
 import { overridden, tlsOf } from './tls.js';
 
 export interface ClientFile extends BrokerSettings {
-  /** Present but undefined if its lines can't be used. The default is no substitute: its ids may mean other schemas. */
+  /**
+   * Present but undefined if the file's registry settings are invalid. Don't fall back to the default registry then,
+   * whose ids may mean other schemas.
+   */
   readonly registry?: RegistrySettings | undefined;
-  /** Whole messages about what is left out. */
+  /** Complete messages about the settings that were ignored. */
   readonly warnings?: readonly string[];
 }
 
@@ -31,14 +33,15 @@ export interface ClientFile extends BrokerSettings {
 const FILE_BYTES_MAX = 1024 * 1024;
 const HOST_KEYS = ['bootstrap.servers', 'metadata.broker.list'];
 const SECURITY_KEY = /(^|[^a-z])(security|ssl|sasl|(trust|key)store|(tls|https|o?auth|proxy)[._-])/i;
-/** What only a broker reads, and where a client gets its algorithms and random numbers. */
+/** Keys to ignore: those that only a broker reads, and those that choose Java's crypto or random number providers. */
 const UNUSED_KEY =
   /^(listener\.|security\.inter\.|ssl\.(client\.auth|principal\.|allow\.|secure\.random\.|providers)|sasl\.(enabled\.|mechanism\.|server\.))/;
 const UNHONOURED_TLS_KEY = /^(ssl\.((cipher|curves|sigalgs|named|crl|engine)\.|provider$)|security\.providers$)/;
 
 /**
- * `options` are those of a broker's URL, and `bootstrap` for the addresses. They override the file. A relative path in
- * it starts from its folder. A command gives `workFolder`, which is tried first, because Kafka's tools look there.
+ * `options` are the query options of a broker URL, plus `bootstrap` for the addresses. They override the file. A
+ * relative path in the file starts from the file's folder. The command line passes `workFolder`, which is tried first,
+ * because Kafka's tools look there.
  */
 export function readClientFile(
   path: string,
@@ -70,7 +73,7 @@ export function readClientFile(
   }
 }
 
-/** A pipe could stall a service when it reloads its settings. */
+/** Reads the file. Only the command line accepts a pipe, which could stall a service that reloads its settings. */
 function contentOf(file: string, mayBePipe: boolean): Buffer {
   const stats = statSync(file);
   if (!stats.isFile() && !(mayBePipe && stats.isFIFO())) refuse('invalid_request', 'this is not a regular file');
@@ -79,7 +82,7 @@ function contentOf(file: string, mayBePipe: boolean): Buffer {
   );
 }
 
-/** Kafka and kcat trim every value, but not of a no-break space. */
+/** Trims spaces and control characters, as Kafka and kcat do. Unlike `trim()`, it keeps a no-break space. */
 function trimmed(value: string): string {
   return /[!-\uFFFF](.*[!-\uFFFF])?/s.exec(value)?.[0] ?? '';
 }
@@ -123,7 +126,7 @@ function clusterOf(entries: Entries, isKcat: boolean, options: URLSearchParams, 
   };
 }
 
-/** As in Kafka, the protocol turns the other settings on. One that is left out mustn't turn them off unnoticed. */
+/** Reads `security.protocol`, which enables TLS and SASL. Fails if it is missing while the file has such settings. */
 function protocolOf(entries: Entries): string {
   const protocol = entries.choice(['security.protocol'], ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']);
   if (protocol === undefined && entries.unread(/^(ssl|sasl|security)|security.protocol$/i).length > 0)

@@ -1,12 +1,11 @@
 /**
- * The entries of a client's file, or the options of its JAAS line. It notes which were read, so that no security setting
- * is left out in silence, even one that Kafka adds later.
- *
- * Invariant: a message never has a value, nor a key that may be the rest of a secret whose line or quotes are broken.
+ * The key-value entries of a Kafka client's config file, or the options of its JAAS line. It tracks which keys were
+ * read, so that no security setting is silently ignored, even one that Kafka adds later.
+ * Invariant: no message contains a value, or an odd key, which may be part of a secret after a stray line break.
  */
 import { refuse } from '../../core/error-codes.js';
 
-/** What to do instead, by the key that is refused. The first that fits counts. */
+/** Advice for an unsupported key, by key pattern. The first match wins. */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/cipher|curves|sigalgs|named\.groups/, "Remove it to use Node's defaults for TLS 1.2 and 1.3"],
   [/^aws/, "Remove it, and set AWS_PROFILE to a profile in AWS's config file, with role_arn if you need a role"],
@@ -26,7 +25,7 @@ const UNFILLED = 'still has a {{ PLACEHOLDER }}';
 
 /** What is wrong with a file. Reading goes on after a fault, so that all can be listed at once. */
 export class Findings {
-  /** By key. A key's later faults follow from its first. */
+  /** The first error of each key. Later errors of that key are usually its consequences. */
   readonly faults = new Map<string, string>();
   readonly warnings: string[] = [];
 
@@ -41,7 +40,7 @@ export class Findings {
     if (!this.faults.has(key)) this.faults.set(key, `${key} ${why}`);
   }
 
-  /** Returns undefined if `read` refuses. */
+  /** Runs `read`. If it throws `invalid_request`, records the error and returns undefined. */
   attempt<Value>(read: () => Value): Value | undefined {
     try {
       return read();
@@ -62,7 +61,7 @@ export class Entries {
   readonly #resolve: (value: string, key: string) => string;
   readonly #unread: Set<string>;
 
-  /** `resolve` sees only the values that are read. */
+  /** `resolve` expands a value, such as `${env:NAME}`. It is called only for the values that are read. */
   constructor(
     values: ReadonlyMap<string, string>,
     { locate, findings }: Pick<Entries, 'locate' | 'findings'>,
@@ -75,7 +74,7 @@ export class Entries {
     this.#unread = new Set(values.keys());
   }
 
-  /** Moves some keys to entries of their own, whose faults don't count for the file. */
+  /** Moves the matching keys into a separate `Entries`, whose errors don't make the whole file invalid. */
   split(pattern: RegExp): Entries {
     this.ignore(pattern);
     const values = new Map([...this.#values].filter(([key]) => pattern.test(key)));
@@ -114,7 +113,7 @@ export class Entries {
     return (this.text(...keys) ?? '').split(',').flatMap((item) => item.trim() || []);
   }
 
-  /** Upper and lower case are the same. Any other value is a fault, and counts as none. */
+  /** Returns the value if it is one of `words`, ignoring case. For any other value, records an error. */
   choice<const Word extends string>(keys: readonly string[], words: readonly Word[], advice = ''): Word | undefined {
     const given = this.text(...keys)?.toLowerCase();
     const word = words.find((one) => one.toLowerCase() === given);
@@ -123,7 +122,7 @@ export class Entries {
     return void this.findings.add(key, `has a value that Winnow can't honour. Use ${words.join(' or ')}${advice}`);
   }
 
-  /** Those that have a value. */
+  /** Returns the matching keys that have a value and haven't been read. */
   unread(pattern: RegExp): string[] {
     return [...this.#unread].filter((key) => pattern.test(key) && this.#values.get(key)!.trim() !== '');
   }
@@ -140,7 +139,7 @@ export class Entries {
     this.ignore(pattern);
   }
 
-  /** An equal copy behind a prefix, as a Connect worker has for its producers, needs no warning. */
+  /** Warns of unread keys. Skips prefixed copies of a setting, such as a Kafka Connect worker's `producer.ssl.…`. */
   warnOfUnread(pattern: RegExp, place = ''): void {
     const isCopy = (key: string): boolean => {
       const [, plain] = /\.((?:security|ssl|sasl)\..*)/.exec(key) ?? [];

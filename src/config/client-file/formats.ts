@@ -12,7 +12,7 @@ const KCAT_KEYS =
 const JAVA_KEYS = /^[ \t]*(sasl\.jaas\.config|ssl\.truststore|ssl\.keystore\.(type|key)|config\.providers)\b/m;
 const JAVA_ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', f: '\f', r: '\r' };
 
-/** The keys tell the format. If both clients know all of them, the file's name does. */
+/** Detects the format by the keys. If they fit both Java and kcat, a name that ends in `.conf` means kcat. */
 export function isKcatFile(bytes: Buffer, path: string): boolean {
   const text = javaText(bytes);
   return !JAVA_KEYS.test(text) && (KCAT_KEYS.test(text) || path.endsWith('.conf'));
@@ -25,7 +25,7 @@ export function parseClientFile(bytes: Buffer, path: string): Map<string, string
   return parseKcat(isMarked(bytes) ? text : unicodeText(Buffer.from(text.replaceAll(/^[ \t]*#.*/gm, ''), 'latin1')));
 }
 
-/** Kafka's tools read Latin-1, so a password has the same characters here as there. They know no byte order mark. */
+/** Decodes as Latin-1, as Kafka's tools do, so that passwords match. A file with a BOM or in UTF-16 is Unicode. */
 export function javaText(bytes: Buffer): string {
   return isMarked(bytes) ? unicodeText(bytes) : bytes.toString('latin1');
 }
@@ -42,7 +42,7 @@ export function unicodeText(bytes: Buffer): string {
 /** Gives what `java.util.Properties.load` gives. */
 export function parseProperties(text: string): Map<string, string> {
   const entries = new Map<string, string>();
-  // A last line end starts no further line, except that Java looks for one behind CRLF.
+  // A final line break doesn't start another line. After CRLF it does, as in Java.
   const lines = text.replace(/(\r|(?<!\r)\n)$/, '').split(/\r\n?|\n/);
   let joined = '';
   for (const [at, indented] of lines.entries()) {
@@ -66,7 +66,7 @@ function unescaped(text: string, line: number): string {
   });
 }
 
-/** As `kcat -F` reads it: no line goes on in the next, and the only escapes are `\:` and `\=`. */
+/** Parses as `kcat -F` does: there are no continuation lines, and the only escapes are `\:` and `\=`. */
 function parseKcat(text: string): Map<string, string> {
   const entries = new Map<string, string>();
   for (const [at, line] of text.split(/\r\n?|\n/).entries()) {

@@ -1,5 +1,5 @@
 /**
- * Reads Java's own keystore format. Numbers are big-endian, a name has a length of two bytes, and a blob one of four.
+ * Reads a Java keystore (JKS). Numbers are big-endian. A name has a 2-byte length prefix, and a blob a 4-byte one.
  *
  *   store:        FEEDFEED, version 2 (4), count (4), entries, SHA-1 (20)
  *   entry:        1 (4), alias, date (8), key blob, count (4), certificates  |  2 (4), alias, date (8), certificate
@@ -47,7 +47,7 @@ export function readJks(bytes: Buffer, password: string | undefined, keyPassword
   return store;
 }
 
-/** Each block of the mask is the digest of the password and the block before. */
+/** Decrypts a key by XOR with a mask. Each block of the mask is the SHA-1 of the password and the previous block. */
 function unmasked(blob: Buffer, password: string): KeyObject {
   const members = afterDerHeader(blob);
   const sealed = afterDerHeader(members.subarray(2 + members[1]!));

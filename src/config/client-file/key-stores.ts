@@ -13,9 +13,9 @@ import { type KeySource, LOGIN_FILE_BYTES_MAX, type TlsUse } from '../tls-settin
 import { type KeyStore, readJks } from './jks.js';
 import { readPkcs12 } from './pkcs12.js';
 
-/** The OID of a bag with an encrypted key. Tools leave it readable, which saves opening the store to look for one. */
+/** The OID of a PKCS#12 bag with an encrypted key. It is stored unencrypted, so a byte search finds a key cheaply. */
 const KEY_BAG = Buffer.from('2a864886f70d010c0a0102', 'hex');
-/** That of a bag with a secret key, which has the other inside it. */
+/** The OID of a bag with a symmetric key. Such a bag contains KEY_BAG too, although it has no private key. */
 const SECRET_BAG = Buffer.from('2a864886f70d010c0a0105', 'hex');
 const openedByPassword = onceForEach((_content: Buffer) => new Map<string, KeyStore>());
 
@@ -26,7 +26,7 @@ export function storeKindOf(content: Buffer): 'JKS' | 'PKCS#12' | undefined {
   return /^30([0-7].|80|81..|82.{4}|83.{6})020103/.test(start) ? 'PKCS#12' : undefined;
 }
 
-/** Returns the part of `content` that `use` needs. A fault reads on from the source's name. */
+/** Returns the PEM that `use` needs from `content`. An error text continues a sentence that starts with its name. */
 export function pemOf(content: Buffer, source: KeySource, use: TlsUse): string | SettingFault {
   const { setting, password, keyPassword = password ?? '' } = source;
   const kind = storeKindOf(content);
@@ -71,14 +71,14 @@ function plainKey(open: () => KeyObject, setting: string, advice = ''): string |
   }
 }
 
-/** Opening takes some tenths of a second, and a keystore is asked for both its certificate and its key. */
+/** Opens a store, with a cache: that takes tenths of a second, and its certificate and key are read separately. */
 function openPkcs12(content: Buffer, password: string): KeyStore {
   const opened = openedByPassword(content);
   if (!opened.has(password)) opened.set(password, readPkcs12(content, password));
   return opened.get(password)!;
 }
 
-/** Java takes such a keystore, and shows no certificate. */
+/** True for a keystore without a private key. Java accepts one, and then presents no client certificate. */
 export function isStoreWithoutKey(path: string, password: string | undefined): boolean {
   try {
     const content = statSync(path).isFile() ? readBounded(path, LOGIN_FILE_BYTES_MAX) : undefined;

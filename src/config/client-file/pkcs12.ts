@@ -1,6 +1,6 @@
 /**
- * Reads a PKCS#12 store (RFC 7292), with node-forge's ASN.1 and ciphers. Its own reader encodes certificates anew, which
- * can break their signatures. It also fails on a secret key, and on AES with a password that isn't ASCII.
+ * Reads a PKCS#12 store (RFC 7292) with node-forge's ASN.1 and ciphers. node-forge's own reader re-encodes
+ * certificates, which can break their signatures. It also fails on a secret key, and on AES with a non-ASCII password.
  *
  *   store:   version, (type, [octets of safes]), ((algorithm, digest), salt, iterations)
  *   safe:    data, [octets of bags]  |  encryptedData, [(version, (type, algorithm, encrypted bags))]
@@ -60,7 +60,8 @@ export function readPkcs12(content: Buffer, password: string): KeyStore {
     const own = certificates.find((one) => one.checkPrivateKey(key));
     return { chain: chainOf(own, certificates), openKey: () => key };
   });
-  // Java trusts what is marked, and each key's own certificate. OpenSSL marks nothing, so there a whole chain counts.
+  // Java trusts certificates with TRUSTED_BY_JAVA, and each key's own. A store from OpenSSL has no such attribute, so
+  // there every certificate whose chain reaches a root is trusted.
   const isTrusted = (one: X509Certificate): boolean =>
     marked.includes(one) ||
     identities.some(({ chain }) => chain[0] === one) ||

@@ -16,7 +16,7 @@ const [FILE, DIRECTORY, ENV] = ['File', 'Directory', 'EnvVar'].map(
 ) as [string, string, string];
 const STRIMZI_ENV = 'io.strimzi.kafka.EnvVarConfigProvider';
 
-/** `key` is the setting that has this value. */
+/** Replaces the provider references in `value`, which is the value of the setting `key`. */
 export function withProvided(entries: Entries, value: string, key: string): string {
   if (key.startsWith('config.providers')) return value;
   return value.replaceAll(REFERENCE, (reference, provider: string, path: string | undefined, name: string) => {

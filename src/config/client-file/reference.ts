@@ -8,7 +8,7 @@ import { type ClientFile, readClientFile } from './client-file.js';
 
 const REFERENCE = /^file:(?:\/\/)?([^?]*)/;
 
-/** Any other text is a broker's URL. */
+/** Reads a `file:` entry. Any other text is parsed as a broker's URL. */
 export function readBrokerEntry(text: string): RemoteSettings | ClientFile | SettingFault {
   const [reference, written] = REFERENCE.exec(text) ?? [];
   if (reference === undefined)
@@ -20,6 +20,7 @@ export function readBrokerEntry(text: string): RemoteSettings | ClientFile | Set
   return readClientFile(path, new URLSearchParams(text.slice(reference.length)));
 }
 
+/** Makes the relative paths in an entry absolute, starting from `folder`. */
 export function anchorBrokerEntry(text: string, folder: string): string {
   return anchorBrokerUrl(text, folder).replace(REFERENCE, (_, path: string) => `file:${absolutePath(path, folder)}`);
 }

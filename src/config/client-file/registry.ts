@@ -6,10 +6,10 @@ import { overridden, tlsOf } from './tls.js';
 
 const URL_KEY = 'schema.registry.url';
 const REGISTRY_KEY = /^(schema\.registry|(basic|bearer)\.auth|apicurio|proxy)\./;
-/** Each node that hangs delays a request by some seconds. Registries have two or three. */
+/** The most registry URLs to use. Each one that hangs delays a request by seconds, and two or three are usual. */
 const NODES_MAX = 8;
 
-/** Kafka's own clients read none of these keys, so a fault in them costs only the registry. */
+/** Reads the registry's settings. Kafka's own clients ignore these keys, so an error only disables the registry. */
 export function registryOf(file: Entries, sasl: UrlLogin): { registry?: RegistrySettings | undefined } {
   const entries = file.split(REGISTRY_KEY);
   const registry = entries.findings.attempt(() => {
@@ -42,7 +42,10 @@ function settingsOf(entries: Entries, sasl: UrlLogin): RegistrySettings | undefi
   };
 }
 
-/** All nodes get the credentials of the first, so none may go without its TLS, or have a login of its own. */
+/**
+ * Returns the origins of the usable URLs. All get the first URL's credentials, so they must have its scheme and path,
+ * and no other login.
+ */
 function originsOf(entries: Entries, urls: readonly string[]): string[] {
   const nodes = urls.slice(0, NODES_MAX).flatMap((url) => (URL.canParse(url) ? new URL(url) : []));
   const formOf = ({ protocol, pathname }: URL): string => protocol + pathname.replace(/\/$/, '');
@@ -65,7 +68,7 @@ function basicLogin(entries: Entries, sasl: UrlLogin): UrlLogin | undefined {
       refuseKey(sourceKeys[0]!, 'is SASL_INHERIT, which needs authentication with PLAIN or SCRAM');
     return { ...sasl, options: {} };
   }
-  // The clients that build on librdkafka need no source.
+  // Clients based on librdkafka use `basic.auth.user.info` even without `basic.auth.credentials.source`.
   if (source === 'URL' || (source === undefined && entries.text(...infoKeys) === undefined)) return undefined;
   const [user, password] = entries.required(...infoKeys).split(/:(.*)/s);
   if (password === undefined) refuseKey(infoKeys[0]!, 'must be USER:PASSWORD');

@@ -5,7 +5,7 @@ import { Entries, refuseKey } from './entries.js';
 import { jaasFileEntry, parseJaas } from './jaas.js';
 import { tlsOf } from './tls.js';
 
-/** A login in the terms of a broker's or a registry's URL. */
+/** A login, as the user, password and query options of a broker's or registry's URL. */
 export interface UrlLogin {
   readonly user?: string;
   readonly password?: string | undefined;
@@ -36,7 +36,7 @@ const TOKEN_HANDLERS = [
 ];
 const RETRIEVERS = ['Default', 'ClientCredentials', 'File'].map((kind) => `${KAFKA}.oauthbearer.${kind}JwtRetriever`);
 
-/** Timing, what only Kerberos reads, and how a client looks into its own token. */
+/** Keys that are safe to ignore: timeouts and retries, Kerberos settings, and the names of token claims. */
 const TUNING = /^sasl\.(login\.(refresh|retry|connect|read)\.|kerberos\.|oauthbearer\.\w+\.claim\.name$)/;
 const JAAS_TUNING =
   /^(serviceName|debug|user_.*|aws(DebugCreds|Max\w+)|oauth\.(.*\.seconds|http\..*|.*username\.(claim|prefix)|access\.token\.is\.jwt|enable\.metrics|config\.id|include\.accept\.header))$/;
@@ -134,7 +134,7 @@ function tokenLogin(entries: Entries, jaas: Entries, isKcat: boolean): UrlLogin 
   const tls = { ...tlsOf(entries, 'https', isKcat), ...tlsOf(jaas, 'ssl'), ...tlsOf(jaas, 'oauth.ssl') };
   if (url !== undefined && user !== undefined && (password ?? options.assertion_file) !== undefined)
     return { user, password, options, encodesSecret, ...(Object.keys(tls).length > 0 && { tls }) };
-  // Another way to get a token is the likelier cause.
+  // Before reporting missing settings, report any unsupported way to get a token, which is the likelier cause.
   jaas.refuseUnread(/token$|refresh|grant|assertion|unsecured/, ' in sasl.jaas.config');
   entries.refuseUnread(/^sasl\.oauthbearer\.(assertion|config)/);
   return refuseKey(
@@ -143,12 +143,12 @@ function tokenLogin(entries: Entries, jaas: Entries, isKcat: boolean): UrlLogin 
   );
 }
 
-/** Unlike `??`, it has both settings read, so the one that loses isn't refused. */
+/** Like `??`, but both arguments are evaluated. So both settings count as read, and neither is reported as unused. */
 function either(first: string | undefined, second: string | undefined): string | undefined {
   return first ?? second;
 }
 
-/** Adds what a URL can't say about a token endpoint. */
+/** Adds the token endpoint's settings that a URL can't express: its TLS files, and whether to encode the secret. */
 export function tokenSourceWith(source: TokenLogin['source'], { tls, encodesSecret }: UrlLogin): TokenLogin['source'] {
   const text = 'secret' in source ? source.client + source.secret : '';
   const isVerbatim = !encodesSecret && encodeURIComponent(text) !== text;

@@ -6,7 +6,7 @@ import { isStoreWithoutKey } from './key-stores.js';
 
 const VERSIONS = ['TLSv1.2', 'TLSv1.3'] as const;
 
-/** `ssl` starts each key. A registry and a token endpoint have the same settings under a longer one. */
+/** Reads the TLS settings whose keys start with the prefix `ssl`, such as `ssl` or `schema.registry.ssl`. */
 export function tlsOf(entries: Entries, ssl: string, isKcat = false): TlsSettings {
   const source = (files: readonly string[], texts: readonly string[]): KeySource | undefined => {
     const given = [...files, ...texts].map((key) => `${ssl}.${key}`).filter((key) => entries.text(key));
@@ -19,7 +19,7 @@ export function tlsOf(entries: Entries, ssl: string, isKcat = false): TlsSetting
       ? { setting, path: entries.path(setting)! }
       : { setting, text: entries.text(setting)! };
   };
-  // The content tells which of these a store is.
+  // The type is only validated. A store's real format is detected from its content.
   for (const store of ['truststore', 'keystore']) {
     const path = shellWord(entries.path(`${ssl}.${store}.location`) ?? 'FILE');
     const convert = `keytool -importkeystore -srckeystore ${path} -destkeystore ${store}.p12 -deststoretype PKCS12`;
@@ -58,7 +58,7 @@ export function tlsOf(entries: Entries, ssl: string, isKcat = false): TlsSetting
   };
 }
 
-/** A URL's `ca` replaces the truststore, and Java's rule for it. */
+/** Overrides the file's TLS settings with the URL's. A `ca` in the URL also turns off `allowPartialTrustChain`. */
 export function overridden({ rules: given, ...files }: TlsSettings, ofUrl: TlsSettings = {}): TlsSettings {
   const rules = { ...given };
   if (ofUrl.ca !== undefined) delete rules.allowPartialTrustChain;

@@ -1,9 +1,8 @@
 /**
- * Looks for AWS's keys once, with the default chain of AWS's SDK: variables, profiles, SSO, EKS, ECS and EC2.
- *
- * Invariants: the SDK loads at the first lookup, and prints nothing. Messages reach callers, and the SDK's own may
- * quote the output of a `credential_process`, so ours repeat only the name of its error. STS and SSO get tokens and
- * send keys, so they are asked without TLS only on loopback.
+ * Looks up AWS credentials once, with the AWS SDK's default chain: variables, profiles, SSO, EKS, ECS and EC2.
+ * Invariants: the SDK loads at the first lookup, and prints nothing. Our error messages reach API callers, and the
+ * SDK's may quote the output of a `credential_process`, so ours repeat only the name of the SDK's error. Requests to
+ * STS and SSO carry secrets, so they go without TLS only to loopback.
  */
 import type { Agent } from 'node:http';
 import type { DefaultProviderInit } from '@aws-sdk/credential-provider-node';
@@ -13,7 +12,7 @@ import { endingLatePrograms } from './late-programs.js';
 
 /** A lookup may take several requests, such as one to SSO and one to STS. Each usually takes less than a second. */
 export const LOOKUP_MS_MAX = 8000;
-/** The session's name is part of the principal that policies and logs see, so it must outlast a renewal. */
+/** The role session name is part of the principal that policies and logs see, so it must be stable across renewals. */
 const SESSION_NAME = 'winnow';
 /** What the SDK calls a session that the user hasn't named. */
 const SDK_SESSION_NAME = /^aws-sdk-js-\d+$/;
@@ -27,7 +26,7 @@ export interface AwsKeys {
   readonly expiration?: Date;
 }
 
-/** Its message goes on from a subject, such as "Glue" or "The broker": "needs AWS keys, but …". */
+/** Its message has no subject, so the caller puts one in front: "Glue" + " needs AWS keys, but …". */
 export class AwsKeysFault extends Error {
   /** True if another try won't help until somebody acts. */
   readonly isFinal: boolean;
@@ -45,7 +44,7 @@ export async function lookUpKeys(region: string): Promise<AwsKeys> {
   process.env['AWS_ROLE_SESSION_NAME'] ||= SESSION_NAME;
   const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
   const { ProxyAgent } = await import('../../config/proxy-agent.js');
-  // A chain keeps keys without an expiry for good, so each lookup makes a new one.
+  // A provider chain caches keys without an expiry for ever, so each lookup creates a new chain.
   const chain = defaultProvider(chainOptions(region, new ProxyAgent()));
   const over = new AbortController();
   const found = endingLatePrograms(over.signal, chain).catch((thrown: unknown) => {
@@ -67,7 +66,7 @@ function chainOptions(region: string, httpsAgent: Agent): DefaultProviderInit {
   return {
     ignoreCache: true,
     logger: SILENT,
-    // A profile with a web identity gets only this one.
+    // A profile with a web identity ignores `clientConfig` and uses only this.
     parentClientConfig: { region: process.env['AWS_REGION'] || region, requestHandler },
     // Our callers try again. The SDK's own tries would go on after the lookup is over, and keep a command from ending.
     clientConfig: { requestHandler, maxAttempts: 1 },
@@ -85,7 +84,7 @@ function chainOptions(region: string, httpsAgent: Agent): DefaultProviderInit {
   };
 }
 
-/** The SDK uses it for every address that begins with `http://`. */
+/** An HTTP agent that connects only to loopback. The SDK uses it for every address that begins with `http://`. */
 function loopbackAgent(): Agent {
   const agent = new (process.getBuiltinModule('node:http').Agent)();
   const connect = agent.createConnection.bind(agent);
@@ -116,7 +115,7 @@ function isContainer(): boolean {
   return Boolean(env['AWS_CONTAINER_CREDENTIALS_RELATIVE_URI'] || env['AWS_CONTAINER_CREDENTIALS_FULL_URI']);
 }
 
-/** Where the chain looks with the present variables, in its order. */
+/** Lists, for error messages, where the chain looks with the current environment variables, in order. */
 function places(): string {
   const { env } = process;
   const files = "in AWS's credentials and config files";

@@ -1,7 +1,6 @@
 /**
- * Keeps AWS's keys for all who sign with them, and follows them when they are renewed.
- *
- * Invariants: those who ask while a lookup is under way share it. Keys that are still valid bridge a failed lookup.
+ * Caches AWS credentials for the whole process, and renews them before they expire.
+ * Invariants: concurrent callers share one lookup. If a lookup fails, cached keys are used while they are valid.
  */
 import { WALL_CLOCK } from '../../core/clock.js';
 import { type AwsKeys, AwsKeysFault, lookUpKeys } from './key-chain.js';
@@ -10,7 +9,7 @@ import { type AwsKeys, AwsKeysFault, lookUpKeys } from './key-chain.js';
 const STATIC_KEEP_MS = 60_000;
 /** EC2 offers new keys at least five minutes before the old ones end. */
 const RENEW_BEFORE_END_MS = 5 * 60_000;
-/** The pause after a lookup that brought nothing better, so that a burst of logins doesn't become one at STS. */
+/** The least time between lookups that bring no fresher keys, so that a burst of logins doesn't flood STS. */
 const PAUSE_MS = 10_000;
 
 export interface HeldKeys {
@@ -25,7 +24,7 @@ interface Kept {
   renewAtMs: number;
 }
 
-/** By region, because keys of one part of AWS, such as China, mean nothing in another. */
+/** The cache, by region, because keys of one AWS partition, such as China, are invalid in another. */
 const SHARED = new Map<string, { kept?: Kept | undefined; next?: Promise<Kept> | undefined }>();
 
 /** Throws an {@link AwsKeysFault}. */
@@ -45,7 +44,7 @@ export async function awsKeys(region: string): Promise<HeldKeys> {
   return { keys: kept.keys, drop };
 }
 
-/** How long the keys stay valid: Infinity if they name no end. */
+/** How long the keys stay valid. Infinity if they don't expire. */
 export function lifeMsOf({ expiration }: AwsKeys): number {
   return (expiration?.getTime() ?? Infinity) - WALL_CLOCK.unixMs();
 }

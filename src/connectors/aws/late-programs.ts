@@ -12,7 +12,7 @@ export async function endingLatePrograms<Result>(late: AbortSignal, work: () => 
   const note = (message: unknown): void => {
     if (within.getStore() === undefined) return;
     const child = (message as { process: ChildProcess }).process;
-    // Node tells of a program just before it starts it.
+    // Node publishes the child just before it spawns it, so kill it a microtask later.
     if (late.aborted) queueMicrotask(() => end(child));
     else late.addEventListener('abort', () => end(child));
   };
@@ -21,7 +21,7 @@ export async function endingLatePrograms<Result>(late: AbortSignal, work: () => 
     return await within.run(true, work);
   } finally {
     unsubscribe('child_process', note);
-    // Up to Node 22, a storage in use slows every promise down.
+    // Up to Node 22, an enabled AsyncLocalStorage slows every promise down.
     within.disable();
   }
 }

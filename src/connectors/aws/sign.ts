@@ -1,13 +1,13 @@
 /**
  * Signs with AWS's Signature Version 4: a request to a service such as Glue, or a login to MSK.
  *
- * Whoever receives a signature can use it until it ends, so send one only over TLS or on this machine. The library
- * loads at the first signature.
+ * Whoever receives a signature can use it until it expires, so send one only over TLS or to loopback. `aws4fetch` loads
+ * at the first signature.
  */
 import type { AwsKeys } from './key-chain.js';
 import { lifeMsOf } from './keys.js';
 
-/** The life that AWS's own signers give a token. */
+/** The token lifetime that AWS's own signers use. */
 const MSK_TOKEN_LIFE_S = 900;
 
 export interface AwsRequest {
@@ -27,11 +27,11 @@ export async function signedHeaders(request: AwsRequest, keys: AwsKeys): Promise
   return Object.fromEntries(headers);
 }
 
-/** Returns MSK's token for OAUTHBEARER: a signed URL in base64url. It names no broker, and ends with its keys. */
+/** Returns MSK's OAUTHBEARER token: a signed URL in base64url. It fits any broker, and never outlives `keys`. */
 export async function mskToken(region: string, keys: AwsKeys): Promise<string> {
   const { AwsV4Signer } = await import('aws4fetch');
   const lifeS = Math.max(1, Math.min(MSK_TOKEN_LIFE_S, Math.floor(lifeMsOf(keys) / 1000)));
-  // Nobody dials this host, and it has this name in China too.
+  // This host is only signed, never connected to. It has the same domain in AWS China.
   const unsigned = `https://kafka.${region}.amazonaws.com/?Action=kafka-cluster%3AConnect&X-Amz-Expires=${lifeS}`;
   const signer = new AwsV4Signer({ url: unsigned, service: 'kafka-cluster', region, signQuery: true, ...keys });
   const { url } = await signer.sign();

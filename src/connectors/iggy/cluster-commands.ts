@@ -1,5 +1,6 @@
 /**
- * The commands that find out which node of a cluster may be read. Only 0.10 has all that this takes.
+ * The Iggy commands that find out which node of a cluster is safe to read from. They need Iggy 0.10. A partition's
+ * "incarnation" is a number that changes when the partition is created again.
  *
  *   nodes  name of the cluster as a text, count u32, and for each: id u8 (only 0.10), name and host as texts,
  *          TCP port u16, three other ports, role u8, status u8
@@ -13,6 +14,7 @@ import { BrokerFault } from '../remote/retries.js';
 import { type BodyReader, type Command, CONTEXT_BYTES, routeOf } from './messages.js';
 import { placeText, poll } from './poll.js';
 
+/** A cluster's name and its nodes. */
 export interface Roster {
   readonly name: string;
   readonly nodes: readonly { readonly id: number; readonly address: BrokerAddress }[];
@@ -20,7 +22,7 @@ export interface Roster {
 
 const LEADER = 0;
 
-/** The statuses of a node that is in an election or out of touch, has another incarnation, or is no primary. */
+/** The error statuses of a node that is in an election, is disconnected, has another incarnation, or isn't primary. */
 const NOT_NOW = [57, 58, 87, 89];
 
 const NO_SAFE_WAY =
@@ -28,7 +30,7 @@ const NO_SAFE_WAY =
 
 const NODES = { code: 12, what: 'its nodes', body: new Uint8Array(0) };
 
-/** Refuses a cluster that can't be read safely. The answer is undefined for a server that is in no cluster. */
+/** Lists the nodes, or gives undefined for a standalone server. Throws for a cluster older than 0.10. */
 export const ROSTER: Command<Roster | undefined> = {
   ...NODES,
   read(fields, protocol) {
@@ -42,7 +44,7 @@ export const ROSTER: Command<Roster | undefined> = {
   },
 };
 
-/** The id of the node that keeps the streams and topics. Each partition has its own primary. */
+/** Gets the id of the leader, which holds the metadata of streams and topics. Each partition has its own primary. */
 export const LEADER_ID: Command<number | undefined> = {
   ...NODES,
   read(fields) {
@@ -66,8 +68,8 @@ export function primaryId(place: PartitionName, incarnation: bigint): Command<nu
 }
 
 /**
- * Succeeds only at a primary that has applied all that earlier primaries have confirmed. A plain poll doesn't check
- * that, but one that may wait does. This one asks for no record, and doesn't wait.
+ * Succeeds only at a primary that has applied every write that earlier primaries confirmed. Iggy checks that for a long
+ * poll but not for a plain poll. So this is a long poll that asks for no record and waits for 0 µs.
  */
 export function readiness(place: PartitionName, incarnation: bigint): Command<void> {
   const limits = Buffer.alloc(24);
@@ -84,14 +86,14 @@ export function readiness(place: PartitionName, incarnation: bigint): Command<vo
   };
 }
 
-/** With it in a poll's header, a node that has another incarnation of the partition refuses. */
+/** Builds the context for a poll's header. A node that has another incarnation of the partition rejects that poll. */
 export function contextOf(incarnation: bigint): Buffer {
   const context = Buffer.alloc(CONTEXT_BYTES);
   context.writeBigUInt64LE(incarnation);
   return context;
 }
 
-/** Unlike other errors, these leave the connection open. */
+/** Throws a retryable error for a NOT_NOW status. Unlike other errors, it leaves the connection open. */
 function refuseForNow(status: number, place: PartitionName): undefined {
   if (NOT_NOW.includes(status)) throw new BrokerFault(`can't serve ${placeText(place)} now (Iggy's error ${status})`);
 }

@@ -29,7 +29,7 @@ export class IggyCluster {
   readonly #nodes: ReadonlyMap<number, IggyNode>;
   /** The addresses where a node of this cluster has answered. */
   readonly #reached = new Set<string>();
-  /** By topic, for the nodes of each partition. They are the same for as long as its incarnation is. */
+  /** Caches each topic's partitions, for their nodes. Those change only if a partition is recreated ("incarnation"). */
   readonly #topics = new RecentlyUsed<readonly PartitionSize[]>(RECENT_TOPICS_KEPT, Infinity);
   #isClosed = false;
 
@@ -42,12 +42,12 @@ export class IggyCluster {
     this.#nodes = new Map(roster.nodes.map(({ id, address }) => [id, new IggyNode(address, checked)]));
   }
 
-  /** Asks the node that keeps the streams and topics. Its sizes of partitions may lag. */
+  /** Sends a command to the leader, which holds the metadata of streams and topics. Its partition sizes may lag. */
   async send<Answer>(command: Command<Answer>): Promise<Answer> {
     return this.#node(await this.#agreed([...this.#nodes.keys()], LEADER_ID, 'a leader')).send(command);
   }
 
-  /** Null if there is no such partition. */
+  /** Sends a command to the partition's primary. Returns null if there is no such partition. */
   async sendToPrimary<Answer>(place: PartitionName, command: Command<Answer>): Promise<Answer | null> {
     const key = JSON.stringify([place.stream, place.topic]);
     let listed = this.#topics.get(key)?.[place.partition];
@@ -67,7 +67,9 @@ export class IggyCluster {
     }
   }
 
-  /** Asks the primary for a size that was `listed`. Partitions that are asked for together share its reply. */
+  /**
+   * Gets the current size from the primary, since the leader's (`listed`) may lag. Concurrent calls share a request.
+   */
   async confirmed(place: PartitionName, listed: PartitionSize): Promise<PartitionSize> {
     const primary = await this.#primary(place, listed);
     const size = (await primary.sendShared(partitionsOf(place)))?.[place.partition];

@@ -8,12 +8,11 @@
  *   reply    status u32, length u32             48 size, 60 kind, 208 operation u8, 216 status u32
  *   eviction                                    48 size, 60 kind, 144 highest and lowest protocol u32, 255 reason u8
  *
- * Either server would wait for ever for the rest of the other's request. So the first request is whole in both
- * protocols: 0.9 reads a ping and ignores its first 8 bytes. 0.8 reads a request for its nodes there, and refuses it
- * for lack of a login. Earlier servers hang up.
- *
- * 0.10 answers the ping as 0.9 does. It shows itself by refusing the login of 0.9, and gets its own on a new
- * connection.
+ * Finding the version: a server of either protocol would wait for ever for the rest of a request in the other. So the
+ * first request is complete in both. 0.9 reads it as a ping, ignoring its first 8 bytes. 0.8 reads those bytes as a
+ * request for its nodes, and rejects it for lack of a login. Older servers close the connection.
+ * 0.10 answers the ping as 0.9 does, but rejects the login of 0.9. Winnow then logs in as 0.10 on a new connection.
+ * A partition's "context" in 0.10 holds its incarnation: a number that changes when the partition is created again.
  */
 import { randomBytes } from 'node:crypto';
 import type { BrokerAddress } from '../../config/broker-url.js';
@@ -38,9 +37,9 @@ const WRONG_PROTOCOL = -14;
 const WRONG_LOGIN = [-9, -10, -11, 20, 42, 43, 44, 47, 53, 54];
 /** The status of 0.10 for a poll without the partition's current context. */
 const OTHER_CONTEXT = 87;
-/** With it, a client of 0.10 could use its session on other connections. Winnow doesn't. */
+/** The size of a secret with which a 0.10 client could use its session on other connections. Winnow never does. */
 const BIND_SECRET_BYTES = 32;
-/** The partitions whose context is remembered. A dropped one costs two more requests. */
+/** How many partitions' contexts are cached. A cache miss costs two more requests. */
 const CONTEXTS_KEPT = 4096;
 /** Iggy's statuses have at most five digits, which tells a reply of 0.8 from a checksum. */
 const STATUS_MAX = 99_999;
@@ -54,7 +53,7 @@ const START_BYTES = 40 + 256 + 48;
 export class Unsent extends Error {}
 
 export class IggyConnection extends ReplySocket {
-  /** As the server told it at the login. It is undefined if the server is in no cluster. */
+  /** The cluster's nodes, as the server listed them after the login. Undefined for a standalone server. */
   roster: Roster | undefined;
   protected headerBytes: number = HEADER_BYTES['0.8'];
   protected readonly tlsAdvice = {
@@ -142,7 +141,7 @@ export class IggyConnection extends ReplySocket {
     this.#protocol = protocol;
     this.headerBytes = HEADER_BYTES[protocol];
     const release = (await this.#logIn(protocol, secrets)) || assumed;
-    // A later server has accepted the protocol's number. Between stable releases, that promises its layouts.
+    // A newer server has accepted our protocol number, which guarantees the message layouts. Only 0.8 is checked.
     if (protocol === '0.8' && !release.startsWith('0.8.')) throw unread(`is Iggy ${release.slice(0, 32)}`);
     this.roster = await this.send(ROSTER);
   }
@@ -189,7 +188,7 @@ export class IggyConnection extends ReplySocket {
     if (answer !== undefined) return answer;
     try {
       if (status !== 0) throw faultOf(status, what);
-      // A new primary was seen to confirm a write that a producer had sent to the old one, on a reader's connection.
+      // Iggy can send a producer's write confirmation to a reader's connection after a change of primary.
       if (this.#protocol !== '0.8' && reply.header[208]! > OPERATION.read)
         throw new BrokerFault(`sent another client's reply after a request for ${what}`);
       return read(new BodyReader(reply.body, size, what), this.#protocol!);

@@ -1,4 +1,4 @@
-/** An Iggy server as a {@link RemoteLog}. Its streams and topics go by name. */
+/** An Iggy server as a {@link RemoteLog}. Streams and topics are addressed by name, not by id. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { LOOKUP_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
 import type { FoundTopic, TopicName } from '../../engine/source/files/listed-partition.js';
@@ -10,14 +10,14 @@ import { IggyPartition } from './partition.js';
 import { IggyServer, isName } from './server.js';
 import { IggyOffsetLookup } from './offset-lookup.js';
 
-/** A poll can't wait for records, so the server is asked for a topic's ends this often while anybody waits. */
+/** A poll can't wait for records, so a topic's end offsets are requested this often while any reader waits. */
 const WAIT_STEP_MS = 100;
 
 export class IggyLog extends IggyServer implements RemoteLog {
   readonly format = 'iggy_polled';
   readonly hasStreams = true;
   readonly hasTransactions = false;
-  /** By topic, the next look at its ends, which all who wait for it share. Null after a failure. */
+  /** By topic, the next request for its end offsets, which all waiting readers share. It gives null if it fails. */
   readonly #looks = new Map<string, Promise<PartitionSize[] | null>>();
 
   async topics(_only: string | undefined, signal: AbortSignal, onlyStream?: string): Promise<FoundTopic[]> {
@@ -64,7 +64,7 @@ export class IggyLog extends IggyServer implements RemoteLog {
   async wait(topic: TopicName, ends: ReadonlyMap<number, number>, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const sizes = await unlessAborted(signal, this.#nextLook(topic)).catch(() => null);
-      // An end that has fallen also ends the wait, so that a purge is told at once. One that lags only costs a scan.
+      // A lower end also ends the wait, so a purge is noticed at once. If it is merely stale, that costs one scan.
       if ([...ends].some(([partition, end]) => sizes?.[partition]?.end !== end)) return;
     }
   }

@@ -4,17 +4,17 @@
  * Integers are little-endian. A name has a length u8 before its UTF-8, and a text a length u32.
  *
  *   stream     id u32, created u64, topics u32, bytes u64, records u64, name; a block of options in 0.9, two in 0.10
- *   topic      id u32, created u64, partitions u32, limits, bytes u64, records u64, name; from 0.9 two blocks of
- *   options limits     expiry u64, compression u8, size limit u64; 0.8 adds replicas u8, and 0.10 has only the options
+ *   topic      id u32, created u64, partitions u32, limits, bytes u64, records u64, name; from 0.9 two option blocks
+ *   limits     expiry u64, compression u8, size limit u64; 0.8 adds replicas u8, and 0.10 has only the options
  *   partition  id u32, created u64, segments u32, current offset u64, bytes u64, records u64; 0.10 adds a context,
  *              then its nodes and those in sync, each list a count u8 and a byte for each
  *   context    incarnation u64, generation of a group's owner u64, last change of metadata u64
  *   route      incarnation u64, last change of metadata u64, view u32, the topic's partitions u32, primary u8
  *   options    length u32, then keys and values in turn, each a kind u8, a length u32 and its bytes
  *
- * Ids and times of creation can't identify a log. Ids are used again, a purge changes neither, and 0.8 tells other
- * times after a restart. Nor can the incarnation: it counts the changes to one data folder, so a new folder repeats it,
- * and it stays the same when a crash loses records.
+ * Ids and creation times can't identify a log. Ids are reused, a purge changes neither, and 0.8 reports other times
+ * after a restart. Nor can the incarnation, which changes when a partition is recreated: it counts the changes to one
+ * data folder, so a new folder repeats it, and it stays the same when a crash loses records.
  */
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import type { PartitionName, TopicName } from '../../engine/source/files/listed-partition.js';
@@ -27,14 +27,14 @@ export interface Command<Answer> {
   /** Completes "a request for …". */
   readonly what: string;
   readonly body: Uint8Array;
-  /** Of a longer reply, only the start is received. Without it, a longer reply than a list needs is a fault. */
+  /** Only the start of a reply above this size is received. Without it, a reply above the default limit is an error. */
   readonly bytesMax?: number;
-  /** The partition whose context 0.10 wants in the header. */
+  /** The partition whose context (see the top of this file) Iggy 0.10 requires in the request header. */
   readonly place?: PartitionName;
-  /** From its {@link Route}. Without it, the connection finds out the current one. */
+  /** That context, from the partition's {@link Route}. Without it, the connection looks up the current one. */
   readonly context?: Uint8Array;
   read(fields: BodyReader, protocol: Protocol): Answer;
-  /** Returns the answer that an error's status stands for. Without one, the error is a fault. */
+  /** Maps an error status to an answer, such as null for "not found". If it returns undefined, the command fails. */
   refused?(status: number): Answer | undefined;
 }
 
@@ -50,8 +50,8 @@ export const CONTEXT_BYTES = 24;
 const KIND_U64 = 12;
 
 /**
- * A list makes an id for each partition, and one reply has 40 to 130 bytes for each. Iggy creates up to 1,000 at a
- * time.
+ * Bounds memory: listing makes an id for each partition, and a reply has 40 to 130 bytes for each. Iggy creates up to
+ * 1,000 partitions at a time.
  */
 const PARTITIONS_MAX = 100_000;
 
@@ -125,7 +125,7 @@ export function name(value: string): Buffer {
   return Buffer.concat([Buffer.of(bytes.length), bytes]);
 }
 
-/** Always by name, also if that is a number. */
+/** Encodes stream and topic identifiers. They are always sent as names (kind 2), even if a name is a number. */
 export function identifiers(...names: string[]): Buffer {
   return Buffer.concat(names.flatMap((one) => [Buffer.of(2), name(one)]));
 }
@@ -260,7 +260,7 @@ function readTopic(fields: BodyReader, protocol: Protocol): IggyTopic {
   fields.skip(8);
   const topic = fields.name();
   if (protocol === '0.9') for (let block = 0; block < 2; block += 1) fields.skip(fields.u32());
-  // First those that a user has set, then the server's defaults.
+  // Two blocks of options: those that a user has set, then the server's defaults.
   if (protocol === '0.10') for (let block = 0; block < 2; block += 1) addNumbers(fields, limits);
   const retentionMs = limitOf(limits.get('message_expiry'), 1000);
   const retentionBytes = limitOf(limits.get('max_topic_size'), 1);

@@ -27,19 +27,19 @@ export interface InputsScan {
     ClusterArguments &
     FilterArguments & { readonly json?: boolean; readonly count?: boolean };
   readonly filter: GivenFilter;
-  /** The most records of all inputs together. */
+  /** The maximum number of records to deliver, over all inputs together. */
   readonly limit: number;
   readonly queryAt: (records: Records) => ScanQuery;
 }
 
-/** Each input has its own offsets and summary. Returns the exit code. */
+/** Scans the inputs in turn. Each has its own offsets and summary. Returns the exit code. */
 export async function scanInputs(files: readonly string[], scan: InputsScan, output: CommandOutput): Promise<number> {
   const { options, filter, limit } = scan;
   const { inputs, stores, brokers, registries, namesInputs } = new InputList(files, options);
   const deps = { ...schemaDepsOf(options), registries };
   return withLocalEngine({ stores, brokers, ...deps }, async (engine) => {
     const names = inputs.map(brokerIn);
-    // A scan of nothing refuses a bad filter at once, even if no input has a record.
+    // Scan an empty list of segments first, so that an invalid filter is rejected even if no input has a record.
     const nothing = scan.queryAt({ place: placeOfSegments([]) });
     await readOnce(engine, { query: { ...nothing, registry: names[0] } }, { page: () => undefined });
     await warnOf(engine, filter, topicOf(inputs), output, names);

@@ -37,7 +37,7 @@ export class ScanReport {
   examinedBytes = 0;
   nextScanOffset: number | undefined;
   tornBytes = 0;
-  /** The offsets that an open transaction hides, by the last page. */
+  /** How many of the newest offsets an open transaction hides, as the last page reported. */
   heldBack: number | undefined;
   /** True if a record has reached `--until`. */
   isCutByTime = false;
@@ -59,7 +59,7 @@ export class ScanReport {
     ];
     if (this.dropped > 0)
       lines.push('  With the fault policy stop, the scan says what is wrong with the first dropped record.');
-    // Only `validate: candidates` rejects a broken record.
+    // Only with `validate: candidates` can a malformed record count as rejected instead of dropped.
     if (brokenOf(this.leftOut) > this.dropped)
       lines.push('  The codec may be wrong. With --validate all and the fault policy stop, the scan says why.');
     if (this.unvalidated > 0) lines.push(`${figure(this.unvalidated)} of the rejected records were not validated`);
@@ -75,7 +75,10 @@ export class ScanReport {
   }
 }
 
-/** Reads until the records end, the scan fails or the sink has enough. Throws a refusal that precedes all records. */
+/**
+ * Reads until the records end, the scan fails or `--limit` is reached. A `Refusal` is thrown only if no record was
+ * examined yet. A later one goes into the report.
+ */
 export async function readToTheEnd(engine: LocalEngine, reading: SourceRead, sink: PageSink): Promise<void> {
   try {
     if (sink.left === 0) return;
@@ -83,7 +86,7 @@ export async function readToTheEnd(engine: LocalEngine, reading: SourceRead, sin
     if (failure === undefined) sink.end(end!);
     else sink.fail(failure.problem);
   } catch (thrown) {
-    // The report must not depend on where a request happens to begin.
+    // A scan takes several requests. Report an error the same way at the start of a later request as in its middle.
     if (!(thrown instanceof Refusal) || sink.report.examined === 0) throw thrown;
     sink.fail(thrown.problem);
   } finally {
@@ -104,7 +107,7 @@ export class PageSink implements ReadSink {
   private readonly broker: string | undefined;
   /** Set while records wait to be printed. Decoding them may need a schema from the registry. */
   private printing: Promise<void> | undefined;
-  /** Totals of the earlier responses. Progress frames count only from the start of their own. */
+  /** Totals of the earlier responses. A progress frame counts only from the start of its own response. */
   private before = { examined: 0, matched: 0, bytes: 0 };
 
   /** Delivers at most `limit` records; without a printer it only counts. Without `payloads` it decodes nothing. */

@@ -18,7 +18,7 @@ export interface PrintedRecord {
   readonly payload: Buffer | null;
 }
 
-/** What decoding adds to a record. `payload` is JSON. It and `key` are absent where the stored bytes say as much. */
+/** The decoded forms of a record. `payload` is JSON. `payload` and `key` are absent if decoding adds nothing. */
 export interface Decodings {
   readonly payload?: string | undefined;
   readonly key?: ReadableKey | undefined;
@@ -26,7 +26,7 @@ export interface Decodings {
 }
 
 export interface RecordPrinter {
-  /** `unevaluated` is the reason, if the record was delivered without a verdict. */
+  /** `unevaluated` says why the filter couldn't evaluate the record, if it was delivered anyway. */
   print(record: PrintedRecord, unevaluated: string | undefined, decodings?: Decodings): void;
 }
 

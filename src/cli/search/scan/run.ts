@@ -100,7 +100,7 @@ function isOneLog(file: string, options: ScanArguments): boolean {
   if (!statSync(file).isFile()) return false;
   const head = headOfFile(file);
   if (wrappingOf(head) !== undefined) return false;
-  // Only the command steps over zeros before a text, and knows a text that has control characters.
+  // Workers can't skip zero bytes before a text, or recognise a text with control characters. `scanInputs` can.
   const known = options.format ?? recogniseFormat(head);
   if (head.bytes[0] === 0) return known !== undefined && known !== 'ndjson';
   return known !== undefined || !looksLikeText(head.bytes);
@@ -133,7 +133,10 @@ function threadsOf(option: string | undefined): number {
   );
 }
 
-/** Runs the scan on a local engine, into the sink that `begin` makes. A file of lines is read in spans, on up to `threadsMax` threads. */
+/**
+ * Runs the scan on a local engine, into the sink that `begin` creates. An NDJSON file is split into spans (byte ranges
+ * of whole lines), which up to `threadsMax` threads read.
+ */
 async function read(
   file: string,
   query: ScanQuery,
@@ -155,7 +158,7 @@ async function read(
   if (segment?.format !== 'ndjson') return readWhole();
   const source = openFile(file);
   try {
-    // A span that counts from 0 wouldn't notice that the offsets run out.
+    // Spans are read with offsets from 0, so they wouldn't notice an offset above OFFSET_MAX.
     if (source.length > OFFSET_MAX - Number(segment.base_offset ?? 0)) return await readWhole();
     const threads = Math.min(threadsMax, 1 + Math.floor(source.length / BYTES_PER_THREAD));
     return await readOn(threads, (engine, sink) =>

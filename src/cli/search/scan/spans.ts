@@ -1,11 +1,10 @@
 /**
- * Scans a file of lines on several threads, with the result of one pass from start to end.
- *
- * A line's offset depends on all lines before it. So spans are read ahead with offsets from 0, and their pages are held.
- * When a span's turn comes, its first offset is known and is added to those of the pages.
- *
- * Invariant: reading ahead never decides how a scan ends. A page with a fault, damage or the last record of `--limit` is
- * thrown away, and the rest of that span is read again with its true offsets.
+ * Scans a file of lines on several threads, with the same result as a sequential scan. The file is split into spans:
+ * byte ranges of whole lines.
+ * A line's offset depends on all lines before it. So spans are read ahead with offsets from 0, and their pages are
+ * buffered. Once all earlier spans are done, a span's first offset is known and is added to its pages' offsets.
+ * Invariant: reading ahead never decides how a scan ends. A page with a fault, damage or the last record of `--limit`
+ * is discarded, and the rest of that span is read again with its true offsets.
  */
 import type { PlainPage } from '../../../engine/scan/pages/plain-page.js';
 import type { ScanQuery } from '../../../engine/scan/plan/query.js';
@@ -30,7 +29,7 @@ export async function scanSpans(engine: LocalEngine, scan: SpanScan, sink: PageS
   const { query, spans, threads, heldBytesMax = HELD_PAGES_BYTES_MAX } = scan;
   const from = typeof query.start === 'object' && 'offset' in query.start ? Number(query.start.offset) : 0;
   const readingOf = (span: LineSpan, firstOffset: number, offset: number): SourceRead => {
-    // A count needs no records. But a line that is too long for a reply stops a count too, so it must be asked for.
+    // `--count` needs no records. But a line too long for a reply must stop it too, so then request the records.
     const reply = sink.onlyCounts && span.lineBytesMax <= engine.replyBytesMax ? 'count' : 'records';
     const segments = [{ ...query.place.segments![0]!, base_offset: firstOffset }];
     return { span, query: { ...query, place: { ...query.place, segments }, reply, start: { offset } } };
@@ -40,9 +39,9 @@ export async function scanSpans(engine: LocalEngine, scan: SpanScan, sink: PageS
   const turns = readSpans(engine, {
     spans,
     heldBytesMax,
-    // Lines before `--from` must not be judged.
+    // Don't read ahead before `--from`, whose lines must not be evaluated, or if the filter reads offsets.
     spansAhead: () => (firstOffset >= from && !mayReadOffsets(query.filters) ? threads : 0),
-    // A span that is due is read below, so that its records are printed as they come.
+    // The span that is next in order (`isDue`) is read by the loop below, which prints its records as they arrive.
     readingOf: (span, isDue) => (isDue ? undefined : readingOf(span, 0, 0)),
   });
   for await (const { span, pages } of turns) {
@@ -56,7 +55,7 @@ export async function scanSpans(engine: LocalEngine, scan: SpanScan, sink: PageS
   }
 }
 
-/** Hands over the pages before the first that could end the scan. Returns true if they cover the whole span. */
+/** Passes pages to the sink, and stops before one that could end the scan. Returns true if the whole span is done. */
 async function deliver(pages: readonly PlainPage[], firstOffset: number, sink: PageSink): Promise<boolean> {
   for (const page of pages) {
     const isLast = page.stop === 'end_of_visible';
