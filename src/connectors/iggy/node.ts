@@ -1,4 +1,4 @@
-/** Keeps a few connections to one address, and sends each command on the one that has the least to do. */
+/** Keeps a few connections to one Iggy node, and sends each command on the least busy one. */
 import { addressText, type BrokerAddress } from '../../config/broker-url.js';
 import { BROKER_CONNECT_MS_MAX } from '../../core/limits/broker-limits.js';
 import { ConnectionPool, type SocketOptions } from '../remote/reply-socket.js';
@@ -31,7 +31,7 @@ export class IggyNode {
     this.#connect = connect;
   }
 
-  /** As the server told it at the login. It is undefined for a server that is in no cluster. */
+  /** Returns the cluster's nodes, as the server listed them after the login. Undefined for a standalone server. */
   async roster(): Promise<Roster | undefined> {
     return (await this.#connection('0')).roster;
   }
@@ -46,13 +46,13 @@ export class IggyNode {
     } finally {
       this.#loads[index]! -= 1;
     }
-    // The server isn't at fault, so this doesn't count as a retry.
+    // Winnow itself had closed the connection, so send again without counting a retry.
     return this.send(command);
   }
 
   /**
-   * For a command with a short reply. These have their own connection, where they wait for no records and a silent
-   * node is noticed early. One that is no longer wanted at its turn isn't sent, so a slow node builds up no queue.
+   * Sends a command with a short reply. Such commands have their own connection with a short timeout, so they don't
+   * queue behind polls. If `isWanted` is false by its turn, the command is dropped, so a slow node builds no queue.
    */
   async sendBriefly<Answer>(command: Command<Answer>, isWanted = (): boolean => true): Promise<Answer> {
     const connection = await this.#named(this.#connection('brief', BROKER_CONNECT_MS_MAX));
@@ -61,7 +61,9 @@ export class IggyNode {
     return this.#named(asked);
   }
 
-  /** As {@link sendBriefly}, but equal calls share a request that is not sent yet. So no answer predates its call. */
+  /**
+   * Like {@link sendBriefly}, but equal calls share a request that isn't sent yet. So no answer is older than its call.
+   */
   sendShared<Answer>(command: Command<Answer>): Promise<Answer> {
     const key = `${command.code} ${Buffer.from(command.body).toString('hex')}`;
     const waiting = this.#unsent.get(key);

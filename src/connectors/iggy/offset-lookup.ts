@@ -1,11 +1,11 @@
 /**
- * Asks an Iggy server where the logs of a topic begin and end. One request tells all ends. Only times, identities
- * and partitions that have lost old records cost polls.
+ * Asks an Iggy server where the partitions of a topic begin and end. One request returns all end offsets. Polls are
+ * needed only for timestamps, for a log's identity, and for partitions that have lost old records.
  *
  * Invariants:
  * - A server that is down delays a lookup once.
- * - In a cluster, each partition's primary confirms its end. One that can't fails only that partition. That step has a
- *   time limit for each answer and none for the whole, because it takes requests for each partition.
+ * - In a cluster, each partition's end is confirmed by its primary. If that fails, only that partition fails. This step
+ * needs requests for each partition, so each has a timeout, and the whole has none.
  */
 import { setMaxListeners } from 'node:events';
 import { asRefusal, type Refusal } from '../../core/error-codes.js';
@@ -35,7 +35,7 @@ export class IggyOffsetLookup implements OffsetLookup {
     const indexes = wanted.indexes && new Set(wanted.indexes);
     const sizes = await this.#withShortTimeout(() => this.#server.listed(topic)).catch((thrown: unknown) => {
       const refusal = asRefusal(thrown);
-      // A final fault comes at once, and may concern only this topic.
+      // Don't mark the server as down for a permanent error: that causes no delay, and may concern only this topic.
       if (refusal.problem.retryable !== false) this.#down = refusal;
       throw refusal;
     });
@@ -75,7 +75,7 @@ async function rangeOf(log: IggyPartition, { end, count }: PartitionSize, wanted
   const last = needsLast ? (await log.edge('last')).first : undefined;
   const at = async (timeUs: number): Promise<number> =>
     Math.min(end, (await log.firstSince(timeUs, last))?.offset ?? end);
-  // The two figures aren't read at one instant, so their difference isn't the start.
+  // The server doesn't read `end` and `count` atomically, so `end - count` isn't a reliable start offset.
   const lowest = async (): Promise<number> => Math.min(end, (await log.edge('first')).first?.offset ?? end);
   const start = sinceUs !== undefined ? await at(sinceUs) : count >= end ? 0 : await lowest();
   const mayFollowLoss = wanted.wantsLoss && start > 0 && count < end;

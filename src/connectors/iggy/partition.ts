@@ -3,13 +3,13 @@
  *
  * Invariants:
  * - All chunks come from the same log. Iggy gives a log no id, so after each poll the latest record that was read is
- *   asked for again. If it is still the same, no purge came before that poll.
- * - A purge of 0.8 leaves the records that weren't flushed, and polls return them in place of the new ones. So while a
- *   log is small enough to be unflushed, each read also looks for such leftovers.
- * - A poll without records proves nothing, because 0.9 answers so when it can't read its files. The end of the log is
- *   the current offset that the server tells, and records count as deleted only if the log starts after them.
- * - From 0.9.0 on, a crash leaves a gap in the offsets. It is believed only if the server also counts that many fewer
- *   records than offsets. Until the next record arrives, the log may end with a gap.
+ * fetched again. If it is unchanged, the partition wasn't purged before that poll.
+ * - In Iggy 0.8, a purge leaves the unflushed records, and polls return them instead of the new ones. So while a log is
+ * small enough to be unflushed, each read also checks for such leftovers.
+ * - An empty poll proves nothing, because Iggy 0.9 also answers that way when it can't read its files. The end of the
+ * log is the current offset that the server reports, and records count as deleted only if the log starts after them.
+ * - From Iggy 0.9.0 on, a crash leaves a gap in the offsets. A gap is accepted only if the server's record count is
+ * lower than its offset range by at least that much. Until the next record arrives, the log may end with a gap.
  */
 import { refuse } from '../../core/error-codes.js';
 import { BROKER_CHUNK_BYTES, BROKER_CHUNK_GROWTH, BROKER_REPLY_BYTES_MAX } from '../../core/limits/broker-limits.js';
@@ -22,7 +22,7 @@ import { type PartitionSize, partitionsOf } from './messages.js';
 import { AFTER_PURGE, type PolledPartition, placeText, poll, type Polled, type PollStart } from './poll.js';
 import { type IggyServer, isName } from './server.js';
 
-/** The size that records are taken to have until some were read. So a first chunk of 64 KiB asks for 16. */
+/** The assumed record size until some records were read. So a first chunk of 64 KiB asks for 16 records. */
 const FIRST_RECORD_BYTES = 4096;
 
 /**
@@ -41,13 +41,13 @@ const UNFLUSHED_MAX = { records: 1024, bytes: 1024 * 1024 };
 type Found = Polled & { readonly end: number; readonly isAfterGap?: true };
 
 export class IggyPartition implements RemotePartition {
-  /** What its reads count against. */
+  /** The rate limit that this partition's reads count against. Set only for searches. */
   byteRate: IggyServer['byteRate'];
   readonly #server: IggyServer;
   readonly #place: PolledPartition;
-  /** The end that the server told last. */
+  /** The end offset that the server last reported. */
   #end = 0;
-  /** The latest record that a reader knows. */
+  /** The latest record that a reader has seen. It is fetched again to detect a purge. */
   #known: RecordStamp | undefined;
 
   constructor(server: IggyServer, place: PolledPartition) {
@@ -60,7 +60,7 @@ export class IggyPartition implements RemotePartition {
     const { stream, topic, partition } = place;
     const opened = new IggyPartition(server, place);
     await server.settled(signal, async () => {
-      // A poll is cheaper than the list of a wide topic.
+      // Try a poll first, which is cheaper than listing all partitions of a large topic.
       const mayExist = isName(stream) && isName(topic);
       const polled = mayExist
         ? await server.sendToPrimary(place, poll(place, { offset: OFFSET_MAX }, 1, POLL_BYTES_MAX))
@@ -86,7 +86,7 @@ export class IggyPartition implements RemotePartition {
     const stamps: RecordStamp[] = [];
     const lost: number[] = [];
     let end = Infinity;
-    // From the latest down, so that a purge in between shows in the first stamp.
+    // Fetch the highest offset first. It is the one that is remembered, so a purge during this loop is detected.
     for (const offset of new Set([...offsets, ...before].toSorted((a, b) => b - a))) {
       if (offset < 0) break;
       const found = await this.#server.settled(signal, () => this.#from(offset, 1));
@@ -167,7 +167,9 @@ export class IggyPartition implements RemotePartition {
     return found;
   }
 
-  /** Polls about `bytesMax`. The count follows the size of the records: it falls at once, and rises in steps. */
+  /**
+   * Polls about `bytesMax`. The record count follows the size of recent records: it falls at once, and rises slowly.
+   */
   async #records(offset: number, bytesMax: number, signal: AbortSignal): Promise<Found> {
     const { recordBytes } = this.#server;
     const key = JSON.stringify(this.#place);
@@ -207,11 +209,10 @@ export class IggyPartition implements RemotePartition {
   }
 
   /**
-   * Finds the last record of a log that ends with a gap. The server notes its end on disk now and then, and keeps it
-   * when a crash loses the records before it.
-   *
-   * A file that can't be read gives the same empty polls. So the records must stop exactly where their count says. They
-   * don't if the log has an earlier gap too, and then nothing tells the two cases apart.
+   * Finds the last record of a log that ends with a gap. The server saves its end offset to disk periodically, and
+   * keeps that offset even if a crash loses the records before it.
+   * An unreadable file gives the same empty polls as a gap. So the records must stop exactly at first offset + record
+   * count. If the log has an earlier gap too they don't, and the two cases can't be told apart.
    */
   async #lastBeforeGap(): Promise<Found | undefined> {
     const { first, protocol } = await this.#poll('first');
@@ -229,11 +230,11 @@ export class IggyPartition implements RemotePartition {
     const polled = (await this.#server.sendToPrimary(this.#place, command)) ?? this.#refuseDeleted();
     const { protocol, current, first, records, size } = polled;
     const reached = first === undefined ? -1 : first.offset + records - 1;
-    // A wrong end would cut a scan short, so one that is 0, has fallen or doesn't fit is asked for in another way.
+    // A wrong end would cut a scan short. If it is 0, has fallen, or is below these records, get the topic's size.
     const isDoubtful = current === 0 || current + 1 < this.#end || current < reached;
     const end = (this.#end = isDoubtful ? (await this.#size()).end : current + 1);
     if (reached < end) return { ...polled, end };
-    // A purge of 0.8 has left these records.
+    // These records are leftovers of a purge in Iggy 0.8.
     if (first!.offset >= end) return { protocol, current, records: 0, first: undefined, size, end };
     return this.#refuseChanged(`it was purged, but the server still sends the old records. ${AFTER_PURGE}`);
   }
@@ -245,7 +246,7 @@ export class IggyPartition implements RemotePartition {
     );
   }
 
-  /** If retention has deleted the known record, nothing is left to compare. */
+  /** Throws `source_changed` if the last known record has changed or is lost. Deletion by retention is accepted. */
   async #checkSameLog(): Promise<void> {
     const known = this.#known;
     if (known === undefined) return;
@@ -261,7 +262,7 @@ export class IggyPartition implements RemotePartition {
   async #checkLeftovers({ protocol, first, whole, end }: Found): Promise<void> {
     const timeUs = Math.min(this.#known?.timestamp ?? Infinity, first?.timestamp ?? Infinity);
     if (protocol !== '0.8' || end > UNFLUSHED_MAX.records || timeUs === Infinity) return;
-    // The poll goes to the log's end, so the size of what wasn't read yet has to be known.
+    // That poll reads to the log's end, so skip it if the unread part may be too large to be unflushed.
     if ((whole?.last.offset ?? end) + 1 < end && (await this.#size()).bytes > UNFLUSHED_MAX.bytes) return;
     await this.#poll({ timeUs }, UNFLUSHED_MAX.records + 1);
   }

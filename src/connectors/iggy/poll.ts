@@ -1,9 +1,10 @@
 /**
- * The command that reads records. Its reply is a segment in the format `iggy_polled` (`segment/iggy/polled.ts`).
+ * Iggy's poll command, which reads records. Its reply is a segment in the format `iggy_polled`
+ * (`segment/iggy/polled.ts`).
  *
  * Only the records' headers are read here, to check that they follow each other and to find the last one. A worker
- * verifies their checksums. A server 0.8 that encrypts at rest sends the plain records with the checksums of the
- * encrypted ones, so the first is verified here, to name that cause.
+ * verifies their checksums. Iggy 0.8 with encryption at rest sends plain records with the checksums of the encrypted
+ * ones, so the first record's checksum is verified here, to report that cause.
  *
  * From 0.9.0 on, a server leaves out offsets after a crash. A reply is cut before such a gap, so no segment has one.
  */
@@ -28,14 +29,16 @@ export interface Polled {
   readonly current: number;
   /** The size of the reply, even if that was too long to receive. */
   readonly size: number;
-  /** The records that it announces, or those before its first gap. */
+  /** The number of records in the reply, or of those before its first gap in the offsets. */
   readonly records: number;
   readonly first: RecordStamp | undefined;
-  /** Absent if there is no record, if the reply was too long or goes past the end, and for a poll by time. */
+  /**
+   * The reply's bytes and last record. Absent if it is empty, too long or goes past the end, and for a poll by time.
+   */
   readonly whole?: { readonly bytes: Uint8Array<SharedArrayBuffer>; readonly last: RecordStamp };
 }
 
-/** A consumer that is no group, with the id 0. The server keeps nothing for it, because no poll commits. */
+/** Encodes a plain consumer (not a group) with id 0. The server stores nothing for it, because no poll commits. */
 const CONSUMER = Buffer.of(1, 1, 4, 0, 0, 0, 0);
 const NO_COMMIT = Buffer.of(0);
 
@@ -80,7 +83,7 @@ export function poll(
       if (records > count) fields.fail(`there are ${records} records, but ${count} were asked for`);
       if (records > 0 && partition !== place.partition) fields.fail(`it names partition ${partition}`);
       if (protocol === '0.10') fields.skip(CONTEXT_BYTES);
-      // Only the first record is read of a poll by time, or of one that 0.8 sends past its end. Both may have gaps.
+      // A poll by time, or a reply of 0.8 that goes past the log's end, may have gaps. Read only its first record.
       const isWanted = (first: number): boolean =>
         kind !== 2 && (protocol !== '0.8' || records === 1 || first + records <= current + 1);
       return {
@@ -115,7 +118,7 @@ function readRecords(
   const numberAt = (at: number): number => readU32(bytes, at) + readU32(bytes, at + 4) * 2 ** 32;
   let [batch, frame, offset, leftInBatch] = [0, 0, 0, 0];
   const stamp = (): RecordStamp => {
-    // As `fingerprintOf` has it. A frame from a batch loses its checksum when it is unpacked.
+    // Must equal `fingerprintOf`. That can't use a batched frame's checksum, which is lost in unpacking.
     const id = readU32(bytes, frame + 8) ^ readU32(bytes, frame + 20);
     const fingerprint = (isBatched ? id : id ^ readU32(bytes, frame)) >>> 0;
     return { offset, fingerprint, timestamp: numberAt(isBatched ? batch + 16 : frame + 32), position: 0 };
@@ -124,7 +127,7 @@ function readRecords(
   for (let index = 0; index < count; index += 1, leftInBatch -= 1) {
     if (isBatched && leftInBatch === 0) {
       const next = fields.skip(256);
-      // A batch after a gap doesn't lack its start, so its base offset is that of its first record.
+      // Only a reply's first batch can be partial, so here the base offset is that of the batch's first record.
       const base = numberAt(next + 8);
       if (first !== undefined && base > offset + 1 && base <= current) {
         bytes.writeUInt32LE(index, COUNT_AT);

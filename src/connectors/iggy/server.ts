@@ -15,7 +15,7 @@ import { IggyConnection, secretsOf } from './connection.js';
 import { type Command, NAME_BYTES_MAX, type PartitionSize, partitionsOf } from './messages.js';
 import { type Connect, IggyNode } from './node.js';
 
-/** The partitions whose size of records is remembered. A dropped one starts with small polls again. */
+/** For how many partitions the record size is cached. After eviction, a partition starts with small polls again. */
 const PARTITIONS_KEPT = 4096;
 
 /** Each request throws a {@link BrokerFault}. */
@@ -24,7 +24,7 @@ export class IggyServer extends Retries {
   readonly recordBytes = new RecentlyUsed<number>(PARTITIONS_KEPT, Infinity);
   readonly settings: IggySettings;
   readonly #tls: FollowedTls | undefined;
-  /** Those of the URL. */
+  /** The nodes whose addresses are in the URL. */
   readonly #given: readonly IggyNode[];
   #cluster: IggyCluster | undefined;
   #isClosed = false;
@@ -59,7 +59,7 @@ export class IggyServer extends Retries {
     return [topic.stream, topic.topic].every(isName) ? this.send(partitionsOf(topic)) : null;
   }
 
-  /** Brings a size that was {@link listed} just now up to date. */
+  /** In a cluster, replaces a size from {@link listed}, which may lag, with the size at the partition's primary. */
   async confirmed(place: PartitionName, listed: PartitionSize): Promise<PartitionSize> {
     const cluster = this.#cluster;
     return cluster === undefined ? listed : this.#using(() => cluster.confirmed(place, listed));
@@ -92,13 +92,13 @@ export class IggyServer extends Retries {
     try {
       return await send(server);
     } catch (thrown) {
-      // Its nodes may have new addresses. The retry doesn't wait for that, because those of the URL may be down.
+      // The nodes may have moved, so refresh their list. Don't wait for it: the URL's addresses may be down.
       if (server instanceof IggyCluster) this.#find().catch(() => undefined);
       throw thrown;
     }
   }
 
-  /** Asks the first address of the URL that answers. That takes no request while its connection is open. */
+  /** Gets the cluster's nodes from the first address of the URL that answers. An open connection has them cached. */
   async #find(): Promise<IggyNode | IggyCluster> {
     // A final fault counts as an answer, so that a wrong password isn't tried at each address.
     const keepFinal = (thrown: unknown): BrokerFault => {
@@ -127,7 +127,7 @@ export class IggyServer extends Retries {
 
   readonly #connect: Connect = async (address, options) => {
     if (this.#isClosed) throw new BrokerFault('was disconnected by Winnow', true);
-    // Iggy's default is such an address. The login must not go to whatever listens there on Winnow's machine.
+    // Iggy advertises a local address by default. Don't send the login to whatever listens there on this machine.
     if (isLocal(address) && !addressesOf(this.settings).some(isLocal))
       throw new BrokerFault("has an address on Winnow's own machine, but the URL has none", true);
     const tls = await currentTls(this.#tls);

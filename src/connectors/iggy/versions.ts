@@ -1,16 +1,15 @@
 /**
- * The versions of Iggy that Winnow reads over the network, and what it says about the others.
- *
- * From 0.9 on, a login names a protocol, which has its own number. A server that doesn't speak it answers with the
- * range that it accepts. Even the last part of that number may change a layout, so Winnow never claims one that it
- * doesn't know.
+ * The versions of Iggy that Winnow reads over the network, and the error messages for other versions.
+ * From Iggy 0.9 on, a login names a protocol version, which is numbered separately from the server. A server that
+ * doesn't support it answers with the range that it accepts. Even a patch version of the protocol may change a message
+ * layout, so Winnow never claims a version that it doesn't know.
  */
 import { BrokerFault } from '../remote/retries.js';
 
 /** Named after the server that speaks it. */
 export type Protocol = '0.8' | '0.9' | '0.10';
 
-/** 0.11.0 and 0.12.2, with 10 bits for each part. */
+/** The protocol versions of those servers: 0.11.0 and 0.12.2, packed with 10 bits for each part. */
 export const PROTOCOL_NUMBERS = { '0.9': 11 << 10, '0.10': (12 << 10) + 2 } as const;
 
 const KNOWN = 'Iggy 0.8, 0.9 and 0.10';
@@ -34,7 +33,7 @@ export class OtherProtocol extends BrokerFault {
   }
 }
 
-/** `found` completes "The server …". */
+/** Returns the error for an unsupported version. `found` completes "The server …", as in "is Iggy 0.7". */
 export function unread(found: string): BrokerFault {
   const wayRound = `Read its files instead: ${READ_FILES}`;
   return new BrokerFault(`${found}, but Winnow reads only ${KNOWN} over the network. ${wayRound}`, true);

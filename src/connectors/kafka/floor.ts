@@ -1,18 +1,17 @@
 /**
- * A *floor* says where a group began in a filtered partition for which it has no commit
- * (docs/contract/kafka-progress.md). Kafka keeps it as a commit of the log's start, with the metadata
- * `winnow:FLOOR@OFFSET`. So Kafka's tools can read it. Whoever ignores the metadata repeats records, and skips none
- * until retention passes that commit.
- * `OFFSET` repeats the committed offset, because a client may commit another one with the metadata that it was told.
- *
- * Release 0.6.0 knows only a commit of −1 with the metadata `winnow:FLOOR`.
+ * A *floor* is the offset at which a group began to read a filtered partition, kept until the group commits there
+ * (docs/contract/kafka-progress.md).
+ * Winnow stores a floor in Kafka as a commit of the log's start offset, with the metadata `winnow:FLOOR@OFFSET`, so
+ * Kafka's tools can read it. A client that ignores the metadata repeats records, and skips none until retention passes
+ * that commit. `OFFSET` repeats the committed offset, to recognise a real commit that merely copies the metadata.
+ * Winnow 0.6.0 knows only an older format: a commit of −1 with the metadata `winnow:FLOOR`.
  */
 
 export const NO_OFFSET = -1n;
 
 export const FLOOR_PREFIX = 'winnow:';
 
-/** The metadata of a commit of 0 that Winnow has made, or a tool through the listener. */
+/** The metadata of a deliberate commit of 0, made by Winnow or by an admin tool through Winnow's proxy. */
 export const RESET_MARK = `${FLOOR_PREFIX}reset`;
 
 /** 15 digits are always a safe integer. */
@@ -35,12 +34,12 @@ export function commitOf(stored: Commit): number | undefined {
   return isReal ? Math.min(Number(stored.offset), Number.MAX_SAFE_INTEGER) : undefined;
 }
 
-/** True for a 0 that someone has asked for. Any other 0 may be a fall at a view's empty topic. */
+/** True for a deliberate reset to 0. Any other 0 may come from a client that read a view's empty topic directly. */
 export function isReset({ offset, metadata }: Commit): boolean {
   return offset === 0n && metadata === RESET_MARK;
 }
 
-/** Returns a real commit's metadata, unless that is Winnow's: the mark, or a floor's that the client has repeated. */
+/** Returns a real commit's metadata, or '' if that is Winnow's: RESET_MARK, or a floor's that the client copied. */
 export function metadataOf({ metadata }: Commit): string | null {
   return metadata === RESET_MARK || FLOOR.test(metadata ?? '') ? '' : metadata;
 }
@@ -54,7 +53,10 @@ export function floorCommit(floor: number, logStart: number): Commit {
   return { offset: BigInt(logStart), metadata: `${FLOOR_PREFIX}${floor}@${logStart}` };
 }
 
-/** For as long as a replica of 0.6.0 may serve. It would give a `latest` group all matches since the log's start. */
+/**
+ * A floor in the format of 0.6.0, written while such a replica may be running. That replica would take the new format
+ * for a real commit, and give a `latest` group all matches since the log's start.
+ */
 export function earlierFloorCommit(floor: number): Commit {
   return { offset: NO_OFFSET, metadata: `${FLOOR_PREFIX}${floor}` };
 }

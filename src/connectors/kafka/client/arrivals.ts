@@ -1,10 +1,9 @@
 /**
  * Waits until records arrive in some partitions of a cluster.
  *
- * All who wait for one broker share one waiting Fetch. It has a connection of its own, because a broker answers in
- * order and scans must not queue behind it.
- *
- * Invariant: a wait may end without a record, for example after any failure. The scan that follows finds out.
+ * All waiters on one broker share one long-polling Fetch. It has its own connection, because a broker answers in order
+ * and scans must not queue behind it.
+ * Invariant: a wait may end without a new record, for example after any failure. The scan that follows reports errors.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerAddress } from '../../../config/broker-url.js';
@@ -14,12 +13,12 @@ import type { Cluster } from './cluster.js';
 import { readableEnd } from './fetch-ends.js';
 import { FETCH_BY_NAME, type KafkaPartition } from './requests.js';
 
-/** How long one Fetch waits, as with Kafka's own consumer. A new wait joins the next one. */
+/** How long one Fetch waits, as in Kafka's own consumer. A new waiter joins the next Fetch. */
 const FETCH_WAIT_MS = 500;
 
 interface Waiter {
   readonly topic: string;
-  /** By partition, the offset that doesn't exist yet. */
+  /** By partition, the first offset that doesn't exist yet. */
   readonly ends: Map<number, number>;
   wake(): void;
 }

@@ -4,7 +4,7 @@ import { BrokerFault } from '../../remote/retries.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { groupRight, type RightsKind, topicRight } from '../rights-kind.js';
 
-/** The coordinator is loading, missing or has moved. A new cluster says so until somebody has asked for a group. */
+/** The coordinator is loading, unavailable or has moved. A new cluster answers so until the first group lookup. */
 export const COORDINATOR_ERRORS: readonly number[] = [14, 15, 16];
 
 const { leaderNotAvailable, notLeader, olderLeaderEpoch, newerLeaderEpoch } = KAFKA_ERRORS;
@@ -12,7 +12,7 @@ const LEADER_ERRORS: readonly number[] = [notLeader, olderLeaderEpoch, newerLead
 
 export const HELD_BACK = `holds the partition back, as Winnow's listener does with a paused or lost view. "winnow kafka check" says why`;
 
-/** The login lacks a right. Only its cluster knows what that is called there, and words the advice with `adviceIn`. */
+/** The login lacks a permission. `adviceIn` words the advice for the cluster's kind, such as Kafka ACLs or AWS IAM. */
 export class MissingRight extends BrokerFault {
   readonly adviceIn: (kind: RightsKind) => string;
 
@@ -23,7 +23,7 @@ export class MissingRight extends BrokerFault {
   }
 }
 
-/** A broker has never answered at an address that only the cluster has named. */
+/** A broker has never answered at its advertised address, which the user didn't configure. */
 export class NeverReached extends BrokerFault {
   readonly advice: string;
 
@@ -33,7 +33,7 @@ export class NeverReached extends BrokerFault {
   }
 }
 
-/** Whole sentences, without the last full stop. */
+/** Advice for an unreachable advertised address. It lacks the final full stop. */
 export function advertisedAdvice(address: BrokerAddress): string {
   return (
     'The broker advertises that address. If it has another from here, as behind Docker or a forwarded port, ' +
@@ -42,7 +42,8 @@ export function advertisedAdvice(address: BrokerAddress): string {
 }
 
 /**
- * Only a missing right or feature is final. Other errors go away once a leader is elected or a broker has caught up.
+ * Converts a Kafka error code. Only a missing permission or feature is final (not retryable). Other errors go away once
+ * a leader is elected or a broker has caught up.
  */
 export function faultOf(error: number): BrokerFault {
   if (error === KAFKA_ERRORS.topicForbidden)

@@ -38,10 +38,10 @@ export class Cluster extends Retries {
   private readonly settings: BrokerSettings;
   /** The addresses at which a connection has ever been opened. */
   private readonly reached = new Set<string>();
-  /** What a configured address has last given as the cluster's id. */
+  /** The cluster id, as last reported by one of the configured bootstrap addresses. */
   private id: string | undefined;
   private readonly rightsKind: RightsKind;
-  /** Some other brokers that the cluster has named. */
+  /** Some other brokers from the cluster's metadata, to try if the bootstrap addresses are down. */
   private spare: readonly BrokerAddress[] = [];
   private readonly options: Omit<BrokerConnectionOptions, 'tls'>;
   private readonly tls: FollowedTls | undefined;
@@ -97,7 +97,7 @@ export class Cluster extends Retries {
       return await this.sendToOne(address, request, connectionName);
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault)) throw thrown;
-      // The connections of searches may have used up the broker's limit.
+      // The extra connections of searches may have hit the broker's connection limit, so close them.
       if (connectionName?.startsWith('fetch ') !== true) this.fetchConnectionsTo(address).giveWay();
       const fault = faultOfAll([[this.textOf(address), this.inOwnTerms(thrown)]]);
       throw fault.isFinal || this.isKnown(address) ? fault : new NeverReached(fault, address);
@@ -141,12 +141,12 @@ export class Cluster extends Retries {
     return (await this.outlines([name]))[0]!;
   }
 
-  /** Like {@link topic}, but topics that are asked for together share a request. */
+  /** Like {@link topic}, but calls that are made at the same time are batched into one Metadata request. */
   jointTopic(name: string): Promise<TopicOutline> {
     return this.jointTopics.ask('', name, (names) => this.outlines(names));
   }
 
-  /** Like {@link jointTopic}, but those who ask while a request is under way share its answer. */
+  /** Like {@link jointTopic}, but a call also reuses a request for that topic that is already in flight. */
   sharedTopic(name: string): Promise<TopicOutline> {
     const asked = this.askedTopics.get(name) ?? this.jointTopic(name).finally(() => this.askedTopics.delete(name));
     this.askedTopics.set(name, asked);
@@ -154,7 +154,8 @@ export class Cluster extends Retries {
   }
 
   /**
-   * Returns what {@link topic} found a moment ago, but only for a wide topic. Ask again if it turns out to be wrong.
+   * Returns the cached result of a recent {@link topic}, which may be stale. Only topics with many partitions are
+   * cached.
    */
   recentTopic(name: string): TopicOutline | undefined {
     const known = this.recentTopics.get(name);
@@ -177,8 +178,8 @@ export class Cluster extends Retries {
   }
 
   /**
-   * Finds the keys of an IAM login, and is undefined for any other. That can take seconds, so a caller with a short
-   * deadline for the broker waits for it first. Refuses if there are none.
+   * Looks up the AWS keys of an IAM login. Returns undefined for any other login. The lookup can take seconds, so a
+   * caller with a short timeout for the broker awaits it first. Rejects if there are no keys.
    */
   findKeys(signal: AbortSignal): Promise<unknown> | undefined {
     const { login } = this.options;
@@ -249,8 +250,9 @@ export class Cluster extends Retries {
   }
 
   /**
-   * Many clusters advertise localhost:9092, and a forwarded port may lead anywhere. Offsets are asked for by a topic's
-   * name, so another cluster would answer. The fault isn't final, because a cluster that is set up again has a new id.
+   * Checks that an advertised address leads to our cluster. Many clusters advertise localhost:9092, and a forwarded
+   * port may lead anywhere. ListOffsets goes by topic name, so another cluster would answer it. The error is retryable,
+   * because a cluster that is set up again has a new id.
    */
   private async checkCluster(address: BrokerAddress, connection: BrokerConnection): Promise<void> {
     const mayMislead = isLoopback(address.host) || this.settings.connectTo !== undefined;

@@ -74,7 +74,7 @@ export class BrokerConnection extends ReplySocket {
 
   /** Connects, agrees on versions and logs in. Throws a {@link BrokerFault}. */
   static async open(address: Destination, options: BrokerConnectionOptions): Promise<BrokerConnection> {
-    // The URL's own hosts were checked, but a broker on this machine may name others.
+    // The URL's own hosts were checked earlier, but a broker on loopback may advertise remote ones.
     const exposed =
       options.login && options.tls === undefined && !isLoopback(address.host) && optionNeedingTls(options.login);
     if (exposed)

@@ -7,22 +7,22 @@
  *
  * Invariants:
  * - A nearby broker gets one connection for fetches.
- * - A failure on a further connection fails no fetch. The fetch is sent again on an older connection.
+ * - A failure on an extra connection fails no fetch. The fetch is sent again on an older connection.
  */
 import { PROCESS_CLOCK } from '../../../core/clock.js';
 import { BrokerFault } from '../../remote/retries.js';
 import type { BrokerRequest } from './requests.js';
 
-/** At this round trip, one connection already takes four times as long as on the broker's machine. */
+/** From this round-trip time on, a broker is distant: one connection is four times slower than it is locally. */
 const DISTANT_MS = 2;
 
-/** Where buffers are the limit, a doubling gains nearly 100%. Measurements differ by less than this. */
+/** The gain that a doubling must bring. If buffers are the limit it is nearly 2, and measuring noise is below this. */
 const GAIN_MIN = 1.5;
 
 /** One fetch is answered while the next is in transit. The rest stay queued, so a new connection can take them. */
 const FETCHES_PER_CONNECTION = 2;
 
-/** After a refusal or a quota, the broker is left alone for this long. Kafka measures a quota over 11 s. */
+/** After a failed connection or throttling, no connections are added for this long. Kafka's quota window is 11 s. */
 const GIVING_WAY_MS = 60_000;
 
 export interface FetchConnectionsDeps {

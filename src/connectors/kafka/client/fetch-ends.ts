@@ -11,8 +11,8 @@ interface Ends<Offset> {
 }
 
 /**
- * True for an answer with neither an error nor offsets. AutoMQ gives one for every partition of a Fetch whose wait has
- * ended before it could read object storage. Winnow's listener gives one for a partition that waits.
+ * True for a "blank" reply, with neither an error nor offsets. AutoMQ sends one for every partition of a Fetch that
+ * timed out before it could read object storage. Winnow's Kafka proxy sends one for a partition that it holds back.
  */
 export function isBlank({ error, highWatermark }: Ends<number | bigint> & { readonly error: number }): boolean {
   return error === KAFKA_ERRORS.none && highWatermark < 0;

@@ -10,24 +10,24 @@
 
 const KIB = 1024;
 
-/** The first step down is what a consumer asks of a partition by default. */
+/** The size after the first empty answer: a consumer's default `max.partition.fetch.bytes`. */
 const FIRST_BYTES = 1024 * KIB;
 const SHRINKING = 4;
 /** A broker sends one whole batch anyway, and reads up to `index.interval.bytes` to find it. */
 const BYTES_MIN = 4 * KIB;
 /** No fetch of Winnow asks for more. */
 const BYTES_MAX = 8192 * KIB;
-/** The size doubles after this many answers with records. Tries that fail then take at most a third of the time. */
+/** The size doubles after this many answers with records, so at most a third of the time goes to failed tries. */
 const ANSWERS_PER_STEP = 4;
 
 /**
- * For a fetch of the records that exist now. A broker never waits for no bytes, so it answers at once if they are on
- * its disk, or if there are none. But AutoMQ reads object storage only within the wait, so it gets a consumer's
- * default.
+ * The wait settings for fetching the records that exist now. With `bytesMin` 0, Kafka answers at once if they are on
+ * its disk, or if there are none. But AutoMQ reads object storage only within `waitMs`, so that is a consumer's default
+ * and not 0.
  */
 export const STORAGE_WAIT = { waitMs: 500, bytesMin: 0 } as const;
 
-/** The same with ten times the wait, after the broker has sent nothing of a log that goes on. */
+/** Ten times that wait. Used after the broker has sent no records although the log has more. */
 export const REMOTE_WAIT = { waitMs: 5000, bytesMin: 0 } as const;
 
 export class FetchPace {
@@ -40,7 +40,7 @@ export class FetchPace {
     return this.bytesMax < Infinity;
   }
 
-  /** A fetch of `askedBytes` got nothing, although the log goes on. Returns false if the next one will be the same. */
+  /** Records that a fetch got nothing although the log has more. Returns false if the next fetch can't be smaller. */
   noteEmpty(askedBytes: number): boolean {
     const { isSlowed } = this;
     this.bytesMax = isSlowed ? Math.max(Math.floor(askedBytes / SHRINKING), BYTES_MIN) : FIRST_BYTES;

@@ -13,7 +13,7 @@ export interface KafkaMember {
   readonly clientId: string;
   /** The address that the broker sees. */
   readonly clientHost: string;
-  /** Undefined if that can't be told, as for a pattern that the broker resolves. */
+  /** The subscribed topics. Undefined if unknown, as for a regex subscription that the broker resolves. */
   readonly subscribed: readonly string[] | undefined;
   /** Undefined during a classic rebalance. */
   readonly assigned: readonly { readonly name: string; readonly partitions: readonly number[] }[] | undefined;
@@ -58,7 +58,7 @@ export async function describeGroups(send: SendRequest, named?: readonly string[
   });
 }
 
-/** Clients write these bytes, and the broker doesn't check them. */
+/** Returns undefined for malformed bytes. Clients write them, and the broker doesn't check them. */
 function tryToRead<Value>(message: Message<Value>, bytes: Uint8Array): Value | undefined {
   try {
     return message.read(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), 0);

@@ -21,7 +21,7 @@ const DESCRIBE = speak(messages.DESCRIBE_GROUPS, 3, 5);
 /** A transaction has committed an offset for the partition, and hasn't ended yet. */
 const UNSTABLE_COMMIT = 88;
 
-/** What Kafka stores for a group's partition. `../floor.ts` tells a commit from a floor. */
+/** What Kafka stores for a group's partition: a real commit, or Winnow's start marker (a "floor", `../floor.ts`). */
 export interface StoredOffset {
   readonly index: number;
   readonly offset: bigint;
@@ -56,7 +56,7 @@ export class GroupOffsets {
     });
   }
 
-  /** The members of a share group or a streams group don't show. Kafka still refuses {@link write} for them. */
+  /** Doesn't see the members of a share group or streams group. Kafka still rejects {@link write} for those. */
   hasMembers(): Promise<boolean> {
     return this.#atCoordinator(async (send) => {
       const [described] = await describeGroups(send, [this.#group]);

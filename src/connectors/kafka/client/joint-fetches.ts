@@ -1,6 +1,6 @@
 /**
- * Sends small fetches that begin together as one request for each leader, so that many partitions and topics don't
- * cost a request each.
+ * Batches small fetches that start at the same time into one Fetch request per leader, so that many partitions and
+ * topics don't cost a request each.
  *
  * A broker guarantees a whole batch only to a request's first partition. So an answer may have less than a fetch of its
  * own would get, even nothing.
@@ -35,7 +35,7 @@ export class JointFetches {
     this.#cluster = cluster;
   }
 
-  /** The answer's records share their memory with no other's. Throws a `BrokerFault`. */
+  /** Fetches one partition. The returned records don't share a buffer with other partitions. Throws a `BrokerFault`. */
   async fetch(leader: BrokerAddress, fetch: WantedFetch): Promise<FetchAnswer> {
     const send = (fetches: readonly WantedFetch[]): Promise<FetchAnswer[]> =>
       this.#cluster.sendSearchFetch(leader, batchesOfEach(fetches), { isFor: fetches.map(({ signal }) => signal) });
@@ -45,7 +45,10 @@ export class JointFetches {
   }
 }
 
-/** A broker answers only the last entry of a partition that is named twice. A name must stand for one topic. */
+/**
+ * True if the fetch can join the request: it fits `sumMax`, its topic has the same id as in the other fetches, and its
+ * partition is new. A broker answers only the last entry of a partition that is named twice.
+ */
 function hasRoomFor(
   fetches: readonly PartitionFetch[],
   { topic, topicId, partition, bytesMax }: PartitionFetch,

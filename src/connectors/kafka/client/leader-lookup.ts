@@ -1,5 +1,5 @@
 /**
- * Asks a partition's leader what its log is like now. It needs only Describe, and reads no record.
+ * Asks a partition's leader for its current offsets and leader epoch. It needs only Describe, and reads no record.
  *
  * Its callers can do without an answer, so it tries once, and returns undefined for any failure.
  */
@@ -18,7 +18,7 @@ import { epochEnd, LOG_END, LOG_START, offsetsAt } from './requests.js';
 export class LeaderLookup {
   readonly #cluster: Cluster;
   readonly #clock: Clock;
-  /** Requests that are under way, or have failed lately. All views of a base share them. */
+  /** Requests that are in flight, or have failed recently. All views of one source topic share them. */
   readonly #asked = new RecentlyUsed<{ answer: Promise<unknown>; untilMs: number }>(REQUEST_ITEMS_MAX, Infinity);
 
   constructor(cluster: Cluster, clock: Clock) {

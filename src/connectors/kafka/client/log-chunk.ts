@@ -33,7 +33,7 @@ export function chunkOf(fetched: Fetched, fromOffset: number, isCommitted: boole
   };
 }
 
-/** Cuts off the batches that end before `offset`, which the chunk has. */
+/** Drops the batches that end before `offset`. The chunk must contain `offset`. */
 export function restOfChunk(chunk: LogChunk, offset: number): LogChunk {
   const batches = new FetchedBatches(chunk.bytes, []);
   let at = 0;

@@ -24,7 +24,7 @@ export interface LoginAdvice {
   readonly noSasl: string;
 }
 
-/** MSK limits new logins per second, and refuses the others as if their keys were wrong. */
+/** MSK limits logins per second. It rejects the excess with the code for wrong credentials, and this text. */
 const MSK_IS_BUSY = 'Too many connects';
 const URL_ADVICE: LoginAdvice = {
   password: "Check both in the broker's URL or client file",
@@ -62,7 +62,7 @@ function loginByToken(login: TokenLogin | IamLogin, advice: LoginAdvice, token: 
   };
   const members = [`auth=Bearer ${token.text}`, ...('extensions' in login ? login.extensions : [])];
   return loginBy(login, token.text, advice, refusal, async (exchange) => {
-    // A broker that accepts the token says nothing.
+    // A broker that accepts the token sends an empty answer.
     const answer = await exchange(`n,,\u0001${members.join('\u0001')}\u0001\u0001`);
     if (answer !== '') throw refusal(answer);
   });

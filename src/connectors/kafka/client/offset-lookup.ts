@@ -1,6 +1,7 @@
 /**
- * Asks a cluster where its logs begin and end, and what its groups have committed. One lookup serves one list, scrape
- * or search. A request serves all partitions of a broker, also of several topics that are asked about together.
+ * Asks a cluster where its logs begin and end, and what its groups have committed. One lookup object serves one
+ * listing, metrics scrape or search. Concurrent calls are batched into one request per broker, even across topics.
+ * A "floor" is the start offset that Winnow stores for a group without a commit (../floor.ts).
  *
  * Invariants:
  * - A broker that is down delays a lookup once. After that its part of each answer is missing at once, and the other
@@ -56,7 +57,7 @@ import {
 
 const PAUSE_MS = LOOKUP_RETRY_MS_MAX / 10;
 
-/** How long a live search believes that it knows all partitions and their leaders, and waits for a leader's answer. */
+/** How long a live search caches a topic's partitions and leaders. Also its timeout for a leader's answer. */
 const LEADERS_AGE_MS_MAX = 2000;
 
 /** What a partition gets if the broker's queue for remote storage is full, or if it has waited there too long. */
@@ -74,11 +75,11 @@ export interface TopicReaders {
   readonly floors: Map<string, Map<string, () => Floors>>;
   /** By topic, then by group: the commits of offset 0 that are marked as a reset (../floor.ts). */
   readonly resets: Map<string, Map<string, () => Commits>>;
-  /** By group: whether it has a floor of 0.6.0 on any topic. */
+  /** By group: whether it has a floor in the format of Winnow 0.6.0, on any topic. */
   readonly hasOldFloor: Map<string, () => boolean>;
   /** Why some groups may be missing. */
   refusal?: Refusal;
-  /** The groups that Winnow may not describe, if no others are missing. With ACLs for single groups, that lasts. */
+  /** The groups that Winnow may not describe, set only if no other group is missing. A retry won't change these. */
   readonly onlyForbidden?: ReadonlySet<string>;
 }
 
@@ -135,7 +136,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
     return pause(PAUSE_MS).then(() => this.ranges(name, wanted));
   }
 
-  /** Asks each leader once. */
+  /** Returns the end offset of each partition, without retries. An end that couldn't be fetched is undefined. */
   async ends(name: Topic, identity: string | undefined): Promise<(number | undefined)[]> {
     const known = this.#outlines.get(name.topic);
     if (known === undefined || known.staleAtMs <= PROCESS_CLOCK.nowMs()) {
@@ -166,7 +167,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
         commits: answer!.topics.get(topic)?.() ?? new Map(),
         floors: answer!.floors.get(topic)?.() ?? new Map(),
       };
-    // A new cluster makes its coordinators only when it is first asked for one.
+    // Retry, because a new cluster creates its coordinators only when the first is requested.
     if (faultOf(error).isFinal || (this.#pausedMs += PAUSE_MS) > LOOKUP_RETRY_MS_MAX) throw this.#refusal(error);
     return pause(PAUSE_MS).then(() => this.places(group, topic));
   }
@@ -177,8 +178,8 @@ export class KafkaOffsetLookup implements OffsetLookup {
   }
 
   /**
-   * Returns what all running groups are assigned, with two requests for a hundred of them. Share groups and streams
-   * groups are missing, and so is a classic group while it rebalances.
+   * Returns the assignments of all running groups, at two requests per hundred groups. Share groups and streams groups
+   * are missing, and so is a classic group while it rebalances.
    */
   assignments(): Promise<Assignments> {
     return (this.#assignments ??= this.#findAssignments());

@@ -7,10 +7,10 @@ import { type SendRequest, speak } from './requests.js';
 const QUOTAS = speak(DESCRIBE_CLIENT_QUOTAS, 0, 1);
 const [MATCH_NAME, MATCH_DEFAULT] = [0, 1];
 
-/** Null stands for the default user or client id, and undefined for a quota that has none. */
+/** A user or client id in a quota's entity. Null means the default one, and undefined that the entity has none. */
 type EntityName = string | null | undefined;
 
-/** Returns bytes a second, Infinity if there is no quota, or undefined if that isn't told. Throws a `BrokerFault`. */
+/** Returns bytes per second, Infinity if there is no quota, or undefined if unknown. Throws a `BrokerFault`. */
 export async function ownQuota(settings: BrokerSettings, send: SendRequest): Promise<number | undefined> {
   const ownUser = userOf(settings);
   if (ownUser === undefined) return undefined;
@@ -29,7 +29,7 @@ export async function ownQuota(settings: BrokerSettings, send: SendRequest): Pro
   return Infinity;
 }
 
-/** Only the broker knows which name it makes of a certificate or a token. */
+/** Returns our principal's name. Undefined for a certificate or token, which the broker maps to a name by its rules. */
 function userOf({ login, tls }: BrokerSettings): string | undefined {
   if (login === undefined) return tls === undefined ? 'ANONYMOUS' : undefined;
   return 'password' in login ? login.user : undefined;

@@ -2,11 +2,11 @@
  * Reads one partition of a Kafka cluster: its start, its end, and its batches in chunks.
  *
  * Invariants:
- * - All chunks come from the same log. If the topic is recreated, or a new leader cuts off what was read, further reads
- *   are refused with `source_changed`. Each fetch names the leader's epoch, so no change of leader passes unnoticed.
- * - A reader that finds nothing new learns the epoch of the record before it, so it notices a cut like any other.
- * - A read waits for a quota as long as its signal allows. That is neither a fault nor the end of the log.
- * - A read asks slow remote storage for less and less, down to one batch, before it fails.
+ * - All chunks come from the same log. If the topic is recreated, or a new leader truncates what was read, further
+ * reads fail with `source_changed`. Each fetch names the leader's epoch, so no change of leader passes unnoticed.
+ * - A read that finds nothing new looks up the epoch of the preceding record, so it can detect truncation too.
+ * - A throttled read waits as long as its signal allows. Throttling is neither an error nor the end of the log.
+ * - If remote storage is slow, a read asks for less and less, down to one batch, before it fails.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { brokerTitle } from '../../../core/broker-title.js';
@@ -41,7 +41,7 @@ import {
   topicsNamed,
 } from './requests.js';
 
-/** The latest leader epochs that are remembered. They travel with every slice, and a chunk rarely has more than two. */
+/** How many leader epochs are remembered. They are sent with every worker task, and a chunk rarely has over two. */
 const EPOCHS_KEPT = 256;
 
 const REMOTE_TOO_SLOW =
@@ -65,7 +65,7 @@ export class PartitionLog implements RemotePartition {
   readonly topicId: string;
   private readonly cluster: Cluster;
   private readonly name: KafkaPartition;
-  /** Undefined after a fault, which may mean that it has moved. */
+  /** Undefined after an error, since the leadership may have moved. */
   private leader: Leader | undefined;
   private epochs: readonly EpochRun[] = [];
   private readonly pace = new FetchPace();
@@ -98,7 +98,10 @@ export class PartitionLog implements RemotePartition {
     return log;
   }
 
-  /** The log's end costs a request, and only `stored` needs it. */
+  /**
+   * Returns the log's state, against which the scan checks its readers' `stored` offsets and `continued` log identities
+   * for truncation. The log's end costs a request, so it is fetched only if `stored` has entries.
+   */
   async stateFor(
     stored: readonly ReaderPlace[],
     continued: readonly (string | undefined)[],
@@ -170,7 +173,7 @@ export class PartitionLog implements RemotePartition {
         return fromOffset > found.logStart ? { ...found, epochs: await this.epochAt(leader, fromOffset - 1) } : found;
       });
     let chunk = await fetch(bytesMax);
-    // A broker sends nothing unless the whole reply fits the quota, so smaller ones keep the records coming.
+    // A throttling broker sends nothing unless the whole reply fits the quota, so retry with smaller fetches.
     for (let bytes = bytesMax; chunk !== undefined && 'throttleMs' in chunk;) {
       await pause(Math.min(chunk.throttleMs, BROKER_THROTTLE_MS_MAX), undefined, { signal }).catch(() =>
         signal.throwIfAborted(),
@@ -243,7 +246,7 @@ export class PartitionLog implements RemotePartition {
     throw new BrokerFault(REMOTE_TOO_SLOW);
   }
 
-  /** Fetches the batch that has `offset`, unless its epoch is known. Returns no run if the broker doesn't send it. */
+  /** Finds the leader epoch at `offset` by fetching its batch. Returns [] if it is already known, or can't be found. */
   private async epochAt(leader: Leader, offset: number): Promise<readonly EpochRun[]> {
     if (leader.epoch < 0 || this.epochs.some(({ first, last }) => first <= offset && offset <= last)) return [];
     const chunk = await this.fetchOnce(leader, offset, 1);
@@ -269,7 +272,7 @@ export class PartitionLog implements RemotePartition {
     return this.outcomeOf(answer, leader, fromOffset);
   }
 
-  /** Another broker may not have heard yet that the topic was created again. */
+  /** Gets the topic's id from the leader. Another broker may not know yet that the topic was recreated. */
   private async idAt({ address }: Leader): Promise<string> {
     const [outline] = await this.cluster.send(address, topicsNamed([this.name.topic]));
     if (outline!.error !== KAFKA_ERRORS.none) throw faultOf(outline!.error);
@@ -300,7 +303,7 @@ export class PartitionLog implements RemotePartition {
     );
   }
 
-  /** Undefined if the epoch goes on, or the leader can't tell. */
+  /** Asks the leader where an epoch ends. Undefined if it is the current epoch, or the leader can't tell. */
   private async endOf(leader: Leader, { epoch, first }: EpochRun): Promise<EpochEnd | undefined> {
     const { address, epoch: current, ends } = leader;
     if (current < 0 || current === epoch) return undefined;
@@ -321,7 +324,7 @@ export class PartitionLog implements RemotePartition {
     return found;
   }
 
-  /** Adds runs to the known ones, and returns them all. */
+  /** Merges runs (offset ranges of one leader epoch) into the known ones, and returns them all. */
   private remember(more: readonly EpochRun[]): readonly EpochRun[] {
     if (this.epochs.length === 0 && more.length <= 1) return (this.epochs = more);
     const runs = new Map<number, EpochRun>();

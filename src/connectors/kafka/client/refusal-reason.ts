@@ -19,7 +19,7 @@ export function refusedUser(user: string): string {
   return `${BEFORE_USER} ${user} ${AFTER_USER}`;
 }
 
-/** For those who may not know the login. It drops the user, and the reason, which can name the user or role. */
+/** Removes the user name and the broker's reason, which can name a user or role, for callers who mustn't see them. */
 export function withoutLogin(message: string): string {
   return message
     .replaceAll(new RegExp(`\\. ${BEFORE_REASON} "[^"]*"?`, 'g'), '')
@@ -28,7 +28,7 @@ export function withoutLogin(message: string): string {
 
 /** Returns a sentence to append to a message, or nothing. */
 export function quotedReason(reason: string | null, secret: string): string {
-  // A mask in a known sentence would tell the password: "Invalid username or ***".
+  // Omit such a reason. Masking could reveal the password, as "Invalid username or ***" does for "password".
   if (!reason?.trim() || (secret !== '' && reason.includes(secret))) return '';
   const text = masked(reason.replace(TOKEN_LIKE, '***').replace(/\s+/g, ' ').trim());
   const shown = text.length > REASON_CHARACTERS_MAX ? `${text.slice(0, REASON_CHARACTERS_MAX)}…` : text;

@@ -76,7 +76,7 @@ export const SASL_AUTHENTICATE = speak(messages.SASL_AUTHENTICATE, 0, 1);
 /** What every broker has to speak. */
 export const APIS_NEEDED: readonly Api[] = [METADATA.api, LIST_OFFSETS.api, FETCH.api];
 
-/** By key. */
+/** The versions that a broker supports, by API key. */
 export type Versions = ReadonlyMap<number, { readonly oldest: number; readonly newest: number }>;
 
 /** A broker that is too new for version 0 answers with an error, and with the list all the same. */
@@ -167,7 +167,7 @@ export interface KafkaPartition {
   readonly isCommitted: boolean;
 }
 
-/** Instead of a time: the first offset that exists, and the one past the last that may be seen. */
+/** Special timestamps for ListOffsets: the first offset that exists, and the offset after the last visible record. */
 export const LOG_START = -2;
 export const LOG_END = -1;
 /** The first offset that lies on the broker's own disk, not in remote storage (KIP-405). */
@@ -181,7 +181,7 @@ export function isTime(timeMs: number): boolean {
   return timeMs >= 0;
 }
 
-/** Older versions would take these two for times, and answer with the first record. */
+/** Older versions would take NEWEST and LOCAL_START for real timestamps, and answer with the first record. */
 const LIST_NEWEST = speak(messages.LIST_OFFSETS, 7, 8);
 const LIST_LOCAL_START = speak(messages.LIST_OFFSETS, 8, 8);
 
@@ -195,7 +195,7 @@ export interface TopicPartitions {
 /** Gives a partition's offset, or −1. */
 export type ListedOffsets = (index: number) => ListedOffset;
 
-/** Asks a leader for the same time in the partitions of several topics, which must differ. Answers in their order. */
+/** A ListOffsets request for one timestamp in several distinct topics. The answers are in the order of `asked`. */
 export function offsetsOfEach(
   asked: readonly TopicPartitions[],
   isCommitted: boolean,
@@ -224,7 +224,7 @@ export function offsetsOfEach(
   };
 }
 
-/** The same for one topic. */
+/** Like {@link offsetsOfEach}, for one topic. */
 export function offsetsAt(
   { topic, isCommitted }: Omit<KafkaPartition, 'partition'>,
   indexes: readonly number[],
@@ -297,8 +297,8 @@ export interface FetchManner {
 }
 
 /**
- * Answers in the order of `fetches`, which must agree on the isolation and on having ids. It never waits for new
- * records, because a scan wants only those that exist now.
+ * A Fetch request for several partitions, answered in the order of `fetches`. All must have the same isolation, and
+ * either all or none a topic id. It never waits for new records, because a scan wants only those that exist now.
  */
 export function batchesOfEach(
   fetches: readonly PartitionFetch[],
@@ -340,7 +340,7 @@ export function batchesOfEach(
   });
 }
 
-/** The same for one partition. */
+/** Like {@link batchesOfEach}, for one partition. */
 export function batchesFrom(
   partition: KafkaPartition & FetchedTopic,
   fromOffset: number,
@@ -351,7 +351,7 @@ export function batchesFrom(
   return forOne(batchesOfEach([{ ...partition, fromOffset, bytesMax, leaderEpoch }], manner));
 }
 
-/** Connect's workers form groups too, but those read no topic. A group that only commits has no type. */
+/** The protocol types of groups that read topics, unlike Kafka Connect's. A group that only commits has the type ''. */
 const READING_PROTOCOLS: readonly string[] = ['consumer', 'share', 'streams', ''];
 
 export interface ListedGroup {
@@ -370,10 +370,10 @@ export function coordinatorOf(group: string): BrokerRequest<{ readonly error: nu
   return FIND_COORDINATOR.createRequest({ key: group }, (reply) => reply);
 }
 
-/** By partition: the offset at which a group goes on. */
+/** By partition: the group's committed offset. */
 export type Commits = ReadonlyMap<number, number>;
 
-/** By partition: where a group began that has no commit there (../floor.ts). */
+/** By partition: the "floor", the start offset that Winnow stores for a group without a commit (../floor.ts). */
 export type Floors = ReadonlyMap<number, number>;
 
 export interface GroupCommits {
@@ -383,14 +383,12 @@ export interface GroupCommits {
   readonly topics: ReadonlyMap<string, () => Commits>;
   /** For the same topics. A floor is never among the commits. */
   readonly floors: ReadonlyMap<string, () => Floors>;
-  /** For the same topics: those of the commits that are resets to 0. */
+  /** For the same topics: the commits that are marked as deliberate resets to 0. */
   readonly resets: ReadonlyMap<string, () => Commits>;
   readonly hasOldFloor: () => boolean;
 }
 
-/**
- * Asks a coordinator. It leaves out the topics that the user may not describe. A group that it lacks has no commits.
- */
+/** An OffsetFetch request for a coordinator. Topics that we may not describe are omitted. An unknown group has none. */
 export function commitsOf(groups: readonly string[]): BrokerRequest<readonly GroupCommits[]> {
   const one = (group: string) =>
     OFFSET_FETCH_OF_ONE.createRequest({ group }, (reply) => groupCommits({ ...reply, group }));

@@ -19,7 +19,7 @@ import { BrokerFault } from '../../remote/retries.js';
 
 /** Less than BROKER_RETRY_MS_MAX, so that a request that hangs gets a second try. */
 const TOKEN_ANSWER_MS_MAX = 4000;
-/** A broker takes 512 KiB for a login. Tokens have a few KiB. */
+/** Kafka's default size limit for a SASL message. Tokens have a few KiB. */
 const TOKEN_BYTES_MAX = 512 * 1024;
 /** How long to keep a token whose endpoint names no lifetime. Few tokens live less than five minutes. */
 const TOKEN_LIFE_S = 60;
@@ -31,7 +31,7 @@ const ASSERTION_TYPE = 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer';
 const CHECK_SECRET = 'Check CLIENT_ID:SECRET in the URL or client file';
 const CHECK_ASSERTION =
   'Check CLIENT_ID in the URL, and the expiry, issuer, subject and audience of the assertion in assertion_file';
-/** Only a client's file gives an endpoint TLS settings of its own. */
+/** Advice for an endpoint with its own TLS settings, which only a Kafka client's config file can give. */
 const OWN_TLS_ADVICE = {
   ...HTTPS_ADVICE,
   trust: "Add its issuer's certificate to the endpoint's truststore in the client file",
@@ -53,7 +53,7 @@ interface Issued {
 /** All connections with the same settings share one token, and one request for the next. */
 const SHARED = new WeakMap<TokenEndpoint, { issued?: Issued | undefined; next?: Promise<Issued> | undefined }>();
 
-/** The endpoints that have refused a verbatim secret, and taken it encoded. */
+/** The endpoints that have rejected the secret as it is, and accepted it percent-encoded. */
 const DECODING = new WeakSet<TokenEndpoint>();
 
 /** Throws a {@link BrokerFault}. */
@@ -65,7 +65,7 @@ export async function tokenFor({ source }: Pick<TokenLogin, 'source'>): Promise<
   if (old === undefined || PROCESS_CLOCK.nowMs() >= old.renewAtMs) {
     shared.next ??= request(source).finally(() => (shared.next = undefined));
     shared.issued = await shared.next.catch((fault: unknown) => {
-      // The rest of a token's life bridges an outage of the endpoint.
+      // If the endpoint is down, keep using the old token until it expires.
       if (old !== undefined && PROCESS_CLOCK.nowMs() < old.endsAtMs) return old;
       throw fault;
     });
@@ -91,7 +91,7 @@ export function iamKeysFor({ region }: IamLogin): Promise<HeldKeys> {
   });
 }
 
-/** These faults aren't final, because another program may be replacing the file. */
+/** Reads a token from a file. Its errors are retryable, because another program may be replacing the file. */
 async function tokenIn(file: string, option: string): Promise<string> {
   const bytes = await readFile(file).catch(({ code }: NodeJS.ErrnoException) => {
     throw new BrokerFault(`needs a token, but ${option} can't be read (${code})`);
@@ -121,7 +121,7 @@ async function request(endpoint: TokenEndpoint): Promise<Issued> {
   throw endpointFault(`answers with status ${status} and no token. Check token_url, scope and audience`, true);
 }
 
-/** A client's file may have been written for Winnow, and for an endpoint that decodes the secret. */
+/** Sends the secret verbatim if the client file says so. If that is rejected, tries it percent-encoded too. */
 async function postEitherWay(endpoint: TokenEndpoint): ReturnType<typeof post> {
   const encoded = { ...endpoint, isVerbatim: false };
   if (!endpoint.isVerbatim || DECODING.has(endpoint)) return post(encoded);
@@ -145,7 +145,7 @@ async function proofOf(endpoint: TokenEndpoint): Promise<[Record<string, string>
   return [{}, { client_id: client, client_assertion_type: ASSERTION_TYPE, client_assertion: assertion }];
 }
 
-/** A body that isn't JSON, such as a proxy's error page, has no members. */
+/** Requests a token, and returns the status and JSON body. A non-JSON body, as from a proxy, gives `{}`. */
 async function post(endpoint: TokenEndpoint): Promise<[number, Record<string, unknown>]> {
   const { url, form } = endpoint;
   const [proofHeaders, proofForm] = await proofOf(endpoint);

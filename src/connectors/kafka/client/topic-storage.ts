@@ -17,7 +17,7 @@ const LOG_DIRS = speak(DESCRIBE_LOG_DIRS, 0, 2);
 /** A list of `delete`, `compact` or both. */
 const CLEANUP_POLICY = 'cleanup.policy';
 const RETENTION_MS = 'retention.ms';
-/** It holds for each partition. */
+/** This limit applies to each partition, not to the topic. */
 const RETENTION_BYTES = 'retention.bytes';
 
 /** A broker answers in order, so other requests on the connection wait for the settings of this many topics. */
@@ -25,7 +25,7 @@ const TOPICS_PER_REQUEST = 500;
 
 interface TopicSettings {
   readonly error: number;
-  /** They have the broker's defaults where the topic sets nothing. */
+  /** The topic's settings, including broker defaults for those that it doesn't set. */
   readonly values: ReadonlyMap<string, string | null>;
 }
 
@@ -45,7 +45,7 @@ export function isCompacted(cluster: Cluster, name: string, signal: AbortSignal)
   return cluster.settled(signal, send, LOOKUP_RETRY_MS_MAX);
 }
 
-/** Answers in the order of `names`, with what the brokers have told when `until` aborts. It tries once. */
+/** Returns each topic's storage, in the order of `names`, as far as it is known when `until` aborts. No retries. */
 export async function storageOf(cluster: Cluster, names: readonly string[], until: AbortSignal): Promise<Storage[]> {
   const outlines = await ifTold(until, () => cluster.send(undefined, topicsNamed(names)));
   if (outlines === undefined) return names.map(() => ({}));
@@ -103,9 +103,7 @@ function retentionOf(settings: TopicSettings | undefined, partitions: number): S
   };
 }
 
-/**
- * Takes each partition's size from its leader, so that no replica counts twice. A topic needs all of its partitions.
- */
+/** Sums the partitions' sizes at their leaders, so no replica counts twice. Undefined if one of them is unknown. */
 async function toldSizes(
   cluster: Cluster,
   names: readonly string[],
@@ -129,7 +127,7 @@ async function toldSizes(
   });
 }
 
-/** Asks for the partitions that one broker leads. The answer is by `TOPIC/PARTITION`, and empty without the right. */
+/** Asks one broker for the sizes of the partitions that it leads, by `TOPIC/PARTITION`. Empty without permission. */
 function sizesAt(
   leader: BrokerAddress,
   names: readonly string[],

@@ -1,6 +1,6 @@
 /**
- * Recognises the empty topic of a view by what the brokers say, without a catalog (docs/contract/views.md). Such a
- * topic refuses every write, and has never held a record.
+ * Each view has an empty placeholder topic on the brokers (docs/contract/views.md). This file recognises such a topic
+ * from the brokers alone, without the catalog: it rejects every write, and has never held a record.
  */
 import type { BrokerAddress } from '../../../config/broker-url.js';
 import { commandText } from '../../../core/shell-word.js';
@@ -15,10 +15,12 @@ import type { BrokerRequest, TopicOutline } from './requests.js';
 /** The setting for the largest batch that a topic accepts. */
 export const WRITE_LIMIT = 'max.message.bytes';
 
-/** The limit that Winnow gives an empty topic. Redpanda refuses 0. */
+/** The `max.message.bytes` that makes a view's topic reject every write. Redpanda doesn't accept 0. */
 export const WRITE_LOCK = '1';
 
-/** A setting that no broker has. The listener gives it to a view, for a client that asks for nothing else. */
+/**
+ * A made-up topic config. Winnow's proxy returns it for a view, if a DescribeConfigs request asks only for this key.
+ */
 export const VIEW_MARK = 'winnow.view';
 
 /** Kafka's numbers for a type of resource, and for the source of a setting. */
@@ -63,7 +65,7 @@ export async function areViewTopics(
   return answers;
 }
 
-/** Asks which of these names a listener serves as views. A broker itself names none. */
+/** Asks which of these names Winnow's proxy serves as views. A real broker answers with none. */
 export function markedViews(names: readonly string[]): BrokerRequest<string[]> {
   const resources = names.map((name) => ({ type: TOPIC_RESOURCE, name, keys: [VIEW_MARK] }));
   const request = DESCRIBE.createRequest({ resources }, ({ results }) =>

@@ -66,7 +66,7 @@ export const DESCRIBE_CONFIGS = api('DescribeConfigs', {
   reply: { throttleMs: int32(), results: list(struct({ ...OUTCOME, ...RESOURCE, settings: list(DESCRIBED_SETTING) })) },
 });
 
-/** The same for the listener. A tool may ask for thousands of topics, whose settings are too many for one list. */
+/** DescribeConfigs for the proxy. A tool may ask for thousands of topics, so their settings are decoded lazily. */
 export const DESCRIBE_MANY_CONFIGS = api('DescribeConfigs', {
   request: WANTED_SETTINGS,
   reply: {
@@ -89,7 +89,7 @@ export const REPLACE_CONFIGS = api('AlterConfigs', {
 
 const ACL = struct({ principal: string(), host: string(), operation: int8(), permissionType: int8() });
 export const DESCRIBE_ACLS = api('DescribeAcls', {
-  /** Null stands for any. */
+  /** In this filter, null matches any value. */
   request: {
     type: int8(),
     name: string('0+', null),

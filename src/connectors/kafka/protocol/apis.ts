@@ -1,7 +1,7 @@
 /**
- * Kafka's APIs, as far as Winnow knows them. The listener passes on exactly these versions. It refuses anything else,
- * because the reply could carry records or a broker's address past the filter. Requests between brokers and to the
- * quorum are left out on purpose.
+ * Kafka's APIs, as far as Winnow knows them. Its Kafka proxy forwards exactly these versions. It rejects anything else,
+ * because an unknown reply could carry unfiltered records or a broker's real address. Requests between brokers and to
+ * the controller quorum are left out on purpose.
  *
  * Before you raise a version, read its definition: a test compares this table with Kafka's own.
  */

@@ -1,5 +1,6 @@
 /**
- * The whole of OffsetCommit, as Winnow sends it. The listener reads only its start. `messages.ts` has the conventions.
+ * All fields of OffsetCommit, for the commits that Winnow sends itself. The proxy reads only the first fields of a
+ * client's commit. `messages.ts` explains the conventions.
  */
 import { api, topics } from './declare.js';
 import { int16, int32, int64, string, struct } from './fields.js';
@@ -8,7 +9,7 @@ const TOPIC_IDS_FROM = 10;
 
 const COMMIT = struct({ index: int32(), offset: int64(), leaderEpoch: int32('6+', -1), metadata: string('0+', null) });
 
-/** The request's defaults are those of a tool, which is no member of the group. */
+/** The request's defaults are those of an admin tool, which isn't a member of the group. */
 export const OFFSET_COMMIT = api('OffsetCommit', {
   request: {
     group: string(),

@@ -20,7 +20,7 @@ export const KAFKA_ERRORS = {
   illegalSaslState: 34,
   unsupportedVersion: 35,
   topicExists: 36,
-  /** For a topic that is to grow: it has as many already. */
+  /** From CreatePartitions: the topic already has that many partitions. */
   invalidPartitions: 37,
   notController: 41,
   policyViolation: 44,
@@ -36,7 +36,7 @@ export const KAFKA_ERRORS = {
   unsupportedCompression: 76,
   /** A transaction's commit is pending. */
   unstableCommit: 88,
-  /** The client then asks for metadata, which tells the listener the topic's name. */
+  /** The client then requests metadata, from which Winnow's proxy learns the topic's name. */
   unknownTopicId: 100,
   staleMemberEpoch: 113,
   /** The client then opens a new session. */
