@@ -1,6 +1,7 @@
 /**
  * Decides which new policy a reader with `autoRejoin` accepts, and tells the application (docs/contract/clients.md §4).
  * A group's policy says which filter it runs, if any. Each change or reset raises its `policy_generation`.
+ *
  * Invariant: no page of a new policy is delivered or acknowledged before the application's handler has been called.
  */
 import { PolicyChangedError, WinnowError } from './errors.js';

@@ -1,11 +1,12 @@
 /**
  * A consumer's or reader's membership in its group, from joining to leaving (docs/contract/catalog.md §4). It sends
  * heartbeats in the background, and opens and drops the reader's partitions as the service assigns them.
+ *
  * A record is "in hand" while the application is handling it. Invariants:
  * - A partition is released only after its record in hand is handled and its offset is stored. An application that
- * acknowledges manually gets one lease period to do so.
+ *   acknowledges manually gets one lease period to do so.
  * - No record is delivered after the lease may have expired. The lease counts from when its heartbeat was sent, so it
- * expires here before it expires in the service.
+ *   expires here before it expires in the service.
  * - The membership ends if the application hasn't read for `maxPollIntervalMs`. A record in hand is not stored.
  */
 import { HEARTBEATS_PER_LEASE } from '../core/limits/catalog-limits.js';

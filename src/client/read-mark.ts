@@ -1,5 +1,6 @@
 /**
  * Detects a log that was truncated while a reader had no valid continuation (docs/contract/logs.md §3).
+ *
  * The service checks the log against a continuation and against the stored offset. If it restarts with another signing
  * key, continuations become invalid, and nothing covers the records that were read but not yet acknowledged. So the
  * reader fetches the last of those records again and compares.

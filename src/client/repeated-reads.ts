@@ -1,6 +1,7 @@
 /**
  * Wraps an async iterator so that no value is lost if the program abandons a `next()` call (a "read"), as in
  * `Promise.race([iterator.next(), timeout])` (docs/reference/client.md "Timeouts").
+ *
  * A promise can't tell that it has lost a race. So a value is offered to the pending reads one at a time, oldest first,
  * until the program "looks" at it: it accesses `done` or `value` of the result, which getters detect. In doubt the
  * value is offered again, since a duplicate is better than a loss.

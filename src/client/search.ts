@@ -3,7 +3,7 @@
  *
  * Invariants:
  * - The loop ends without an error only at the end of the range or at `limit`, and only if everything that was skipped
- * has been reported to `onProblem`.
+ *   has been reported to `onProblem`.
  * - Payloads stay JSON text, so no number in them is rounded.
  * - The sums in `progress` cover exactly what lies before its continuation. A request is repeated only before its
  *   first frame.

@@ -108,9 +108,11 @@ export class View {
 
   /**
    * Replaces the filter and its field lists. The new filter applies from each consumer's position on.
+   *
    * If the view hides fields, repeat its lists and `hash_context`, or give empty ones to stop hiding. With no list at
    * all this throws `conflict`. If just one list is missing, the change is made with a warning, so readers already get
    * those fields, unless the service has `views.strict`. So call `filters.check` first.
+   *
    * Other omitted options, such as `fault_policy`, get their defaults, with the warning `option_reset`. Omitting
    * `as_table` keeps the view's setting, and `'none'` turns it off.
    */

@@ -1,6 +1,7 @@
 /**
  * Reads a cluster's settings from the config file of another Kafka client: Java's `client.properties`, or kcat's. They
  * are translated into a `kafka://` URL, so they are validated in the same way as such a URL.
+ *
  * Invariants: a security setting that those clients read is honoured, or rejected by name. An unknown one gets a
  * warning. No message repeats a secret.
  */

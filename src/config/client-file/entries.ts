@@ -1,6 +1,7 @@
 /**
  * The key-value entries of a Kafka client's config file, or the options of its JAAS line. It tracks which keys were
  * read, so that no security setting is silently ignored, even one that Kafka adds later.
+ *
  * Invariant: no message contains a value, or an odd key, which may be part of a secret after a stray line break.
  */
 import { refuse } from '../../core/error-codes.js';

@@ -1,5 +1,6 @@
 /**
  * Caches AWS credentials for the whole process, and renews them before they expire.
+ *
  * Invariants: concurrent callers share one lookup. If a lookup fails, cached keys are used while they are valid.
  */
 import { WALL_CLOCK } from '../../core/clock.js';

@@ -11,7 +11,9 @@
  * Finding the version: a server of either protocol would wait for ever for the rest of a request in the other. So the
  * first request is complete in both. 0.9 reads it as a ping, ignoring its first 8 bytes. 0.8 reads those bytes as a
  * request for its nodes, and rejects it for lack of a login. Older servers close the connection.
+ *
  * 0.10 answers the ping as 0.9 does, but rejects the login of 0.9. Winnow then logs in as 0.10 on a new connection.
+ *
  * A partition's "context" in 0.10 holds its incarnation: a number that changes when the partition is created again.
  */
 import { randomBytes } from 'node:crypto';

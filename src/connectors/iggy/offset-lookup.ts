@@ -5,7 +5,7 @@
  * Invariants:
  * - A server that is down delays a lookup once.
  * - In a cluster, each partition's end is confirmed by its primary. If that fails, only that partition fails. This step
- * needs requests for each partition, so each has a timeout, and the whole has none.
+ *   needs requests for each partition, so each has a timeout, and the whole has none.
  */
 import { setMaxListeners } from 'node:events';
 import { asRefusal, type Refusal } from '../../core/error-codes.js';

@@ -5,11 +5,11 @@
  * - All chunks come from the same log. Iggy gives a log no id, so after each poll the latest record that was read is
  * fetched again. If it is unchanged, the partition wasn't purged before that poll.
  * - In Iggy 0.8, a purge leaves the unflushed records, and polls return them instead of the new ones. So while a log is
- * small enough to be unflushed, each read also checks for such leftovers.
+ *   small enough to be unflushed, each read also checks for such leftovers.
  * - An empty poll proves nothing, because Iggy 0.9 also answers that way when it can't read its files. The end of the
- * log is the current offset that the server reports, and records count as deleted only if the log starts after them.
+ *   log is the current offset that the server reports, and records count as deleted only if the log starts after them.
  * - From Iggy 0.9.0 on, a crash leaves a gap in the offsets. A gap is accepted only if the server's record count is
- * lower than its offset range by at least that much. Until the next record arrives, the log may end with a gap.
+ *   lower than its offset range by at least that much. Until the next record arrives, the log may end with a gap.
  */
 import { refuse } from '../../core/error-codes.js';
 import { BROKER_CHUNK_BYTES, BROKER_CHUNK_GROWTH, BROKER_REPLY_BYTES_MAX } from '../../core/limits/broker-limits.js';
@@ -211,6 +211,7 @@ export class IggyPartition implements RemotePartition {
   /**
    * Finds the last record of a log that ends with a gap. The server saves its end offset to disk periodically, and
    * keeps that offset even if a crash loses the records before it.
+   *
    * An unreadable file gives the same empty polls as a gap. So the records must stop exactly at first offset + record
    * count. If the log has an earlier gap too they don't, and the two cases can't be told apart.
    */

@@ -1,5 +1,6 @@
 /**
  * The versions of Iggy that Winnow reads over the network, and the error messages for other versions.
+ *
  * From Iggy 0.9 on, a login names a protocol version, which is numbered separately from the server. A server that
  * doesn't support it answers with the range that it accepts. Even a patch version of the protocol may change a message
  * layout, so Winnow never claims a version that it doesn't know.

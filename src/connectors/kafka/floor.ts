@@ -1,6 +1,7 @@
 /**
  * A *floor* is the offset at which a group began to read a filtered partition, kept until the group commits there
  * (docs/contract/kafka-progress.md).
+ *
  * Winnow stores a floor in Kafka as a commit of the log's start offset, with the metadata `winnow:FLOOR@OFFSET`, so
  * Kafka's tools can read it. A client that ignores the metadata repeats records, and skips none until retention passes
  * that commit. `OFFSET` repeats the committed offset, to recognise a real commit that merely copies the metadata.

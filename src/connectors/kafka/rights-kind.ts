@@ -1,8 +1,8 @@
 /**
- * Decides which kind of rights a cluster has, and names a right in that cluster's terms. No request tells the kind, and
- * MSK even answers those for ACLs that it ignores. So it follows from the broker's URL.
- *
- * Invariant: another kind than `acls` turns checks off, so it needs a sign that only that cloud has. A port is none.
+ * Decides which authorization system a cluster uses, and names a permission in that system's terms. No Kafka request
+ * reveals it, and MSK even answers ACL requests when it ignores ACLs. So it is inferred from the broker's URL.
+ * Invariant: any kind other than `acls` turns checks off, so it needs evidence that is unique to that cloud, such as a
+ * host name. A port number isn't enough.
  */
 import { regionOfMskHost } from '../../config/aws-region.js';
 import type { BrokerSettings } from '../../config/broker-url.js';
@@ -68,7 +68,7 @@ export function topicRight(kind: RightsKind, operation: TopicOperation): string 
   return kind === 'iam' ? TOPIC_ACTIONS[operation] : operation;
 }
 
-/** Names what to grant for an operation on a group. A look needs Describe, and a commit Read. */
+/** Names what to grant for an operation on a group. Reading its offsets needs Describe, and committing needs Read. */
 export function groupRight(kind: RightsKind, operation: keyof typeof GROUP_ACTIONS = 'Describe'): string {
   return kind === 'iam' ? GROUP_ACTIONS[operation] : topicRight(kind, operation);
 }

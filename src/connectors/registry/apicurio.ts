@@ -1,9 +1,7 @@
 /**
- * Asks Apicurio's own API for what its Confluent-compatible one can't tell (docs/guides/schema-registry.md).
- *
- * Apicurio numbers contents and versions separately, and the compatible API takes only one kind of id for the whole
- * server. It also drops the group of a reference. Version 2 of the own API is used, because Apicurio 2 and 3 both have
- * it.
+ * Uses Apicurio Registry's native API where its Confluent-compatible API falls short (docs/guides/schema-registry.md).
+ * Apicurio has two kinds of id, content ids and global ids, and the compatible API accepts only one kind per server. It
+ * also drops the artifact group of a reference. Version 2 of the native API is used, which Apicurio 2 and 3 both have.
  */
 import type { IdKind } from '../../engine/codec/schema-source.js';
 import { refuse } from '../../core/error-codes.js';
@@ -46,8 +44,8 @@ export class ApicurioApi {
   }
 
   /**
-   * Takes what the compatible API gave for `id`. Returns its texts if a reference is in another group than the default
-   * one, and undefined if that API can follow them itself, or if only that API can be reached.
+   * Takes the compatible API's result for `id`. If a reference is outside the default artifact group, returns all texts
+   * from the native API. Returns undefined if the compatible API is enough, or the native one can't be reached.
    */
   async acrossGroups(id: number, { text, links }: LinkedText): Promise<SchemaTexts | undefined> {
     const agrees = (own: LinkedText, member: 'name' | 'version'): boolean =>
@@ -58,7 +56,7 @@ export class ApicurioApi {
       const own = await this.#textAt(`/ids/${kind}s/${id}`, async () => undefined);
       if (own?.text === text && agrees(own, 'name')) fitting.push(own);
     }
-    // The compatible API counts versions, so it differs for one with a name such as "1.0.0".
+    // The compatible API numbers versions 1, 2, …, so a version that is named "1.0.0" won't agree.
     const root = fitting.find((own) => agrees(own, 'version')) ?? fitting[0];
     const texts = root && (await collectTexts(root, this.#which));
     return this.#hasMetGroup ? texts : undefined;

@@ -32,10 +32,10 @@ export class ConfluentApi implements RegistryApi {
     return typeof id === 'number' ? lookUp(id) : undefined;
   }
 
-  /** Only an id has subjects. */
+  /** Only a numeric id can be looked up this way. Any other name gives an empty list. */
   async subjects(name: SchemaName): Promise<string[]> {
     if (typeof name !== 'number') return [];
-    // Records outlive a version that was deleted.
+    // Include soft-deleted versions, since records that use them may still exist.
     const versions = await this.#list(`/schemas/ids/${name}/versions?deleted=true`);
     return versions
       .map((version) => (version as { subject?: unknown } | null)?.subject)

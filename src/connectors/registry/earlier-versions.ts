@@ -1,6 +1,6 @@
 /**
- * The versions of a subject before its latest one. Records outlive them, so the check of a view looks there for the
- * names that a hidden field once had (docs/contract/filter-check.md "Hidden fields").
+ * Fetches the older versions of a registry subject. Records written with them may still exist, so the check of a view
+ * looks there for the former names of a field that it hides (docs/contract/filter-check.md "Hidden fields").
  *
  * Invariant: one subject costs a bounded number of requests, and a result says if versions were left out.
  */
@@ -11,13 +11,13 @@ import { REGISTRY_FETCHES_PER_CALLER, REGISTRY_LATEST_MS } from '../../core/limi
 import { RecentlyUsed } from '../../core/recently-used.js';
 import type { Fetch, RegistryApi } from './registry-api.js';
 
-/** Each costs up to two requests, so all take about a second at 20 ms for each. Few subjects have more. */
+/** Each version costs up to two requests, so these take about a second at 20 ms each. Few subjects have more. */
 const VERSIONS_MAX = 100;
 
-/** The schemas go to a worker with every slice, and it compiles them in one. That takes up to a second. */
+/** The schemas are sent with every worker task, and compiled within one task. This much takes up to a second. */
 const BYTES_MAX = 1024 * 1024;
 
-/** `apply` checks many views of few bases in a row. */
+/** Subjects in the cache. `winnow apply` checks many views of a few source topics in a row. */
 const SUBJECTS_KEPT_MAX = 16;
 
 export interface EarlierSchemas {
@@ -57,7 +57,7 @@ export class EarlierVersions {
 
   private async fetch(subject: string): Promise<EarlierSchemas> {
     const versions = await this.api.versionNumbers(subject, VERSIONS_MAX + 1);
-    // The newest is among them, because it may be a deleted one. `latest` then gives another.
+    // Include the newest version, because it may be soft-deleted. The registry's `latest` is then an older one.
     const left = versions.length > 1 ? versions.slice(0, VERSIONS_MAX) : [];
     const schemas: RegistrySchema[] = [];
     let bytes = 0;
@@ -75,7 +75,7 @@ export class EarlierVersions {
   private at(subject: string, version: number): Fetch {
     return this.api.version(subject, version, this.lookUp).catch((thrown: unknown) => {
       if (!(thrown instanceof Refusal) || thrown.code === 'unavailable') throw thrown;
-      // No record of a schema that can't be used is delivered.
+      // Skip an unusable schema: no record that was written with it is ever delivered.
       return undefined;
     });
   }

@@ -4,8 +4,8 @@
  * Each function returns undefined if the registry has no such schema. It throws the `Refusal` `unavailable` if asking
  * again may help, and another one if the schema can't be used.
  *
- * Invariant: an id is one of the context that the URL names. Another context may use that id for another schema, so
- * `?subject=`, which searches there, is never sent.
+ * Invariant: an id is looked up only in the schema context that the URL names. Another context may use that id for
+ * another schema, so the parameter `?subject=`, which searches other contexts, is never sent.
  */
 import {
   type IdKind,
@@ -22,7 +22,7 @@ import { collectTexts, isUrlStep, type LinkedText, quoted, type SchemaTexts } fr
 
 type SchemaType = 'AVRO' | 'PROTOBUF' | 'JSON';
 
-/** Confluent's ids are Java's `int`. It answers a larger one like a path that it doesn't have. */
+/** Confluent's ids are Java's `int`. It answers a larger id with the same 404 as an unknown route. */
 const JAVA_INT_MAX = 2 ** 31 - 1;
 
 /** The start of a subject in a context, as in `:.staging:orders-value`. */
@@ -121,7 +121,7 @@ async function textsOf(
   return across ?? collectTexts(linked, which);
 }
 
-/** A filter reads JSON without its schema, so a reference that is gone, forbidden or too large must not stop it. */
+/** Like `textsOf`, but drops missing, forbidden or oversized references, since filters read JSON without a schema. */
 async function textsIfAny(...[connection, root, place, which]: Parameters<typeof textsOf>): Promise<SchemaTexts> {
   const text = typeof root['schema'] === 'string' ? root['schema'] : '';
   try {
@@ -168,7 +168,7 @@ function linkedText(connection: RegistryConnection, reply: ReplyBody, context: s
     // A reference without a context is in the context of the schema that has it.
     const subject = CONTEXT_PREFIX.test(written) ? written : context + written;
     const fetch = async (): Promise<LinkedText | undefined> => {
-      // Records outlive a version that was deleted.
+      // Include soft-deleted versions, since records that use them may still exist.
       const next = await getJson(
         connection,
         `/subjects/${encodeURIComponent(subject)}/versions/${version}?deleted=true`,

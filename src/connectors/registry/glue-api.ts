@@ -1,6 +1,6 @@
 /**
- * Asks AWS Glue's schema registry (docs/guides/schema-registry.md "AWS Glue"). One action answers every question, so
- * a policy needs no other.
+ * A client for AWS Glue's schema registry (docs/guides/schema-registry.md "AWS Glue"). It uses only the action
+ * `glue:GetSchemaVersion`, so an IAM policy needs no other.
  *
  * Glue has no subjects. AWS's serializer names a schema after its topic, so the schema `orders` stands for the subject
  * `orders-value`. Keys have no name of their own, so nothing stands for `orders-key`.
@@ -23,11 +23,12 @@ const SCHEMA_IN_SUBJECT = /^([\w$#.-]{1,255})-value$/;
 const SCHEMA_ARN = /:schema\/([^/]+)\/([^/]+)$/;
 
 /**
- * Each costs a request. A producer that tries an incompatible schema leaves one failed version, however often it does.
+ * How many unavailable versions `latest` steps back over, at one request each. A producer that tries an incompatible
+ * schema leaves just one failed version, however often it tries.
  */
 const UNAVAILABLE_VERSIONS_MAX = 8;
 
-/** The subject of a schema in another registry. It counts as a topic's, and no topic can have that name. */
+/** Stands for a schema in another Glue registry. It looks like a topic's subject, but matches no real topic. */
 const OF_OTHER_REGISTRY = '\0-value';
 
 export class GlueApi implements RegistryApi {
@@ -39,7 +40,7 @@ export class GlueApi implements RegistryApi {
     this.#settings = settings;
   }
 
-  /** An id never gets another definition, so a record that names it is read with that, whatever the status. */
+  /** Ignores the version's status: an id's definition never changes, so it always fits the records that name it. */
   async schema(name: SchemaName): Fetch {
     const version = await this.#withId(name);
     return version && schemaIn(version, `Schema ${name}`);

@@ -1,9 +1,7 @@
 /**
- * Sends a signed `GetSchemaVersion` to AWS Glue, and tells its errors apart. Most have the status 400, so their names
- * decide.
- *
- * Invariants: only `EntityNotFoundException` means that there is no such schema. AWS's messages name the role and other
- * topics' schemas, and ours reach callers, so they repeat only an error's name.
+ * Sends a signed `GetSchemaVersion` to AWS Glue, and classifies its errors by name, since most have the status 400.
+ * Invariants: only `EntityNotFoundException` means that there is no such schema. AWS's error messages name the role and
+ * other topics' schemas. Our messages reach API callers, so they repeat only the error's name.
  */
 import { AwsKeysFault } from '../aws/key-chain.js';
 import { awsKeys, type HeldKeys } from '../aws/keys.js';
@@ -78,6 +76,6 @@ function attemptOf({ status, headers }: HttpReply, body: ReplyBody, held: HeldKe
     return final("This machine's clock differs from AWS's. Set it right");
   if (!BAD_KEYS.test(name)) return final("Check the region and Glue's address");
   const refused = final(name.startsWith('Expired') ? "Renew Winnow's AWS keys" : "Check Winnow's AWS keys");
-  // Keys that were kept from earlier may have been replaced since.
+  // If the keys came from the cache, they may have been replaced since. Retry with fresh ones.
   return held.drop() ? { ...refused, retryAfterMs: 0 } : refused;
 }

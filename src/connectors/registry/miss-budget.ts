@@ -1,15 +1,14 @@
 /**
- * Bounds the requests that bring no schema. Records name their schemas, so a topic of garbage names a new one with each
- * record.
- *
+ * Rate-limits schema lookups that find nothing ("misses"). Each record names its schema id, so a topic of garbage would
+ * cause a new lookup for every record. An "asker" is the topic or input whose records cause the lookups.
  * Invariants:
  * - Only misses count, so a topic may use any number of real schemas.
- * - An asker without a recent miss may always ask. So garbage in other topics never keeps a schema from it.
+ * - An asker without a recent miss is always allowed, so garbage in other topics never blocks its lookups.
  */
 import type { Clock } from '../../core/clock.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 
-/** Askers whose misses are remembered. A name has at most some hundred bytes. */
+/** How many askers' misses are remembered. An asker's name has at most a few hundred bytes. */
 const ASKERS_MAX = 4096;
 
 interface Rate {
@@ -17,7 +16,7 @@ interface Rate {
   readonly perSecond: number;
 }
 
-/** A budget is one number: the time at which it is full again. Each miss moves that time on. */
+/** A token bucket per asker, and one for all. Each is stored as the time at which it is full again. */
 export class MissBudget {
   private readonly clock: Clock;
   private readonly perAsker: Rate;
@@ -39,7 +38,7 @@ export class MissBudget {
     return fullAtMs <= nowMs || (hasRoom(fullAtMs, this.perAsker) && hasRoom(this.allFullAtMs, this.ofAll));
   }
 
-  /** Requests that were open together can overdraw a budget. It then takes longer to refill. */
+  /** Counts a miss. Concurrent requests can overdraw a budget, which then takes longer to refill. */
   charge(asker: string): void {
     const nowMs = this.clock.nowMs();
     const later = (atMs: number, { perSecond }: Rate): number => Math.max(atMs, nowMs) + 1000 / perSecond;

@@ -12,15 +12,15 @@ export type Fetch = Promise<RegistrySchema | undefined>;
 
 export interface RegistryApi {
   schema(name: SchemaName): Fetch;
-  /** The newest version of a subject. An outage isn't waited out, because nobody should wait for a warning. */
+  /** The newest version of a subject. It isn't retried in an outage, because it is used only for warnings. */
   latest(subject: string): Fetch;
   /** The numbers of a subject's versions, newest first, and at most `countMax`. Deleted ones may be among them. */
   versionNumbers(subject: string, countMax: number): Promise<number[]>;
   /** `lookUp` is {@link schema} behind the cache that records use too. */
   version(subject: string, number: number, lookUp: (name: SchemaName) => Fetch): Fetch;
-  /** The subjects that a schema is registered under, without their context. They tell whose schema it is. */
+  /** The subjects that a schema is registered under, without their context prefix. Access control uses them. */
   subjects(name: SchemaName): Promise<string[]>;
-  /** A sentence on why there is no schema of this name, if there is more to say than that. It sends no request. */
+  /** Explains why there is no schema of this name, if a specific cause is known. It sends no request. */
   whyUnknown(name: SchemaName): Diagnosis | undefined;
 }
 

@@ -44,7 +44,7 @@ export interface RegistryConnection extends RegistrySettings {
   readonly closed: AbortSignal;
   /** Retries of one request, if not the usual number. */
   readonly retriesMax?: number;
-  /** If true, what the registry refuses for good, as with the status 403, counts as missing. */
+  /** If true, a permanent error such as the status 403 is treated as "not found". */
   readonly isOptional?: boolean;
   /** Tests replace these two. */
   readonly wait?: (ms: number) => Promise<void>;
@@ -53,7 +53,7 @@ export interface RegistryConnection extends RegistrySettings {
 
 export type ReplyBody = Readonly<Record<string, unknown>>;
 
-/** `text` is undefined if there is no such thing. */
+/** The outcome of one try. `text` is the reply's body, or undefined for "not found". */
 export type Attempt = { readonly text: string | undefined } | Failure;
 
 interface Failure {
@@ -107,15 +107,13 @@ function exchangeOf(connection: RegistryConnection, path: string): Exchange {
     },
     judge(reply, text) {
       const attempt = attemptOf(reply, text);
-      // A token that was kept from earlier may have been revoked since.
+      // A cached token may have been revoked since, so retry with a new one.
       return reply.status === 401 && token?.drop() ? { ...attempt, retryAfterMs: 0 } : attempt;
     },
   };
 }
 
-/**
- * Tries until there is an answer, or no retry is left. A registry that throttles is up, so it gets the usual number.
- */
+/** Retries until there is an answer or no retry is left. A throttled request ignores `retriesMax`. */
 export async function lastAttempt(connection: RegistryConnection, exchange: Exchange): Promise<Attempt> {
   const { closed, retriesMax = REGISTRY_RETRIES, wait = (ms) => sleep(ms, undefined, { signal: closed }) } = connection;
   for (let retries = 0; ; retries++) {
@@ -136,7 +134,7 @@ export function refuseUnavailable(failure: string): never {
   refuse('unavailable', `The schema registry ${failure}.`, { retry_after_s: 1 });
 }
 
-/** Tries each node until one answers. If none does, a failure that may pass counts before one that is final. */
+/** Tries each node until one answers. If none does, prefers a retryable failure to a permanent one. */
 async function sendToAny(connection: RegistryConnection, exchange: Exchange): Promise<Attempt> {
   const { origins } = connection;
   if (origins === undefined) return send(connection, exchange);

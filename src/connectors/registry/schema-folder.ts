@@ -3,8 +3,8 @@
  *
  * Invariants:
  * - Subfolders, special files and unexpected names are errors. The number and size of the files are limited.
- * - Links to files are followed. Names that start with `..` are left out: a Kubernetes volume keeps their targets
- *   there.
+ * - Symbolic links to files are followed. Names that start with `..` are skipped, because a Kubernetes volume keeps the
+ *   links' targets there.
  * - An id always means the same schema. `ids.json` keeps the hash for every id ever added, even after its file is
  *   deleted, and a file with a different hash is refused.
  *
@@ -205,7 +205,7 @@ export function sourceOf(
   const text = savedText(bytes);
   if (typeof text !== 'string') refuse('invalid_request', `${file} ${text.fault}.`);
   if (kind === 'avro') return { kind, schema: text };
-  // The parser skips a byte order mark, and the hashes in `ids.json` cover it.
+  // Keep a UTF-8 byte order mark: the hashes in `ids.json` include it, and the parser skips it.
   return { kind, text: isUtf8(bytes) ? Buffer.from(bytes).toString() : text, messageType };
 }
 

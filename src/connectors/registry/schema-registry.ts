@@ -1,8 +1,8 @@
 /**
  * The schemas of a registry, fetched on first use (docs/guides/schema-registry.md).
  *
- * A name never changes its schema, so the cache needs no expiry. Callers share a fetch, and it goes on if they stop
- * waiting. So even a consumer whose deadline is shorter than the fetch gets its schema on a later try.
+ * A schema's name (its id or GUID) always means the same schema, so the cache needs no expiry. Callers share a fetch,
+ * which continues if they stop waiting. So a consumer whose deadline is shorter still gets its schema on a later try.
  */
 import { setMaxListeners } from 'node:events';
 import { kindAndIdOf, type SchemaAnswers, type SchemaName } from '../../engine/codec/schema-source.js';
@@ -51,7 +51,7 @@ export class SchemaRegistry {
   private likelyIdMax = REGISTRY_LIKELY_IDS_AHEAD;
   private readonly closing = new AbortController();
   private readonly found = new RecentlyUsed<Result>(SCHEMA_REGISTRY_COUNT_MAX, SCHEMA_REGISTRY_BYTES_MAX);
-  /** Kept apart, so that garbage pushes no schema out. */
+  /** Failed lookups have their own cache, so that garbage ids don't evict real schemas. */
   private readonly failed = new RecentlyUsed<Result>(SCHEMA_REGISTRY_COUNT_MAX, Infinity);
   private readonly running = new Map<string, Fetch>();
 
@@ -67,8 +67,9 @@ export class SchemaRegistry {
   }
 
   /**
-   * Looks up the schemas that records of `asker`, a topic or an input, have named. Every name gets an answer, unless
-   * the result is flooded. Throws `unavailable` if the registry is down. A schema that fails `owns` counts as unknown.
+   * Looks up the schemas that the records of `asker`, a topic or an input, name. If `asker` has had too many lookups
+   * that found nothing ("misses"), some names get no answer and `isFlooded` is set. Throws `unavailable` if the
+   * registry is down. A schema whose subjects fail the access check `owns` counts as unknown.
    */
   async answer(names: readonly SchemaName[], asker: string, owns?: SubjectTest): Promise<SchemaAnswers> {
     const distinct = [...new Set(names)];
@@ -80,7 +81,7 @@ export class SchemaRegistry {
       answers.push(...(await Promise.all(some)).filter((answer) => answer !== undefined));
     }
     const isFlooded = answers.length < distinct.length;
-    // The names in the cache are also those of other topics.
+    // With an access check, don't reveal the cached names, which include those of other topics.
     if (!isFlooded || owns !== undefined) return { answers, isFlooded };
     const cached = this.found.keys().filter((key) => !key.startsWith(LATEST));
     return { answers, isFlooded: true, stillAnswered: { cached, idMax: this.spareIdMax(asker) } };
@@ -96,8 +97,8 @@ export class SchemaRegistry {
   }
 
   /**
-   * As {@link lookUp}, for the newest version of a subject. An outage isn't waited out, because nobody should wait
-   * for a warning.
+   * Like {@link lookUp}, for the newest version of a subject. It isn't retried in an outage, because it is used only
+   * for warnings.
    */
   async latest(subject: string): Fetch {
     const key = LATEST + subject;
@@ -112,7 +113,7 @@ export class SchemaRegistry {
     return id === undefined ? owns([]) : this.subjects.pass(id, owns);
   }
 
-  /** Returns a sentence on why the registry has no schema of this name, if there is more to say than that. */
+  /** Explains why the registry has no schema of this name, if a specific cause is known. */
   whyUnknown(name: SchemaName): Diagnosis | undefined {
     return this.api.whyUnknown(name);
   }
@@ -121,7 +122,7 @@ export class SchemaRegistry {
     this.closing.abort();
   }
 
-  /** Returns undefined if that needs a request, and the asker has had too many misses. */
+  /** Looks up one schema. Returns undefined if it isn't cached and `asker` has had too many misses. */
   private async answerOne(name: SchemaName, asker: string): Promise<Answer | undefined> {
     const isNew = this.known(String(name)) === undefined;
     const budget = this.budgetFor(name, asker);
@@ -154,13 +155,13 @@ export class SchemaRegistry {
     return { name, schema: null, ...(why && { problem: why.detail, cause: why.cause }) };
   }
 
-  /** Returns the budget that would pay for a miss, if one has room. */
+  /** Returns the budget to charge a miss to, unless it is used up. Plausible ids have a second, spare budget. */
   private budgetFor(name: SchemaName, asker: string): MissBudget | undefined {
     if (this.misses.allows(asker)) return this.misses;
     return typeof name === 'number' && name <= this.spareIdMax(asker) ? this.spareMisses : undefined;
   }
 
-  /** Returns the highest id that is looked up in a flood, or -1 if none is. */
+  /** Returns the highest id that is still looked up once the main budget is used up, or -1 if none is. */
   private spareIdMax(asker: string): number {
     return this.spareMisses.allows(asker) ? this.likelyIdMax : -1;
   }

@@ -2,9 +2,9 @@
  * Asks a registry under which subjects a schema id is registered, which tells whose schema it is
  * (docs/operating/access-control.md "Schemas").
  *
- * Invariant: a list that was accepted is never asked for again, so a registry that is down holds up no reader that has
- * begun. Any other list is asked for again soon, because a schema can join a subject at any time. So is an empty one,
- * because its id may be unknown now, and another topic's later.
+ * Invariant: a list of subjects that passed the access check stays cached, so a registry outage doesn't stop a running
+ * reader. A list that failed is fetched again soon, because a schema can be added to a subject at any time. So is an
+ * empty list, because an id that is unknown now may belong to another topic later.
  */
 import type { SchemaName } from '../../engine/codec/schema-source.js';
 import type { Clock } from '../../core/clock.js';
@@ -13,7 +13,7 @@ import { REGISTRY_FAILURE_MS } from '../../core/limits/registry-limits.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import type { RegistryApi } from './registry-api.js';
 
-/** Says whether a caller may use a schema that has these subjects. They lack their context. */
+/** The access check: whether a caller may use a schema with these subjects, given without their context prefix. */
 export type SubjectTest = (subjects: readonly string[]) => boolean;
 
 /**

@@ -1,12 +1,12 @@
 /**
- * Keeps the searches of one broker or cluster to so many bytes a second, on average.
+ * Limits the average bytes per second that searches fetch from one broker or cluster.
  *
- * Replies are counted when they arrive. A search begins no window until they are paid for, so its wait holds no scan
- * slot, and counts against no timeout.
+ * Replies are counted when they arrive, which moves `dueAtMs` on. A search waits for that time before it starts its
+ * next scan, so the wait holds no scan slot and counts against no timeout.
  */
 import { PROCESS_CLOCK } from '../../core/clock.js';
 
-/** The time in which replies were under way counts as paid, up to this much. */
+/** How much elapsed time, such as that of the fetch itself, is credited against the wait. */
 const CREDIT_MS_MAX = 500;
 
 export class ByteRate {

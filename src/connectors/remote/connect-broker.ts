@@ -9,7 +9,7 @@ import { onceForEach } from '../../core/once-for-each.js';
 import { onreadOf, type Receiver } from './socket-reads.js';
 
 export interface Endpoint extends Destination {
-  /** With the files already read. Each object is parsed once, so renewed files must come as a new one. */
+  /** TLS options with their files already read. They are cached by identity, so renewed files need a new object. */
   readonly tls: TlsOptions | undefined;
 }
 
@@ -29,7 +29,7 @@ function namesOf({ host, advertisedHost = host, tls }: Endpoint): ConnectionOpti
   return {
     // TLS server names must be host names, not IP addresses.
     ...(isIP(advertisedHost) === 0 && { servername: advertisedHost }),
-    // Each check returns an error or nothing. If the two names differ, the user has given both.
+    // Accept a certificate for either name, since the user configured both. A check returns undefined on success.
     checkServerIdentity: (_name, shown) =>
       tls?.acceptsAnyHost ? undefined : checkServerIdentity(host, shown) && checkServerIdentity(advertisedHost, shown),
   };

@@ -21,7 +21,7 @@ export interface FetchedLog {
 export class LogReading {
   private readonly log: Log;
   private bytesMax = BROKER_FIRST_CHUNK_BYTES;
-  /** What the reply that fixed the end has said of it. */
+  /** The log's end, as the first reply reported it. */
   private ending: Pick<LogChunk, 'end' | 'heldBack'> = { end: Infinity };
 
   constructor(log: Log) {

@@ -27,15 +27,13 @@ export interface RemoteLog {
   readonly byteRate?: ByteRate | undefined;
   /** True if it is so far away that only many small fetches at once fill the link. */
   readonly hasLongRoundTrip?: boolean;
-  /**
-   * Lists the topics in any order. `only` is a topic's name. It and `stream` may save work: others may still be listed.
-   */
+  /** Lists the topics in any order. `only` (a topic's name) and `stream` are hints: others may still be listed. */
   topics(only: string | undefined, signal: AbortSignal, stream?: string): Promise<FoundTopic[]>;
-  /** A topic that isn't there yet has none. */
+  /** Returns 0 for a topic that doesn't exist yet. */
   partitionCount(topic: TopicName, signal: AbortSignal): Promise<number>;
   offsetLookup(signal: AbortSignal): OffsetLookup;
   /**
-   * Refuses `not_found` where there is no such partition. With `isOfSearch`, what was learnt a moment ago will do, and
+   * Throws `not_found` if there is no such partition. With `isOfSearch`, recently cached metadata may be used, and
    * reads count against `byteRate`.
    */
   open(topic: RemoteTopic, partition: number, signal: AbortSignal, isOfSearch?: boolean): Promise<RemotePartition>;
@@ -47,23 +45,23 @@ export interface RemoteLog {
   /** Only for a cluster: true if a replica can take over from a leader of the topic that has died. It never refuses. */
   mayElect?(topic: RemoteTopic, signal: AbortSignal): Promise<boolean>;
   /**
-   * Only for a broker that can have views: true if the topic is the empty one of a view, and undefined if the broker
-   * doesn't say just now. If a catalog knows that it is (`isListed`), it only has to be without records.
+   * Only for a broker that can have views: true if the topic is a view's empty placeholder topic, and undefined if the
+   * broker can't tell right now. If the catalog lists it as a view (`isListed`), only its emptiness is checked.
    */
   isViewTopic?(topic: string, isListed: boolean, signal: AbortSignal): Promise<boolean | undefined>;
   /** Returns those of the topics that are views, if this is the address of Winnow's Kafka listener. */
   servedViews?(topics: readonly string[], signal: AbortSignal): Promise<string[]>;
-  /** Answers in the order of `topics`, with what the broker has told when `until` aborts. It never refuses. */
+  /** Returns each topic's storage, in order, as far as it is known when `until` aborts. It never fails. */
   storage?(topics: readonly TopicName[], until: AbortSignal): Promise<Storage[]>;
   close(): Promise<void>;
 }
 
 /** A log whose only topic is one view, as its consumers get it (`views/proxy/by-name/view-source.ts`). */
 export interface RemoteView extends RemoteLog {
-  /** Changes with the view, and tells nothing about it. */
+  /** An opaque value that changes whenever the view does. */
   readonly version: string;
   readonly hidesFields: boolean;
-  /** Only for the audit. The caller may not be allowed to know either. */
+  /** Only for the audit log. The caller may not be allowed to know the source topic or the filter. */
   readonly origin: { readonly base: string; readonly filterDigest: string | undefined };
   /** Refuses `conflict` if the view has been changed, paused or deleted. Call it before records are handed out. */
   confirm(): Promise<void>;
@@ -74,22 +72,26 @@ export interface RemoteTopic extends TopicName {
   readonly isCommitted: boolean;
 }
 
-/** Measures topics for one list, scrape or search. A broker that is down delays it once, and briefly. */
+/** Looks up topics' offsets for one listing, metrics scrape or search. A dead broker delays it once, and briefly. */
 export interface OffsetLookup {
-  /** Refuses `not_found` for a missing topic. With `wanted`, it asks again for a moment about what has failed. */
+  /** Throws `not_found` for a missing topic. With `wanted`, failed partitions are retried briefly. */
   ranges(topic: RemoteTopic, wanted?: WantedRanges): Promise<TopicRanges>;
   /**
-   * Tells a live search where each partition ends now. It never refuses: an end that isn't told at once is undefined,
-   * and so are all if {@link TopicRanges.log} no longer has that `identity`.
+   * Returns each partition's current end, for a live search. It never fails: an end that isn't available at once is
+   * undefined. All are undefined if {@link TopicRanges.log} no longer has that `identity`, as after recreating the
+   * topic.
    */
   ends(topic: RemoteTopic, identity: string | undefined): Promise<(number | undefined)[]>;
 }
 
-/** A part of a topic. A time stands for the first offset at or after it, which may be a marker, or else for the end. */
+/**
+ * Selects a part of a topic. A time means the first offset at or after it (maybe a transaction marker), or else the
+ * end.
+ */
 export interface WantedRanges {
   readonly sinceUs?: number | undefined;
   readonly untilUs?: number | undefined;
-  /** The entries of other partitions mean nothing. These may not exist. */
+  /** The partitions to look up, which needn't exist. The results for other partitions are meaningless. */
   readonly indexes?: readonly number[] | undefined;
   readonly wantsNewest?: true;
   readonly wantsIdentity?: true | undefined;
@@ -100,7 +102,7 @@ export interface WantedRanges {
 export interface TopicRanges {
   /** Kafka's id of the topic as 32 hex digits, by which views know it. */
   readonly id?: string;
-  /** What the offsets of all partitions must fit. Absent if records identify each log, so that only a scan can tell. */
+  /** The log's identity, to check stored offsets against. Absent if only records identify a log, as in Iggy. */
   readonly log?: LogState;
   /** One for each partition: its range, or why that is unknown. */
   readonly partitions: readonly (Range | Refusal)[];
@@ -112,24 +114,26 @@ export interface Range {
   readonly end: number;
   /** The highest time of a record. Only if it was wanted, and the broker knows it. */
   readonly newestUs?: bigint;
-  /** Of the log that was measured. Only if it was wanted, and the partition's last record identifies the log. */
+  /** With `wantsIdentity`: the log's identity, if it is derived from the partition's last record, as in Iggy. */
   readonly identity?: string;
   /**
-   * Only if it was wanted: the `end` without regard to times, and whether an open transaction hides records from there.
+   * With `wantsVisibleEnd`: the end regardless of `untilUs`, and whether an open transaction hides records after it.
    */
   readonly visibleEnd?: number;
   readonly isHeldBack?: boolean;
-  /** Only if it was wanted, and all records before `start` are deleted: the time of the one there, or 0 if unknown. */
+  /**
+   * With `wantsLoss`, if all records before `start` are deleted: the time of the record at `start`, or 0 if unknown.
+   */
   readonly lostBeforeUs?: number;
 }
 
-/** All its chunks come from the same log. Once that is cut, purged or created again, reads refuse `source_changed`. */
+/** All chunks come from the same log. Once it is truncated, purged or recreated, reads throw `source_changed`. */
 export interface RemotePartition {
   /**
-   * Returns what is needed to check the groups that have `stored` offsets, and the tokens that have `continued`
-   * identities (`core/same-log.ts`). It has the log's `end` at least if an offset is stored, and its epoch. If records
-   * identify the log, it also has the stamps of the offsets `before` the starts, so that a token which has read nothing
-   * has one.
+   * Returns what is needed to check that this is still the log that its readers know (`core/same-log.ts`). `stored` has
+   * groups' stored offsets, and `continued` the log identities from continuation tokens. If an offset is stored, the
+   * result has the log's `end` and that offset's epoch. If records identify the log, as in Iggy, it also has the stamps
+   * (fingerprints) of the records at `before`, just before each start, for a token that has read nothing yet.
    */
   stateFor(
     stored: readonly ReaderPlace[],
@@ -148,15 +152,15 @@ export interface RemotePartition {
    * record unless it is at the end. Refuses `source_changed` if the log ends before `fromOffset`.
    */
   read(fromOffset: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk>;
-  /** Begins a fetch that a `read` would make later. Only a log whose chunks may overlap has it. */
+  /** Starts a fetch for a later `read`. Only logs whose chunks may overlap, such as Kafka's, have this method. */
   prefetch?(fromOffset: number, bytesMax: number, signal: AbortSignal): Prefetch;
-  /** Returns a prefetched chunk without its batches before the one that has `offset`. The memory stays the same. */
+  /** Drops the batches of a prefetched chunk that end before `offset`, without copying. */
   restOf?(chunk: LogChunk, offset: number): LogChunk;
 }
 
 export interface Prefetch {
   /** The time from its request to its reply, however late it is taken. */
   readonly tookMs: Promise<number>;
-  /** Call it in place of that `read`. Returns undefined unless it has records that a `read` could give now. */
+  /** Call this instead of the `read`. Returns undefined if the prefetch has no usable records. */
   take(signal: AbortSignal): Promise<LogChunk | undefined>;
 }

@@ -1,39 +1,39 @@
 /**
- * Allocates the shared memory for brokers' replies and scans' bodies. Memory that is given back is used again, because
- * new memory costs a page fault for every 4 KiB. The rest is freed in time.
+ * Allocates the shared memory for brokers' replies and scan request bodies. Returned buffers are pooled, because new
+ * memory costs a page fault for every 4 KiB. The others are left to the garbage collector.
  *
- * Replies that lived long enough to need a full collection would pile up to gigabytes, for example while many searches
- * run. So growth starts a collection.
+ * Long-lived replies are freed only by a full collection, and would pile up to gigabytes, for example while many
+ * searches run. So this file starts a collection when buffer memory has grown.
  */
 import { BUFFER_GROWTH_BYTES_MAX, startCollection } from '../../core/shared-garbage.js';
 
 const MIB = 1024 * 1024;
 
-/** The bytes of replies between two looks at the memory. */
+/** Memory use is checked each time this many bytes have been allocated. */
 const CHECK_BYTES = 16 * MIB;
 
-/** The allocator has smaller blocks at hand anyway. */
+/** Smaller buffers aren't pooled, since the allocator reuses those anyway. */
 export const REUSED_BYTES_MIN = 64 * 1024;
 
 /** New memory is this much larger than asked, because replies to equal requests differ by a batch or so. */
 const SPARE_SHARE = 1 / 8;
 
-/** What one search has in use at full speed, and how long that is kept after the last one. */
+/** The pool's size, which is what one search uses at full speed, and how long an unused pool is kept. */
 const FREE_BYTES_MAX = 40 * MIB;
 const FREE_MS_MAX = 10_000;
 
-/** The newest is the last. */
+/** The pool, with the most recently returned buffer last. */
 const free: SharedArrayBuffer[] = [];
 let freeBytes = 0;
 let freeTimer: NodeJS.Timeout | undefined;
-/** The memory that may be given back. */
+/** The buffers that are in use and may be returned to the pool. */
 const lent = new WeakSet<ArrayBufferLike>();
 
 let uncheckedBytes = 0;
-/** The least that all buffers have taken since the last collection was started. */
+/** The lowest total size of all buffers since the last collection was started. */
 let lowBytes = Infinity;
 
-/** The bytes may be those of an earlier reply, so fill them all. */
+/** Returns a buffer that may hold the bytes of an earlier reply, so fill it completely. */
 export function replyMemory(bytes: number): Buffer<SharedArrayBuffer> {
   if (bytes < REUSED_BYTES_MIN) return Buffer.from(newMemory(bytes));
   const at = free.findLastIndex(({ byteLength }) => byteLength >= bytes && byteLength <= 2 * bytes);
@@ -43,8 +43,8 @@ export function replyMemory(bytes: number): Buffer<SharedArrayBuffer> {
 }
 
 /**
- * Gives back the whole reply that these bytes lie in. Call it once, when nobody will read any of it again. A worker
- * that is being killed may, since its result counts for nothing.
+ * Returns the whole buffer behind these bytes to the pool. Call it once, when nothing will read any of it again. A
+ * worker that is being killed may still read it, since its result is discarded.
  */
 export function reuseReplyMemory({ buffer }: Uint8Array): void {
   if (!lent.delete(buffer)) return;
@@ -64,7 +64,7 @@ function takeFree(at: number): SharedArrayBuffer {
   return memory;
 }
 
-/** Returns memory that isn't used again, but is freed in time. */
+/** Allocates memory outside the pool. The garbage collector frees it. */
 export function newMemory(bytes: number): SharedArrayBuffer {
   uncheckedBytes += bytes;
   if (uncheckedBytes >= CHECK_BYTES) collectIfGrown();

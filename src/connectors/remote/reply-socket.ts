@@ -49,7 +49,7 @@ interface Waiting {
   reject(fault: BrokerFault): void;
 }
 
-/** The first read of a reply. Small replies come whole with it, and a large one has little to copy. */
+/** The size of a reply's first read. A small reply arrives whole in it, and a large one has little to copy. */
 const AHEAD_BYTES = 16 * 1024;
 
 /**
@@ -59,8 +59,8 @@ const AHEAD_BYTES = 16 * 1024;
 const LARGE_REPLY_BYTES = 768 * 1024;
 
 /**
- * A connection moves once large replies have lately brought this much more than small ones. It never moves back, so a
- * short burst must not be enough.
+ * A connection moves to a socket thread once recent large replies have brought this many more bytes than small ones. It
+ * never moves back, so a short burst must not be enough.
  */
 const MOVE_AFTER_BYTES = 32 * 1024 * 1024;
 
@@ -68,7 +68,7 @@ export abstract class ReplySocket {
   /** The size of the next reply's header. */
   protected abstract headerBytes: number;
   protected abstract readonly tlsAdvice: TlsAdvice;
-  /** A broker reads no request while a quota makes its client wait. On the process clock. */
+  /** Until this time on the process clock, the broker throttles this connection and reads no request from it. */
   protected mutedUntilMs = -Infinity;
   protected replies = 0;
   /** True if the broker has ended the connection. */
@@ -76,7 +76,7 @@ export abstract class ReplySocket {
   private readonly socket: Duplex;
   private readonly answerMsMax: number;
   private readonly waiting: Waiting[] = [];
-  /** Runs for the first request that waits. The others can't be answered before it. */
+  /** The timeout of the oldest pending request. The others can't be answered before it. */
   private answerTimer: NodeJS.Timeout | undefined;
   private answeredAtMs = Infinity;
   private largeRepliesLead = 0;
@@ -119,7 +119,7 @@ export abstract class ReplySocket {
     return isHeavy && !(this.socket instanceof ThreadSocket) && SocketThreads.available !== undefined;
   }
 
-  /** Returns the connection on a socket thread, or else this one for good: a broker may refuse only new logins. */
+  /** Returns the new connection on a socket thread. If that can't be opened, keeps this one and never tries again. */
   async moveTo(opening: Promise<this>): Promise<this> {
     this.hasTriedMoving = true;
     const moved = await opening.catch((thrown: unknown) => {
@@ -145,7 +145,7 @@ export abstract class ReplySocket {
   /** Checks a header, and returns how many bytes to receive after it. A fault ends the connection. */
   protected abstract bodyBytesOf(header: Buffer): number | BrokerFault;
 
-  /** What to add to "closed the connection". A broker that just hangs up gives a hint by when it does. */
+  /** Advice to append to "closed the connection". The moment at which a broker hangs up hints at the cause. */
   protected abstract hangUpHint(): string;
 
   /** Runs the first exchanges, such as the login. Closes the connection if they fail or take too long. */

@@ -33,7 +33,7 @@ export class Retries {
   readonly name: string;
   /** When the latest wait for a quota ends, on the process clock. */
   throttledUntilMs = -Infinity;
-  /** For searches. */
+  /** The rate limit for searches, if one is configured. */
   readonly byteRate: ByteRate | undefined;
 
   constructor(name: string, bytesPerSecond?: number) {
@@ -57,9 +57,9 @@ export class Retries {
         return await unlessAborted(signal, attempt());
       } catch (thrown) {
         if (!(thrown instanceof BrokerFault)) throw thrown;
-        // A timeout that comes this late means that the process was stopped, as by Ctrl-Z. The retries begin now.
+        // A timeout this late means that the process was suspended, as by Ctrl-Z. Restart the retry period.
         const wasStopped = PROCESS_CLOCK.nowMs() - startedAtMs > BROKER_ANSWER_MS_MAX + BROKER_PAUSE_MS_MAX;
-        // They also do if the request may have waited for a quota.
+        // Also restart it if the request may have been delayed by a quota.
         if ((wasStopped || this.throttledUntilMs > startedAtMs) && pauseMs === BROKER_PAUSE_MS_MIN)
           startedAtMs = PROCESS_CLOCK.nowMs();
         const isOver = PROCESS_CLOCK.nowMs() - startedAtMs + pauseMs > retryMsMax;

@@ -1,9 +1,9 @@
 /**
  * Brings a socket's bytes into the shared memory of their message, without a new buffer for each read.
  *
- * On Node 20 the system writes straight into that memory. Later versions get one copy, through an ordinary buffer,
- * because Node 26.15 throws if a socket reads into shared memory. The throw ends the process, so we can't try and see.
- * Any version that still gets updates may take that change over, and only Node 20 gets none.
+ * On Node 20 the kernel writes straight into that memory. Later versions copy once, through an ordinary buffer, because
+ * Node 26.15 throws if a socket reads into shared memory. That throw ends the process, so it can't be probed. The
+ * change may be backported to any version that still gets updates, and only Node 20 gets none.
  */
 import type { OnReadOpts } from 'node:net';
 

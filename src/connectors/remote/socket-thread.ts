@@ -24,10 +24,10 @@ interface OpenOrder {
 export type ToThread = readonly [socketId: number, order: OpenOrder | SocketOrder] | 'collect';
 export type FromThread = readonly [socketId: number, event: SocketEvent] | 'ready';
 
-/** A slow reply reports its progress this often. The listener takes 2 s without progress for a stall. */
+/** A slow reply reports its progress this often, because the Kafka proxy treats 2 s without progress as a stall. */
 const PROGRESS_MS = 100;
 
-/** `kafka.logins_file` can give each client a certificate. One that was dropped is parsed again, in about 1 ms. */
+/** Parsed TLS options in the cache. `kafka.logins_file` can give each client its own. A miss costs about 1 ms. */
 const TLS_OPTIONS_KEPT = 256;
 
 const sockets = new Map<number, HeldSocket>();
@@ -37,9 +37,9 @@ class HeldSocket implements Receiver {
   readonly aheadBytes: number;
   readonly #id: number;
   readonly #socket: Socket;
-  /** What was posted since the last `read`. */
+  /** The bytes posted to the main thread since its last `read` command. */
   #postedBytes = 0;
-  /** What came while it waited for `read`. TLS still delivers the few records that it had received before a pause. */
+  /** Data that arrived while waiting for a `read` command. A paused TLS socket still delivers what it has buffered. */
   readonly #early: Buffer[] = [];
   #unfilled: Buffer | undefined;
   #unreportedBytes = 0;
@@ -56,7 +56,7 @@ class HeldSocket implements Receiver {
     );
     socket.on('error', (error) => {
       this.#error ??= error;
-      // A TLS alert after the handshake doesn't close the socket, and the main thread hears of an error only with that.
+      // A TLS alert after the handshake doesn't close the socket, but errors are reported only with `close`.
       socket.destroy();
     });
     socket.on('close', () => {
@@ -107,7 +107,7 @@ class HeldSocket implements Receiver {
 
   #postBytes(chunk: Buffer): void {
     this.#postedBytes += chunk.length;
-    // A view would be posted with its whole buffer.
+    // Copy the chunk: posting a view would clone its whole underlying buffer.
     post(this.#id, { kind: 'bytes', bytes: new Uint8Array(chunk), isWaiting: this.#isWaiting });
     if (this.#isWaiting) this.#socket.pause();
   }

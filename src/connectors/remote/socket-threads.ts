@@ -34,7 +34,7 @@ const START_PAUSE_MS = 60_000;
 const LOST = { code: undefined, message: 'Winnow lost the thread of this connection' };
 
 export interface SocketThreadsOptions {
-  /** The size of the pool that the threads feed. */
+  /** The number of filter workers that these threads supply with data. */
   readonly workers: number;
   /** No thread starts for this long. */
   readonly delayMs?: number;
@@ -48,7 +48,7 @@ interface Thread {
   readonly sentMemory: SentMemory;
 }
 
-/** The owners that haven't closed theirs. A process usually has one: a service, or a long command. */
+/** The instances that aren't closed yet. A process usually has one: that of the service, or of a long command. */
 const opened = new Set<SocketThreads>();
 
 let lastId = 0;
@@ -56,12 +56,12 @@ const tlsIdOf = onceForEach((_tls: SecureContextOptions) => String((lastId += 1)
 
 export class SocketThreads {
   readonly #options: SocketThreadsOptions;
-  /** A place is empty until its thread is needed, and after that has died. */
+  /** One slot per thread. A slot is empty until its thread is needed, and after the thread has died. */
   readonly #threads: (Thread | undefined)[];
   #pausedUntilMs: number;
   #losses = 0;
 
-  /** They are {@link SocketThreads.available} after the delay, and until `close`. */
+  /** The new instance is {@link SocketThreads.available} after `delayMs`, and until `close`. */
   constructor(options: SocketThreadsOptions) {
     this.#options = options;
     this.#threads = Array.from({ length: Math.min(Math.ceil(options.workers / WORKERS_PER_THREAD), THREADS_MAX) });
@@ -79,7 +79,7 @@ export class SocketThreads {
     return this.#losses;
   }
 
-  /** How long the event loop of each place's thread has been active. */
+  /** For each slot, how long its thread's event loop has been active. */
   get busyMs(): (number | undefined)[] {
     return this.#threads.map((thread) => thread?.worker.performance.eventLoopUtilization().active);
   }
@@ -147,7 +147,7 @@ export class SocketThreads {
   }
 }
 
-/** A short command doesn't even load Node's code for threads. */
+/** Loads `node:worker_threads` only now, so that a short command never does. */
 function newWorker(): Worker {
   const threads = process.getBuiltinModule('node:worker_threads');
   const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_MIB_MAX };

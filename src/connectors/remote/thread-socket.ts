@@ -8,7 +8,7 @@
  *   main                           read into memory
  *
  * Invariants:
- * - A paused socket lets the thread wait, so TCP holds the broker back.
+ * - While this socket is paused the thread stops reading, so TCP applies backpressure to the broker.
  * - The thread may write into the receiver's memory until `close` is emitted, even after `destroy`.
  */
 import { Duplex } from 'node:stream';
@@ -29,7 +29,7 @@ export type SocketEvent =
   | { readonly kind: 'close'; readonly error: Pick<NodeJS.ErrnoException, 'code' | 'message'> | undefined };
 
 export class ThreadSocket extends Duplex {
-  /** As that of a `Socket`. */
+  /** Like `Socket.bytesRead`. */
   bytesRead = 0;
   readonly #receiver: Receiver;
   readonly #post: (order: SocketOrder) => void;
@@ -46,7 +46,7 @@ export class ThreadSocket extends Duplex {
     this.#post = post;
   }
 
-  /** As that of a `TLSSocket`. */
+  /** Like `TLSSocket.getSharedSigalgs`. */
   getSharedSigalgs(): string[] {
     return this.#sigalgs;
   }
@@ -74,7 +74,7 @@ export class ThreadSocket extends Duplex {
         this.#isThreadDone = true;
         this.#onThreadDone?.();
         this.destroy(event.error && Object.assign(new Error(event.error.message), event.error));
-        // A write that has failed ends after `error`, so that its caller can see why.
+        // Call a failed write's callback after the `error` event, so that its caller can see the cause.
         process.nextTick(() => this.#endWrite());
     }
   }
@@ -125,7 +125,7 @@ export class ThreadSocket extends Duplex {
     if (!this.#isThreadWaiting || this.isPaused() || this.destroyed) return;
     this.#isThreadWaiting = false;
     const unfilled = this.#receiver.unfilled();
-    // The thread would fill a mere copy of memory that isn't shared, so it goes on posting those bytes.
+    // Posting unshared memory would give the thread only a copy to fill. In that case it keeps posting the bytes.
     this.#post({ kind: 'read', into: unfilled?.buffer instanceof SharedArrayBuffer ? unfilled : undefined });
   }
 }

@@ -1,4 +1,4 @@
-/** What a sample and the schemas of its records tell of the fields that a filter can test. */
+/** The fields that a filter can test, as known from a sample of records and from their schemas. */
 import type { Field, FieldsReply } from '../../client/client.js';
 
 /** A field that only a schema has lacks the sample's counts. */
@@ -8,7 +8,7 @@ export function fieldsOf(sample: FieldsReply | undefined): KnownField[] {
   return [...(sample?.fields ?? []), ...(sample?.declared_fields ?? [])];
 }
 
-/** The most frequent first, then those that only the schema allows. */
+/** Returns a field's types: those seen in the sample, most frequent first, then those that only the schema has. */
 export function typesOf(field: KnownField | undefined): string[] {
   const seen = Object.entries(field?.types ?? {}).toSorted(([, a], [, b]) => b - a);
   const types = [...seen.map(([type]) => type), ...(field?.schema_types ?? [])];

@@ -1,12 +1,13 @@
 /**
- * Recognises what a half-typed filter ends with. Such a text has no tree, so each function reads its tokens backwards.
+ * Recognises what a half-typed CEL filter ends with, for autocompletion. Such a text can't be parsed, so each function
+ * reads its tokens backwards.
  *
  *     path = start, { ".", name | "[", string or number, "]" }
  *     start = name | name, "(", name, ".", name, ")"             the second as in `bigEndian(record.key)`
  */
 import type { EditorToken } from './tokens.js';
 
-/** Where some tokens are in the text. */
+/** The range of some tokens in the text. */
 export interface Stretch {
   readonly from: number;
   readonly to: number;
@@ -51,12 +52,12 @@ function pathBefore(tokens: readonly EditorToken[], end: number): Stretch | unde
   return start === undefined ? undefined : { from: tokens[start]!.from, to: tokens[end - 1]!.to };
 }
 
-/** True for a token that typing on would make longer. */
+/** True for a token that further typing could extend. */
 export function mayGrow(token: EditorToken): boolean {
   return token.isOpen || is(token, ['name', 'number', 'keyword']);
 }
 
-/** Each loop that has begun, as `items.exists(i,` does, from first to last. */
+/** Returns each macro that has been opened with its variable, as in `items.exists(i,`, from first to last. */
 export function loopsIn(tokens: readonly EditorToken[]): { readonly list: Stretch; readonly variable: string }[] {
   return tokens.flatMap((_, dot) => {
     const end = dot + LOOP_HEAD.length;

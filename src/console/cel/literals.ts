@@ -65,7 +65,7 @@ export const TIME: Kind = {
   hint: 'a time such as 2026-01-31T08:00:00Z',
   ...call('timestamp', RFC_3339),
 };
-/** JSON has no times, so the field is converted. */
+/** A time in a string field. JSON has no time type, so the condition wraps the field in `timestamp()`. */
 export const TIME_IN_TEXT: Kind = { ...TIME, name: 'time in a string', types: [] };
 export const DURATION: Kind = {
   name: 'duration',
@@ -101,7 +101,10 @@ function numberLiteral(typed: string): string | undefined {
   return isShort || String(Number(typed)) === typed.trim() ? typed.trim() : undefined;
 }
 
-/** Compares a decimal with a fraction that no double holds. The service subtracts and multiplies decimals exactly. */
+/**
+ * Writes an exact comparison with a decimal that is too long for a double, using integers only. For example, `a > 1.25`
+ * would become `(a - 1) * 100 > 25`. The service subtracts and multiplies decimals exactly.
+ */
 export function longComparison(path: string, relation: string, typed: string): string | undefined {
   const [, sign, whole, fraction] = /^(-?)(\d{1,18})\.(\d{1,18})$/.exec(typed.trim()) ?? [];
   if (fraction === undefined) return undefined;

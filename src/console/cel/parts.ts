@@ -27,12 +27,12 @@ export function splitFilter(text: string): Parts | undefined {
   const joiner = has('||') && !has('?') ? '||' : '&&';
   const cuts = has('?') ? [] : outer.filter((token) => token.text === joiner);
   const parts = [0, ...cuts.map(({ to }) => to)].map((from, at) => text.slice(from, cuts[at]?.from).trim());
-  // A gap stands for an empty part. Left alone, that would select every record.
+  // An empty part becomes a placeholder that the service rejects. An empty filter would select every record.
   return { joiner, parts: text.trim() === '' ? [] : parts.map((part) => part || '… == …') };
 }
 
 export function joinFilter({ joiner, parts }: Parts): string {
-  // A part has an outer `||` only inside `? :`, and an outer `&&` binds tightly enough.
+  // Only a part with `? :` needs brackets. Any other part has at most an outer `&&`, which binds tightly enough.
   return parts.length === 1 ? parts[0]! : parts.map((part) => operandOf(part, ['?'])).join(` ${joiner} `);
 }
 
@@ -52,6 +52,6 @@ export function withoutBrackets(text: string): string {
 /** Makes an expression safe to stand beside an operator that binds more tightly than those in `looser`. */
 export function operandOf(expression: string, looser: readonly string[] = ['||', '?']): string {
   const ended = expression.trim() + (tokensOf(expression).at(-1)?.kind === 'comment' ? '\n' : '');
-  // The broken `a) || (b` gets no brackets, because they would make it a filter that `&&` doesn't narrow.
+  // Don't bracket an unbalanced text: `a) || (b` would become valid, and its `||` would escape a following `&&`.
   return outerTokens(expression)?.some(({ text }) => looser.includes(text)) ? `(${ended})` : ended;
 }

@@ -10,7 +10,7 @@ function stepsOf(path: string): string[] {
   return ends.map(({ to }) => path.slice(0, to)).filter((step) => !/^(?:payload|headers|record)$/.test(step));
 }
 
-/** The same without `record.key`. */
+/** Like `stepsOf`, but without `record.key`. */
 function innerStepsOf(path: string): string[] {
   return stepsOf(path).filter((step) => step !== 'record.key');
 }
@@ -26,13 +26,13 @@ export function presenceOf(path: string): string | undefined {
   if (path === 'record.key') return 'has(record.key)';
   const named = innerStepsOf(path).filter((step) => !/\d\]$/.test(step));
   if (named.at(-1) !== path) return undefined;
-  // `validate` warns about a deep `has` without those on its way.
+  // Test the parent fields too, or the service's validation warns about a deep `has`.
   return (named.length > 1 ? named.slice(1) : named).map((step) => `has(${step})`).join(' && ');
 }
 
 /**
- * Selects the records that a value's `filter` doesn't. A plain `!=` would leave out those that lack the field. CEL has
- * no test of types, so neither selects a record that has a text or a number where the path needs a list.
+ * Returns the negation of a value's `filter`. A plain `!=` would miss the records that lack the field. If a record has
+ * a string or number where the path needs a list, neither the filter nor its negation selects it.
  */
 export function otherThan(path: string, { value, filter, is_cut }: Omit<TopValue, 'records'>): string {
   const absent = innerStepsOf(path).flatMap((step) => {
@@ -41,7 +41,7 @@ export function otherThan(path: string, { value, filter, is_cut }: Omit<TopValue
   });
   if (path.endsWith(')')) absent.push('!has(record.key)');
   if (path.startsWith('bigEndian(')) absent.push('size(hex(record.key)) > 16');
-  // A null is unknown to `startsWith`, and a tombstone to every test but `payload == null`.
+  // Test for null separately: `startsWith` is unknown for null, and a tombstone passes only `payload == null`.
   if (filter === `${path} == ${value}` && (path !== 'payload' || value === 'null'))
     return [...absent, `${path} != ${value}`].join(' || ');
   return [...absent, `${path} == null`, is_cut ? `!string(${path}).startsWith(${value})` : `!(${filter})`].join(' || ');

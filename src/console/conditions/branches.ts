@@ -3,13 +3,13 @@
  *
  * Invariants:
  * - A row keeps its text until that row is edited.
- * - No branch is empty. "All of nothing" would select every record, so a branch goes with its last row.
+ * - No branch is empty. "All of nothing" would select every record, so removing a branch's last row removes it too.
  */
 import { joinFilter, splitFilter, withBracketedBranches, withoutBrackets } from '../cel/parts.js';
 import { BLANK, type Condition, readCondition, writeCondition } from './condition.js';
 import { kindsFor, type KnownFields } from './field-offers.js';
 
-/** Without a condition, it isn't simple and shows its text. */
+/** One row of the editor. `condition` is undefined if the text is too complex for the inputs, and is shown as text. */
 export interface ConditionRow {
   readonly text: string;
   readonly condition: Condition | undefined;
@@ -17,7 +17,7 @@ export interface ConditionRow {
 
 export type Branches = readonly (readonly ConditionRow[])[];
 
-/** Each row is read in about a hundred ways at each key, and a long path in quadratic time. */
+/** Limits for speed: on each keystroke, a row is parsed in about a hundred ways, and a long path in quadratic time. */
 export const ROWS_MAX = 50;
 const ROW_LENGTH_MAX = 1000;
 
@@ -47,7 +47,7 @@ export function writeBranches(branches: Branches): string {
   return withBracketedBranches(joinFilter({ joiner: '||', parts }));
 }
 
-/** Adds an unfinished row. A `branch` after the last one is made for it. */
+/** Adds an unfinished row to the branch with this index. An index after the last creates a new branch. */
 export function withNewRow(branches: Branches, branch: number): Branches {
   return branches.toSpliced(branch, 1, [...(branches[branch] ?? []), rowOf(BLANK)]);
 }

@@ -28,7 +28,7 @@ interface ConditionRowsProps {
 
 export function ConditionRows({ text, onChange, sample, children }: ConditionRowsProps): VNode {
   const fields = useMemo(() => knownFields(sample), [sample]);
-  // The text lacks what is half typed, so the last edit stands until the text changes elsewhere.
+  // The CEL text can't hold half-typed input, so keep the last edited rows until the text is changed elsewhere.
   const [edited, setEdited] = useState<Branches>();
   const branches = useMemo(
     () => (edited && writeBranches(edited) === text ? edited : readBranches(text, fields)),
@@ -103,7 +103,8 @@ interface InputsProps {
 
 function Inputs({ condition, fields, onChange }: InputsProps): VNode {
   const { path, operator, kind, values } = condition;
-  // On the way to `user.name`, the path is `user`, which has no "is not". So each key starts from the same condition.
+  // While `user.name` is typed, the path is briefly `user`, which lacks the operator "is not". So each keystroke starts
+  // from the condition as it was before typing, and the operator isn't lost.
   const typing = useRef({ from: condition, last: condition });
   const setPath = (to: string): void => {
     const from = typing.current.last === condition ? typing.current.from : condition;
@@ -165,7 +166,7 @@ interface PickableProps {
   readonly onChange: (value: string) => void;
 }
 
-/** A text that is typed or picked. An input suggests only what fits its text, so a list beside it has every offer. */
+/** A text input with suggestions. Those show only what fits the typed text, so a dropdown also lists all of them. */
 function Pickable({ label, value, offers, isInvalid, onChange }: PickableProps): VNode {
   const offersId = useId();
   const name = label.toLowerCase();

@@ -92,7 +92,7 @@ export const OPERATORS: readonly Operator[] = [
   comparison('is at or after', '>=', TIMES),
   HAS_ELEMENT,
   IS_EMPTY,
-  // `has` takes no element, and is unknown inside an element that is missing.
+  // `has` can't test a list element, and its result is unknown for a field inside a missing element.
   { name: 'exists', kinds: [], write: (field) => `has(${field})`, paths: /^(?!payload$).*(?<!\d\]|\))$/ },
   { name: 'is missing', kinds: [], write: absenceOf, paths: /^(?!payload$|.*\[\d+\]|.*\)$)/ },
   { name: 'is null', kinds: [], write: (field) => `${field} == null` },
@@ -132,7 +132,7 @@ export function readCondition(text: string): Condition[] {
     .slice(0, path === '' ? 1 : undefined);
 }
 
-/** The tokens with only the spaces that they need, and plain texts in double quotes. */
+/** Normalises a text for comparison: only the spaces that tokens need, and simple strings in double quotes. */
 function normal(text: string): string {
   return tokensOf(text)
     .map(({ kind, text: token }, at, tokens) => {

@@ -20,7 +20,7 @@ function comparedField(fields: KnownFields, path: string, operator: Operator): K
   return fields.get(operator === HAS_ELEMENT ? `${path}[0]` : path);
 }
 
-/** The likeliest comes first. A field of which nothing is known can be of any kind. */
+/** Returns the kinds of value that fit, the likeliest first. An unknown field can be of any kind. */
 export function kindsFor(fields: KnownFields, path: string, operator: Operator): Kind[] {
   const field = comparedField(fields, path, operator);
   const types = valueTypesOf(field);

@@ -16,13 +16,13 @@ const UNITS = [
 ];
 const STEPS = UNITS.flatMap(({ ms, steps }) => steps.map((step) => step * ms));
 
-/** Far more than bars, because the matches may be a burst in a long range. */
+/** Intervals to request. Far more than there are bars, because the matches may be a short burst in a long range. */
 const INTERVALS_MAX = 1000;
 
-/** A field that is offered for a split has up to 64 values, and the service keeps 10,000 counts. */
+/** The same if the chart is split by a field. That field has up to 64 values, and the service keeps 10,000 counts. */
 const SPLIT_INTERVALS_MAX = 150;
 
-/** A record can claim any time, but a request has none beyond the exact microseconds, which end in the year 2255. */
+/** The latest time that a request can hold as exact microseconds, in the year 2255. A record's time may be later. */
 export const TIME_MS_MAX = Math.floor(Number.MAX_SAFE_INTEGER / 1000);
 
 /** More colours can't be told apart. As in counts.css. */
@@ -32,14 +32,14 @@ const SERIES_MAX = 6;
 const BAR_WIDTH = 9;
 const TICK_WIDTH = 80;
 
-/** Where the range has no bound, nobody knows how much time is unread. It then gets this share of the time that was. */
+/** If the range is open-ended, the unread time is unknown. It is drawn as this share of the time that was read. */
 const OPEN_END_SHARE = 0.15;
 
 export interface ChartFrame {
   readonly sinceMs: number | undefined;
   readonly untilMs: number | undefined;
   readonly isNewestFirst: boolean;
-  /** How far all partitions were counted. */
+  /** The time up to which all partitions were counted. */
   readonly reached: number | 'end' | 'unknown';
   /** In pixels. */
   readonly width: number;
@@ -51,12 +51,12 @@ export interface Chart {
   readonly barMs: number;
   /** By its start, each bar's count for each of the series. */
   readonly bars: ReadonlyMap<number, readonly number[]>;
-  /** The most frequent values. The last has no `value`, and stands for all other matches. */
+  /** The most frequent values of the split field. The last has no `value`, and stands for all other matches. */
   readonly series: readonly { readonly value?: string; readonly count: number }[];
   /** The round count at the top of the scale. */
   readonly top: number;
   readonly ticks: readonly { readonly time: number; readonly label: string }[];
-  /** One zone holds for the whole chart, so that its bars are equally long where summer time begins. */
+  /** One UTC offset (`aheadMs`) applies to the whole chart, so that bars stay equally long across a DST change. */
   readonly zone: string;
   readonly aheadMs: number;
   /** The time that wasn't counted in every partition. */
@@ -80,7 +80,7 @@ export function chartOf(counts: Pick<MatchCounts, 'intervals' | 'everyMs'>, fram
   if (isNewestFirst && sinceMs === undefined) first -= open;
   if (!isNewestFirst && untilMs === undefined) last += open;
 
-  // The service's intervals start at round times of UTC. If they straddle the local ones, the chart stays in UTC.
+  // The service's intervals are aligned to UTC. If they don't align with local time too, the chart stays in UTC.
   const localMs = -new Date(last).getTimezoneOffset() * MINUTE;
   const aheadMs = localMs % counts.everyMs === 0 ? localMs : 0;
   const roundDown = (time: number, step: number): number => Math.floor((time + aheadMs) / step) * step - aheadMs;
@@ -145,7 +145,7 @@ function stepFrom(leastMs: number, divisorMs: number): number {
   return STEPS.find((step) => step >= leastMs && step % divisorMs === 0) ?? STEPS.at(-1)!;
 }
 
-/** Its half is a whole number too. */
+/** Rounds up to a round, even count, so that the middle of the scale is a whole number too. */
 function roundCountFrom(least: number): number {
   const power = 10 ** Math.floor(Math.log10(least));
   return [1, 2, 3, 4, 6, 8, 10].map((digit) => digit * power).find((count) => count >= least && count % 2 === 0)!;

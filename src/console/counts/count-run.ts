@@ -28,7 +28,7 @@ export class CountRun {
     return this.#running !== undefined;
   }
 
-  /** Starts or goes on, as far as a search reads unasked. It never throws. */
+  /** Starts or resumes counting, until the search ends or pauses to wait for the user. It never throws. */
   async resume(): Promise<void> {
     if (this.isBusy) return;
     const { signal } = (this.#running = new AbortController());

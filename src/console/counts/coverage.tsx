@@ -14,7 +14,7 @@ interface CoverageProps {
 }
 
 export function Coverage({ shown: { coverage, isWhole, job }, lead, children }: CoverageProps): VNode {
-  // The count reads further than the table, so it may meet what the status line doesn't know of.
+  // Counting reads further than the results table, so it may find problems that the status line doesn't show.
   const gaps = job?.reading ? gapsOf([job.reading]) : [];
   const undecoded = job?.reading?.progress?.counts_undecoded;
   if (undecoded) gaps.push(`the fields of ${counted(undecoded, 'match', 'matches')} that didn't decode`);

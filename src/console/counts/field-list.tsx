@@ -30,13 +30,13 @@ interface FieldListProps {
   readonly onCondition: (condition: string) => void;
 }
 
-/** The list is drawn again with each key and each result, so it grows only on demand. */
+/** Fields per "Show more". The list is redrawn on each keystroke and each result, so it starts short. */
 const FIELDS_STEP = 100;
 
 /** A long name goes on in the next line after a dot or an underscore, or before a bracket. */
 const NAME_BREAK = /(?<=[._])|(?=\[)/;
 
-/** A JSON number that is no 64-bit integer is counted as a double. One that needs all its digits may have had more. */
+/** Matches a double with 16 or more significant digits. The JSON number behind it may have been rounded. */
 const FULL_DOUBLE = /^-?(?=.*\.)[0.]*[1-9](?:\.?\d){15}/;
 
 export function FieldList(props: FieldListProps): VNode {
@@ -58,7 +58,7 @@ function Fields({ reply, ...props }: FieldListProps & { reply: FieldsReply }): V
   const { examined, sample } = reply;
   const { shown, isUnfiltered } = props;
   const total = shown?.counts.matches ?? examined;
-  // A sample of exactly the matches has counted every field already.
+  // If the sample is exactly the set of matches, its counts can be shown as they are.
   const isSampleAll = isUnfiltered && sample?.is_whole === true && total === examined;
   const isOfSample = shown === undefined || isSampleAll;
   const figuresAt = (field: KnownField): FieldFigures | undefined => {

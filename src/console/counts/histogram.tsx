@@ -23,7 +23,7 @@ interface HistogramProps {
   readonly onRange: (range: Params) => void;
 }
 
-/** A shorter drag, as a share of the chart's width, is a click that slipped. */
+/** A drag shorter than this share of the chart's width counts as a click. */
 const DRAG_MIN = 0.005;
 
 /** Half of the longest label, in pixels. One that is nearer to the right edge would stick out of the page. */

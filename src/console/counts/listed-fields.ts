@@ -8,18 +8,18 @@ import { mostFrequent, type ValueCounts } from './match-counts.js';
 
 export const TOPIC_PATH = 'record.topic';
 
-/** Each costs the service a look-up in every match. With those that the user opens, they are the 32 of a request. */
+/** Fields counted by default, and on the user's request. A request takes 32, and each costs a lookup in every match. */
 const FIRST_COUNTED = 20;
 const OPENED_MAX = 12;
 
-/** These leave room for other fields on the first screen. */
+/** How many fields start expanded, and the most values they may have. This leaves space for other fields. */
 const OPEN_FIELDS_MAX = 2;
 const OPEN_VALUES_MAX = 6;
 
-/** As in a sample. */
+/** The same limit as in the service's sample. */
 const TOP_VALUES_MAX = 10;
 
-/** A value of a longer text would make a condition that doesn't fit the filter's box. */
+/** Longer values aren't listed, because a condition on them wouldn't fit the filter's input box. */
 const VALUE_LENGTH_MAX = 1024;
 
 /** If the most frequent value has less than this share, a ranking says nothing. */
@@ -27,7 +27,7 @@ const TOP_SHARE_MIN = 0.01;
 
 export type FieldFigures = Pick<Field, 'records' | 'top_values' | 'is_approximate'>;
 
-/** The fields that sort most records into a few kinds, such as a status or a level. They come first, and open. */
+/** The fields that sort most records into a few kinds, such as a status or level. They are listed first, expanded. */
 export function leadingFields(sample: FieldsReply): KnownField[] {
   const sorts = ({ records, top_values: top, is_approximate }: Field): boolean =>
     !is_approximate && top.length > 1 && top.length <= OPEN_VALUES_MAX && records >= 2 * top.length;

@@ -1,6 +1,7 @@
 /**
  * Scans a file of lines on several threads, with the same result as a sequential scan. The file is split into spans:
  * byte ranges of whole lines.
+ *
  * A line's offset depends on all lines before it. So spans are read ahead with offsets from 0, and their pages are
  * buffered. Once all earlier spans are done, a span's first offset is known and is added to its pages' offsets.
  * Invariant: reading ahead never decides how a scan ends. A page with a fault, damage or the last record of `--limit`

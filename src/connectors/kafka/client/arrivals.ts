@@ -3,6 +3,7 @@
  *
  * All waiters on one broker share one long-polling Fetch. It has its own connection, because a broker answers in order
  * and scans must not queue behind it.
+ *
  * Invariant: a wait may end without a new record, for example after any failure. The scan that follows reports errors.
  */
 import { setTimeout as pause } from 'node:timers/promises';

@@ -55,7 +55,7 @@ export class KafkaLog extends Cluster implements RemoteLog {
   }
 
   async isViewTopic(topic: string, isListed: boolean, signal: AbortSignal): Promise<boolean | undefined> {
-    // If the "broker" is Winnow's proxy, a view shows its source topic's records, though maybe not in every partition.
+    // The catalog lists it as a view, so check only that it has no record. Through Winnow's proxy it would have some.
     if (isListed) return (await this.settled(signal, () => writtenTopics(this, [topic]))).get(topic) !== true;
     const asked = this.#viewRequests.ask('', topic, async (names) => {
       const answers = await areViewTopics(this, names);

@@ -1,6 +1,7 @@
 /**
  * Asks a cluster where its logs begin and end, and what its groups have committed. One lookup object serves one
  * listing, metrics scrape or search. Concurrent calls are batched into one request per broker, even across topics.
+ *
  * A "floor" is the start offset that Winnow stores for a group without a commit (../floor.ts).
  *
  * Invariants:

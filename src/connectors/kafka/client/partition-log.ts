@@ -3,7 +3,7 @@
  *
  * Invariants:
  * - All chunks come from the same log. If the topic is recreated, or a new leader truncates what was read, further
- * reads fail with `source_changed`. Each fetch names the leader's epoch, so no change of leader passes unnoticed.
+ *   reads fail with `source_changed`. Each fetch names the leader's epoch, so no change of leader passes unnoticed.
  * - A read that finds nothing new looks up the epoch of the preceding record, so it can detect truncation too.
  * - A throttled read waits as long as its signal allows. Throttling is neither an error nor the end of the log.
  * - If remote storage is slow, a read asks for less and less, down to one batch, before it fails.

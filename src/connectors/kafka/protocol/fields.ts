@@ -35,7 +35,7 @@ interface Tag {
   readonly bytes: Uint8Array;
 }
 
-/** A value that is passed on as its bytes, and decoded only on demand. To write another, give only `decode`. */
+/** A value that is kept as bytes, and decoded only on demand. To write a new value, give only `decode`. */
 export interface Lazy<Value> {
   readonly bytes?: Buffer;
   decode(): Value;
@@ -83,7 +83,7 @@ export const boolean = fixed(1, false, (from) => from.int8() !== 0, (to, value) 
   int16 = fixed(2, 0, (from) => from.int16(), (to, value) => to.int16(value)),
   int32 = fixed(4, 0, (from) => from.int32(), (to, value) => to.int32(value)),
   int64 = fixed(8, 0n, (from) => from.int64(), (to, value) => to.int64(value)),
-  /** An int64 that Winnow computes with. */
+  /** An int64 as a `number`, for offsets that Winnow computes with. */
   offset = fixed(8, 0, (from) => offsetOf(from.int64()), (to, value) => to.int64(BigInt(value))),
   /** As 32 hex digits. */
   uuid = fixed(16, NO_UUID, (from) => from.text(16, 'hex'), (to, value) => to.text(value, 16, 'hex'));
@@ -144,7 +144,7 @@ export function list<Item, Null extends null = never>(
         if (items !== null) for (const one of items) write(writer, one);
       },
       skip(reader) {
-        // Every item has at least one byte, so a false length ends with the message.
+        // Every item has at least one byte, so a bogus length runs into the end of the message and throws.
         for (let left = reader.length(type); left > 0; left -= 1) skip(reader);
       },
     };
@@ -181,7 +181,7 @@ export function rest(): MessageField<Uint8Array> {
   return { versions: '0+', fallback: NO_BYTES, compile: () => codec };
 }
 
-/** For large values that are mostly passed on. Only their bytes bound their items. */
+/** For large values that are mostly forwarded undecoded. Their item count is limited only by their size in bytes. */
 export function lazy<Value>(field: MessageField<Value>): MessageField<Lazy<Value>> {
   const compile = (encoding: Encoding): Codec<Lazy<Value>> => {
     const { read, write, skip } = field.compile(encoding);
@@ -199,7 +199,7 @@ export function lazy<Value>(field: MessageField<Value>): MessageField<Lazy<Value
   return { versions: field.versions, fallback: { decode: () => field.fallback }, compile };
 }
 
-/** A field that stays as it was before flexible versions. */
+/** A field that keeps the non-compact encoding even in flexible versions. */
 export function neverCompact<Value>(field: MessageField<Value>): MessageField<Value> {
   return { ...field, compile: ({ version }) => field.compile({ version, isFlexible: false }) };
 }
@@ -269,7 +269,7 @@ export function struct<Of extends MessageFields>(fields: Of): MessageField<Struc
   return { versions: '0+', fallback: {}, compile } as MessageField<unknown> as MessageField<Struct<Of>>;
 }
 
-/** Reads and writes the usual values of a structure. It returns undefined or false for the others. */
+/** A fast path for a structure's common values. For other values, `read` returns undefined and `write` false. */
 interface Shortcut<Value> {
   read(this: void, reader: MessageReader): Value | undefined;
   write(this: void, writer: MessageWriter, value: Partial<Value>): boolean;
@@ -347,7 +347,7 @@ export class Message<Value> {
     return [this.#codecOf(version).read(reader), message.subarray(reader.position)];
   }
 
-  /** Large bytes in `value` are parts of the result, not copies. */
+  /** Encodes `value` as a list of buffers. Large byte fields are in that list as they are, without a copy. */
   parts(value: Writable<Value>, version: number): Uint8Array[] {
     return partsOf(this.#codecOf(version).write, value as Value);
   }

@@ -48,10 +48,10 @@ const COMMIT = struct({
   error: int16(),
 });
 const TOPIC = { name: string('0-9'), id: uuid('10+') };
-/** Null asks for all. */
+/** A null list asks for all topics. */
 const askedTopics = (versions: string) => list(struct({ ...TOPIC, partitions: list(int32()) }), versions, null);
 const committedTopics = (versions: string) => list(struct({ ...TOPIC, partitions: lazy(list(COMMIT)) }), versions);
-/** The whole of OffsetFetch. The listener reads only its start, above, because a client's request can be huge. */
+/** All fields of OffsetFetch. The proxy uses `OFFSET_FETCH` above instead, because a client's request can be huge. */
 export const OFFSET_FETCH_FULL = api('OffsetFetch', {
   request: {
     group: string('0-7'),

@@ -17,7 +17,7 @@ export const JOIN_GROUP = api('JoinGroup', {
   reply: UNREAD,
 });
 
-/** How a protocol's `metadata` begins. A cooperative member lists the partitions that it goes on reading. */
+/** The start of a JoinGroup protocol's `metadata`. In `owned`, a cooperative member lists the partitions it keeps. */
 export const OWNING_SUBSCRIPTION = new Message(
   struct({
     version: int16(),
@@ -53,7 +53,7 @@ export const CONSUMER_GROUP_HEARTBEAT = api('ConsumerGroupHeartbeat', {
     topics: list(string(), '0+', null),
     pattern: string('1+', null),
     assignor: string('0+', null),
-    /** Null if they are as in the last heartbeat. */
+    /** The member's partitions, or null if they haven't changed since the last heartbeat. */
     owned: list(PARTITIONS_BY_ID, '0+', null),
   },
   reply: {

@@ -19,7 +19,7 @@ export class BrokenMessage extends Error {
 /** How a string, bytes or a list says its length, which is −1 for null. `compact` is a varint of the length + 1. */
 export type LengthType = 'int16' | 'int32' | 'compact';
 
-/** Converts between an int64 and its halves. `Buffer` does that with arithmetic on bigints, which allocates several. */
+/** Scratch space to convert between an int64 and two int32. `Buffer`'s own methods allocate several bigints. */
 export const HALVES = new DataView(new ArrayBuffer(8));
 
 export class MessageReader {

@@ -1,4 +1,5 @@
-/** Writes the primitive types of Kafka's protocol. Large bytes, such as records, aren't copied but become a part. */
+/** Writes the primitive types of Kafka's protocol into a list of buffers ("parts"). A large byte field, such as
+ * records, isn't copied but becomes a part of its own. */
 import { BrokenMessage, HALVES, type LengthType } from './message-reader.js';
 
 /** A request for one partition has about 100 bytes. */

@@ -4,8 +4,8 @@
  *
  * Fields have the order and the versions of Kafka's own definitions, and a test compares the two. Names are ours, and
  * the same everywhere: a topic has `name`, `id` and `partitions`, and a broker has `nodeId`, `host` and `port`. A
- * message ends in `rest` where Winnow reads no further. Some structures that the listener changes drop unknown tags,
- * because those could contradict the change or hold a broker's address.
+ * message ends in `rest` where Winnow reads no further. Some structures that Winnow's proxy rewrites drop unknown
+ * tagged fields, because those could contradict the rewrite or reveal a broker's address.
  */
 import { ASKED_PARTITION, FETCHED_PARTITION } from './fetch-partitions.js';
 import { REPLY_ITEMS_MAX, REQUEST_ITEMS_MAX } from '../../../core/limits/broker-limits.js';
@@ -76,10 +76,10 @@ const METADATA_TOPIC = struct({
   partitions: lazy(list(METADATA_PARTITION)),
   operations: int32('8+', -(2 ** 31)),
 });
-/** Replies have topics' ids from the first version on, and brokers answer a request by id from the second. */
+/** Metadata replies have topic ids from version 10 on. Brokers answer a request by topic id from version 12 on. */
 export const METADATA_IDS_FROM = 10;
 export const METADATA_BY_ID_FROM = 12;
-/** The topics can have many MB, and stay bytes here. */
+/** Reads only a Metadata reply's brokers. Its topics can have many MB, and stay undecoded in `rest`. */
 export const METADATA_START = api('Metadata', { request: UNREAD, reply: { ...METADATA_BROKERS, rest: rest() } });
 export const METADATA = api('Metadata', {
   request: {
