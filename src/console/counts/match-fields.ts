@@ -1,6 +1,6 @@
 /**
- * Adds the fields of a search's matches to a sample of the newest records, which may be of another kind. The service
- * describes the matches that have new names, because JSON doesn't tell a time or a decimal from a text.
+ * Adds the fields of a search's matches to the fields of a sample of the newest records, which may have another shape.
+ * The service is asked for the types of each match with new fields, because in JSON a time or a decimal is a string.
  */
 import { useMemo } from 'preact/hooks';
 import type { Field, FieldsReply, SearchRecord } from '../../client/client.js';
@@ -10,13 +10,13 @@ import { type Load, useLoad } from '../parts/use-load.js';
 import { childrenOf, type JsonStep } from '../../core/json/json-levels.js';
 import { type ShownValue, valueAt } from '../records/values.js';
 
-/** Each takes a request, and few topics have more kinds of records. */
+/** The most matches whose fields are requested. Each costs a request, and few topics have more record shapes. */
 const DESCRIBED_MAX = 8;
 
 /** Deep enough to tell the kinds of records apart inside an envelope. Each level reads the record's text again. */
 const DEPTH_MAX = 3;
 
-/** A live search has new rows at every redraw, but most of them were there before. */
+/** Caches each row's field paths. A live search has a new list at every redraw, but most of its rows are the same. */
 const PATHS = new WeakMap<SearchRecord, readonly string[]>();
 
 export function useMatchFields(
@@ -33,7 +33,7 @@ export function useMatchFields(
         for (const field of (await describe(row)).fields) added.set(field.path, field);
       }
       for (const { path } of fieldsOf(sample)) added.delete(path);
-      // They come first, since only the first fields are counted.
+      // The added fields come first, since the console counts values only for the first fields of the list.
       return sample && added.size > 0 ? { ...sample, fields: [...added.values(), ...sample.fields] } : sample;
     },
     [sample, JSON.stringify([...new Set(unusual.flatMap(pathsOf))].toSorted())],

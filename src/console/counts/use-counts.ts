@@ -1,5 +1,5 @@
 /**
- * The counts of a search's matches, and how much they cover.
+ * A hook that counts a search's matches by time and by field value, and says how much of the range is counted.
  *
  * While the table has all matches so far, its rows are counted, so that the search for one id reads the cluster once.
  * If there are more than a page, the service counts them all. A live search counts only its rows.
@@ -18,13 +18,13 @@ export interface ShownCounts {
   readonly isWhole: boolean;
   /** Such as "all 484 matches". */
   readonly coverage: string;
-  /** The time that the count has come to in all partitions, if that is known. */
+  /** The record timestamp that the count has reached in all partitions, if known. */
   readonly reachedMs: number | undefined;
-  /** The service's count, if the rows aren't enough. */
+  /** The count that runs on the service, if the table's rows aren't enough. */
   readonly job: CountRun | undefined;
 }
 
-/** The service is asked only once the plan `isSettled`, because another plan makes it start again. */
+/** Starts a count on the service only if `isSettled` (the plan is final), because a new plan restarts the count. */
 export function useCounts(run: SearchRun | undefined, plan: CountPlan, isSettled: boolean): ShownCounts | undefined {
   const { winnow } = useSession();
   const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
@@ -64,7 +64,7 @@ export function useCounts(run: SearchRun | undefined, plan: CountPlan, isSettled
   };
 }
 
-/** A row that is cut may lack a value. */
+/** True if the table's rows can be counted in the browser. A truncated (`cut`) row may lack a counted value. */
 function areRowsEnough({ live, past, rows }: SearchRun): boolean {
   if (live !== undefined) return true;
   return rows.length < LIMITS.pageRows && !(past.phase === 'ended' && rows.some(({ cut }) => cut !== undefined));
@@ -73,7 +73,7 @@ function areRowsEnough({ live, past, rows }: SearchRun): boolean {
 function coverageText({ matches }: MatchCounts, isWhole: boolean, share: number | undefined): string {
   const text = counted(matches, 'match', 'matches');
   if (isWhole) return matches > 1 ? `all ${text}` : text;
-  // A topic that can't be read has no share in the range, and the first matches come before their share does.
+  // Omit a share of 100 %, which ignores unreadable topics, and one of 0: matches arrive before the first progress.
   return !share || share === 1 ? `${text} so far` : `${text} so far, from ${shareText(share)} of the range`;
 }
 

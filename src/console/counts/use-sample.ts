@@ -10,11 +10,11 @@ import { placeIn, type SearchScope } from '../search/scope.js';
 import { TOPIC_PATH } from './listed-fields.js';
 import { useMatchFields } from './match-fields.js';
 
-/** Each takes a request that reads up to 1,000 records. */
+/** Each sampled topic costs a request that reads up to 1,000 records. */
 const SAMPLED_TOPICS_MAX = 8;
 
 export interface FieldSample extends Load<FieldsReply | undefined> {
-  /** Why it may lack fields that only the matches have. */
+  /** The error from requesting the matches' fields. If set, the sample may lack fields that only the matches have. */
   readonly matchesError: Error | undefined;
 }
 
@@ -53,7 +53,7 @@ export function useSample(
   return { ...load, value, matchesError: error, reload };
 }
 
-/** A field that several topics have is described by one of them. */
+/** Merges the samples of several topics. For a field that several have, the last topic's description wins. */
 function joined(samples: readonly FieldsReply[]): FieldsReply {
   const fields = new Map(samples.flatMap((one) => one.fields).map((field) => [field.path, field]));
   const declared = new Map(samples.flatMap((one) => one.declared_fields ?? []).map((field) => [field.path, field]));

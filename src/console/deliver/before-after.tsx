@@ -9,7 +9,7 @@ import { PayloadText } from '../records/record-text.js';
 import { ValueText } from '../records/value-text.js';
 import { valueAt } from '../records/values.js';
 
-/** Of the key, and of the headers. */
+/** The most characters shown of the key, and of the headers. */
 const LENGTH_SHOWN = 2000;
 
 export function BeforeAndAfter({ check: { value, error } }: { check: Load<FilterCheck> }): VNode | null {

@@ -1,4 +1,4 @@
-/** Changes a filter. The button works only once the page shows what the text, as it now stands, would change. */
+/** The dialog that changes a view's or group's filter. Its button is disabled until the change has been previewed. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { type FilterCheck, type FilterDefinition, ServiceError, type ViewFilter } from '../../client/client.js';
@@ -31,11 +31,11 @@ import {
 
 interface ChangeFilterProps {
   readonly target: DeliveryTarget;
-  /** The options that it doesn't set stay as they are. A saved revision can't be edited. */
+  /** The new filter. Options that it doesn't set keep their values. If it is a saved revision, it can't be edited. */
   readonly proposed?: ViewFilter | undefined;
-  /** By default the dialog looks for the topic. */
+  /** The source topic, with its broker or store. By default the dialog looks it up. */
   readonly place?: ShownPlace | undefined;
-  /** What the user takes the view for. If it has the other privacy by now, the dialog changes nothing. */
+  /** Whether the user saw the view as private. If that has changed meanwhile, the dialog refuses the change. */
   readonly isPrivate: boolean;
   readonly onChanged: () => void;
   readonly onClose: () => void;
@@ -118,18 +118,18 @@ interface ReviewProps {
   readonly title: string;
   readonly label: string;
   readonly place: ShownPlace | undefined;
-  /** Who gets the filter. */
+  /** The view, group or saved filter that the service checks the new filter for. */
   readonly checked: FindingsTarget;
   readonly before: FilterDefinition | undefined;
   readonly start: FilterDefinition;
   readonly isFixed?: boolean;
   readonly isView?: boolean;
   readonly isPrivate?: boolean;
-  /** Says whether the button waits until the user lets consumers get more. */
+  /** Returns true if the button must stay disabled until the user ticks "Let consumers get more". */
   readonly needsWiden?: (check: FilterCheck) => boolean;
   readonly apply: (filter: FilterDefinition, widen: boolean) => Promise<void>;
   readonly onClose: () => void;
-  /** States the effect. */
+  /** Text that explains the effect of the change. */
   readonly children: ComponentChildren;
 }
 
@@ -150,7 +150,7 @@ export function ReviewDialog(props: ReviewProps): VNode {
   } = props;
   const [draft, setAfter] = useState(start);
   const [as_table, setForm] = useState<TableChoiceName>();
-  // The dialog doesn't edit what a view hides. After a conflict, `start` has what someone else has hidden meanwhile.
+  // The dialog doesn't edit hidden fields, so take them from `start`, which is reloaded after a conflicting change.
   const delivery = { ...deliveryIn(start), ...(as_table && { as_table }) };
   const after = useMemo(() => ({ ...withoutLists(draft), ...delivery }), [draft, JSON.stringify(delivery)]);
   const [old, now] = [before && comparable(before), comparable(after)];
@@ -200,7 +200,7 @@ export function ReviewDialog(props: ReviewProps): VNode {
   );
 }
 
-/** The service stores a filter without the brackets that the conditions write, so those must not show as a change. */
+/** The condition editor adds brackets that the service doesn't store. Add them to both sides, so no change shows. */
 function comparable(filter: FilterDefinition): FilterDefinition {
   return filter.dialect === 'cel' ? { ...filter, filter: withBracketedBranches(textOf(filter)) } : filter;
 }

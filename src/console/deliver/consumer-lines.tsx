@@ -1,4 +1,4 @@
-/** The lines that a consumer of a view or a group needs, for each kind of client that can read it. */
+/** Shows the settings, command or code with which each kind of client can consume a view or a group. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Fold, Tabs } from '../parts/controls.js';
@@ -10,7 +10,7 @@ import { useLoad } from '../parts/use-load.js';
 import { clientLines, kcatLine, propertyLines } from './lines.js';
 import { groupOf, type DeliveryTarget, targetHref } from './target.js';
 
-/** `more` is folded. */
+/** One tab: a client's name, its snippet, a note below it, and `more` text in a collapsed section. */
 type Choice = readonly [name: string, lines: string, note: string, more?: string];
 
 const ONLY_WINNOW = "List only this address: a consumer that reaches the broker doesn't get the filter.";
@@ -25,7 +25,7 @@ const FOR_JAVA = " The authentication settings are Java's. Clients built on libr
 const IAM = ' The consumer authenticates with its own AWS keys.';
 const IAM_FOR_JAVA = " These settings are Java's. Other languages use AWS's signer for MSK. kcat can't sign.";
 
-/** The kcat of Debian 12 has neither. */
+/** Names what kcat needs for a SASL mechanism. Debian 12's kcat has neither OIDC nor librdkafka 2.6.1. */
 function kcatNeeds(mechanism = ''): string {
   if (mechanism === 'OAUTHBEARER') return ' Its librdkafka must be built with OIDC.';
   return mechanism.startsWith('SCRAM') ? ' Kafka 4 takes SCRAM only from librdkafka 2.6.1 or later.' : '';

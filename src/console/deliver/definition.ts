@@ -23,13 +23,13 @@ export function definitionOf({ dialect, filter_text: filter, beside }: Revision)
   return { ...beside, dialect, filter };
 }
 
-/** Returns those of a view's lists that aren't empty. */
+/** Returns a view's lists of field paths (`keep`, `hide`, `hash`), without the empty ones. */
 export function listsOf(filter: object = {}): FieldLists {
   const lists: FieldLists = filter;
   return Object.fromEntries(FIELD_LIST_NAMES.flatMap((name) => (lists[name]?.length ? [[name, lists[name]]] : [])));
 }
 
-/** Returns those lists, and the context of the hashes if there is one. */
+/** Returns the result of `listsOf`, plus `hash_context` if it is set. */
 export function hidingOf(filter: object = {}): HidingOptions {
   const { hash_context }: HidingOptions = filter;
   return { ...listsOf(filter), ...(hash_context && { hash_context }) };
@@ -45,7 +45,7 @@ export function textOf({ filter }: FilterDefinition): string {
   return typeof filter === 'string' ? filter : JSON.stringify(filter);
 }
 
-/** True if its options deliver records that it hasn't judged. */
+/** True if a policy is `pass`, which delivers records that the filter couldn't evaluate. */
 export function hasPassPolicy({ fault_policy, foreign_policy, mismatch_policy }: FilterDefinition): boolean {
   return [fault_policy, foreign_policy, mismatch_policy].includes('pass');
 }
@@ -81,8 +81,8 @@ export function withOptionsOf(before: FilterDefinition | undefined, next: Filter
 }
 
 /**
- * Starts an empty filter in a language, with all that it takes of a valid filter's options. The language's defaults
- * could lose records: `net` drops the faults at which the others stop.
+ * Returns an empty filter in `dialect`, with those options of the valid filter `like` that the dialect accepts. The
+ * dialect's defaults could lose records: `net` drops a record that it can't evaluate, where the others stop.
  */
 export function emptyIn({ capabilities }: Session, dialect: string, like: FilterDefinition): FilterDefinition {
   const { beside, codecs } = capabilities.dialect_details.find(({ name }) => name === dialect)!;
@@ -92,7 +92,7 @@ export function emptyIn({ capabilities }: Session, dialect: string, like: Filter
   return { ...Object.fromEntries(kept.map((name) => [name, options[name]])), ...deliveryIn(like), dialect, filter: '' };
 }
 
-/** Returns undefined for a language that has the policy inside the filter. */
+/** Returns the fault policy, or undefined for a dialect that sets the policy in the filter's text. */
 export function policyOf(
   { capabilities }: Session,
   { dialect, fault_policy }: FilterDefinition,
@@ -101,14 +101,14 @@ export function policyOf(
   return details?.beside.includes('fault_policy') ? (fault_policy ?? (dialect === 'net' ? 'drop' : 'stop')) : undefined;
 }
 
-/** A sample would end at the first record that stops the filter. This one counts such records, and reads on. */
+/** Adapts a filter for sampling: hides no fields, and counts records that it can't evaluate instead of stopping. */
 export function forSample(session: Session, filter: FilterDefinition = EVERY_RECORD): FilterDefinition {
   return withoutLists<FilterDefinition>(
     policyOf(session, filter) === 'stop' ? { ...filter, fault_policy: 'drop' } : filter,
   );
 }
 
-/** Splits `text` into the words that it starts with like `other`, the rest, and the words that both end with. */
+/** Splits `text` by words into the prefix that it shares with `other`, the differing middle, and the shared suffix. */
 export function differingPart(text: string, other: string): [start: string, own: string, end: string] {
   const [own, others] = [wordsOf(text), wordsOf(other)];
   const most = Math.min(own.length, others.length);

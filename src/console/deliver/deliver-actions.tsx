@@ -1,4 +1,4 @@
-/** The buttons that take a search's filter further: to a view, to a group, or into the saved filters. */
+/** The buttons that turn a search's filter into a view, a group's filter or a saved filter, and their dialog. */
 import type { VNode } from 'preact';
 import { useId, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { FilterDefinition, Warned } from '../../client/client.js';
@@ -42,7 +42,7 @@ const KINDS = {
 const ABOUT_KAFKA_GROUP =
   'For Kafka consumers, this is their group.id. Those that run get the filter from their position on. Readers without a group then wait on this topic.';
 
-/** The parts of a search that narrow it, but are no part of its filter. */
+/** The URL parameters that narrow a search, but are not part of its filter. */
 const BESIDE_FILTER = ['since', 'until', 'partitions', 'from', 'to', 'key', 'latest'];
 const ONLY_FILTER = `Only the filter applies, and not this search's time range, partitions, offsets, key or "Latest per key".`;
 
@@ -87,7 +87,7 @@ export function DeliverActions({ kinds, place, filter, isOutdated }: ActionsProp
   );
 }
 
-/** Whoever owns only the base is offered a view too, and then learns which role to ask for. */
+/** A user who owns only the source topic is offered a view too. The dialog then says which role to ask for. */
 export function isOffered(session: Session, kind: DeliveryKind, place: ShownPlace): boolean {
   const { me } = session;
   if (kind !== 'view') return suggestedNames(me, kind, place, EVERY_RECORD).length > 0;
@@ -152,7 +152,7 @@ function DeliverDialog({
   const [typed, setName] = useState(kind === 'view' ? undefined : names[0]);
   const name = typed ?? free.value ?? '';
   const nameField = useRef<HTMLInputElement>(null);
-  // The suggestion may arrive just before the first key. It is selected, so that the key replaces it.
+  // The suggested name may arrive just before the user types. Select it, so that typing replaces it.
   useLayoutEffect(() => {
     if (typed === undefined) nameField.current?.setSelectionRange(0, name.length);
   }, [free.value]);
@@ -181,7 +181,7 @@ function DeliverDialog({
     );
   if (next) return next;
 
-  // Such a key can only save under a new name.
+  // Without `filter:read`, the user can't see existing saved filters, and can only save under a new name.
   const isUnseen = kind === 'saved' && !me.may('filter:read');
   const endPassing = (): void => {
     if (judging.fault_policy === 'pass') setJudging({ ...judging, fault_policy: 'stop' });

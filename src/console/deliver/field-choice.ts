@@ -1,4 +1,4 @@
-/** The fields that a user ticks for a view, and the lists that they become. */
+/** Converts the fields that a user ticks for a view into the view's `keep`, `hide` and `hash` lists. */
 import type { FieldsReply } from '../../client/client.js';
 import type { FieldLists, HidingOptions } from '../../core/options/filter-options.js';
 import { shellWord } from '../../core/shell-word.js';
@@ -16,8 +16,8 @@ export const NOTHING_TICKED: FieldChoice = { list: 'keep', ticked: [], hashed: [
 const HASHED_TYPES: ReadonlySet<string> = new Set(['string', 'bytes', 'uuid']);
 
 /**
- * Returns undefined if nothing is ticked, because an empty `keep` hides nothing. For the same reason, `keep` repeats the
- * hashed paths. It takes none with `**`, so the service refuses a choice of only those.
+ * Returns undefined if nothing is ticked, because an empty `keep` hides nothing. For the same reason, the hashed paths
+ * are also put into `keep`. `keep` allows no `**`, so the service rejects a choice that has only `**` paths.
  */
 export function listsOfChoice({ list, ticked, hashed }: FieldChoice): FieldLists | undefined {
   if (ticked.length + hashed.length === 0) return undefined;
@@ -26,7 +26,7 @@ export function listsOfChoice({ list, ticked, hashed }: FieldChoice): FieldLists
   return { ...(listed.length > 0 && { [list]: listed }), ...(hashed.length > 0 && { hash: hashed }) };
 }
 
-/** Returns the sample's paths as the lists take them, each with whether it can be hashed. */
+/** Returns the sample's field paths without list indexes, each with whether the field can be hashed. */
 export function offeredPaths(sample: FieldsReply | undefined): Map<string, boolean> {
   const offers = new Map<string, boolean>();
   for (const field of fieldsOf(sample)) {
@@ -43,7 +43,7 @@ export function isInside(path: string, outer: string): boolean {
   return path.startsWith(`${outer}.`) || path.startsWith(`${outer}[`);
 }
 
-/** True if a path with `**` names this other path, or a field around it, as `**.card` does for `user.card.number`. */
+/** True if a `pattern` with `**` matches `path` or a parent of it, as `**.card` does for `user.card.number`. */
 export function isFoundBy(path: string, pattern: string): boolean {
   const [steps, sought] = [stepsOf(path), stepsOf(pattern)];
   const at = sought.indexOf('**');
@@ -52,7 +52,7 @@ export function isFoundBy(path: string, pattern: string): boolean {
   return steps.some((_, from) => from >= at && has(sought.slice(at + 1), from));
 }
 
-/** The first step is always the part of the record. */
+/** Splits a path into its steps. The first is always `payload` (the default), `headers` or `record`. */
 function stepsOf(path: string): string[] {
   const steps = path.match(/"(?:[^"\\]|\\.)*"|[^.[\]]+/g) ?? [];
   return /^(payload|headers|record)\b/.test(path) ? steps : ['payload', ...steps];
@@ -64,7 +64,7 @@ export function flagsOf({ hash_context: context, ...lists }: HidingOptions): str
   return [...flags, ...(context ? [`--hash-context ${shellWord(context)}`] : [])].join(' ');
 }
 
-/** A name in quotes stays as it is. */
+/** Turns `items[0].sku` into `items.sku`. Brackets inside a quoted name stay. */
 function withoutIndexes(path: string): string {
   return path.replaceAll(/("(?:[^"\\]|\\.)*")|\[\d+\]/g, '$1');
 }

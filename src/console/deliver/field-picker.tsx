@@ -45,7 +45,7 @@ export function FieldPicker({ place, codec, choice, onChoose }: PickerProps): VN
         {LISTS.map(([list, label, about]) => (
           <p>
             <label>
-              {/* The ticks go, because each would now mean the opposite. */}
+              {/* Switching clears the ticks, because each would now mean the opposite. */}
               <input
                 type="radio"
                 name={group}

@@ -1,4 +1,4 @@
-/** Shows which of a topic's newest records would come and go if one filter took the place of another. */
+/** Shows which of a topic's newest records consumers would gain and lose if one filter replaced another. */
 import type { VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
@@ -15,9 +15,9 @@ import { gapsOf, rangeOf, readSample, sampleText } from './sample.js';
 
 export type Diff = Awaited<ReturnType<SavedFilters['diff']>>;
 
-/** Each example takes a search, and a dialog has room for few. */
+/** Each example record costs a search request, and only a few fit the dialog. */
 const EXAMPLES_SHOWN = 3;
-/** The data of Kafka Connect's envelope comes after a schema of some kilobytes. */
+/** Bytes fetched and characters shown of an example. In Kafka Connect's JSON, kilobytes of schema precede the data. */
 const [EXAMPLE_BYTES, EXAMPLE_LENGTH] = [16_384, 400];
 
 /** A filter that is undefined delivers every record. */
@@ -42,7 +42,7 @@ interface ShownDiffProps extends FilterDiffProps {
   /** Also gives examples of what both filters deliver. */
   readonly showsKept?: boolean;
   readonly showsShare?: boolean;
-  /** What another sample of the same records lacks. All gaps share one notice. */
+  /** Warnings about what another sample of the same records missed. They are shown in one note with this sample's. */
   readonly moreGaps?: ReturnType<typeof gapsOf> | undefined;
 }
 
@@ -70,7 +70,7 @@ interface SideProps {
   readonly verb: 'stay' | 'come' | 'go';
   readonly part: Diff['both'];
   readonly place: ShownPlace;
-  /** The one that delivers these records. */
+  /** The filter that delivers these records. */
   readonly filter: FilterDefinition | undefined;
 }
 

@@ -35,7 +35,7 @@ export function DraftEditor({ label, place, draft, onChange }: DraftEditorProps)
   const { dialect = 'laser' } = draft;
   const [hasRows, setHasRows] = useState(false);
   const sample = useLoad(async () => session.winnow.fields(rangeOf(session, place)), []).value;
-  // Nothing is translated, so each language keeps its own text and options.
+  // Filters aren't translated between dialects, so each dialect keeps its own draft.
   const drafts = useRef(new Map<string, FilterDefinition>()).current;
   const first = useRef(draft).current;
   const switchTo = (next: string): void => {
@@ -84,19 +84,19 @@ export function lackOf(draft: FilterDefinition): string | undefined {
   return draft.dialect === 'cel' && hasGap(textOf(draft)) ? 'Finish or remove each unfinished condition.' : undefined;
 }
 
-/** The editor checks a CEL expression without its options, and shows those errors in place. */
+/** True if the editor already underlines this error. The editor checks only CEL text, without the filter's options. */
 export function isShownInEditor(error: Error, draft: FilterDefinition): boolean {
   return error instanceof ServiceError && 'position' in error.problem && optionsText(withoutLists(draft)) === '';
 }
 
 interface DraftTrial {
-  /** It has a value once the draft is known to be valid. The others wait for that. */
+  /** Has a value once the draft is known to be valid. `diff` and `preview` load only then. */
   readonly check: Load<object | false>;
   readonly diff: Load<Diff>;
   readonly preview: Load<Preview>;
 }
 
-/** Asks nothing unless `isReady`, or while the user types. */
+/** Validates the draft and tries it on recent records. Sends no request while the user types or `isReady` is false. */
 export function useTrial(
   place: ShownPlace | undefined,
   before: FilterDefinition | undefined,

@@ -1,4 +1,4 @@
-/** The service's checks of a filter, which a dialog shows before its button gives the filter to consumers. */
+/** Runs the service's checks of a filter, and shows their findings in a dialog before the filter is applied. */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import {
@@ -20,7 +20,7 @@ import { type Load, useLoad } from '../parts/use-load.js';
 
 export type FindingsTarget = Parameters<SavedFilters['check']>[0];
 
-/** The dialog's sample says itself what it lacks, and which records it can't judge. */
+/** Findings that aren't shown here, because the dialog's preview already reports missing and unreadable records. */
 const TOLD_BY_SAMPLE: ReadonlySet<string> = new Set([
   'no_records',
   'optional_field_absent',
@@ -39,31 +39,31 @@ const FOR_CONSUMERS: ReadonlySet<string> = new Set([
   'key_hidden',
 ]);
 
-/** The service's hint names commands. */
+/** Replaces the service's hint for `not_private`, which refers to CLI commands. */
 const NOT_PRIVATE = "The view isn't private, so its consumers can still read the hidden fields in the original topic.";
 
-/** These say that consumers would get more than they do now. */
+/** Findings that mean that consumers would get more data than they do now. */
 const WIDENING: ReadonlySet<string> = new Set(['shows_more', 'list_dropped', 'path_dropped']);
 
-/** The matches that a dialog can show before and after. */
+/** How many matches to request, for showing records before and after fields are hidden. */
 const SAMPLE = { max_records: 5 };
 
-/** Longer than the time between two keys, so that typing takes no samples. */
+/** Debounce delay: longer than the pause between two keystrokes, so that typing sends no requests. */
 export const TYPING_MS = 300;
 
 export interface Checking extends Load<FilterCheck> {
-  /** Asks without the pause for typing. Without a target or a filter, it never ends. */
+  /** Runs the check at once, without the debounce delay. Without a target or a filter, the promise never settles. */
   readonly askNow: () => Promise<FilterCheck>;
-  /** True if the filter hides fields. Only the check can find their leaks, so it matters if that read too little. */
+  /** True if the filter hides fields. Only this check finds leaks, so the user is warned if it read too few records. */
   readonly isHiding: boolean;
-  /** True if the user has agreed that this very filter shows more. Another filter or name takes that back. */
+  /** True if the user has agreed that consumers get more data. Changing the filter or the target resets it. */
   readonly widen: boolean;
   readonly setWiden: (widen: boolean) => void;
 }
 
 /**
- * Checks again whenever the target or the filter changes. If `isReviewedLater` says so, the dialog's button only leads
- * to another dialog, which compares the filter with the view's present one.
+ * Checks again whenever the target or the filter changes. If `isReviewedLater` returns true, WIDENING findings are
+ * dropped: the dialog's button only leads to another dialog, which compares the filter with the view's current one.
  */
 export function useFindings(
   target: FindingsTarget | undefined,
@@ -95,9 +95,9 @@ export function useFindings(
 }
 
 /**
- * After a likely mistake, the button says "anyway", or is disabled if the service would refuse the change. If it is
- * pressed before the checks are done, it waits for them. It then goes on only if they find no mistake, and nothing that
- * gives a view more readers or its readers more than the user may expect.
+ * Makes a dialog's button depend on the checks. After a likely mistake, it says "anyway", or is disabled if the service
+ * would refuse the change. If pressed before the checks are done, it waits for them. It then proceeds only if they find
+ * no mistake, and no sign that the view would have more readers, or show more data, than the user may expect.
  */
 export function afterChecks(action: DialogAction, { value, error, askNow, isHiding, widen }: Checking): DialogAction {
   if (leavesTenant(error) || (value !== undefined && isRefused(value))) return { ...action, isDisabled: true };
@@ -132,7 +132,7 @@ function isRefused(check: FilterCheck): boolean {
   return check.is_strict === true && hasMistake(check);
 }
 
-/** The texts that {@link ShownFindings} has, so that no other part of the dialog repeats them. */
+/** Returns the mistakes that {@link ShownFindings} displays, so that no other part of the dialog repeats them. */
 export function toldBy({ value }: Load<FilterCheck>): string[] {
   return (value?.findings ?? []).filter(({ level }) => level === 'mistake').map(hintOf);
 }
@@ -151,7 +151,7 @@ export function Warnings({ warnings }: { warnings: readonly Warning[] }): VNode 
 
 interface ShownFindingsProps {
   readonly findings: Checking;
-  /** The check of what the view runs now, whose notes aren't shown again. */
+  /** The check of the view's current filter. Notes that it has too are not shown for the new filter. */
   readonly present?: Load<FilterCheck> | undefined;
   /** True if the dialog itself needs the user's consent to show more. */
   readonly asksToWiden?: boolean;
@@ -162,7 +162,7 @@ export function ShownFindings({ findings, present, asksToWiden }: ShownFindingsP
   const isUntold = (reason: string): boolean =>
     !TOLD_BY_SAMPLE.has(reason) || (isHiding && reason === 'records_not_checked');
   const all = check?.findings ?? [];
-  // While that check runs, any note may turn out to be old.
+  // While the current filter's check is still loading, hide all notes: any of them may turn out not to be new.
   const old = present && !present.error ? (present.value?.findings ?? all) : [];
   const notes = newFindings(all, old).filter(({ level, reason }) => level !== 'mistake' && isUntold(reason));
   const folded = notes.filter(({ reason }) => FOR_CONSUMERS.has(reason));

@@ -13,7 +13,7 @@ interface KafkaReading {
   readonly topic: string;
   /** Undefined for a view, which any group can read. */
   readonly group: string | undefined;
-  /** The commands that grant a private view name its group GROUP. */
+  /** For a private view, `group.id` is the placeholder GROUP, as in the ACL commands that the console shows. */
   readonly isPrivate?: boolean;
 }
 
@@ -22,7 +22,7 @@ const TOKEN_URL = 'sasl.oauthbearer.token.endpoint.url=TOKEN_URL';
 
 export function propertyLines(reading: KafkaReading): string {
   const { address, topic, group, isPrivate, iamRegion } = reading;
-  // The listener tells the group of a fetch by its client id, and most libraries have the same one in every program.
+  // The proxy finds a Fetch's group by its client id. Set one, because most libraries default to a fixed id.
   const ids =
     group === undefined
       ? [`group.id=${isPrivate ? 'GROUP' : 'my-app'}`]
@@ -91,7 +91,7 @@ for await (const record of topic.consumerGroup(${quoted(group)}).consumer()) {
 }`;
 }
 
-/** Java reads such a file as Latin-1, takes a backslash as an escape, and drops the spaces in front of a value. */
+/** Escapes a value for a .properties file, which Java reads as Latin-1, with backslash escapes and no leading space. */
 function propertyValue(value: string): string {
   return value.replace(/^ |[^ -~]|\\/g, escapeOf);
 }

@@ -11,7 +11,7 @@ interface Topic {
   readonly topic: string;
 }
 
-/** Each takes a request. If that many are taken, the user had better choose. */
+/** How many names to try. Each costs a request, and if all are taken, the user should choose one. */
 const CHOICES_MAX = 5;
 
 export function mayUse(me: Me, kind: DeliveryKind, { stream, topic }: Topic, name: string): boolean {
@@ -28,7 +28,7 @@ export function namingGrants(me: Me, stream: string): Permission[] {
 
 /**
  * Returns names that the caller may use, the best first: `eu-orders`, `eu-2-orders` and so on, or `orders-eu` for the
- * owner of `orders*`. The topic comes last if it may, because a consumer of the pattern `orders.*` would read that view too.
+ * owner of `orders*`. Names that start with the topic's come last: a subscriber to `orders.*` would read that view too.
  */
 export function suggestedNames(me: Me, kind: DeliveryKind, place: Topic, filter: FilterDefinition): string[] {
   const topic = place.topic.replace(/[^\w.-]+/g, '-').slice(0, 90);
@@ -56,7 +56,7 @@ function filled([start = '', ...rest]: readonly string[], word: string, topic: s
   return parts.reduce((name, part) => (/[._-]$/.test(name) || /^[._-]/.test(part) ? name + part : `${name}-${part}`));
 }
 
-/** Returns the first name that takes no topic from anyone, such as the view of another Winnow, or else an empty text. */
+/** Returns the first name that clashes with no existing topic (such as another Winnow's view), or else ''. */
 export async function freeViewName(winnow: Winnow, names: readonly string[], topic: string): Promise<string> {
   for (const name of names.slice(0, CHOICES_MAX)) {
     try {

@@ -1,4 +1,4 @@
-/** What the dialogs that give a view its filter ask and say about privacy (docs/contract/views.md, "Private views"). */
+/** The "Private" checkbox and the privacy warnings of the view dialogs (docs/contract/views.md, "Private views"). */
 import type { VNode } from 'preact';
 import { useId } from 'preact/hooks';
 import type { FilterDefinition } from '../../client/client.js';
@@ -9,8 +9,9 @@ import { Notes } from '../parts/states.js';
 import { TextChange } from './revisions.js';
 
 /**
- * The service doesn't name its private bases. If this topic isn't one, the dialog's checks say so. The caller comes from
- * a search of the topic, and so has the grants to publish its records.
+ * Says what to configure for private views, or returns undefined if they are set up. The service doesn't reveal which
+ * topics `kafka.private_bases` lists; if this topic is missing, the dialog's checks say so. The user has just searched
+ * the topic, and so has the grants to publish its records.
  */
 export function whyNotPrivate({ me }: Session, { topic }: ShownPlace): string | undefined {
   const { sasl, has_logins_file, has_private_bases } = me.info.kafka ?? {};

@@ -17,7 +17,7 @@ const PAGE = 10;
 interface RevisionsProps {
   readonly filterId: number;
   readonly running?: number | undefined;
-  /** With it, a revision can be compared with the one before on records. */
+  /** The source topic. If given, a revision can be compared with the previous one on that topic's records. */
   readonly place?: ShownPlace | undefined;
   /** More buttons for a revision. */
   readonly actions?: (revision: Revision) => ComponentChildren;
@@ -26,7 +26,7 @@ interface RevisionsProps {
 export function Revisions({ filterId, running, place, actions }: RevisionsProps): VNode {
   const { winnow } = useSession();
   const [below, setBelow] = useState<number>();
-  // One more than it shows, because the last is compared with the one before it.
+  // Fetch one more revision than is shown, because the last one shown is compared with its predecessor.
   const page = { page_size: PAGE + 1, ...(below !== undefined && { before_id: below }) };
   const load = useLoad(() => winnow.filters.revisions(filterId, page), [filterId, running, below]);
   const item = (revision: Revision, older: Revision | undefined): VNode => {

@@ -1,4 +1,4 @@
-/** What a filter would deliver of a topic's newest records, and what happens to those that it can't judge. */
+/** Previews what a filter would deliver of a topic's newest records, and what happens to those it can't evaluate. */
 import './deliver.css';
 import type { ComponentChildren, VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
@@ -57,7 +57,7 @@ export function sampleText({ examined, sample }: Read): string {
   return examined === 1 ? 'the only record' : `all ${counted(examined, 'record')}`;
 }
 
-/** Says where a sample has less than it should. */
+/** Returns a warning for each way in which a sample is incomplete, such as a timeout or an unreadable partition. */
 export function gapsOf({ stop, fault, sample, torn_bytes: torn }: Read): (string | false | undefined)[] {
   const at = `${sample?.stopped_in?.partition ?? 0}:${fault?.offset ?? '?'}`;
   const [problem, ...more] = sample?.problems ?? [];
@@ -77,11 +77,13 @@ interface OutlookProps {
   readonly preview: Load<Preview> | undefined;
   /** The hints that the dialog shows elsewhere. */
   readonly told: readonly string[];
-  /** True if a comparison tells the share of matches and what the sample lacks. */
+  /**
+   * True if the dialog also shows a filter diff, which already gives the share of matches and the sample's warnings.
+   */
   readonly isCompared?: boolean;
-  /** Without it, the policy can't be chosen. */
+  /** Called when the user picks a fault policy. If undefined, the dropdown isn't shown. */
   readonly onPolicy: ((policy: FaultPolicyName) => void) | undefined;
-  /** More to read, which is folded. */
+  /** Extra text for the collapsed "Details" section. */
   readonly children?: ComponentChildren;
 }
 

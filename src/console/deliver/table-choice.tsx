@@ -14,7 +14,7 @@ export const ROW_FATES: Readonly<Record<TableChoiceName, string>> = {
   upsert: 'arrives as a tombstone (upsert)',
 };
 
-/** The findings that tell of a change feed or a compacted topic. */
+/** The findings that show that the source is a change feed (CDC) or a compacted topic. */
 const OF_FEEDS: ReadonlySet<string> = new Set([
   'stale_rows',
   'topic_compacted',
@@ -29,7 +29,7 @@ interface TableChoiceProps {
 }
 
 export function TableChoice({ findings, chosen, onChoose }: TableChoiceProps): VNode | null {
-  // It stays while the checks run again.
+  // Once shown, the dropdown stays, so that it doesn't flicker while the checks run again.
   const isOffered = useRef(false);
   isOffered.current ||=
     chosen !== undefined || findings.value?.findings.some(({ reason }) => OF_FEEDS.has(reason)) === true;

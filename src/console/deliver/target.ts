@@ -1,4 +1,4 @@
-/** A view or a group that gets a filter: where its records are, and what it runs now. */
+/** A target is the view or group that gets a filter. Finds its source topic, and reads and sets its filter. */
 import {
   type ConsumerGroup,
   type Revision,
@@ -25,7 +25,7 @@ interface Present {
   readonly stream: string;
   readonly topic: string;
   readonly changedAt: number;
-  /** Undefined if it has no filter. */
+  /** Undefined if the target has no filter. */
   readonly revision: Revision | undefined;
   /** The filter's name, if it is a saved one. */
   readonly savedAs: string | undefined;
@@ -46,7 +46,7 @@ export function tenantText({ name }: NonNullable<ViewObject['tenant']>): string 
   return `This view belongs to the tenant ${name}. If the view is in a file, the next \`winnow apply\` undoes other changes.`;
 }
 
-/** For a view that is to be created, give its `base` and privacy. */
+/** Names the target for a check request. For a view that doesn't exist yet, pass its source topic as `base`. */
 export function checkTargetOf(target: DeliveryTarget, base?: string, isPrivate = false): FindingsTarget {
   if (target.kind === 'view') return { view: target.name, topic: base, ...(isPrivate && { private: true }) };
   const { stream, topic, group } = target;
@@ -95,7 +95,7 @@ export async function readPresent(winnow: Winnow, target: DeliveryTarget): Promi
   return info && { ...target, revision: bound?.revision, savedAs, changedAt: info.changed_at, isPrivate: false };
 }
 
-/** Fails if the target has changed since `changedAt`. With 0 it creates a group. Only a view takes `widen`. */
+/** Fails if the target has changed since `changedAt`; 0 creates a group. `widen` lets a view show more data. */
 export function setFilter(
   winnow: Winnow,
   target: DeliveryTarget,

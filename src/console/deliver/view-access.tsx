@@ -1,4 +1,4 @@
-/** Shows who may read a private view, and the commands that let someone. */
+/** Shows who may read a private view, and the commands that grant access to it. */
 import type { VNode } from 'preact';
 import type { ViewAcl, ViewStatus } from '../../client/client.js';
 import { admitsReader, commandsToShow } from '../../api/acl-commands.js';
@@ -78,7 +78,7 @@ function Commands({ commands }: { commands: readonly string[] }): VNode {
   );
 }
 
-/** For a view that has just got its filter. That reply has the warnings, but only the status has the ACLs. */
+/** Fetches and shows the ACLs of a view that was just created or changed. The reply to that change has no ACLs. */
 export function LoadedAccess({ name, told }: { name: string; told: readonly string[] }): VNode {
   const { winnow } = useSession();
   const load = useLoad(() => winnow.view(name).status(), [name]);

@@ -25,12 +25,12 @@ import { escaped } from '../records/hidden.js';
 import type { EditorFinding } from './findings.js';
 import { type Suggestion, suggestionsAfter } from './suggestions.js';
 
-/** What the editor shows now. After a change, dispatch an empty transaction. */
+/** The editor's current props. After changing them, dispatch an empty transaction to make CodeMirror redraw. */
 export interface Shown {
   readonly label: string;
   readonly isPlainText: boolean;
   readonly fields: readonly KnownField[];
-  /** They are about the text `checked`. */
+  /** Errors and warnings for the text in `checked`, which may be older than the editor's text. */
   readonly findings: readonly EditorFinding[];
   readonly checked: string;
   readonly recent: () => readonly string[];
@@ -65,7 +65,7 @@ const THEME = EditorView.theme({
 
 /** The content security policy lets CodeMirror add its styles only to a shadow root. */
 export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () => Shown): EditorView {
-  /** The text for which Arrow Up has asked for the recent filters. */
+  /** The editor's text when Arrow Up was pressed. Until that text changes, only recent filters are suggested. */
   let recalledAt: EditorState['doc'] | undefined;
   const findingsIn = (state: EditorState): readonly EditorFinding[] =>
     shown().checked === state.doc.toString() ? shown().findings : [];
@@ -88,7 +88,7 @@ export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () 
     return { from: options[0]?.from ?? pos, options, filter: false };
   };
   const takeFirst = (view: EditorView): boolean => {
-    // The list lags behind the keys, so the first suggestion is worked out again.
+    // The displayed list lags behind typing, so compute the first suggestion again.
     const [first] = completionStatus(view.state) === null ? [] : offered(view.state, isListing(view.state));
     if (first !== undefined) take(view, first);
     return first !== undefined;
@@ -101,7 +101,7 @@ export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () 
   const ask = (view: EditorView, isUp: boolean): boolean => {
     const { doc: text, selection } = view.state;
     const [caret, edge] = [selection.main.head, isUp ? 0 : text.length].map((at) => view.coordsAtPos(at));
-    // Where there is a row to move to, the arrows move the caret.
+    // If the text has a line above (or below) the caret, let the arrow key move the caret instead.
     if (!caret || !edge || Math.abs(caret.top - edge.top) > view.defaultLineHeight / 2) return false;
     recalledAt = isUp ? text : undefined;
     return startCompletion(view);
@@ -154,7 +154,7 @@ function isListing(state: EditorState): boolean {
   return currentCompletions(state).length > 0;
 }
 
-/** Without `to`, it also replaces the rest of the word that the caret is in. */
+/** Inserts a suggestion. If it has no `to`, it also replaces the rest of the word that the caret is in. */
 function take(view: EditorView, { label, from, to, before = label, after = '' }: Suggestion): void {
   const { head } = view.state.selection.main;
   const rest = /["']/.test(view.state.sliceDoc(from, head)) ? /^(?:[\w-]*["']\]?)?/ : /^\w*/;

@@ -18,13 +18,13 @@ interface FilterEditorProps {
   readonly onChange: (text: string) => void;
   /** Called on Enter. */
   readonly onSubmit?: (text: string) => void;
-  /** Its schema is what the filter is checked against. */
+  /** The topic whose schema the filter is checked against. */
   readonly place?: ShownPlace | undefined;
-  /** Its fields and values are suggested. */
+  /** The sample whose fields and values are suggested. */
   readonly sample?: FieldsReply | undefined;
   /** True while the text isn't CEL, so it is neither coloured nor checked. */
   readonly isPlainText?: boolean;
-  /** What it shows while it is empty. */
+  /** The placeholder of the empty editor. */
   readonly hint?: string;
   /** The accessible name. Default "Filter". */
   readonly label?: string;
@@ -32,7 +32,7 @@ interface FilterEditorProps {
 
 const HINT = 'A filter such as status == "paid" && total > 100';
 
-/** Longer than the pause between two keys. */
+/** Debounce delay: longer than the pause between two keystrokes. */
 const CHECK_DELAY_MS = 400;
 
 export function FilterEditor(props: FilterEditorProps): VNode {
@@ -42,7 +42,7 @@ export function FilterEditor(props: FilterEditorProps): VNode {
   const { winnow } = useSession();
   const [check, setCheck] = useState({ checked: '', findings: [] as readonly EditorFinding[] });
   const [isListing, onList] = useState(false);
-  // A text is unfinished while suggestions are open or a row of conditions leaves a gap, and that is no error.
+  // Don't check unfinished text: while suggestions are open, or while a condition row has left a blank to fill in.
   const isChecked = !isPlainText && text.trim() !== '' && !isListing && !hasGap(text);
   const findings = isChecked ? check.findings : [];
   const host = useRef<HTMLDivElement>(null);
@@ -65,7 +65,7 @@ export function FilterEditor(props: FilterEditorProps): VNode {
   const write = (insert: string): void => {
     const { doc } = view.current!.state;
     const change = { changes: { from: 0, to: doc.length, insert }, selection: { anchor: insert.length } };
-    // The event's name keeps undo from joining this change to the keys before it.
+    // A different `userEvent` makes this change its own undo step, separate from the typing before it.
     view.current!.dispatch(insert === doc.toString() ? {} : { ...change, userEvent: 'replace' });
   };
 
@@ -73,7 +73,7 @@ export function FilterEditor(props: FilterEditorProps): VNode {
     view.current = editorIn(host.current!.attachShadow({ mode: 'open' }), text, hint, () => shown.current!);
     return () => view.current!.destroy();
   }, []);
-  // A dialog that opens passes over a shadow root when it looks for its first field.
+  // An opening <dialog> doesn't look into shadow roots for the field to focus, so focus the editor here.
   useEffect(() => void (host.current!.closest('dialog') && view.current!.focus()), []);
   useLayoutEffect(() => write(text), [text, isPlainText, isChecked, label, check]);
   useEffect(() => {

@@ -1,4 +1,4 @@
-/** Asks the service what is wrong with a filter, and places its answer in the text. */
+/** Has the service validate a filter, and maps its errors and warnings to ranges in the editor's text. */
 import { ServiceError, type Winnow } from '../../client/client.js';
 import { suggestionIn } from '../../core/suggestion.js';
 import { OFFERED_FUNCTIONS } from '../cel/functions.js';
@@ -8,11 +8,11 @@ import { errorOf } from '../parts/use-load.js';
 import { withRegistry } from '../parts/with-registry.js';
 
 export interface EditorFinding {
-  /** `unchecked` says nothing about the text, so it has no `mark`. */
+  /** `unchecked` means that the check couldn't run, so there is no `mark` (range to underline). */
   readonly level: 'error' | 'warning' | 'unchecked';
   readonly message: string;
   readonly mark?: { readonly from: number; readonly to: number } | undefined;
-  /** The whole filter as the message suggests it. */
+  /** The whole filter with the message's "did you mean" suggestion applied. */
   readonly fixed?: string | undefined;
 }
 
@@ -33,7 +33,7 @@ export async function findingsOf(
     const { message } = errorOf(thrown);
     const position = thrown instanceof ServiceError ? thrown.problem.position : undefined;
     if (position === undefined) return [{ level: 'unchecked', message: `The filter was not checked. ${message}` }];
-    // The last two lines point at the place, as the mark does.
+    // Drop the message's last two lines (the text and a `^` under the error), since the editor underlines it.
     return [placed('error', message.replace(/\n.*\n *\^$/, ''), text, position)];
   }
 }
@@ -45,7 +45,7 @@ function placed(level: EditorFinding['level'], message: string, text: string, po
   const suggestion = suggestionIn(message);
   if (!suggestion?.isLast) return { level, message, mark };
   const { meant, isSentence } = suggestion;
-  // A sentence of its own suggests a function or the whole filter. A clause suggests a field or an enum's value.
+  // "Did you mean" as its own sentence suggests a function or a whole filter; as a clause, a field or an enum value.
   if (isSentence && !OFFERED_FUNCTIONS.some(({ name }) => name === meant))
     return { level, message, mark, fixed: meant };
   const word = token.kind === 'string' ? `"${meant}"` : meant;

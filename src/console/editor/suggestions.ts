@@ -17,7 +17,7 @@ import { countText } from '../parts/format.js';
 export interface Suggestion {
   readonly label: string;
   readonly detail: string;
-  /** The text that it replaces. */
+  /** `from` and `to` are the range of the text that the suggestion replaces. */
   readonly from: number;
   readonly to?: number;
   /** What goes before the caret, if that isn't the label, and what goes after it. */
@@ -42,18 +42,18 @@ const RECORD_FIELDS: readonly KnownField[] = Object.entries({
   schema_id: 'int',
 }).map(([name, type]) => ({ path: `record.${name}`, schema_types: [type] }));
 
-/** What is further back hardly tells what comes next, and each loop in it adds to the fields. */
+/** Only this many tokens before the caret are read. Earlier ones hardly matter, and each loop in them adds fields. */
 const TOKENS_MAX = 200;
 
-/** All that is before the caret. */
+/** The text before the caret, tokenized. */
 interface Typed {
   readonly text: string;
   readonly tokens: readonly EditorToken[];
   /** The last token, if no space follows it. */
   readonly touched: EditorToken | undefined;
-  /** The same, if it is a word, a number or a string that isn't finished. */
+  /** `touched`, if it is a word, a number or an unclosed string. */
   readonly word: EditorToken | undefined;
-  /** By their paths. */
+  /** The known fields, by path. */
   readonly fields: ReadonlyMap<string, KnownField>;
 }
 
@@ -124,7 +124,7 @@ function inOptionalPath({ text, tokens, touched, word, fields }: Typed): Suggest
   return [...paths, ...matching(suggestionsOf(methods, methodFrom), text)];
 }
 
-/** The rest of a path, or a new operand, or else an operator. */
+/** Suggests the rest of a path, or a new operand, or else an operator. */
 function waysToGoOn(typed: Typed): Suggestion[] {
   const { text, tokens, touched } = typed;
   const isAfterString = touched?.kind === 'string' && !touched.isOpen;
@@ -152,7 +152,7 @@ function methodsAfterDot(pathFrom: number, typed: Typed): Suggestion[] {
   return owner === undefined ? [] : matching(callsOf(from, owner), text);
 }
 
-/** Keeps those that have what is typed, in any case. Those that begin with it come first. */
+/** Keeps the suggestions that contain the typed text, ignoring case. Those that begin with it come first. */
 function matching(suggestions: readonly Suggestion[], text: string): Suggestion[] {
   const bare = (part: string): string => part.replace(/^["']/, '').toLowerCase();
   const placeIn = ({ label, from }: Suggestion): number => bare(label).indexOf(bare(text.slice(from)));
@@ -188,7 +188,7 @@ function operatorsOf(field: KnownField, from: number): Suggestion[] {
 
 function valuesOf(field: KnownField | undefined, from: number): Suggestion[] {
   const details = new Map<string, string>();
-  // The others need more than `==` to be found.
+  // Suggest only the frequent values that a plain `field == value` finds.
   for (const { value, filter, records } of field?.top_values ?? [])
     if (filter === `${field?.path} == ${value}`)
       details.set(value, `${field?.is_approximate ? '≥' : ''}${countText(records)} in the sample`);

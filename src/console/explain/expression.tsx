@@ -1,4 +1,4 @@
-/** Draws a tree of results on a filter's own text. The JSON languages have no spans, so they show labels. */
+/** Draws each condition's result on the filter's text. JSON dialects have no text positions, so they show labels. */
 import './explain.css';
 import type { ComponentChildren, VNode } from 'preact';
 import type { FilterDefinition } from '../../client/client.js';
@@ -9,7 +9,7 @@ import { type ShownExplainNode, type ShownFunnelNode, worstOf } from './funnel.j
 
 interface ExpressionProps {
   readonly filter: FilterDefinition;
-  /** The root of one record's explanation, or of a preview's funnel. */
+  /** The tree of results: for one record (an explanation), or counted over a sample (a funnel). */
   readonly root: ShownExplainNode | ShownFunnelNode;
 }
 

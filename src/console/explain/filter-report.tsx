@@ -1,4 +1,4 @@
-/** What a filter does with a sample of a topic: the funnel drawn on the expression, hints, warnings and cost. */
+/** Reports what a filter does with a sample of a topic: match counts per condition, hints, warnings and cost. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { FilterDefinition } from '../../client/client.js';

@@ -1,4 +1,4 @@
-/** Reads the funnel of a preview, and makes the filters that a report offers. */
+/** Reads a preview's funnel (a tree of match counts per condition), and builds the edited filters that it suggests. */
 import type { SavedFilters } from '../../client/client.js';
 import { joinFilter, splitFilter } from '../cel/parts.js';
 import { indexOfByte } from '../cel/tokens.js';
@@ -17,12 +17,12 @@ export function worstOf(root: ShownFunnelNode): ShownFunnelNode | undefined {
   return worst.rejected > 0 ? worst : undefined;
 }
 
-/** Returns the text without a condition and its `!`, if it is one of several that must all hold. */
+/** Returns the filter without the condition `node` and its `!`. Undefined unless that is an operand of the top `&&`. */
 export function without(text: string, root: ShownFunnelNode, node: ShownFunnelNode): string | undefined {
   const isNode = (one: ShownFunnelNode): boolean => one === node || (one.label === '!' && isNode(one.children![0]!));
   const at = root.label === '&&' ? root.children!.findIndex(isNode) : -1;
   const parts = splitFilter(text)?.parts;
-  // The service also splits at an `&&` inside brackets, and then the parts aren't its nodes.
+  // Unlike `splitFilter`, the service also splits at an `&&` inside brackets. Then parts and nodes don't line up.
   if (at < 0 || parts?.length !== root.children!.length) return undefined;
   return joinFilter({ joiner: '&&', parts: parts.toSpliced(at, 1) });
 }

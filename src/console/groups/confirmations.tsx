@@ -33,7 +33,7 @@ export interface ConfirmationProps<Of extends GroupOrViewStatus = GroupOrViewSta
   readonly onEnd: (done?: string) => void;
 }
 
-/** `ask` opens a dialog. It keeps the props that it was made with, whatever a refresh brings. */
+/** `ask` opens a dialog. The dialog keeps the props that it was opened with, even when the page's status refreshes. */
 export type Watched = ConfirmationProps & { readonly ask: (dialog: VNode) => void };
 
 type ConfirmProps = ConfirmationProps &
@@ -43,7 +43,10 @@ type ConfirmProps = ConfirmationProps &
 /** What `run` returns if its dialog has more to show. */
 const STAYS_OPEN = Symbol('stays open');
 
-/** Skips and pauses take no `If-Match`, so all ask first. If `run` returns a text, that replaces `done`. */
+/**
+ * Skip and pause requests have no `If-Match`, so every action first re-reads the status and fails if it has changed. If
+ * `run` returns a string, it replaces the message `done`.
+ */
 function Confirm({ status, onEnd, done, title, children, isWide = false, ...action }: ConfirmProps): VNode {
   const { winnow } = useSession();
   const run = async (): Promise<void> => {
@@ -97,7 +100,7 @@ export function SkipDialog({ fault, ...asked }: ConfirmationProps & { fault: Gro
   );
 }
 
-/** A view has a pause of its own. A group has only that of its revision, which stops views too. */
+/** Pauses a view itself, or a group's filter revision. The latter also pauses all else that runs that revision. */
 export function PauseDialog({ isPausing, ...asked }: ConfirmationProps & { isPausing: boolean }): VNode {
   const { winnow } = useSession();
   const { status } = asked;
@@ -128,7 +131,7 @@ export function PauseDialog({ isPausing, ...asked }: ConfirmationProps & { isPau
   );
 }
 
-/** Names the other groups and views on a revision. One whose revision can't be read is named too. */
+/** Names the other groups and views that run this filter revision, and those whose revision can't be read. */
 async function sharersOf(winnow: Winnow, status: GroupOrViewStatus): Promise<string[]> {
   const { filter_id, revision } = status.binding!;
   const { groups = [], views = [], group_count = 0, view_count = 0 } = await winnow.filters.one(filter_id);

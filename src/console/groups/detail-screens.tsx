@@ -31,7 +31,7 @@ import { placeOfStatus, NO_FILTER_READ, rightsOn, statusOf, targetOf } from './w
 
 const REFRESH_MS = 2_000;
 
-/** Up to here, the tables of a view's consumer groups fit the screen, and are open. */
+/** With at most this many groups and partitions, a view's group tables fit the screen, and start expanded. */
 const [OPEN_GROUPS_MAX, OPEN_PARTITIONS_MAX] = [2, 6];
 
 export function ViewScreen({ params: { name = '' } }: { params: Params }): VNode {
@@ -54,7 +54,7 @@ function Screen({ target }: { target: DeliveryTarget }): VNode {
     load.reload();
   };
   const status = load.value;
-  // Only a group's status tells its cluster, which the shell takes from the URL.
+  // The page's header takes the cluster from the URL, but only the group's status names it. Put it into the URL.
   const place = status && target.kind === 'group' ? placeOfStatus(status) : undefined;
   useLayoutEffect(() => {
     const { screen, params } = currentAddress();
@@ -228,7 +228,9 @@ function Body(watched: Watched): VNode {
   );
 }
 
-/** Each page that a reader gets names these two, so they tell whether it was read with the present filter. */
+/**
+ * Shows the filter's digest and policy generation. Each page of records names both, so it can be traced to a filter.
+ */
 function Policy({ status: { binding, policy_generation } }: { status: GroupStatus }): VNode {
   return (
     <dl class="policy">

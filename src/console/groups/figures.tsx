@@ -121,7 +121,7 @@ function Tile({ title, figure, children }: { title: string; figure: string; chil
   );
 }
 
-/** Draws the lags that this page has seen. One that isn't fully known starts the line anew. */
+/** Draws a sparkline of the lags seen since the page opened. A lag that isn't exactly known clears it. */
 function LagLine({ status }: { status: GroupOrViewStatus }): VNode {
   const seen = useRef<readonly number[]>([]);
   const lags = useMemo(() => {
@@ -180,7 +180,7 @@ type Partition = Partial<PartitionStatus>;
 
 interface PartitionsProps {
   readonly of: Pick<Partition, 'problem'> & { partitions: readonly Partition[] };
-  /** Kafka commits the next offset to read, and Winnow stores the last one that is done. */
+  /** True if Kafka has the offsets. Kafka commits the next offset to read; Winnow stores the last one processed. */
   readonly isInKafka: boolean;
   readonly lagHeading?: string;
 }

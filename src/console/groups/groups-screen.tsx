@@ -1,4 +1,4 @@
-/** Lists the views, alone or with the groups. What it is narrowed and sorted by is in the URL. */
+/** Lists the views, alone or with the groups. The list's search text and sort order are in the URL. */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { KafkaLoad } from '../../client/client.js';
@@ -23,7 +23,7 @@ export function ViewsScreen({ params }: { params: Params }): VNode {
   return <List screen="views" params={params} />;
 }
 
-/** It has the views too, because a consumer group's name may lead to either. */
+/** This screen lists views too, because a consumer group that the user looks for may be the reader of a view. */
 export function GroupsScreen({ params }: { params: Params }): VNode {
   return <List screen="groups" params={params} />;
 }
@@ -67,7 +67,7 @@ function List({ screen, params }: { screen: 'views' | 'groups'; params: Params }
       </Empty>
     );
   const groupsProblem = all.filter(isView).find((view) => view.groups_problem)?.groups_problem;
-  // The order of a partial list must not be held once the worse rows have come.
+  // The table freezes its order under the pointer. This is part of its key, so it re-sorts when loading ends.
   const isPartial = [views, groups].some((list) => isLoading(list) && list.rows.length > 0);
   const mayMake =
     me.mayBrowse() && (me.info.grants?.permissions.some((one) => one.startsWith('filter:admin:')) ?? true);
@@ -144,7 +144,7 @@ function List({ screen, params }: { screen: 'views' | 'groups'; params: Params }
 }
 
 interface ListLoad extends Load<GroupOrViewStatus[]> {
-  /** During the first load, those that have come so far. Thousands take seconds. */
+  /** The rows to show. During the first load, those received so far, because thousands take seconds. */
   readonly rows: readonly GroupOrViewStatus[];
 }
 

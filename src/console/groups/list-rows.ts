@@ -1,4 +1,4 @@
-/** Makes the rows of the list of views and groups: folds tenants, sums up their figures, and sorts. */
+/** Builds and sorts the rows of the list of views and groups. Per-tenant views of one definition share a row. */
 import type { KafkaLoad } from '../../client/client.js';
 import { addTo } from '../counts/match-counts.js';
 import { bytesText, countText, sumOf, UNAVAILABLE } from '../parts/format.js';
@@ -22,20 +22,20 @@ const PLACEHOLDER = '{tenant}';
 export interface ListRow {
   readonly key: string;
   readonly name: string;
-  /** One view or group, or the tenants of one definition. The worst comes first. */
+  /** One view or group, or all per-tenant views of one definition. The one in the worst state comes first. */
   readonly members: readonly GroupOrViewStatus[];
 }
 
 export interface FigureColumn {
-  /** Its name in the URL. */
+  /** The column's value for the URL parameter `sort`. */
   readonly id: string;
   readonly heading: string;
   readonly cellOf: (members: readonly GroupOrViewStatus[]) => Lag & { readonly text: string };
 }
 
 /**
- * Finds the name in the file that each tenant's view comes from, such as `v1-{tenant}`. The catalog doesn't keep it, and
- * `v1-1` has its tenant twice, so the reading wins that most views share.
+ * Guesses the name template that each per-tenant view was made from, such as `v1-{tenant}`. The catalog doesn't store
+ * it, and it can be ambiguous (`v1-1` for the tenant `1`), so the candidate that most views share wins.
  */
 export function definitionsOf(all: readonly GroupOrViewStatus[]): Map<GroupOrViewStatus, string> {
   const readings = all.filter(isView).flatMap((view) => {
@@ -55,7 +55,7 @@ export function definitionsOf(all: readonly GroupOrViewStatus[]): Map<GroupOrVie
   );
 }
 
-/** Folds the views that have the same base and definition. Their row takes the place of the first. */
+/** Merges views with the same source topic and name template into one row, at the position of the first. */
 export function rowsOf(
   all: readonly GroupOrViewStatus[],
   definitions?: ReadonlyMap<GroupOrViewStatus, string>,
@@ -94,7 +94,7 @@ export function sharedFilterText(members: readonly GroupOrViewStatus[]): string 
   return size > 1 ? `${countText(size)} different filters` : texts[0];
 }
 
-/** Without `load`, the rates are unavailable. Tenants have their highest lag, and the sums of the other figures. */
+/** Without `load`, the rates are unavailable. A row of several tenants shows their highest lag, and sums the rest. */
 export function columnsOf(hasListener: boolean, load: KafkaLoad | undefined): FigureColumn[] {
   const loads = new Map(load?.views?.map((row) => [row.view, row]));
   const unlisted = load?.complete && load.omitted === 0 ? 0 : NaN;

@@ -9,13 +9,13 @@ import { type FigureColumn, filterTextOf, type ListRow, sharedFilterText, stateC
 import { type GroupOrViewStatus, inHeldOrder, isPrivateView, isTable, isView, whyNoMatchLag } from './standing.js';
 import { NO_FILTER_READ, targetOf } from './watched.js';
 
-/** More rows than anyone reads, and few enough to draw at each refresh. */
+/** Rows shown at first, and added by "Show more". Few enough to draw at each refresh. */
 const ROWS_STEP = 100;
-/** The view's own screen has them all. */
+/** How many of a view's consumer groups a row names. The view's own screen lists them all. */
 const READERS_NAMED = 2;
 
 interface RowProps {
-  /** What the list is narrowed by, in lower case. */
+  /** The text in the list's search box, in lower case. */
   readonly wanted: string;
   readonly columns: readonly FigureColumn[];
   readonly tenantsHref: (definition: string) => string;

@@ -1,4 +1,4 @@
-/** Tries a filter in any language on a topic's newest records, beside the one that a group runs. It saves nothing. */
+/** Tries a filter on a topic's newest records, and compares it with the group's current filter. It saves nothing. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { FilterDefinition, GroupStatus } from '../../client/client.js';

@@ -1,6 +1,4 @@
-/**
- * Moves a group's offsets. If Kafka has them, it shows the command that does, since the service doesn't write there.
- */
+/** Resets a group's offsets. If Kafka stores them, it only shows the command, since the service doesn't write there. */
 import type { VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import type { ResetTo } from '../../client/client.js';
@@ -58,7 +56,7 @@ export function ResetDialog({
     onEnd(`Reset ${moved.length === 1 ? 'partition' : 'partitions'} ${moved.join(', ')}.${unmoved}`);
   };
   const action = own && { label: 'Reset', run, isRisky: true, isDisabled: to === undefined };
-  // The broker knows nothing of a view's offsets, and would move the group to 0.
+  // For a view, the command must go to the proxy. The broker has only the view's empty topic, and would reset to 0.
   const address = isView(status) ? status.address : (me.info.kafka?.address ?? 'BROKER');
   const topic = (isView(status) ? status.name : status.topic) + (partition && `:${partition}`);
   const partitions = ids.map((id) => [String(id), `Partition ${id}`] as const);

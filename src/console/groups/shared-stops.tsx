@@ -5,7 +5,7 @@ import { counted } from '../parts/format.js';
 import type { GroupOrViewStatus } from './standing.js';
 import { targetOf } from './watched.js';
 
-/** A wrong schema stops all partitions, and their notes would push the list off the screen. */
+/** A wrong schema stops all partitions, and a note for each would push the list off the screen. */
 const NOTES_MAX = 3;
 
 export function SharedStops({ all }: { all: readonly GroupOrViewStatus[] }): VNode {

@@ -1,6 +1,4 @@
-/**
- * Sums up the status of a view or group: its states, its lag, and its place in the list. Unknown is never "ok" or 0.
- */
+/** Derives the state badges, lag and sort rank of a view or group. An unknown value never shows as "ok" or 0. */
 import type { GroupStatus, ViewReader, ViewStatus } from '../../client/client.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
 import { shownLag } from '../../api/shown-lag.js';
@@ -14,17 +12,17 @@ export interface State {
   readonly tone: 'bad' | 'warn' | 'good' | 'plain';
 }
 
-/** With `missing`, which says why, `count` is only the part that is known. */
+/** If `missing` is set, part of the lag is unknown for that reason, and `count` is only the known part. */
 export interface Lag {
   readonly count: number | undefined;
   readonly missing?: string | undefined;
-  /** True if `count` has all records, because the match lag isn't measured. */
+  /** True if `count` is an upper bound: the plain offset lag, because the first waiting match wasn't looked up. */
   readonly isBound?: boolean;
 }
 
 const TONES: readonly State['tone'][] = ['bad', 'warn', 'plain'];
 
-/** In place of labels that are too long for a badge, or say too little without their detail. */
+/** Replacements for labels that are too long for a badge, or unclear without their detail text. */
 const BADGES: Partial<Record<Condition['code'], string>> = {
   mostly_left_out: 'leaves out nearly all',
   unknown: 'broker unavailable',
@@ -81,7 +79,7 @@ export function lagOf(status: GroupOrViewStatus): Lag {
   return highestOf([{ count: undefined, missing: status.groups_problem?.detail }, ...status.groups.map(lagOfReader)]);
 }
 
-/** If one is missing, the result is a lower bound, to which the upper bounds add nothing. */
+/** Returns the highest lag. If any is `missing`, the result is a lower bound, so upper bounds are ignored. */
 export function highestOf(lags: readonly Lag[]): Lag {
   const missing = lags.find((lag) => lag.missing !== undefined)?.missing;
   const known = lags.filter(({ count, isBound }) => count !== undefined && !(missing && isBound));
@@ -99,7 +97,7 @@ export function statesOf(status: GroupOrViewStatus): State[] {
   const conditions = conditionsOf(isView(status) ? status : { ...status, groups: [status] });
   const states = new Map(conditions.map((one) => [one.code, { label: badgeOf(one, status), tone: toneOf(one) }]));
   if (states.size > 0) return [...states.values()].toSorted((a, b) => TONES.indexOf(a.tone) - TONES.indexOf(b.tone));
-  // Only the revision tells whether it is paused.
+  // Only the filter's revision tells whether it is paused. If the user can't read the revision, don't claim "ok".
   return [status.binding && !status.revision ? { label: 'not stuck', tone: 'plain' } : { label: 'ok', tone: 'good' }];
 }
 
@@ -108,7 +106,7 @@ function badgeOf({ code, label }: Condition, status: GroupOrViewStatus): string 
   return BADGES[code] ?? label.replaceAll('_', ' ');
 }
 
-/** Red is for what the gauge counts as broken or stuck. */
+/** `bad` (red) is for the states that the view health metric counts as broken or stuck. */
 function toneOf({ state, severity }: Condition): State['tone'] {
   if (state === 'broken' || state === 'stuck') return 'bad';
   return severity === 'note' ? 'plain' : 'warn';
@@ -125,7 +123,7 @@ export function worstFirst(all: readonly GroupOrViewStatus[]): GroupOrViewStatus
   return ranked.map(({ status }) => status);
 }
 
-/** Keeps the order of the keys in `held`. New ones follow. */
+/** Sorts rows in the order of the keys in `held`. Rows with other keys come last. */
 export function inHeldOrder<Row extends { key: string }>(all: readonly Row[], held: readonly string[]): Row[] {
   const rest = new Map(all.map((row) => [row.key, row]));
   const kept = held.flatMap((key) => rest.get(key) ?? []);
@@ -137,7 +135,7 @@ export function leftOutOf({ left_out = {} }: GroupOrViewStatus): number {
   return sumOf(Object.values(left_out));
 }
 
-/** For a view of faults, returns the name of the view whose faults they are. */
+/** If this view delivers the records that another view can't evaluate, returns that other view's name. */
 export function faultsOf(status: GroupOrViewStatus): string | undefined {
   return isView(status) ? status.faults_of : undefined;
 }

@@ -62,7 +62,7 @@ function Stuck({ ask, fault, isFirst, ...asked }: Watched & { fault: GroupFault;
   const { status } = asked;
   const { partition_id: partition, reason } = fault;
   const place = placeOfStatus(status);
-  // Damage, an offset of another log, or a long wait is no record.
+  // There is no record to show or skip for damaged bytes, an offset from a replaced log, or a stalled read.
   const isRecord = !isDamage(fault) && reason !== 'stalled';
   const mayLook = isRecord && place !== undefined && me.maySearch(membersOf(place));
   const [offset, setOffset] = useState(isFirst ? fault.offset : undefined);

@@ -20,7 +20,9 @@ const OBSTACLES = {
 };
 
 interface UndoProps extends ConfirmationProps<ViewStatus> {
-  /** Oldest first, and without rewinds. They were read after the status, so its ETag covers them. */
+  /**
+   * The view's history, oldest first, without rewinds. Read after `status`, so If-Match also catches a stale history.
+   */
   readonly changes: readonly HistoryEntry[];
   readonly wanted: HistoryEntry;
 }

@@ -64,7 +64,7 @@ export function FaultsOf({ name }: { name: string }): VNode {
   );
 }
 
-/** Only a private view can be searched without the grants of its base. */
+/** Links to a search of the view. Unless the view is private, that also needs permission on its source topic. */
 export function RecordsLink({ view }: { view: ViewStatus }): VNode | null {
   const { me } = useSession();
   const placeAt = (topic: string): ShownPlace => ({ kind: 'broker', name: view.stream, stream: view.stream, topic });

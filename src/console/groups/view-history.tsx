@@ -17,7 +17,7 @@ type Properties = Pick<ViewStatus, 'tenant' | 'byte_rate'>;
 
 interface HistoryProps extends Watched {
   readonly status: ViewStatus;
-  /** With it, a change can be tried on the base's records. */
+  /** The source topic. If given, the filters before and after a change can be compared on its records. */
   readonly place: ShownPlace | undefined;
 }
 

@@ -30,7 +30,7 @@ export function groupAt(winnow: Winnow, status: GroupStatus): ConsumerGroup {
   return groupOf(winnow, status, { ...status.place, generation: status.identity.source_generation });
 }
 
-/** The listener's broker has the name of its stream. */
+/** Returns the source topic. For groups and views behind the Kafka proxy, the broker's name is the stream's name. */
 export function placeOfStatus(status: GroupOrViewStatus): ShownPlace | undefined {
   const { stream, topic } = status;
   return placeOf({ stream, topic, ...(isView(status) || status.offsets_in_kafka ? { broker: stream } : status.place) });

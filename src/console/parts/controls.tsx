@@ -36,7 +36,7 @@ export function Tabs({ label, value, names, onChoose }: ChoosingProps<string> & 
   );
 }
 
-/** Holds what few readers need. A warning about a leak or lost records never belongs in it. */
+/** A collapsed section for details that few users need. Never put a warning about a leak or lost records in it. */
 export function Fold({ title, children }: { title: string; children: ComponentChildren }): VNode {
   return (
     <details class="fold">

@@ -9,7 +9,7 @@ export interface DialogAction {
   /** If it fails, the dialog shows why. The dialog doesn't close by itself. */
   readonly run: () => Promise<unknown>;
   readonly isDisabled?: boolean;
-  /** True if records are lost or a filter goes. */
+  /** True if the action can lose records or remove a filter. The button is then styled as dangerous. */
   readonly isRisky?: boolean;
 }
 
@@ -32,9 +32,9 @@ export function Dialog({ title, onClose, isWide, action, children }: DialogProps
     shown.showModal();
     return () => shown.close();
   }, []);
-  // The event also comes after a dialog has left the page, and must not close the one that took its place.
+  // The `close` event also fires after a dialog is unmounted, and must not close the dialog that replaced it.
   const closed = (): void => void (dialog.current && onClose());
-  // An action that has begun can't be called back, so the dialog stays to show how it ends.
+  // A running action can't be cancelled, so ignore Escape until its outcome can be shown.
   const escaped = (event: Event): void => void (isBusy && event.preventDefault());
   const submit = (event: Event): void => {
     event.preventDefault();

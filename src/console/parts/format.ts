@@ -25,12 +25,12 @@ export function reasonsText(counts: Readonly<Record<string, number>>): string {
   return texts.join(', ');
 }
 
-/** Describes the `held_back` of a search or a sample. */
+/** Describes `held_back`: the partitions whose newest records can't be read because a transaction is still open. */
 export function heldBackText(partitions: number): string {
   return `An open transaction hides the newest records of ${counted(partitions, 'partition')}.`;
 }
 
-/** Describes the `torn_bytes` of a sample. */
+/** Describes `torn_bytes`: bytes of incomplete writes in segment files. */
 export function tornText(bytes: number): string {
   return `The sample skips ${counted(bytes, 'byte')} of unfinished writes, which are not records.`;
 }
@@ -48,7 +48,7 @@ export function durationText(ms: number): string {
   return unit === 'day' ? counted(count, unit) : `${count} ${unit}`;
 }
 
-/** Only none is "0%", and only all is "100%". */
+/** Formats a percentage. A share that would round to 0 or 100 without being exactly that is "<1%" or ">99%". */
 export function shareText(part: number, whole: number = 1): string {
   if (part === 0 || whole === 0) return '0%';
   const percent = Math.round((100 * part) / whole);
@@ -70,7 +70,7 @@ export function zoneText(micros: number | bigint | string): string {
   return `UTC${ahead > 0 ? '+' : '-'}${hours}${minutes === 0 ? '' : `:${String(minutes).padStart(2, '0')}`}`;
 }
 
-/** For a time that has no heading to name its zone. */
+/** A time with its zone, for where no column heading names the zone. */
 export function zonedTimeText(micros: number | bigint | string): string {
   return `${timeText(micros)} ${zoneText(micros)}`;
 }

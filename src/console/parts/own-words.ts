@@ -1,18 +1,19 @@
 /**
- * Fits the service's advice to somebody who has a page in front of them, and no terminal.
+ * Rewrites the service's messages for the console. Their advice names CLI commands, and their `remedy` has that advice
+ * in two versions, `cli` and `console`. This file swaps one for the other.
  *
  * Invariant: nothing here depends on a message's wording, only on its `remedy` and on the syntax of a command line.
  */
 import { ServiceError, type Warning } from '../../client/client.js';
 import type { Remedy } from '../../core/remedy.js';
 
-/** The sentence that brings up a command of Kafka's tools, and that command. */
+/** A command of Kafka's CLI tools, and the sentence that introduces it. */
 export interface ToolCommand {
   readonly about: string;
   readonly command: string;
 }
 
-/** Such as `(--codec text)`. It repeats what the words before it say. */
+/** A CLI flag in brackets, such as `(--codec text)`. It only repeats the words before it, so it can be removed. */
 const FLAG_IN_BRACKETS = / \((?:winnow serve )?--[a-z][a-z-]+ (?:'[^']*'|[^()'])*\)/g;
 
 const SENTENCE_END = /(?<=[.?])\s+(?=[A-Z])/;
@@ -26,7 +27,7 @@ export function hintOf({ hint, remedy }: Warning): string {
   return inOwnWords(hint, remedy);
 }
 
-/** A refusal by `views.strict` quotes its findings, so their remedies apply too. */
+/** Applies the error's remedy. A refusal by the setting `views.strict` quotes findings, so theirs are applied too. */
 export function messageOf(error: Error): string {
   const parts = error instanceof ServiceError ? [error.problem, ...error.findings] : [];
   return parts.reduce((message, { remedy }) => inOwnWords(message, remedy), error.message);

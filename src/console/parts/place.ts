@@ -1,4 +1,4 @@
-/** Names a topic with the broker or store that holds it, in the URL and in requests. */
+/** Converts a topic's location (its broker or store, stream and name) to and from URL parameters and request fields. */
 import type { Source } from '../../client/client.js';
 import { hrefOf, type Params } from './address.js';
 
@@ -10,7 +10,7 @@ export interface ShownPlace extends ShownCluster {
   readonly topic: string;
 }
 
-/** The members that name a topic in a search, a preview, a diff or `fields`. */
+/** The fields that name a topic in a search, preview, diff or `fields` request. */
 interface PlaceMembers {
   readonly source: { readonly stream: string; readonly topic: string };
   readonly broker?: string;
@@ -25,7 +25,7 @@ export function paramsOf({ kind, name, stream, topic }: ShownPlace): Params {
   return { [kind]: name, stream, topic };
 }
 
-/** These take the place of any other cluster's. */
+/** URL parameters for a cluster. Both keys are set, so that spreading them overrides a previous broker or store. */
 export function clusterParams({ kind, name }: ShownCluster): Params {
   return { broker: undefined, store: undefined, [kind]: name };
 }

@@ -1,4 +1,4 @@
-/** An edge that the pointer or the arrow keys move, and the widths that were set with such edges. */
+/** A handle that resizes a column or panel by dragging or arrow keys, and a hook that stores the chosen widths. */
 import type { RefObject, VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { withStorage } from './storage.js';
@@ -7,12 +7,12 @@ const STEP_PX = 24;
 
 interface ResizerProps {
   readonly label: string;
-  /** The edge of its parent that it lies on. */
+  /** The edge of the parent element that the handle is on. */
   readonly side: 'left' | 'right';
   readonly width: number;
   readonly least: number;
   readonly most: number;
-  /** Without a width, it asks for the usual one. */
+  /** Called with the new width in pixels, or with undefined to reset it to the default. */
   readonly onWidth: (width: number | undefined) => void;
 }
 
@@ -62,10 +62,10 @@ type SetWidths = readonly [
   setWidth: (name: string, width: number | undefined) => void,
 ];
 
-/** The columns of many topics. The widths that were set longest ago are forgotten. */
+/** How many widths are stored: enough for the columns of many topics. The oldest are dropped. */
 const WIDTHS_KEPT = 200;
 
-/** Widths by name. They suit the user's screen, so the browser keeps them, and a link doesn't. */
+/** The widths that the user has set, by name. They depend on the screen, so they are in localStorage, not the URL. */
 export function useSetWidths(storageKey: string): SetWidths {
   const stored = (): Map<string, number> => new Map(JSON.parse(localStorage.getItem(storageKey) ?? '[]'));
   const [widths, setWidths] = useState(() => withStorage(stored) ?? new Map<string, number>());
@@ -84,7 +84,7 @@ export function useWidthOf(element: RefObject<HTMLElement | null>): number {
   useLayoutEffect(() => {
     const shown = element.current!;
     const measure = (): void => setWidth(shown.clientWidth);
-    // A change of layout within the observer's own call would be reported as a loop.
+    // Changing the layout inside the callback would raise a "ResizeObserver loop" error, so wait for the next frame.
     const observer = new ResizeObserver(() => requestAnimationFrame(measure));
     observer.observe(shown);
     measure();

@@ -1,11 +1,11 @@
-/** Loads a value for a component. An answer to an older question never shows. */
+/** A hook that loads a value for a component. A result that was requested for earlier inputs is never shown. */
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 
-/** While it loads for the first time, it has neither `value` nor `error`. It never has both. */
+/** During the first load, `value` and `error` are both undefined. They are never both set. */
 export interface Load<T> {
   readonly value: T | undefined;
   readonly error: Error | undefined;
-  /** Asks again. The last answer stays until the next one is there. */
+  /** Loads again. The last result stays until the next one arrives. */
   readonly reload: () => void;
 }
 
@@ -15,10 +15,12 @@ interface Answer<T> {
   readonly error?: Error;
 }
 
-/** A repeated load rests this many times as long as it took, so that a costly one doesn't keep the service busy. */
+/** When polling, wait this many times as long as the load took, so that a costly one doesn't keep the service busy. */
 const REST_FACTOR = 9;
 
-/** Calls `load` whenever `inputs` change, and with `everyMs` again at least that long after each answer. */
+/**
+ * Calls `load` whenever `inputs` change. With `everyMs` it also polls, waiting at least that long after each result.
+ */
 export function useLoad<T>(
   load: (signal: AbortSignal) => Promise<T>,
   inputs: readonly unknown[],
@@ -32,13 +34,13 @@ export function useLoad<T>(
   useEffect(() => {
     const over = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;
-    // A hidden tab gets no frames, so it asks nothing until it is shown.
+    // A hidden tab gets no animation frames, so polling pauses until the tab is shown.
     const again = (): void => void requestAnimationFrame(() => over.signal.aborted || reload());
     const startMs = performance.now();
     const settle = (outcome: Omit<Answer<T>, 'question'>): void => {
       if (over.signal.aborted) return;
       const tookMs = outcome.error ? 0 : performance.now() - startMs;
-      // One slow answer is a stall. Two in a row are a costly load.
+      // Back off only after two slow loads in a row. A single one may be a chance delay.
       const restMs = REST_FACTOR * Math.min(tookMs, lastMs.current);
       lastMs.current = tookMs;
       setAnswer({ question, ...outcome });

@@ -1,8 +1,11 @@
-/** Names a cluster's schema registry in a request that reads none of its records. */
+/** Adds a cluster's schema registry to a request that names no topic to read, such as the validation of a filter. */
 import { ServiceError } from '../../client/client.js';
 import type { ShownCluster } from './place.js';
 
-/** Not every role that reads a topic may name its registry. Most filters need none, so those callers ask without. */
+/**
+ * Sends the request with the registry, and without it if that is refused: not every role may use it, few filters need
+ * it.
+ */
 export async function withRegistry<T>(
   cluster: ShownCluster | undefined,
   ask: (named?: { readonly registry: string }) => Promise<T>,

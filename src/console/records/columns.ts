@@ -9,23 +9,25 @@ import { dataPath, keyPath, pathOf, type ValuePath, valueAt } from './values.js'
 export interface Column {
   /** A path in CEL, or a word such as `Key`. */
   readonly name: string;
-  /** The user has asked for a `chosen` value. Without any such, the `main` one says most about a record. */
+  /**
+   * `chosen` is a field that the user added. If there is none, the `main` column (message or payload) is the key one.
+   */
   readonly kind: 'time' | 'topic' | 'partition' | 'offset' | 'value' | 'main' | 'chosen';
   /** For a column of values. The key's path depends on the record. */
   readonly pathIn?: (record: SearchRecord) => ValuePath | undefined;
-  /** The characters that it needs to be of use. */
+  /** The column's minimum width, in characters. */
   readonly least: number;
-  /** The characters that it takes if there is room. */
+  /** The column's preferred width, in characters. */
   readonly wanted: number;
 }
 
-/** A `narrow` table leaves the day to the record's panel. A `tiny` one also leaves partition and offset to it. */
+/** A `narrow` table omits the date, and a `tiny` one partition and offset. The record's detail panel shows them. */
 export type TableSize = 'wide' | 'narrow' | 'tiny';
 
-/** More than a screen shows, and few enough to read in a frame. */
+/** How many records decide the columns: more than a screen shows, and few enough to parse in one animation frame. */
 export const SAMPLE_RECORDS = 50;
 
-/** As in records.css: the widest of its fonts, and a cell's padding. */
+/** The width of a character in the widest font of records.css, and a cell's padding there. */
 const [CHARACTER_PX, PADDING_PX] = [7.3, 16];
 /** A UUID in quotes. A key up to this length is never cut. */
 const ID_LENGTH = 38;
@@ -42,7 +44,7 @@ export function sizeOf(widthPx: number): TableSize {
   return widthPx < 900 ? 'narrow' : 'wide';
 }
 
-/** The columns that say where a record is. The lines of a file have only an offset. */
+/** The Time, Topic, Partition and Offset columns. Records that are the lines of a file have only an offset. */
 export function placeColumns(records: readonly SearchRecord[], size: TableSize): Column[] {
   const isPlaced = records.some(({ time, partition }) => time || partition > 0);
   const topicLength = records.reduce((most, { topic = '' }) => Math.max(most, topic.length), 0);
@@ -58,7 +60,7 @@ export function placeColumns(records: readonly SearchRecord[], size: TableSize):
 }
 
 export function chosenColumns(paths: readonly string[], sample: readonly SearchRecord[]): Column[] {
-  // The buttons in a heading need some room.
+  // At least 14 characters, so that the heading's buttons fit.
   return paths.map((path) => measured({ name: path, kind: 'chosen', pathIn: fixedPath(path) }, sample, 14));
 }
 
@@ -87,7 +89,7 @@ export function usualColumns(sample: readonly SearchRecord[], hasKey: boolean, s
   ];
 }
 
-/** If the sample has Kafka Connect's envelopes there, the column shows their data, and its heading says so. */
+/** Builds a column. If values are Kafka Connect's `{schema, payload}` envelopes, it shows only their `payload`. */
 function folded(
   { name, kind }: Pick<Column, 'name' | 'kind'>,
   wholeIn: (record: SearchRecord) => ValuePath,
@@ -134,8 +136,8 @@ function measured(
 }
 
 /**
- * Returns each column's pixels. One that the user has set keeps that width, and the others get their least. What is
- * left goes to them from left to right, up to what they want, and then to the last.
+ * Returns each column's width in pixels. A width that the user has set is kept, and other columns get their minimum.
+ * The remaining pixels go to those from left to right, up to their preferred widths, and then to the last column.
  */
 export function widthsOf(columns: readonly Column[], totalPx: number, set: ReadonlyMap<string, number>): number[] {
   const widths = columns.map(({ name, least }) => set.get(name) ?? pixelsOf(least));
@@ -149,7 +151,7 @@ export function widthsOf(columns: readonly Column[], totalPx: number, set: Reado
   });
 }
 
-/** The same if the last column has a line of its own. The others share one, and the longest of them are cut. */
+/** Widths for phones, where the last column has a line of its own. The others share a line, and the widest are cut. */
 export function stackedWidthsOf(columns: readonly Column[], totalPx: number): number[] {
   const [first = 0, ...others] = columns.slice(0, -1).map(({ wanted }) => pixelsOf(wanted));
   let spare = totalPx - first;
@@ -165,7 +167,7 @@ function pixelsOf(characters: number): number {
   return Math.ceil(characters * CHARACTER_PX) + PADDING_PX;
 }
 
-/** The characters that a cell shows between two signs of omission. */
+/** How many characters fit a cell, not counting an ellipsis at each end. */
 export function roomIn(widthPx: number): number {
   return Math.floor((widthPx - PADDING_PX) / CHARACTER_PX) - 2;
 }

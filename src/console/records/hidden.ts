@@ -1,12 +1,12 @@
-/** Finds the characters that could disguise a value: those that draw nothing, look like a space or turn text around. */
+/** Finds characters that could disguise a value: invisible ones, look-alikes of a space, and bidi controls. */
 
-/** An emoji keeps its selector and its joiners. */
+/** Variation selectors and zero-width joiners inside an emoji, which are left as they are. */
 const IN_EMOJI = String.raw`(?<=\p{ExtPict})\ufe0f|(?<=[\p{ExtPict}\p{EMod}\ufe0f])\u200d(?=\p{ExtPict})`;
 
-/** Matches a run of them, as its only group. */
+/** Matches a run of such characters, as its only capture group. */
 export const HIDDEN = new RegExp(String.raw`((?:(?! |${IN_EMOJI})[\p{Cc}\p{Cs}\p{Z}\p{DI}])+)`, 'gu');
 
-/** Writes them as the escapes that CEL reads inside quotes. */
+/** Replaces such characters by the `\u` escapes that CEL reads inside quotes. */
 export function escaped(text: string): string {
   return text.replace(HIDDEN, (run) => Array.from(run, escapeOf).join(''));
 }

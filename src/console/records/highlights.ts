@@ -1,19 +1,19 @@
-/** Finds where the text of a value has what a filter looks for. */
+/** Finds the ranges to highlight in a value's text: those that a filter's conditions match. */
 import { jsonOf, type JsonStep, jsonTokensOf, type JsonType, typeOf } from '../../core/json/json-levels.js';
 import type { Sought, Span } from './sought.js';
 import type { ShownValue, ValuePath } from './values.js';
 
 export interface Highlight extends Span {
-  /** Where the member that it lies in begins. An excerpt reads best from there. */
+  /** Where the enclosing JSON member's name starts, which is the best start for an excerpt. */
   readonly memberAt: number;
 }
 
-/** A value can have megabytes. This much of it is read within a frame. */
+/** Only this much of a value is searched, which fits in one animation frame. A value can have megabytes. */
 const READ_LENGTH_MAX = 65_536;
-/** Each is an element of the page, and a search for one letter finds thousands. */
+/** Each highlight is a DOM element, and a search for one letter finds thousands. */
 const HIGHLIGHTS_MAX = 500;
 
-/** They come in the order of the text, and don't overlap. `path` is where the record has the value. */
+/** Returns highlights in text order, without overlaps. `path` is the value's path in the record. */
 export function highlightsIn(value: ShownValue, path: ValuePath | undefined, sought: readonly Sought[]): Highlight[] {
   if (sought.length === 0 || path === undefined || !('text' in value) || value.text === undefined) return [];
   const text = value.text.slice(0, READ_LENGTH_MAX);
@@ -35,7 +35,7 @@ export function highlightsIn(value: ShownValue, path: ValuePath | undefined, sou
 }
 
 function looksAt({ path, isElement = false }: Sought, owner: string, steps: readonly JsonStep[]): boolean {
-  // `search` reads neither a record's place nor the number that its key stands for.
+  // CEL's `search()` looks at neither metadata, such as the offset, nor `bigEndian(record.key)`.
   if (path === undefined) return ['payload', 'headers', 'record.key', 'decoded(record.key)'].includes(owner);
   if (path.owner !== owner || steps.length !== path.steps.length + Number(isElement)) return false;
   return path.steps.every((step, at) => step === steps[at]) && (!isElement || typeof steps.at(-1) === 'number');
@@ -92,11 +92,11 @@ function unquoted(token: string, start: number): Pick<Scalar, 'value' | 'placeOf
   return { value: JSON.parse(`"${units.join('')}"`) as string, placeOf: (index) => places[index]! };
 }
 
-/** Returns where to begin a text of which `room` characters are seen, so that its first highlight is among them. */
+/** Returns where to start an excerpt of `room` characters, so that it includes the first highlight. */
 export function excerptStart([first]: readonly Highlight[], room: number): number {
   if (first === undefined || first.to <= room) return 0;
   if (first.to - first.memberAt <= room) return first.memberAt;
   const spare = Math.max(0, room - (first.to - first.from));
-  // The sign that stands for the start would save nothing in place of a quote.
+  // Don't replace only an opening quote by an ellipsis, which would save nothing.
   return first.from <= 1 ? 0 : first.from - Math.floor(spare / 3);
 }

@@ -1,4 +1,4 @@
-/** The panel that shows one record, and why it matched. It reads the record itself, so a link to it is enough. */
+/** The panel that shows one record, and why it matched. It fetches the record, so a link needs only the position. */
 import './records.css';
 import type { VNode } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
@@ -24,9 +24,9 @@ import { WhyDialog } from './why-dialog.js';
 
 interface RecordPanelProps extends Position {
   readonly place: ShownPlace;
-  /** Its verdict on the record is explained, and what it looks for is highlighted. */
+  /** The panel explains this filter's result for the record, and highlights what the filter matches. */
   readonly filter: FilterDefinition | undefined;
-  /** Asks to show a neighbour. */
+  /** Called to show the previous or next record. */
   readonly onMove: (offset: number) => void;
   readonly onCondition: (condition: string) => void;
   readonly onColumn: (path: string) => void;

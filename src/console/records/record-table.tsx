@@ -1,4 +1,4 @@
-/** The table of records. Only the visible rows are in the page, and only they are read. */
+/** The virtualized table of records. Only the visible rows are in the DOM, and only their values are parsed. */
 import './records.css';
 import { elementScroll, observeElementOffset, observeElementRect, Virtualizer } from '@tanstack/virtual-core';
 import type { RefObject, VNode } from 'preact';
@@ -17,9 +17,11 @@ import { valueAt } from './values.js';
 
 export interface RecordTableProps {
   readonly place: ShownPlace;
-  /** What it looks for is highlighted. Conditions are tried with its codec and schemas. */
+  /**
+   * The table highlights what this filter matches, and tests a clicked value's conditions with its codec and schemas.
+   */
   readonly filter: FilterDefinition | undefined;
-  /** Another array for each change. A record stays the same object, so what is derived from it can be kept. */
+  /** Must be a new array after each change. Unchanged records must stay the same objects, since results are cached. */
   readonly records: readonly SearchRecord[];
   /** Paths in CEL. Without any, the table chooses its columns by the records. */
   readonly columns: readonly string[];
@@ -170,7 +172,7 @@ function useRows(
   rowPx: number,
 ): Virtualizer<HTMLDivElement, Element> {
   const [, redraw] = useState({});
-  // The row of headings lies over the first row's place.
+  // The sticky header covers one row's height at the top.
   const sizes = { count, estimateSize: () => rowPx, paddingStart: rowPx, scrollPaddingStart: rowPx };
   const [rows] = useState(
     () =>

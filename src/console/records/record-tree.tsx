@@ -1,4 +1,4 @@
-/** A record's key, headers and payload as a tree. A branch is read when it opens, and a part at a time. */
+/** Shows a record's key, headers and payload as a tree. A branch is parsed when opened, 100 children at a time. */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { SearchRecord } from '../../client/client.js';
@@ -18,14 +18,14 @@ const OPEN_LEVELS = 6;
 /** Filters read no deeper. */
 const DEPTH_MAX = 64;
 const [NAME_LENGTH, LEAF_LENGTH, FOLDED_LENGTH] = [100, 400, 80];
-/** A long stack trace. A text with lines starts with this much, and any text grows by it. */
+/** Enough for a long stack trace. Multi-line text starts at this length, and "Show more" adds as much to any text. */
 const LINES_LENGTH = 16_384;
 
 interface Shared {
   readonly record: SearchRecord;
   readonly sought: readonly Sought[];
   readonly onPick: (picked: Picked) => void;
-  /** The branches with fewer steps than this start open. */
+  /** Branches at a depth below this start expanded. */
   readonly openLevels: number;
   /** True in Kafka Connect's envelope, whose `schema` starts folded. */
   readonly isEnvelope: boolean;

@@ -10,7 +10,7 @@ export function SidePanel({ children }: { children: ComponentChildren }): VNode 
   const [widths, setWidth] = useSetWidths('winnow.panel-widths');
   const panel = useRef<HTMLDivElement>(null);
   const wanted = widths.get('record') ?? USUAL_PX;
-  // The style sheet keeps some room for the table, so the panel can be narrower than wanted.
+  // The style sheet reserves a minimum width for the table, so the panel can be narrower than `wanted`.
   const width = useWidthOf(panel);
   return (
     <div ref={panel} class="side-panel" style={{ '--width': `${wanted}px` }}>

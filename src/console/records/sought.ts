@@ -1,6 +1,6 @@
 /**
- * Reads from a filter what it looks for, so that this can be highlighted. Only the service judges records: a part of
- * the filter that isn't understood here, or that is negated, highlights nothing.
+ * Extracts from a filter the texts and values that it looks for, so that they can be highlighted. Only the service
+ * evaluates filters: a condition that isn't understood here, or that is negated, just highlights nothing.
  */
 import type { FilterDefinition } from '../../client/client.js';
 import { BOOL, NUMBER, TEXT } from '../cel/literals.js';
@@ -10,22 +10,22 @@ import { type Condition, HAS_ELEMENT, ONE_OF, readCondition } from '../condition
 import type { JsonType } from '../../core/json/json-levels.js';
 import { pathOf, type ValuePath } from './values.js';
 
-/** A stretch of a text, in UTF-16 units. `to` is exclusive. */
+/** A range of a text, in UTF-16 units. `to` is exclusive. */
 export interface Span {
   readonly from: number;
   readonly to: number;
 }
 
 export interface Sought {
-  /** Without it, every value is looked at. */
+  /** The field to highlight in. If undefined, all values are searched. */
   readonly path?: ValuePath;
   /** True if `path` is that of a list, whose elements are looked at. */
   readonly isElement?: boolean;
-  /** A string comes without its quotes and escapes. */
+  /** Returns the ranges to highlight in a value. A string is passed without its quotes and escapes. */
   readonly findIn: (value: string, type: JsonType) => Span[];
 }
 
-/** A link can hold any filter, and each part of it is tried on every visible value. */
+/** Limits on the conditions used, since a link can hold any filter and each is tried on every visible value. */
 const [PARTS_MAX, PART_LENGTH_MAX] = [50, 2048];
 
 const RELATIONS: Readonly<Record<string, (a: number | bigint, b: number | bigint) => boolean>> = {

@@ -11,7 +11,7 @@ import type { TableLayout } from './table-layout.js';
 import { ValueText, Visible } from './value-text.js';
 import { valueAt } from './values.js';
 
-/** About what fits a cell of the most pixels. */
+/** About as many characters as fit the widest possible column. */
 const CELL_LENGTH = 280;
 const [COLUMN_LEAST_PX, COLUMN_MOST_PX] = [40, 2000];
 
@@ -20,7 +20,7 @@ const TIME_PARTS: Record<TableSize, [start: number, end?: number]> = { wide: [0]
 
 interface HeadProps {
   readonly layout: TableLayout;
-  /** That of the times in view. */
+  /** The time zone of the visible rows, for the Time heading. */
   readonly zone: string;
   readonly chosen: readonly string[];
   readonly onColumns: (columns: readonly string[]) => void;
@@ -71,7 +71,7 @@ interface CellsProps {
   readonly topic: string;
   readonly layout: TableLayout;
   readonly id: string;
-  /** The column that the keys act on, or -1. */
+  /** The column with the keyboard focus, or -1. */
   readonly active: number;
 }
 

@@ -1,4 +1,6 @@
-/** Lays out the table of records for its width. The layout stays the same object while more records change nothing. */
+/**
+ * Computes the record table's columns and widths. It returns the same object as long as new records don't alter them.
+ */
 import { useMemo } from 'preact/hooks';
 import type { SearchRecord } from '../../client/client.js';
 import { useSetWidths } from '../parts/resizer.js';
@@ -26,7 +28,7 @@ export interface TableLayout {
   readonly setWidth: (name: string, width: number | undefined) => void;
 }
 
-/** More would leave none of them readable on a phone. */
+/** How many columns share the first line of a two-line row. More would be unreadable on a phone. */
 const FIRST_LINE_COLUMNS = 3;
 
 export function useTableLayout(
@@ -42,7 +44,7 @@ export function useTableLayout(
     () => records.some((one) => (one.key ?? one.key_text ?? one.key_json ?? one.cut?.['key']) !== undefined),
     [records],
   );
-  // A full sample is kept, so that the columns of a live search stay still.
+  // The sample is frozen once it is full, so that the columns of a live search don't shift.
   const sample = useMemo(() => records.slice(0, SAMPLE_RECORDS), [Math.min(records.length, SAMPLE_RECORDS)]);
   const values = useMemo(
     () => (chosen.length > 0 ? chosenColumns(chosen, sample) : usualColumns(sample, hasKey, sought)),

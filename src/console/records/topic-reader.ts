@@ -10,12 +10,12 @@ export interface Position {
   readonly offset: number;
 }
 
-/** Without `found` and `fault`, there is no such record, or the condition rejects it. */
+/** If `found` and `fault` are both undefined, there is no such record, or the condition rejects it. */
 interface Lookup {
   readonly found: SearchRecord | undefined;
-  /** Why the condition can't judge the record. */
+  /** Why the condition can't be evaluated on the record. */
   readonly fault: string | undefined;
-  /** Of the records that were found or couldn't be judged. */
+  /** The offsets of the records that were found or couldn't be evaluated. */
   readonly offsets: readonly number[];
 }
 
@@ -32,7 +32,7 @@ export class TopicReader {
     this.decoding = codec === 'headers_only' ? {} : ({ codec, schema_refs, reader_schema, schemas } as object);
   }
 
-  /** Reads one record if `condition` selects it. Without `options`, it comes without its values. */
+  /** Reads one record if it matches `condition`. Values are omitted unless `options` sets `max_value_bytes`. */
   read({ partition, offset }: Position, condition: string, options: Partial<SearchOptions> = {}): Promise<Lookup> {
     return this.first(partition, condition, { offsets: { start: offset, end: offset + 1 }, ...options });
   }

@@ -28,11 +28,11 @@ interface ValueMenuProps {
   readonly onClose: () => void;
 }
 
-/** The most room that the menu takes, as in records.css. */
+/** The menu's maximum size, as in records.css. */
 const [WIDTH_PX, HEIGHT_PX] = [380, 240];
-/** Writing out more at every click would stall the tab. The panel copies and saves a whole payload. */
+/** Longer values get no "Copy value", since formatting them would stall the tab. The record panel can copy them. */
 const COPY_LENGTH_MAX = 1_000_000;
-/** A path goes into the URL, and a record can have a name of megabytes. */
+/** A column's path goes into the URL, and a field name can be megabytes long. */
 const PATH_LENGTH_MAX = 1024;
 
 export function ValueMenu({ picked, reader, onCondition, onColumn, onClose }: ValueMenuProps): VNode {

@@ -6,7 +6,7 @@ import { jsonOf, jsonTokensOf, typeOf } from '../../core/json/json-levels.js';
 import type { Span } from './sought.js';
 import { type BytesValue, hexOf, type ShownValue } from './values.js';
 
-/** Shows a stranger's text, with its hidden characters as escapes. */
+/** Shows untrusted text, with its invisible characters as escapes. */
 export function Visible({ text }: { text: string }): VNode {
   return <bdi dir="ltr">{marked(text)}</bdi>;
 }
@@ -37,10 +37,10 @@ interface StretchProps extends Look, Span {
   readonly isJson: boolean;
 }
 
-/** Colouring reads a JSON text from its start, which takes too long for a stretch that ends later than this. */
+/** Syntax colouring tokenizes JSON from its start, which is too slow for an excerpt that ends after this index. */
 const COLOURED_END_MAX = 100_000;
 
-/** Shows a short stretch of a text. */
+/** Shows the range `from` to `to` of a text. */
 export function Stretch({ text, isJson, highlights = [], hasLines = false, ...span }: StretchProps): VNode {
   const [from, to] = [cutNear(text, span.from), cutNear(text, span.to)];
   const plain = (start: number, end: number): ComponentChildren => {
@@ -83,7 +83,7 @@ function cutNear(text: string, at: number): number {
 interface ValueTextProps extends Look {
   readonly value: ShownValue;
   readonly length: number;
-  /** How many characters are seen, if fewer than `length`. */
+  /** How many characters fit on the screen, if fewer than `length`. */
   readonly room?: number;
 }
 

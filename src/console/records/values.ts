@@ -3,7 +3,7 @@ import type { SearchRecord } from '../../client/client.js';
 import { childOf, type Json, jsonOf, type JsonStep, typeOf } from '../../core/json/json-levels.js';
 import { envelopeData } from '../../core/record/connect-envelope.js';
 
-/** Stored bytes that have no other reading. `text` is there if they are UTF-8 without a zero byte. */
+/** Bytes that no codec could decode. `text` is set if they are UTF-8 without a zero byte. */
 export interface BytesValue {
   readonly kind: 'bytes';
   readonly bytes: Uint8Array<ArrayBuffer>;
@@ -130,7 +130,7 @@ export function plainText(value: ShownValue): string | undefined {
 export function keyPath(record: SearchRecord): ValuePath {
   const { key_json: json } = record;
   const bytes = keyBytes(record);
-  // A window begins with a zero byte.
+  // A Kafka Streams windowed key is the text followed by the window's time, whose first byte is 0.
   const isWindowedText = json?.[0] === '"' && new TextDecoder().decode(bytes).startsWith(`${JSON.parse(json)}\0`);
   if (json !== undefined && !isWindowedText)
     return { owner: /^ *\{/.test(json) ? 'record.key' : 'decoded(record.key)', steps: [] };
@@ -138,7 +138,7 @@ export function keyPath(record: SearchRecord): ValuePath {
   return { owner: isInteger ? 'bigEndian(record.key)' : 'record.key', steps: [] };
 }
 
-/** A key that is cut or missing has none. */
+/** Returns no bytes if the key is truncated or missing. */
 function keyBytes({ key, key_text: text }: SearchRecord): Uint8Array {
   return typeof key === 'string' ? bytesOf(key, false).bytes : new TextEncoder().encode(text);
 }

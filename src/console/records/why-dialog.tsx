@@ -20,7 +20,7 @@ const TONES: Partial<Record<WhyGroup['answer'], string>> = {
 };
 
 interface WhyProps extends Position {
-  /** A base, or one of its views, which has the same offsets. */
+  /** A view, or the source topic of views. Both have the same offsets. */
   readonly topic: string;
   readonly onClose: () => void;
 }

@@ -50,7 +50,7 @@ function usersOf({ views = [], groups = [] }: FilterObject): DeliveryTarget[] {
   ];
 }
 
-/** A saved filter has no topic, so that of its first view or group stands in. */
+/** A saved filter has no topic, so default to the topic of the first view or group that runs it. */
 async function usualPlace(session: Session, filter: FilterObject): Promise<ShownPlace | undefined> {
   const [first] = usersOf(filter);
   const present = first && (await readPresent(session.winnow, first).catch(() => undefined));

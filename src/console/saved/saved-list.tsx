@@ -12,14 +12,14 @@ import { Empty, Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { type Saved, savedFilters, withLatest } from './saved-filter.js';
 
-/** Each row takes a request for its text. */
+/** Rows per page. Each row costs a request for its filter's text. */
 const PAGE = 20;
 
 export const NO_SEARCH = 'The console searches only with CEL, without listed schemas or a "pass" policy.';
 
 export function FiltersScreen({ params }: { params: Params }): VNode {
   const { me } = useSession();
-  // A key with the permission on some groups only would get an empty list.
+  // An API key that has `filter:read` only on some groups would get an empty list.
   if (me.info.has_catalog && !me.may('filter:read'))
     return (
       <Empty title="You may not see saved filters">

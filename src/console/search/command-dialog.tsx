@@ -62,7 +62,7 @@ export async function settingOf(
   const entries = source === undefined ? [] : await listOf(winnow.topics(source, { offsets: false }));
   const path = [sourceWord(named, sources), ...(namesStreams(named, entries) ? [question.source.stream] : [])];
   const hasView = entries.some(({ topic, is_view }) => is_view && names.includes(topic));
-  // A private view always needs a login.
+  // No need to test for private views: where they exist, the proxy requires SASL or a client certificate.
   const isOpen = kafka?.address !== undefined && kafka.sasl === undefined && !kafka.needs_certificate;
   const listener = isOpen ? `${kafka.tls ? 'kafkas' : 'kafka'}://${kafka.address}` : undefined;
   return { source, hasView, listener, service: { address, path }, isLive };

@@ -1,7 +1,7 @@
 /**
- * Writes a search as a line for a shell.
- *
- * Invariant: a line selects the records of the search, and holds no secret. Where `winnow grep` can't, there is none.
+ * Formats a search as a `winnow grep` or `curl` command.
+ * 
+ * Invariant: a command selects the search's records, and holds no secret. If grep can't, `grepOf` says why not.
  */
 import type { Source } from '../../client/client.js';
 import { pathPart } from '../../api/service-path.js';
@@ -15,9 +15,9 @@ export interface GrepSetting {
   readonly source: Source | undefined;
   /** True if the search names a view. */
   readonly hasView: boolean;
-  /** The address of the Kafka listener, if a command can read the view there without a login or a certificate. */
+  /** The address of Winnow's Kafka proxy, if a command can read the view there without a login or a certificate. */
   readonly listener: string | undefined;
-  /** The service's address, and what a command puts before a topic's name there. */
+  /** The service's address, and the parts (broker or store, stream) that precede a topic's name in a command for it. */
   readonly service: { readonly address: string; readonly path: readonly string[] };
   readonly isLive: boolean;
 }
@@ -76,7 +76,7 @@ export function curlOf(
   const { filter: filter_text, ...options } = filter;
   const micros = (time: Date | undefined): object | undefined => time && { timestamp: time.getTime() * 1000 };
   const body = JSON.stringify({ ...rest, ...options, filter_text, since: micros(since), until: micros(until) });
-  // Beyond ASCII lie characters that a terminal acts on, or that hide the text around them.
+  // Escape all but printable ASCII: a terminal acts on some other characters, and some hide the text around them.
   const plain = body.replaceAll(/[^ -~]/g, escapeOf);
   return [
     `curl -sSNg ${shellWord(`${address}/v1/search`)}`,

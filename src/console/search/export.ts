@@ -74,7 +74,7 @@ export class Export {
     return isComplete && troubles.size + this.unreadable === 0 && statusOfReading(this.reading).nothing !== 'unjudged';
   }
 
-  /** The records that were read, but aren't in the file because the filter couldn't judge them. */
+  /** How many records were read, but aren't in the file because the filter couldn't evaluate them. */
   get unjudged(): number {
     return this.reading.broken + sumOf(Object.values(this.reading.leftOut));
   }
@@ -97,7 +97,7 @@ export class Export {
   }
 }
 
-/** Has the members of `winnow grep --json`. The service writes JSON text without line ends. */
+/** Has the same fields as `winnow grep --json`. The service's JSON has no line breaks, so it is inserted as is. */
 function jsonLine(record: SearchRecord): string {
   const { key_json, payload_json, ...members } = record;
   const head = JSON.stringify({ ...members, frame: undefined, payload_bytes: undefined }).slice(0, -1);

@@ -18,7 +18,7 @@ const INPUTS = [
   { name: 'to', label: 'Last offset', hint: 'The end', inputMode: 'numeric' },
 ] as const;
 
-/** Is empty if the search has all partitions and offsets. */
+/** Returns '' if the search covers all partitions and offsets. */
 function positionsText({ partitions, from, to }: Params): string {
   const offsets = from === to ? `offset ${from}` : `offsets ${from ?? 0} to ${to ?? 'the end'}`;
   if (!from && !to) return partitions ? `Partition ${partitions}` : '';

@@ -1,4 +1,4 @@
-/** Turns what the user typed, and the rest of the URL, into what the service is asked. */
+/** Builds a search request from the filter box's text and the URL's parameters. */
 import type { FilterDefinition, PayloadCodec, SearchOptions } from '../../client/client.js';
 import { CEL_MARK } from '../../api/filter-mark.js';
 import { readUserTime } from '../../core/time-text.js';
@@ -7,7 +7,7 @@ import { operandOf } from '../cel/parts.js';
 import type { Params } from '../parts/address.js';
 import { scopeMembers, type SearchScope } from './scope.js';
 
-/** The text of the filter box. `as` is `text` or `filter` if it overrides the guess. */
+/** The filter box's text `q`. Whether it is plain text or CEL is guessed, unless `as` is `text` or `filter`. */
 export type FilterBoxText = { readonly q: string; readonly as: string | undefined };
 
 export type SearchQuestion = Pick<
@@ -57,7 +57,7 @@ export function questionOf(scope: SearchScope, params: Params, nowMs: number): S
     ...positionsOf(params),
     ...(params['key'] && { key: params['key'] }),
     ...(params['latest'] === '1' && { latest: true }),
-    // Only `all` reports every broken record. Text is also found in those, so it can take the faster way.
+    // Only `all` parses and reports every malformed record. A text search covers those anyway, so it skips that.
     filter: { ...filterOf(typed, params['codec']), validate: isPlainText(typed) ? 'candidates' : 'all' },
     order: params['order'] === 'oldest' && !isLive(params) ? 'oldest' : 'newest',
     ...(since && { since }),
@@ -84,7 +84,7 @@ function offsetOf(text: string): number {
   throw new Error(`"${text}" is not an offset such as 1041.`);
 }
 
-/** New records may lie outside a range that has an end or offsets, and they would outdate the latest of a key. */
+/** Live mode is off if the range has an end or offsets, or with "Latest per key", which new records would outdate. */
 export function isLive({ live, until, from, to, latest }: Params): boolean {
   return live === '1' && !until && !from && !to && latest !== '1';
 }

@@ -2,11 +2,11 @@
  * One search, which can be stopped and continued, and what it has counted so far. It needs no DOM.
  *
  * Invariants:
- * - Only a reply's last frame leads to the phase `ended`.
- * - Every match is given once. A continuation repeats what came after the last progress, but each partition's offsets
- *   come in order, so the last one tells which are repeats.
- * - Nothing is given before the first continuation, which comes within a moment. Without one, a search can only start
- *   again, and the topic may have grown by then.
+ * - The phase becomes `ended` only after a response's final summary frame, never because a connection closed.
+ * - Every match is delivered once. Resuming from a continuation token repeats what came after the last progress frame,
+ *   but each partition's offsets come in order, so its last offset identifies the repeats.
+ * - Nothing is delivered before the first continuation token, which comes almost at once. Without a token, a search can
+ *   only restart, and the topic may have grown by then.
  */
 import type {
   Search,
@@ -19,20 +19,20 @@ import type {
 } from '../../client/client.js';
 import { errorOf } from '../parts/use-load.js';
 
-/** `paused` has as many matches as were asked for. `spent` has read as much as a search may unasked. */
+/** `paused`: the requested number of matches was found. `spent`: the search has read {@link UNASKED} and waits. */
 export type Phase = 'new' | 'reading' | 'ended' | 'paused' | 'spent' | 'stopped' | 'cut off' | 'failed';
 
 export interface SearchObserver {
   onRecord?(record: SearchRecord): void;
   onChange(): void;
   onProgress?(progress: SearchProgress): void;
-  /** A search waits for this between two replies. */
+  /** Awaited before each follow-up request. */
   whenWanted?(): Promise<unknown>;
 }
 
 /**
- * A search that nobody waits for any more shouldn't read a whole cluster. So after this much it asks before its next
- * request. It counts work and not time, so a slow machine needs no more clicks. A fast one reads it in one request.
+ * How much a search reads before the user must press "Continue", so that an abandoned one doesn't read a whole cluster.
+ * It limits work and not time, so a slow machine needs no more clicks. A fast one reads it in one request.
  */
 export const UNASKED: Readonly<Work> = { examined: 20_000_000, examined_bytes: 10_000_000_000 };
 
@@ -40,10 +40,10 @@ type Work = Pick<SearchProgress['totals'], 'examined' | 'examined_bytes'>;
 
 const DEADLINE_MS = 30_000;
 
-/** All tabs share a browser's six connections to the service, so a live search hands its own back this often. */
+/** All tabs share the browser's six connections to the service, so a live search ends its request this often. */
 const LIVE_DEADLINE_MS = 5000;
 
-/** The problems that are kept with their places. A wrong codec makes one of every record. */
+/** How many problems are kept with their offsets. With a wrong codec, every record is a problem. */
 const PLACES_MAX = 100;
 
 const PHASES: Readonly<Record<SearchSummary['stop'], Phase>> = {
@@ -55,7 +55,7 @@ const PHASES: Readonly<Record<SearchSummary['stop'], Phase>> = {
   error: 'failed',
 };
 
-/** Only a search of several topics names the topic. Without either member, the whole search is meant. */
+/** A topic or partition of a search. `topic` is set only if several are searched. With neither, the whole search. */
 interface SearchPart {
   readonly topic?: string | undefined;
   readonly partition?: number | undefined;
@@ -78,7 +78,7 @@ export class SearchReader {
   /** The partitions whose times are out of order, and that may have more records of the time range. */
   unsure: readonly number[] = [];
   matches = 0;
-  /** The matches that had come by the last progress. Only they belong with its figures. */
+  /** The value of `matches` at the last progress frame, which is consistent with that frame's figures. */
   reported = 0;
   examined = 0;
   unvalidated = 0;
@@ -88,15 +88,15 @@ export class SearchReader {
   leftOut: Readonly<Record<string, number>> = {};
   /** The topics with a broken record, in a search of several. */
   readonly brokenTopics: Set<string> = new Set();
-  /** The first of the broken records and deleted offsets. */
+  /** The first few problems: malformed records and ranges of deleted offsets. */
   readonly places: SearchProblem[] = [];
   /** By `partKey`, why a topic or a partition can't be read, or what hinders the whole search, such as its registry. */
   readonly troubles = new Map<string, SearchTrouble>();
   partitions: Search['partitions'] = [];
   progress: SearchProgress | undefined;
-  /** By `partKey`, the last offset that was given. Set it to leave out what another search gives. */
+  /** By `partKey`, the last offset delivered. Preset it to skip records that another search delivers. */
   readonly lastOffsets = new Map<string, number>();
-  /** Stands for the last offset of a partition that has none. */
+  /** The default for partitions that aren't in `lastOffsets`. */
   lastOfOthers: number | undefined;
   readonly options: SearchOptions;
   readonly #winnow: Pick<Winnow, 'search'>;
@@ -110,8 +110,8 @@ export class SearchReader {
   }
 
   /**
-   * Starts or goes on, until it has `limit` more matches or has read {@link UNASKED}. The limit may be `Infinity`.
-   * Without one it reads to the end. It never throws.
+   * Starts or resumes the search, until it has `limit` more matches or has read {@link UNASKED}. The limit may be
+   * `Infinity`. Without a limit it reads to the end. It never throws.
    */
   async read(limit?: number): Promise<void> {
     if (this.#running !== undefined || this.phase === 'ended') return;
@@ -182,14 +182,14 @@ export class SearchReader {
         take(record);
       }
     } catch (thrown) {
-      // After a last frame the client throws for any early stop. Only the frame `error` makes that a failure.
+      // After the summary frame, the client throws for any early stop. Only the stop reason `error` is a failure.
       if (!signal.aborted && (search?.summary?.stop ?? 'error') === 'error') this.error = errorOf(thrown);
     }
     if (signal.aborted) return 'stopped';
     if (search?.summary === undefined) return this.error?.name === 'ConnectionError' ? 'cut off' : 'failed';
     const { stop, is_complete, partitions, topics = [] } = search.summary;
     this.unsure = partitions.filter(({ unread }) => unread !== undefined).map(({ partition }) => partition);
-    // A live search may have missed records of a partition that is back, so its trouble stays.
+    // A live search may have missed records while a partition was unreadable, so it keeps that error.
     for (const part of [...topics, ...partitions])
       if (part.problem !== undefined) this.#noteTrouble(part, part.problem.detail);
       else if (this.options.follow !== true) this.troubles.delete(partKey(part));
@@ -200,7 +200,7 @@ export class SearchReader {
 
   #note(problem: SearchProblem): void {
     const { topic, offset, deleted, unread } = problem;
-    // The last frame lists these too.
+    // The summary frame also lists the partitions with `unread` records.
     if (unread !== undefined) return;
     if (offset === undefined) return this.#noteTrouble(problem, problem.problem!.detail);
     const count = this.#advance(problem, offset, deleted);
@@ -214,7 +214,7 @@ export class SearchReader {
     this.troubles.set(partKey({ topic, partition }), { topic, partition, detail });
   }
 
-  /** Moves past `count` offsets from `offset` up, and returns how many of them are no repeats. */
+  /** Moves past `count` offsets from `offset` up, and returns how many of them are new. */
   #advance(part: SearchPart, offset: number, count = 1): number {
     const [direction, next] = this.options.order === 'newest' ? [-1, offset] : [1, offset + count - 1];
     const last = this.lastOffsets.get(partKey(part)) ?? this.lastOfOthers;

@@ -11,7 +11,7 @@ interface ResultsProps extends Omit<RecordTableProps, 'records' | 'onSelect'> {
   readonly onSelect: (record: SearchRecord | undefined) => void;
 }
 
-/** Rows that move under the pointer would make it click another value than the one it aimed at. */
+/** A live table freezes for this long after the pointer moves, so that a row doesn't shift away under a click. */
 const AIM_MS = 2000;
 
 export function Results({ run, ...table }: ResultsProps): VNode | null {

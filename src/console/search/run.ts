@@ -2,8 +2,8 @@
  * The rows of the search that the screen shows: it loads them page by page, follows new records, and bounds both. It
  * needs no DOM.
  *
- * Invariant: the rows have no gap and no repeat. A live search starts at the partitions' ends, and the search of the
- * past gives only what lies before those. Once live rows are dropped, the past goes too.
+ * Live mode runs two searches: `live` starts at the partitions' ends, and `past` delivers only what lies before them.
+ * Invariant: the rows have no gap and no repeat. So once the oldest live rows are dropped, all `past` rows are too.
  */
 import type { SearchProgress, SearchRecord, Winnow } from '../../client/client.js';
 import type { SearchQuestion } from './question.js';
@@ -16,11 +16,11 @@ export const LIMITS = {
   rows: 100_000,
   /** A live search builds its rows anew for each redraw, so it keeps fewer. */
   liveRows: 10_000,
-  /** Of the records' JSON text, for the past and for the live rows. A tab has a few times that. */
+  /** The size of the records' JSON, for past and live rows each. A tab can hold a few times that. */
   bytes: 100_000_000,
 };
 
-/** Enough to find the columns in most records. The panel reads the whole one. */
+/** Values are truncated to this, which covers the columns of most records. The detail panel fetches the whole. */
 const VALUE_BYTES_MAX = 16_384;
 
 /** Faster redraws can't be read, and would take the time that scrolling needs. */
@@ -29,23 +29,23 @@ const REDRAW_MS = 200;
 /** A search from this offset on starts at the present end of each partition. */
 const FROM_END = { start: Number.MAX_SAFE_INTEGER };
 
-/** A live search reports every second. It is behind if no report for so long has found it at the end. */
+/** A live search reports progress every second. It counts as lagging if it hasn't been at the end for this long. */
 const BEHIND_MS = 3000;
 
-/** A store has no share while its end is looked up. Fewer records than this since the last report are no backlog. */
+/** While a store's end is unknown, `share_read` is missing. Fewer records than this per report mean "caught up". */
 const BACKLOG_RECORDS = 1000;
 
 export class SearchRun {
-  /** Another array after each change. */
+  /** Replaced by a new array after each change. */
   rows: readonly SearchRecord[] = [];
-  /** The live matches that wait while the rows are held still. */
+  /** How many live matches aren't shown yet, because the table is frozen (`hold`). */
   waiting = 0;
-  /** The matches that were older than the last row, and made room for new ones. */
+  /** How many of the oldest matches were dropped to stay within the limits. */
   dropped = 0;
   readonly past: SearchReader;
   readonly live: SearchReader | undefined;
   readonly question: SearchQuestion;
-  /** A live search goes on only once this resolves, and then catches up. */
+  /** Awaited before each follow-up request of the live search, which then catches up. Used to pause a hidden tab. */
   whenSeen: (() => Promise<unknown>) | undefined;
   readonly #onRedraw: () => void;
   readonly #limits: typeof LIMITS;
@@ -88,13 +88,13 @@ export class SearchRun {
     );
   }
 
-  /** True if no more of the past fits. */
+  /** True if no more past records may be loaded. */
   get isFull(): boolean {
     const { rows, bytes } = this.#limits;
     return this.dropped > 0 || this.past.matches >= rows || this.#past.bytes >= bytes;
   }
 
-  /** 0 while a live search keeps up. Records may have old times, or none, so they can only lower the figure. */
+  /** How far a live search lags, or 0. Record timestamps may be old or missing, so they can only lower the figure. */
   behindMs(nowMs: number): number {
     const reachedUs = Math.max(
       this.live?.progress?.reached_timestamp ?? 0,
@@ -110,7 +110,7 @@ export class SearchRun {
     if (this.live === undefined || this.live.progress !== undefined) this.#readPast();
   }
 
-  /** Asks for the page after the present rows. Scrolling doesn't overrule a stop or hide a failure. */
+  /** Loads the next page when the user scrolls to the end, but not if the search was stopped or has failed. */
   more(): void {
     this.#wantsMore = this.rows.length === this.#shownFresh.length + this.#past.records.length;
     this.#redrawSoon();
@@ -157,7 +157,7 @@ export class SearchRun {
     this.#examinedBefore = examined;
     if (this.past.phase !== 'new') return;
     for (const part of partitions) this.past.lastOffsets.set(partKey(part), part.range?.start ?? Infinity);
-    // The live search gives all of a partition that is added later.
+    // A partition that is added later is read in full by the live search, so `past` skips it.
     this.past.lastOfOthers = 0;
     this.#readPast();
   }

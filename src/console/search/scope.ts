@@ -34,7 +34,7 @@ export function placeIn({ kind, name, stream }: ShownStream, topic: string): Sho
   return { kind, name, stream, topic };
 }
 
-/** The parameters of a search that the list of topics holds for the next one. Its own `q` finds a topic. */
+/** The search parameters to keep in the topic list's URL. `q` becomes `filter`, since there `q` finds a topic. */
 export function carriedToTopics({ q, as, since, until }: Params): Params {
   return { filter: q, as, since, until };
 }

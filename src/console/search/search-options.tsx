@@ -21,7 +21,9 @@ const ORDERS = Object.entries({ newest: 'Newest first', oldest: 'Oldest first' }
 
 const LIVE_ON = { live: '1', until: undefined, from: undefined, to: undefined, latest: undefined };
 
-/** A phone folds away what is `optional`. A control that narrows the search never is. */
+/**
+ * On a phone, controls with the class `optional` are collapsed. A control that is narrowing the search never has it.
+ */
 export function SearchOptions(props: SearchOptionsProps): VNode {
   const { params, question, partitionCount, isTimeless, hasUndecoded, onChange } = props;
   const codecs = useSession().capabilities.codecs.filter((name) => name !== 'headers_only');

@@ -1,8 +1,9 @@
 /**
  * The search screen. The URL holds its whole state, and only what is typed but not yet searched for is kept here.
  *
- * Parameters: those of the scope, `ASKED`, `columns` (one path on each line), `split`, `record` (`PARTITION:OFFSET`)
- * with its `record_topic` if there are several, `switched`, and the panes `fields`, `conditions` and `explain`.
+ * URL parameters: the topics (scope.ts), `ASKED`, `columns` (one path on each line), `split` (the histogram's field),
+ * `record` (`PARTITION:OFFSET`) with its `record_topic` if there are several topics, `switched` (switched-search.tsx),
+ * and the panes `fields`, `conditions` and `explain`.
  */
 import './search.css';
 import type { VNode } from 'preact';
@@ -56,7 +57,7 @@ const NARROWING = ['q', 'partitions', 'from', 'to', 'since', 'until', 'key', 'la
 /** A change of one of these starts another search. */
 const ASKED = [...NARROWING, 'as', 'codec', 'order', 'live'];
 
-/** A link can name any number, and each costs a cell in every visible row. */
+/** A link can name any number of columns, and each costs a cell in every visible row. */
 const COLUMNS_MAX = 100;
 
 /** As in records.css. */
@@ -118,7 +119,7 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
     [params['columns']],
   );
   const selected = useMemo(() => selectedOf(params), [params['record'], params['record_topic']]);
-  // Each record of several topics names its own, which takes the place of this one.
+  // In a search of several topics, each record names its own topic, which overrides this one.
   const rowsPlace = useMemo(() => placeIn(scope, namesOf(scope)[0]!), []);
   const isNarrow = useIsNarrow();
   useSlashKey();
@@ -341,7 +342,7 @@ function useTopicEntry(place: ShownPlace | undefined): TopicEntry | undefined {
 
 interface Running {
   readonly run?: SearchRun;
-  /** Why the URL is no search. */
+  /** Why the URL's parameters aren't a valid search. */
   readonly error?: Error;
 }
 
@@ -356,7 +357,7 @@ function useRun(
   const running = useMemo((): Running => {
     try {
       const run = new SearchRun(winnow, questionOf(scope, params, Date.now()), isLive(params), redraw);
-      // A hidden tab gets no frames, so it holds no connection and no slot of the service.
+      // A hidden tab gets no animation frames, so its live search pauses and frees its connection and scan slot.
       run.whenSeen = () => new Promise(requestAnimationFrame);
       return { run };
     } catch (thrown) {
@@ -410,7 +411,7 @@ function useSlashKey(): void {
   }, []);
 }
 
-/** `level:ERROR` is found in no JSON record. As a filter it is refused with the same in CEL. */
+/** Text like `level:ERROR` occurs in no JSON record. Run as a filter, it gets an error that suggests the CEL for it. */
 function plainTextNote(text: string): string {
   return /^\s*(?:not\s+|-)?[A-Za-z_@][\w@.-]*:(?!\/\/)/i.test(text)
     ? 'Finds this text within one value. For a field and its value, turn off Plain text.'

@@ -1,4 +1,4 @@
-/** The line that says how far a search has read, and the list of what it couldn't read or judge. */
+/** The line that says how far a search has read, and the list of what it couldn't read or evaluate. */
 import type { VNode } from 'preact';
 import { brokenOf } from '../../core/record/fault-advice.js';
 import { currentAddress, hrefOf } from '../parts/address.js';

@@ -1,7 +1,7 @@
 /**
- * Says in words how far a search has read, and what it couldn't judge.
- *
- * Invariant: the words "No match" appear only if the whole range was read, and the filter judged a fair part of it.
+ * Says in words how far a search has read, and what it couldn't evaluate.
+ * 
+ * Invariant: "No match" appears only if the whole range was read, and the filter could evaluate a fair part of it.
  */
 import { ServiceError, WinnowError } from '../../client/client.js';
 import { SEARCH_CUT_OFF } from '../../api/search-cut-off.js';
@@ -12,13 +12,13 @@ import type { SearchRun } from './run.js';
 
 export interface StatusText {
   readonly text: string;
-  /** `warn` and `bad` say that the rows aren't all, for another reason than that nobody has scrolled to the rest. */
+  /** `warn` and `bad` mean that matches may be missing, other than pages that the user hasn't scrolled to yet. */
   readonly tone: 'plain' | 'warn' | 'bad';
-  /** Why a search that has read everything has no rows. */
+  /** Why a complete search has no rows. `unjudged`: the filter couldn't evaluate nearly all records. */
   readonly nothing?: 'empty' | 'no match' | 'unjudged';
 }
 
-/** From this share of broken and left-out records on, the codec or a type is wrong, and "no match" would mislead. */
+/** If this share of the records can't be evaluated, the codec or a type is wrong, and "no match" would mislead. */
 const UNJUDGED_SHARE_HIGH = 0.9;
 
 const ENDINGS: Readonly<Record<Phase, readonly [string, StatusText['tone']]>> = {
@@ -58,7 +58,7 @@ export function statusOf(run: SearchRun, nowMs: number): StatusText {
   return { text: parts.filter(Boolean).join(' '), tone: !isOn || lag > 0 ? 'warn' : dropped > 0 ? 'plain' : tone };
 }
 
-/** The offsets that arrived between the starts of the two searches. Only the live one gives their matches. */
+/** Counts the records that arrived between the starts of the two searches. Only `live` delivers their matches. */
 function overlapOf(past: SearchReader, live: SearchReader): number {
   const starts = new Map(live.partitions.map((part) => [partKey(part), part.range?.start]));
   return sumOf(
@@ -66,7 +66,7 @@ function overlapOf(past: SearchReader, live: SearchReader): number {
   );
 }
 
-/** `whyFull` replaces the usual reason for an early end. `overlap` records don't count as read. */
+/** `whyFull` replaces the usual reason for an early end. `overlap` is subtracted from the records read. */
 export function statusOfReading(reading: SearchReader, whyFull?: string, overlap: number = 0): StatusText {
   const status = statusOfRecords(reading, whyFull, overlap);
   const doubts = [...doubtsOf(reading), ...(reading.progress?.warnings ?? []).map(({ hint }) => hint)];
@@ -148,7 +148,7 @@ function rangeName({ since, until, partitions, offsets, topics }: SearchReader['
   return (partitions ?? offsets) ? 'part of the topic' : 'topic';
 }
 
-/** Matches that came after the last progress show that more records were read than it says. */
+/** If matches came after the last progress frame, that frame's count of records read is only a lower bound. */
 function boundText({ matches, reported }: SearchReader): string {
   return matches > reported ? 'at least ' : '';
 }
@@ -158,7 +158,7 @@ export function isMistake(error: Error | undefined): boolean {
   return error instanceof ServiceError && error.problem.position !== undefined;
 }
 
-/** True if only a new search can help, because the service no longer takes the place that this one has reached. */
+/** True if the search can't be resumed: the service rejects its continuation token, or the source has changed. */
 export function isPlaceLost(error: Error | undefined): boolean {
   return isForgotten(error) || (error instanceof WinnowError && error.code === 'source_changed');
 }
@@ -167,16 +167,16 @@ function isForgotten(error: Error | undefined): boolean {
   return error instanceof ServiceError && error.code === 'invalid_request' && error.problem.field === '/continuation';
 }
 
-/** The editor marks the place of a mistake in the filter, so the lines that point at it are left out. */
+/** Returns an error's text. For a filter error, only its first line, since the editor underlines the position. */
 function reasonOf(error: Error): string {
   if (isForgotten(error)) return "It can't go on, because the service has restarted or another Winnow server answers.";
-  // The line has said already that it was cut off.
+  // The status line already says that the search was cut off.
   if (!isMistake(error)) return messageOf(error).replace(`${SEARCH_CUT_OFF} `, '');
   const isOverLimit = (error as ServiceError).problem.limit !== undefined;
   return error.message.split('\n')[0] + (isOverLimit ? '' : ' To find this as text, choose "Plain text".');
 }
 
-/** It goes by offsets if it can, because `examined` also counts what was read ahead of the matches. */
+/** Says how many records were read. Uses offsets if possible, because `examined` also counts read-ahead. */
 function readText({ partitions, progress, examined, matches, broken }: SearchReader, overlap: number): string {
   const all = sumOf(partitions.map(({ range }) => (range?.end ?? Number.NaN) - (range?.start ?? 0)));
   const share = progress?.share_read;
@@ -184,7 +184,7 @@ function readText({ partitions, progress, examined, matches, broken }: SearchRea
   return `${countText(Math.max(Math.round(share * all) - overlap, matches + broken))} of ${counted(all - overlap, 'record')}`;
 }
 
-/** A topic's trouble that only repeats that of a partition is left out. */
+/** Lists the read errors, without a topic's error that only repeats one of its partitions'. */
 export function troublesOf(readings: readonly SearchReader[]): SearchTrouble[] {
   const all = [...new Map(readings.flatMap(({ troubles }) => [...troubles])).values()];
   const told = new Set(
@@ -200,7 +200,7 @@ function whereBroken(readings: readonly SearchReader[]): string {
   return ` in ${topics.length === 1 ? `the topic ${topics[0]}` : counted(topics.length, 'topic')}`;
 }
 
-/** Counts all that is missing from the matches although the filter didn't say no. */
+/** Describes, with counts, all that was skipped without being rejected by the filter, such as unreadable records. */
 export function gapsOf(readings: readonly SearchReader[]): string[] {
   const sum = (count: (reading: SearchReader) => number): number => sumOf(readings.map(count));
   const reasons = new Set(readings.flatMap(({ leftOut }) => Object.keys(leftOut)));

@@ -1,6 +1,6 @@
 /**
- * Takes a search to another cluster. While the URL has `switched`, its `stream` is still that of the cluster before,
- * and nothing is searched: the same topic may be in another stream here, or in none.
+ * Moves a search to another cluster. While the URL has `switched`, its `stream` is still the previous cluster's, and
+ * nothing is searched: the new cluster may have the topic in another stream, or not at all.
  */
 import { createRef, type VNode } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
@@ -13,13 +13,13 @@ import { listOf, useLoad } from '../parts/use-load.js';
 import type { FilterBoxText } from './question.js';
 import { carriedToTopics, type SearchScope } from './scope.js';
 
-/** More are easier to find in the list of topics. */
+/** The most topics suggested as links. More are easier to find in the list of topics. */
 const OFFERED_MAX = 8;
 
 /** What the filter box holds, which the URL lacks until it is searched for. */
 export const DRAFT = createRef<FilterBoxText>();
 
-/** The open record stays behind, because its offset means another record there. */
+/** Returns the URL parameters for the switch. The open record is dropped: in another cluster its offset differs. */
 export function switchedSearch(params: Params): Params {
   const { q, as } = DRAFT.current ?? params;
   return { ...params, q: q || undefined, as, record: undefined, record_topic: undefined, switched: '1' };

@@ -17,7 +17,7 @@ interface PickerProps {
   readonly onPick: (changes: Params) => void;
 }
 
-/** So many are still drawn between two keystrokes. */
+/** The most topics listed: few enough to redraw between two keystrokes. */
 const LISTED_MAX = 200;
 
 /** These parameters are about one topic, and would hide or misread the records of another. */
@@ -55,7 +55,7 @@ function TopicDialog({ scope, onPick, onClose }: PickerProps & { onClose: () => 
     (entry) => words.length === 0 || words.some((word) => isFoundBy(word, entry)),
   );
   const listed = [...new Set([...(words.length === 0 ? before : []), ...fitting.map(({ topic }) => topic)])];
-  // What is typed replaces the present choice. Once the user ticks, a word without a star only serves to find more.
+  // Typed words replace the current choice. Once the user has ticked a topic, words without `*` only filter the list.
   const typed = words.flatMap((word) => {
     if (word.includes('*')) return word;
     if (changed?.length) return [];
@@ -102,7 +102,7 @@ function TopicDialog({ scope, onPick, onClose }: PickerProps & { onClose: () => 
   );
 }
 
-/** A pattern finds what a search for it reads. Any other word finds the names that contain it. */
+/** A pattern with `*` matches the topics that a search for it would read, so no views. Other words match substrings. */
 function isFoundBy(word: string, { topic, is_view }: TopicEntry): boolean {
   if (!word.includes('*')) return topic.toLowerCase().includes(word.toLowerCase());
   return !is_view && matchesParts(word.split('*'), topic);

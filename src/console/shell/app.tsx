@@ -22,7 +22,7 @@ import { NoRights } from './no-rights.js';
 import { SignIn } from './sign-in.js';
 import { takeKey } from './stored-key.js';
 
-/** Most people need only the first two. */
+/** The navigation's sections. Most people need only the first two. */
 const SECTIONS = { topics: 'Search', views: 'Views', groups: 'Advanced' } as const;
 
 const SCREENS: Record<Screen, { section: keyof typeof SECTIONS; Shown: (props: { params: Params }) => VNode }> = {

@@ -8,14 +8,14 @@ import type { Session } from '../parts/session.js';
 import { switchedSearch } from '../search/switched-search.js';
 import { firstSource } from './landing.js';
 
-/** Undefined on a screen that spans all clusters. The topics are those of the last cluster, unless the URL names one. */
+/** Returns the screen's cluster, or undefined if it spans all. The topic list defaults to the last cluster used. */
 export function useCluster({ screen, params }: Address, session: Session | undefined): ShownCluster | undefined {
   const last = useRef<ShownCluster>(undefined);
   const sources = session?.sources ?? [];
   const named = clusterOf(params);
   if (screen === 'topics' || screen === 'search') last.current = named ?? last.current;
   const usual = sources.find((one) => keyOf(one) === keyOf(last.current)) ?? (session && firstSource(session));
-  // A copied link and the Back button must lead to the same cluster.
+  // Put the cluster into the URL, so that a copied link and the Back button lead to the same one.
   useLayoutEffect(() => {
     const now = currentAddress();
     if (now.screen === 'topics' && clusterOf(now.params) === undefined && sources.length > 1)

@@ -4,7 +4,7 @@ import type { Session } from '../parts/session.js';
 import type { Login } from './login.js';
 import type { SignOn } from './sign-on.js';
 
-/** A person sees the wait and can end it, so a slow service gets ten times as long as from a program. */
+/** Idle timeout of a request: ten times the client's default, because a person sees the wait and can cancel it. */
 const SILENCE_MS = 300_000;
 
 /** Where the service listens, as this browser reaches it. */
@@ -17,8 +17,8 @@ export function isUnauthenticated(error: unknown): error is WinnowError {
 }
 
 /**
- * Calls `onRefused` if the service accepts the login now but refuses it later, as when a token ends. Somebody without
- * rights gets only `me`, because the service tells them nothing else.
+ * Calls `onRefused` if the service accepts the login now but refuses it later, as when a token expires. For a user
+ * without any rights it returns only `me`, because the service tells them nothing else.
  */
 export async function connect({ key, signOn }: Login, onRefused: () => void): Promise<Session | Pick<Session, 'me'>> {
   const address = serviceAddress();
@@ -35,7 +35,7 @@ export async function connect({ key, signOn }: Login, onRefused: () => void): Pr
     address,
     fetch: watched,
     silenceMs: SILENCE_MS,
-    // The pages show them.
+    // The screens show the warnings from the replies themselves.
     onWarning: () => {},
     ...(key !== undefined && { token: key }),
   });
@@ -49,7 +49,7 @@ export async function connect({ key, signOn }: Login, onRefused: () => void): Pr
   return { winnow, address, me, sources, capabilities };
 }
 
-/** The service refuses a token before it does anything, so even a change can be sent again with a new one. */
+/** Retries a 401 with a refreshed token. That is safe for writes too, since the service checks the token first. */
 async function fetchAs(signOn: SignOn, url: RequestInfo | URL, request: RequestInit = {}): Promise<Response> {
   const send = (token: string): Promise<Response> => {
     const headers = new Headers(request.headers);

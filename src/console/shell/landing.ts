@@ -1,4 +1,4 @@
-/** Chooses where the caller starts if the link names no place. */
+/** Chooses the screen and the cluster to start on if the URL names none. */
 import type { Me, Source } from '../../client/client.js';
 import { SEE_VIEW } from '../../core/access/caller.js';
 import { grantIn } from '../../core/access/grant.js';
@@ -6,7 +6,7 @@ import { isHeadGranted } from '../../core/access/grant-pattern.js';
 import { currentAddress, go, type Screen } from '../parts/address.js';
 import type { Session } from '../parts/session.js';
 
-/** Takes somebody who may not search, such as an operator, from the topics to what they may watch. */
+/** Redirects a user who may not search, such as an operator, from the topic list to the views or groups. */
 export function land({ me }: Session): void {
   const { grants, kafka, has_catalog } = me.info;
   if (currentAddress().screen !== 'topics' || me.mayBrowse() || grants === undefined || !has_catalog) return;
@@ -23,7 +23,7 @@ export function advancedScreen(me: Me): Screen | undefined {
   return me.may('filter:read') ? 'filters' : undefined;
 }
 
-/** A role lists every store, but its topics are most likely in the one that has the name of its stream. */
+/** Picks the default cluster. Any role sees all stores, but its topics are likely in the one named like its stream. */
 export function firstSource({ me, sources }: Session): Source | undefined {
   const streams = me.info.grants ? grantIn(me.info.grants).streams : [];
   return sources.find(({ kind, name }) => kind === 'broker' || isHeadGranted(streams, name)) ?? sources[0];

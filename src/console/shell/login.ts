@@ -1,10 +1,10 @@
-/** Holds what the page shows the service, a pasted key or a sign-on, and changes it when somebody signs in or out. */
+/** Holds the user's credentials, a pasted API key or a single sign-on, and changes them on sign-in and sign-out. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { errorOf, useLoad } from '../parts/use-load.js';
 import { type SignOn, takeSignOn } from './sign-on.js';
 import { keepKey, takeKey } from './stored-key.js';
 
-/** It has at most one member. Each new object connects again, also with the same key. */
+/** At most one field is set. Setting a new Login object reconnects, even with the same key. */
 export interface Login {
   readonly key?: string | undefined;
   readonly signOn?: SignOn;
@@ -23,7 +23,7 @@ interface LoginControl {
 const SESSION_GOES_ON =
   "You are signed out of the console. The identity provider doesn't answer, so your session there may go on.";
 
-/** Call it before the address is read, because it takes secrets out of the URL and puts a kept link back. */
+/** Call it before reading the URL: it removes secrets from there, and restores the link saved before a sign-on. */
 export function useLogin(): LoginControl {
   const [coming, setLogin] = useState(takeLogin);
   const awaited = useLoad(async () => coming, [coming]).value;

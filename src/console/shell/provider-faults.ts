@@ -21,7 +21,7 @@ export const NO_STORAGE =
 export const FOREIGN_REPLY =
   "The reply was refused: its `state` doesn't belong to a sign-in that this tab began. Sign in again.";
 
-/** `thrown` comes from `oauth4webapi` or from `fetch`, while the provider is known to answer or is too slow. */
+/** Explains an error of `oauth4webapi` or `fetch`. The caller has ruled out that the provider is unreachable. */
 export function faultOf(thrown: unknown, issuer: string): SignOnFault {
   const { kind, reason } = failureOf(thrown);
   if (kind === 'outage') return SignOnFault.outage(issuer);

@@ -1,13 +1,13 @@
-/** The console's side of the code flow. The provider learns only the console's own address, never a link. */
+/** The OIDC authorization code flow. The provider learns only the console's base URL, never a link with a filter. */
 import type { Winnow } from '../../client/client.js';
 import { ANSWER_MS_MAX, redeemCode, refreshTokens, requestCode, revokeToken } from '../../client/oidc/public-client.js';
 import { type Query, type Secrets, type Setup, type Tokens, withQuery } from '../../client/oidc/public-client.js';
 import { faultOf, SignOnFault } from './provider-faults.js';
 
-/** What the service says about its provider. */
+/** The service's settings for its identity provider. */
 export type Offer = NonNullable<Awaited<ReturnType<Winnow['signInOptions']>>['oidc']>;
 
-/** Where the provider sends people back to. It has a proxy's path, and no query or fragment. */
+/** The redirect URI. It includes a reverse proxy's path prefix, and has no query or fragment. */
 export function consoleUrl(): string {
   return new URL('.', location.href).href;
 }
@@ -47,7 +47,7 @@ export class Provider {
     return withQuery(endpoint, {
       client_id: this.#setup.client_id,
       post_logout_redirect_uri: consoleUrl(),
-      // Cognito needs the first, and Okta the second.
+      // Cognito needs `logout_uri`, and Okta needs `id_token_hint`.
       logout_uri: consoleUrl(),
       ...(hint && { id_token_hint: hint }),
     });
@@ -61,7 +61,9 @@ export class Provider {
     });
   }
 
-  /** Throws unless the provider answers. The browser's own error page would have no way to paste a key. */
+  /**
+   * Throws if the provider is down. Redirecting would show the browser's error page, with no way to paste an API key.
+   */
   async #reach(): Promise<void> {
     const { issuer } = this.#setup;
     const url = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;

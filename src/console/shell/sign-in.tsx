@@ -21,7 +21,7 @@ export function SignIn({ refusal, onKey }: SignInProps): VNode {
   const [isLasting, setLasting] = useState(false);
   const [failure, setFailure] = useState<string>();
   const [isBusy, setBusy] = useState(false);
-  // The field for a key doesn't wait for this, and works without it.
+  // The API key field doesn't wait for the OIDC settings, and works without them.
   const offer = useLoad(readOffer, []).value;
   const hasProvider = offer?.client_id !== undefined;
   const alert = failure ?? refusal;
@@ -88,7 +88,7 @@ async function readOffer(): Promise<Offer | undefined> {
   return (await new Winnow({ address: serviceAddress() }).signInOptions()).oidc;
 }
 
-/** Throws if nobody can sign in with this offer. */
+/** Throws if the service's OIDC settings are missing or unusable. */
 function setupOf(offer: Offer | undefined): Setup {
   if (offer?.client_id === undefined) throw new Error('The service no longer has single sign-on. Use an API key.');
   const { metadata, client_id, trouble } = offer;

@@ -1,7 +1,6 @@
 /**
- * Signs in again in a second window, so that the page keeps what was entered. That window only passes the provider's
- * reply on, which is useless without the secrets in the first. A channel carries it, because the provider's pages get no
- * `opener`.
+ * Signs in again in a second window, so that the page keeps what was entered. That window only forwards the provider's
+ * reply, which is useless without the secrets in the first. It uses a BroadcastChannel, as it has no `opener`.
  */
 import { render, type VNode } from 'preact';
 import { useEffect } from 'preact/hooks';
@@ -11,10 +10,10 @@ import { Empty, Problem } from '../parts/states.js';
 import { errorOf } from '../parts/use-load.js';
 import { consoleUrl, type Provider } from './provider.js';
 
-/** Starts the `state` of such a request. The whole `state` names the channel. */
+/** The prefix of the OAuth `state` of a sign-in in a second window. The whole `state` names the channel. */
 const STATE_PREFIX = 'window.';
 
-/** Asks until a sign-in works. Returns undefined if the person cancels, or once `over` aborts. Throws in an outage. */
+/** Prompts until a sign-in works. Returns undefined if the user cancels or `over` aborts. Throws in an outage. */
 export async function signOnInWindow(provider: Provider, over: AbortSignal): Promise<Tokens | undefined> {
   let fault: Error | undefined;
   for (;;) {
@@ -30,7 +29,7 @@ export async function signOnInWindow(provider: Provider, over: AbortSignal): Pro
   }
 }
 
-/** It takes a dialog, because browsers open a window only after a click. */
+/** Shows a dialog first, because browsers open a window only after a click. */
 function askForReply(url: string, state: string, fault: Error | undefined, over: AbortSignal): Promise<string | void> {
   const channel = new BroadcastChannel(state);
   const host = document.body.appendChild(document.createElement('div'));
