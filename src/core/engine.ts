@@ -3,7 +3,9 @@
  * speed and in what they need from the machine.
  */
 
-/** `kernel`: WebAssembly with SIMD. `walker`: the plain decoders behind `codec/adapter.ts`, on every machine. */
+/**
+ * `kernel`: WebAssembly with SIMD. `walker`: the slower TypeScript decoders (`codec/adapter.ts`), which run anywhere.
+ */
 export const ENGINE_NAMES = ['kernel', 'walker'] as const;
 export type EngineName = (typeof ENGINE_NAMES)[number];
 

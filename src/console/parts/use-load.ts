@@ -10,6 +10,7 @@ export interface Load<T> {
 }
 
 interface Answer<T> {
+  /** Identifies the inputs that this result was loaded for. */
   readonly question: object;
   readonly value?: T;
   readonly error?: Error;

@@ -1,6 +1,6 @@
 /**
  * Formats a search as a `winnow grep` or `curl` command.
- * 
+ *
  * Invariant: a command selects the search's records, and holds no secret. If grep can't, `grepOf` says why not.
  */
 import type { Source } from '../../client/client.js';

@@ -1,6 +1,6 @@
 /**
  * Says in words how far a search has read, and what it couldn't evaluate.
- * 
+ *
  * Invariant: "No match" appears only if the whole range was read, and the filter could evaluate a fair part of it.
  */
 import { ServiceError, WinnowError } from '../../client/client.js';

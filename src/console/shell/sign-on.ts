@@ -1,13 +1,13 @@
 /**
- * Keeps a person signed in through the identity provider: it leaves for the provider, takes its reply, renews the token
- * and signs out (docs/guides/console.md "Signing in").
+ * Keeps a person signed in through the identity provider: it redirects there, handles the reply, renews the token and
+ * signs out (docs/guides/console.md "Signing in").
  *
  * Invariants:
- * - Tokens and the link stay in this tab's `sessionStorage`. Of the link, only the fragment is kept, so it can't lead
- *   out of the console.
- * - A request's secrets fit one reply, and tokens go back only to the provider that gave them.
- * - A failure ends in a message. The page leaves by itself only to replace a token that is not new, or once to name
- *   the resource. It never leaves an open dialog unasked.
+ * - Tokens and the URL to return to stay in this tab's `sessionStorage`. Only the URL's fragment is kept, so the return
+ *   can't lead out of the console.
+ * - A request's secrets (state, nonce, PKCE) fit one reply, and tokens go back only to the provider that issued them.
+ * - A failure ends in a message. The page redirects by itself only to replace a token that isn't brand new, or once to
+ *   retry with the OAuth `resource` parameter. It never leaves an open dialog without asking.
  * - A request that waits for a token never gets another person's.
  */
 import { opaqueTokenText } from '../../client/oidc/failure.js';
@@ -24,13 +24,13 @@ import { keepKey } from './stored-key.js';
 const TRIP = `winnow-sign-in:${location.pathname}`;
 const HELD = `winnow-tokens:${location.pathname}`;
 
-/** In `localStorage` from a sign-out to the next sign-in, because the provider's own session may have survived. */
+/** Set in `localStorage` after a sign-out, so that the next sign-in prompts even if the provider's session survived. */
 const SIGNED_OUT = `winnow-signed-out:${location.pathname}`;
 
 /** The least time between two renewals, so that a failing one doesn't delay each request. */
 const REST_MS = 5000;
 
-/** If a token fails this soon, the next would too, and signing in again would be a loop. */
+/** If a token is refused this soon after it was issued, the next would be too, so don't redirect: that would loop. */
 const NEW_MS = 30_000;
 
 /** What the tab remembers while it shows the provider's pages. */
@@ -38,7 +38,7 @@ interface Trip {
   readonly setup: Setup;
   readonly secrets: Secrets;
   readonly fragment: string;
-  /** Who was signed in, if the page left by itself. */
+  /** Who was signed in, if the page redirected by itself. */
   readonly subject: string | undefined;
 }
 
@@ -51,12 +51,12 @@ interface Held extends Pick<Tokens, 'access' | 'refresh' | 'hint'> {
   readonly renewAtMs: number;
 }
 
-/** Goes to the provider's page. Back leads from there to the console. Throws a {@link SignOnFault}. */
+/** Redirects to the provider's sign-in page. The Back button returns to the console. Throws a {@link SignOnFault}. */
 export async function beginSignOn(setup: Setup): Promise<void> {
   location.assign(await prepareTrip(setup));
 }
 
-/** Goes there in place of this page, and so never resolves. */
+/** Replaces this page with the provider's sign-in page, and so never resolves. */
 async function signOnAgain(setup: Setup, subject: string | undefined, over?: AbortSignal): Promise<never> {
   const url = await prepareTrip(setup, subject);
   if (over?.aborted) throw new SignOnFault('You have signed out.');
@@ -72,8 +72,8 @@ async function prepareTrip(setup: Setup, subject?: string): Promise<string> {
 }
 
 /**
- * Returns the tab's sign-on, if it has one. If the URL has a reply of the provider, the link takes its place at once, and
- * the result is a promise, which may reject with a {@link SignOnFault}.
+ * Returns the tab's sign-on, if it has one. If the URL holds a reply of the provider, the URL from before the redirect
+ * is restored at once, and the result is a promise, which may reject with a {@link SignOnFault}.
  */
 export function takeSignOn(): SignOn | Promise<SignOn> | undefined {
   const reply = new URLSearchParams(location.search);
@@ -85,7 +85,7 @@ export function takeSignOn(): SignOn | Promise<SignOn> | undefined {
   link.hash = trip?.fragment ?? '';
   history.replaceState(null, '', link);
   if (trip !== undefined) return finish(trip, reply);
-  // Neither a link from elsewhere nor the Back button signs anybody out.
+  // This tab awaits no reply, so it came from a foreign link or the Back button. That must not sign anybody out.
   return held === undefined ? Promise.reject(new SignOnFault(FOREIGN_REPLY)) : new SignOn(held);
 }
 
@@ -176,7 +176,7 @@ export class SignOn {
     return tokens !== undefined && this.#keep({ ...tokens, refresh: tokens.refresh ?? refresh });
   }
 
-  /** The link survives a trip to the provider, but a dialog doesn't. Another person starts with a new page. */
+  /** An open dialog wouldn't survive a redirect, so then use a second window. If another user signs in, redirect. */
   async #signOnAgain(): Promise<void> {
     const { signal } = this.#over;
     if (document.querySelector('dialog[open]') !== null) {

@@ -19,7 +19,7 @@ export function takeKey(): string | undefined {
 export function keepKey(key: string | undefined, isLasting = false): void {
   withStorage(() => {
     localStorage.removeItem(NAME);
-    // The tab's recent filters go with their key.
+    // This also clears the tab's recent filters, which belong to the previous key's user.
     sessionStorage.clear();
     if (key !== undefined) (isLasting ? localStorage : sessionStorage).setItem(NAME, key);
   });

@@ -15,7 +15,7 @@ import { carriedToSearch } from '../search/scope.js';
 import { SearchAll } from '../search/search-all.js';
 import { ViewBadge } from './view-badge.js';
 
-/** A cluster may have 100,000 topics. A table of this many rows is still drawn between two keystrokes. */
+/** A cluster may have 100,000 topics. This many rows can be redrawn between two keystrokes. */
 const ROWS_AT_ONCE = 200;
 
 /** More views than this would crowd the topics out, so they are listed on demand. */

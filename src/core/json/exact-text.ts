@@ -1,12 +1,12 @@
-/** Writes a program's value as JSON without changing a number. This file also runs in browsers. */
+/** Serializes a JavaScript value as JSON without changing any number. This file also runs in browsers. */
 import { refuse } from '../error-codes.js';
 
 /** Deeper than any filter or payload may be, and far from the end of the stack. It catches circular values. */
 const DEPTH_MAX = 512;
 
 /**
- * Like `JSON.stringify`, but a `bigint` is a number with all its digits, and bytes are base64. Refuses
- * (`invalid_request`) what that would turn into `null` or `{}`, such as NaN or a `Set`.
+ * Like `JSON.stringify`, but a `bigint` is a number with all its digits, and bytes are base64. Throws `invalid_request`
+ * for values that `JSON.stringify` would turn into `null` or `{}`, such as NaN or a `Set`.
  */
 export function exactText(given: unknown, depth = 0): string {
   if (typeof given === 'bigint') return String(given);

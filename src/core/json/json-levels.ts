@@ -1,6 +1,6 @@
 /**
- * Reads JSON one level at a time. A value stays the text that it is, so numbers keep their digits, members keep their
- * order, a repeated name shows each time, and depth costs no stack.
+ * Reads JSON one level at a time. Each value is kept as its source text, so numbers keep their digits, members keep
+ * their order, a repeated name shows each time, and depth costs no stack.
  *
  * The text must be valid JSON, which the service has checked, or the start of it.
  */

@@ -117,7 +117,7 @@ class Reader {
     return { kind: 'array', start, end: this.at, items };
   }
 
-  /** Steps past an opening bracket and returns its place. */
+  /** Steps past an opening bracket and returns its index. */
   private enter(): number {
     this.depth += 1;
     if (this.depth > this.depthMax) {

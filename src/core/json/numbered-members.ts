@@ -1,4 +1,7 @@
-/** Bounds the members of one request whose name is a number. No valid request has one, but its shape is checked later. */
+/**
+ * Limits how many JSON members of one request have a numeric name, since those can exhaust memory. No valid request has
+ * any, but the request's shape is checked only after parsing.
+ */
 import { refuse } from '../error-codes.js';
 import type { JsonNode } from './json-node.js';
 
@@ -8,7 +11,7 @@ const NUMBERED_MEMBERS_MAX = 1024;
 export class NumberedMembers {
   #count = 0;
 
-  /** Call it before a member is made. */
+  /** Counts a member's name, and throws over the limit. Call it before the member is added to an object. */
   count(name: string): void {
     if (!/^\d{1,10}$/.test(name) || (this.#count += 1) <= NUMBERED_MEMBERS_MAX) return;
     const detail = `The body has more than ${NUMBERED_MEMBERS_MAX} members whose name is a number. Use a list.`;

@@ -11,12 +11,15 @@ const MIB = 1024 * 1024;
  */
 export const BROKER_CHUNK_BYTES = 4 * MIB;
 
-/** Fetches of up to this size share a request. Beyond it, copying a partition out of the reply costs more than one. */
+/**
+ * Fetches of up to this size share one request. Above it, copying a partition out of the reply costs more than a
+ * request.
+ */
 export const JOINT_FETCH_BYTES_MAX = MIB;
 
 /**
- * The connections for searches' fetches, to one distant broker and to its cluster. Each costs a login. A search has 32
- * fetches under way, and a connection needs two.
+ * The most connections for searches' fetches: to one high-latency broker, and to its whole cluster. Each costs a login.
+ * A search has 32 fetches in flight, and two keep a connection busy.
  */
 export const FETCH_CONNECTIONS_MAX = 16;
 export const CLUSTER_FETCH_CONNECTIONS_MAX = 32;
@@ -32,12 +35,14 @@ export const BROKER_FIRST_CHUNK_BYTES = 64 * 1024;
 export const BROKER_CHUNK_GROWTH = 4;
 
 /**
- * Bytes fetched from a view's base at a time, as a consumer does by default. It is fixed, so that a reader can't use its
- * budgets to measure the stored records.
+ * Bytes fetched at a time from a view's source topic, as a consumer does by default. It is fixed, so that a reader
+ * can't vary a request's byte limits to infer the sizes of stored records.
  */
 export const VIEW_FETCH_BYTES = MIB;
 
-/** A chunk of a view, and a window of its search, end once they have this many faults. Those take about 1 MiB. */
+/**
+ * One read of a view, by a scan or search, ends after this many records that the filter can't evaluate (about 1 MiB).
+ */
 export const VIEW_FAULTS_MAX = 4096;
 
 /**
@@ -53,7 +58,7 @@ export const BROKER_REPLY_BYTES_MAX = BATCH_BYTES_MAX + BROKER_CHUNK_BYTES;
  */
 export const REQUEST_ITEMS_MAX = 65_536;
 
-/** The items in one reply. The 55 MiB that a broker sends at most have room for 850,000 aborted transactions. */
+/** The array items in one reply. A broker sends at most 55 MiB, which can hold 850,000 aborted transactions. */
 export const REPLY_ITEMS_MAX = 1_048_576;
 
 /** Groups read from one request. Consumers name one, and a list of millions would block the main thread. */
@@ -77,10 +82,10 @@ export const TIME_LOOKUP_MS_MAX = 35_000;
  */
 export const TIME_LOOKUP_PARTITIONS_MAX = 50;
 
-/** How long one broker of a list may be silent before the next is asked too, in ms. A login over a long way takes half. */
+/** How long to wait for one bootstrap broker before also trying the next, in ms. A distant login takes half of it. */
 export const BROKER_TURN_MS = 1_000;
 
-/** The brokers that are remembered in case the configured ones die. A cluster that loses more than two is rarely readable. */
+/** Brokers remembered from metadata, in case the configured ones die. A cluster rarely survives losing over two. */
 export const SPARE_BROKERS_MAX = 3;
 
 /** Silence after which TCP checks that a broker still exists, in ms. That also keeps gateways from dropping the connection. */
@@ -89,7 +94,7 @@ export const BROKER_KEEP_ALIVE_MS = 20_000;
 /** A connection that was idle for this long is replaced, in ms. Azure drops one after 240 s, and tells neither side. */
 export const BROKER_IDLE_MS_MAX = 180_000;
 
-/** The longest wait for a quota that is believed, in ms. Kafka measures over 11 s, and a client then simply asks again. */
+/** The longest `throttle_time_ms` that is obeyed. Kafka measures quotas over 11 s, and a client then simply retries. */
 export const BROKER_THROTTLE_MS_MAX = 300_000;
 
 /** The timeout for a reply from `kafka.broker`. Our client gives up after 30 s, and would then blame the service, not the broker. */
@@ -102,8 +107,8 @@ export const ADMIN_ANSWER_MS_MAX = 12_000;
 export const BROKER_RETRY_MS_MAX = 5_000;
 
 /**
- * How long a search waits for a new leader, in ms. A cluster notices a dead broker after 9 s, or 18 s with ZooKeeper, and
- * a silent one costs BROKER_ANSWER_MS_MAX. The wait ends before the scan of a window does, at 60 s.
+ * How long a search waits for a new leader, in ms. A cluster notices a dead broker after 9 s, or 18 s with ZooKeeper,
+ * and an unresponsive one costs BROKER_ANSWER_MS_MAX. The wait must end before the search's scan times out, at 60 s.
  */
 export const LEADER_WAIT_MS_MAX = 45_000;
 
@@ -112,13 +117,13 @@ export const BROKER_PAUSE_MS_MIN = 50;
 export const BROKER_PAUSE_MS_MAX = 1_000;
 
 /**
- * Metadata lists all partitions of a topic, with about 40 bytes for each. Up to this many that is 2.5 KB, and every scan
- * asks. The scans of a wider topic share one answer for a moment, or reading all its partitions would cost their square.
+ * Metadata lists all partitions of a topic, at about 40 bytes each. Up to this many (2.5 KB), every scan requests it.
+ * For a wider topic it is cached for RECENT_TOPIC_MS_MAX, or scanning all n partitions would transfer n² entries.
  */
 export const NARROW_TOPIC_PARTITIONS_MAX = 64;
 export const RECENT_TOPIC_MS_MAX = 1_000;
 
-/** The topics that a cluster remembers. A dropped one is asked for again. */
+/** The topics whose metadata is cached for each cluster. */
 export const RECENT_TOPICS_KEPT = 256;
 
 /** Kafka accepts 4,096 to 16,384 iterations. Fewer would make the password easy to crack; 100,000 take 50 ms. */

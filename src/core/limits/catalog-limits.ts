@@ -7,8 +7,8 @@ export const FILTER_NAME_BYTES_MAX = 128;
 export const FILTER_DESCRIPTION_BYTES_MAX = 1024;
 
 /**
- * The default limits of a catalog, where 0 means no limit (docs/contract/catalog.md §2). They leave room for 10,000
- * groups with a filter each. Their revisions could have gigabytes of text, so the bytes have a limit of their own.
+ * The default limits of a catalog, where 0 means no limit (docs/contract/catalog.md §2). They allow for 10,000 groups
+ * with a filter each. Their revisions could have gigabytes of text, so the bytes have a limit of their own.
  */
 export const CATALOG_LIMITS = {
   definitions: 16_384,
@@ -25,12 +25,12 @@ export const CATALOG_LIMITS = {
 export const PAST_VIEWS_BYTES_MAX = 16 * MIB;
 export const PAST_VIEW_BYTES_MIN = 4096;
 
-/** Outcomes of operations that are kept in memory, by default; 0 keeps none. */
+/** The default size of the in-memory cache of catalog operations' results; 0 disables it. */
 export const OUTCOMES_CACHED = 256;
 
 /**
- * How many filter ids a new epoch skips. The least is a full default catalog, so it passes the ids that were
- * lost. The most leaves room in 32 bits for about 8,000 epochs that save a filter.
+ * After a restore from a backup, filter ids jump ahead by a random gap, so that lost ids aren't reused. The minimum is
+ * the size of a full default catalog. With the maximum, 32-bit ids last for about 8,000 such jumps.
  */
 export const ID_GAP_MIN = 2 ** 14;
 export const ID_GAP_MAX = 2 ** 20;
@@ -62,7 +62,9 @@ export const POSTGRES_LIMIT_MS_MAX = 2 ** 31 - 1;
 /** Most items on a page of a list of the catalog (docs/contract/catalog.md §2). */
 export const LIST_PAGE_MAX = 200;
 
-/** Most groups named with a filter; the rest are counted. The outcome of a drop holds the names and is kept for ever. */
+/**
+ * The most groups listed by name with a filter; the rest are counted. A deletion's result stores the names for ever.
+ */
 export const FILTER_GROUPS_NAMED_MAX = 100;
 
 /**
@@ -73,7 +75,7 @@ export const OFFSETS_PER_GROUP_MAX = 65_536;
 /** The most members of a group. Each heartbeat reads them all, so the catalog's work grows with the square. */
 export const MEMBERS_MAX = 128;
 
-/** The most partitions that members share. A heartbeat lists those of its member, which takes up to 44 KiB. */
+/** The most partitions that a group's members share out. A heartbeat lists its member's, in up to 44 KiB. */
 export const SHARED_PARTITIONS_MAX = 4096;
 
 /** A shorter lease would end during an ordinary pause. A longer one leaves a dead member's partitions idle too long. */
@@ -85,7 +87,7 @@ export const LEASE_MS_MAX = 300_000;
 export const HEARTBEATS_PER_LEASE = 8;
 export const HEARTBEAT_MS_MAX = 1000;
 
-/** The members whose leases a replica times. That is more than a catalog can take heartbeats from. */
+/** The members whose lease expiry one replica tracks. That is more than a catalog can take heartbeats from. */
 export const MEMBERS_TRACKED = 65_536;
 
 /** How long a list of a topic's partitions is reused, and for how many topics: one for each group of a full catalog. */
@@ -95,13 +97,15 @@ export const TOPICS_LISTED = 4096;
 /** A view's lowest byte rate, in bytes a second. A lower number was probably meant in another unit. */
 export const BYTE_RATE_MIN = 1024;
 
-/** The groups and bytes of one snapshot in a view's history. That is room for about 6,000 offsets. */
+/**
+ * Limits on the snapshot of consumer groups' offsets that is stored with each change of a view: about 6,000 offsets.
+ */
 export const SNAPSHOT_GROUPS_MAX = 100;
 export const SNAPSHOT_BYTES_MAX = 64 * 1024;
 
 /**
- * One view's history. Changes of filter, other changes and rewinds each have these limits for themselves, so that one kind
- * can't push out another. There is room for a rewind of 500 groups, which is the most that one request names.
+ * Limits on one view's history. Filter changes, other changes and rewinds are limited separately, so that one kind
+ * can't evict another. A rewind of 500 groups, the most that one request names, fits.
  */
 export const HISTORY_REWINDS_MAX = 512;
 export const HISTORY_ENTRIES_MAX = 128;

@@ -1,8 +1,9 @@
 /** The bounds on CEL expressions (docs/contract/expressions.md), each with its reason. */
 
 /**
- * The work that one `expression` leaf may do on one record. Nested `exists` multiply, so the payload's size alone is no
- * bound. A record that needs more is a `too_large` fault. Both evaluators count alike:
+ * The work that one CEL expression (a leaf of a filter's tree) may do on one record. Nested `exists` multiply, so the
+ * payload's size is no bound. A record that needs more is a `too_large` fault. The reference evaluator and the fast one
+ * (the engine) count alike:
  *
  * - Each evaluated term costs `TERM_WORK`, plus the size of its result: 1 for each byte of a text or of bytes, and
  *   `ENTRY_WORK` for each element of a list or `MEMBER_WORK` for each member of an object.
@@ -17,9 +18,9 @@
  *   with all keys and values in it. So nothing that a term makes is larger than the work that it took.
  * - `string` of a list or an object costs a term for each value in it, and `PRINT_WORK` for a double, a decimal, a
  *   time or an integer from 2^53 on.
- * - A `search` has as much work as a leaf. It pays a term for each header, or `PRINT_WORK` for one that isn't bytes,
- *   and the size of the key. It pays the size of JSON and of a payload that doesn't decode. For other codecs it pays
- *   like `string`, but prints numbers only if one could have its text.
+ * - A `search` has a budget as large as a leaf's. It pays a term for each header, or `PRINT_WORK` for one that isn't
+ *   bytes, and the size of the key. It pays the size of JSON and of a payload that doesn't decode. For other codecs it
+ *   pays like `string`, but prints a number only if that could contain the searched text.
  *
  * The bound allows two million terms, such as a test of each pair among 600 elements.
  * `npm run bench:worst -- cel` times the worst case of each cost.
@@ -37,26 +38,28 @@ export const PRINT_WORK = 256;
 /** Calling the regex engine takes as long as four other terms, even on a short text. */
 export const PATTERN_CALL_WORK = 64;
 
-/** For a pattern from the record. The shortest takes up to 8 ms to compile, or to refuse. */
+/** Compiling a regex that comes from the record. Even the shortest takes up to 8 ms to compile, or to refuse. */
 export const PATTERN_COMPILE_WORK = 2 ** 20;
-/** For each of its letters. Reading one takes up to 30 µs. */
+/** For each character of such a regex. Parsing one takes up to 30 µs. */
 export const PATTERN_LETTER_WORK = 2 ** 12;
-/** For each byte of its program. The largest takes 30 ms to compile. */
+/** For each byte of such a regex's compiled program. The largest takes 30 ms to compile. */
 export const PATTERN_PROGRAM_BYTE_WORK = 16;
-/** For each of its classes beyond ASCII, if it ignores case. Folding all of Unicode takes 16 ms. */
+/** For each non-ASCII class of such a regex, if it ignores case. Folding all of Unicode takes 16 ms. */
 export const PATTERN_FOLD_WORK = 2 ** 21;
-/** For each of its steps on each byte of the text. A step takes up to 15 ns. */
+/** For each step of such a regex on each byte of the text. A step takes up to 15 ns. */
 export const PATTERN_STEP_WORK = 2;
 
-/** The engine takes about 1 µs to hand short values to an obvious body. */
+/**
+ * Calling a function that has only its reference implementation (`obvious-body.ts`). Passing short values takes 1 µs.
+ */
 export const OBVIOUS_CALL_WORK = 128;
 
 /** Each part that `split` or `replace` cuts from a text takes up to 0.5 µs. */
 export const PIECE_WORK = 64;
 
 /**
- * A value in a list or an object that a term makes takes 150 bytes, or 700 if it is typed. So one leaf holds at most a
- * quarter of a million, in a third of a worker's heap.
+ * For each value in a list or object that a term creates. It takes 150 bytes, or 700 with a logical type. So one leaf
+ * holds at most a quarter of a million values, in a third of a worker's heap.
  */
 export const HOLD_WORK = 128;
 
@@ -64,8 +67,8 @@ export const HOLD_WORK = 128;
 export const HEADER_MAP_ENTRIES_MAX = 2 ** 16;
 
 /**
- * A list or an object that an obvious body looks into costs so many times the size of all that it holds. The engine
- * copies it for the body, and an element may take 250 ns: 32 units of work, where its size is `ENTRY_WORK`.
+ * A list or object that is passed to a function's reference implementation costs this many times its deep size. The
+ * engine must copy it, and an element may take 250 ns: 32 units of work, where its size is `ENTRY_WORK`.
  */
 export const COPY_WORK_FACTOR = 8;
 
@@ -76,11 +79,11 @@ export const COPY_WORK_FACTOR = 8;
  */
 export const FILTER_WORK_MAX = 4 * EXPRESSION_WORK_MAX;
 
-/** For each byte that a compressed payload, key or field unpacks to. It is then decoded without the kernel. */
+/** For each byte that a compressed payload, key or field decompresses to. The slow TypeScript decoders read those. */
 export const UNPACKED_BYTE_WORK = 4;
 
 /**
- * The work after which a window of a search ends, or a chunk of a view: about a tenth of a second, or 4 MiB unpacked.
+ * The work after which one read of a search or of a view ends: about a tenth of a second, or 4 MiB decompressed.
  * Stored bytes are no bound, because 60 bytes of zstd can hold 1 MiB.
  */
 export const WINDOW_WORK_MAX = 2 ** 24;
@@ -92,8 +95,8 @@ export const QUICK_WORK_MAX = 2 ** 15;
 export const EMBEDDED_JSON_DEPTH_MAX = 64;
 
 /**
- * How many texts of a pattern's greatest length use up the work. `matches` inside `exists` thus takes no longer than
- * the patterns of a `laser` filter can.
+ * `matches` uses up the work budget after this many texts of the longest length that its regex allows. Inside `exists`
+ * it thus takes no longer than the regexes of a filter in the `laser` dialect can.
  */
 export const PATTERN_SEARCHES_MAX = 4;
 
@@ -108,7 +111,7 @@ export const CEL_LIMITS = {
   canonical_bytes_max: 16 * 1024,
   /** The nesting of brackets, and that of operations. It bounds the recursion of the parser and of all later steps. */
   depth_max: 64,
-  /** Names, literals and operations, without the literals of lists: about as many conditions as `iii` allows. */
+  /** Names, literals and operations, not counting list items: about as many conditions as the `iii` dialect allows. */
   nodes_max: 1024,
   /** The items of one list or map. So many ids of a dozen characters fill the canonical text. */
   in_items_max: 1024,
@@ -116,7 +119,7 @@ export const CEL_LIMITS = {
   loops_max: 16,
 } as const;
 
-/** The texts in the list of a search. So many UUIDs fill `FILTER_TEXT_BYTES_MAX`. */
+/** The most strings in the list that `search` is given. This many UUIDs fill `FILTER_TEXT_BYTES_MAX`. */
 export const SEARCH_TEXTS_MAX = 25_000;
 
 /** The time that a scan gets for parsing each KiB of its expressions, in ms: twice what the slowest text needs. */

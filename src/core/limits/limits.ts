@@ -3,6 +3,10 @@
  * a limit that only one file uses may be in that file.
  *
  * The configuration can lower the caps on requests, but never raise them above these values.
+ *
+ * `laser`, `net` and `iii` are filter dialects. A *slice* is one worker task of a scan, and is killed after
+ * `slice.kill_after`. The *kernel* is the WebAssembly decoder, and the *plain decoders* are its slow TypeScript
+ * fallback.
  */
 
 const KIB = 1024;
@@ -51,8 +55,8 @@ export const DEPTH_CEILING = 127;
 
 /**
  * The most work of one `regex` match, which can't be interrupted: bytes of text times the pattern's steps per byte.
- * Most matches take a few nanoseconds a byte. If a text keeps every state alive, a step takes about 15 ns, so this is
- * one second, half of `slice.kill_after`. A pattern of up to 64 steps reads 1 MiB.
+ * Most matches take a few nanoseconds a byte. If a text keeps all automaton states active, a step takes about 15 ns, so
+ * this is one second, half of `slice.kill_after`. A pattern of up to 64 steps reads 1 MiB.
  */
 export const REGEX_WORK_MAX = 64 * MIB;
 
@@ -322,7 +326,7 @@ export const EVALUATIONS_BETWEEN_CHECKS = 64;
 /** First buffer of an open page; it doubles up to what `max_reply_bytes` allows. 4,096 pages of one record: 8 MiB. */
 export const PAGE_BYTES_FIRST = 2 * KIB;
 
-/** Largest buffer of a closed page that a worker keeps for the next one: 1,000 records of a kilobyte. */
+/** The largest page buffer that a worker keeps for reuse: 1,000 records of a kilobyte. */
 export const SPARE_PAGE_BYTES_MAX = 1 * MIB;
 
 /**

@@ -1,4 +1,4 @@
-/** Limits on what is kept from one page to the next, each with its reason. */
+/** Limits on the buffers for pages, the batches of records in a scan's HTTP reply, each with its reason. */
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -16,20 +16,22 @@ export const SHARED_PAGE_BUFFERS = [
 /** A smaller page is cheap to allocate, and a scan with thousands of them shouldn't take every shared buffer. */
 export const SHARED_PAGE_BYTES_MIN = 8 * KIB;
 
-/** Room in front of a page's records, for its counts, its policy and about 100 unevaluated records. */
+/** Bytes reserved before a page's records, for its counts, its filter's identity and about 100 unevaluated records. */
 export const PAGE_HEAD_BYTES = 4 * KIB;
 
-/** Room behind them, for the continuation and for 1,000 positions, offsets and timestamps of at most 23 bytes. */
+/**
+ * Bytes reserved after the records, for the continuation token and 1,000 numbers (such as offsets) of up to 23 bytes.
+ */
 export const PAGE_TAIL_BYTES = 24 * KIB;
 
 /**
- * A record in a sparse reply's `left_out` frame has the ids of its filters if there are at most this many. One empty
- * message is left out by every filter, and listing them all would make the reply grow with the filters again.
+ * In a sparse reply, a record that filters couldn't evaluate (`left_out`) lists their ids only up to this many. No
+ * filter can evaluate an empty message, and listing them all would make the reply grow with the number of filters.
  */
 export const LEFT_OUT_IDS_MAX = 8;
 
 /**
- * A slice ends once its finished pages have this many bytes, even if no other task waits for the worker. So a slow
+ * A scan's worker task ends once its finished pages have this many bytes, even if no other task is waiting. So a slow
  * receiver still pauses its scan within about one page of the default size.
  */
 export const HELD_PAGES_BYTES_MAX = 512 * 1024;

@@ -3,23 +3,23 @@
  * are in `limits.ts`.
  */
 
-/** The default and largest number of cached policies. At a few KiB each, they take about 10 MiB and 640 MiB. */
+/** The default and largest number of cached policies (a group's resolved filter). They take about 10 and 640 MiB. */
 export const POLICIES_CACHED = 1024;
 export const POLICIES_CACHED_MAX = 65_536;
 
-/** The longest life of a kept policy, in ms. It is confirmed at every use; age only frees memory. */
+/** How long a policy stays cached, in ms. It is revalidated at every use, so expiry only frees memory. */
 export const POLICY_AGE_MS_MAX = 600_000;
 
-/** Longest life of the answer that a group has no filter, by default and at most, in ms. */
+/** How long it is cached that a group has no filter, by default and at most, in ms. */
 export const UNBOUND_AGE_MS_MAX = 1_000;
 
-/** The timeout for confirming the catalog's position, in ms. */
+/** The timeout for reading the catalog's position (its version), which revalidates the cache, in ms. */
 export const CATALOG_CONFIRM_MS_MAX = 1_000;
 
-/** With `catalog.grace`: how often the catalog's position is confirmed without any reader, in ms. */
+/** With `catalog.grace` (views keep running in a catalog outage): how often the position is read anyway, in ms. */
 export const GRACE_CONFIRM_MS = 1_000;
 
-/** How soon a change that this replica has seen is loaded, in ms. An outage before that finds no views to go on with. */
+/** With `catalog.grace`: how often to reload the views after a change, in ms. An outage before that stops them. */
 export const GRACE_LOOK_MS = 100;
 
 /** The timeout for a lookup, in ms. It is half of a scan's default deadline, so a refusal still arrives in time. */
@@ -41,8 +41,9 @@ export const ABORTED_TRANSACTIONS_MAX = 50_000;
 export const PARTITIONS_SEEN = 4096;
 
 /**
- * Pages of one group and partition whose log identity is remembered. An older page gets that of the oldest one kept.
+ * For each group and partition, the last pages sent, each with the identity of the log that it was read from. An older
+ * page is assumed to be from the same log as the oldest one kept.
  */
 export const SENT_PAGES_KEPT = 8;
-/** Pairs of a group and a partition for which that is done. At about 1.5 KiB each they take 24 MiB. */
+/** The pairs of a group and a partition whose pages are remembered. At about 1.5 KiB each they take 24 MiB. */
 export const SENT_PARTITIONS_KEPT = 16_384;

@@ -15,13 +15,13 @@ export const REGISTRY_FETCHES_PER_CALLER = 4;
 export const REGISTRY_FAILURE_MS = 1000;
 
 /**
- * Requests that bring no schema, for one topic and for all: so many at once, and then so many per second. Each partition
- * that has stopped at an unknown id asks once a second, unless others wait for the same id. Garbage asks without end.
+ * Rate limits on lookups that find no schema, for one topic and for all. Each partition that has stopped at an unknown
+ * id asks once a second, unless others wait for the same id. Garbage records would cause lookups without end.
  */
 export const REGISTRY_MISSES_PER_ASKER = { burst: 64, perSecond: 4 } as const;
 export const REGISTRY_MISSES_OF_ALL = { burst: 256, perSecond: 16 } as const;
 
-/** Further misses, only for likely ids. Random ids are almost never likely, so they don't use these up. */
+/** An extra allowance, only for likely ids (see below). Random ids from garbage almost never use it up. */
 export const REGISTRY_SPARE_MISSES_PER_ASKER = { burst: 16, perSecond: 1 } as const;
 export const REGISTRY_SPARE_MISSES_OF_ALL = { burst: 64, perSecond: 4 } as const;
 

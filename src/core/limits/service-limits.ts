@@ -1,12 +1,15 @@
-/** Limits on previews, connections and the process, each with its reason. Most other limits are in `limits.ts`. */
+/**
+ * Limits on previews, connections and the process, each with its reason. Most other limits are in `limits.ts`.
+ * A *turn* or *slice* is one task on a worker thread, and a *slot* is a request's admission to run.
+ */
 import { DEADLINE_MS_MAX } from './limits.js';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
 /**
- * How many records a preview or diff examines. The oracle takes 10–50 µs per 1 KiB record, so the default takes well
- * under a second and the maximum at most a few. Both run in slices, so other scans get their turns.
+ * How many records a preview or diff examines. The reference evaluator takes 10–50 µs per 1 KiB record, so the default
+ * takes well under a second and the maximum at most a few. Both run in slices, so other scans get their turns.
  */
 export const PREVIEW_EXAMINED_DEFAULT = 1_000;
 export const PREVIEW_EXAMINED_MAX = 10_000;

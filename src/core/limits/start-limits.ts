@@ -1,9 +1,13 @@
-/** Limits on how the Kafka listener keeps a group's place (docs/contract/kafka-progress.md), each with its reason. */
+/**
+ * Limits on how the Kafka proxy keeps the position of a group without commits (docs/contract/kafka-progress.md).
+ *
+ * When such a group returns and asks ListOffsets for the log's end, it gets a *resume offset*, the offset at which it
+ * first began, so that it skips nothing. A *note* is a catalog row about how a group started in one partition.
+ */
 
 /**
- * How long a resume offset waits for its member's first Fetch, in ms. A member asks for the end right after its
- * commits, unless the partition has no leader. Until the resume offset ends, other programs with the same client id get
- * it too.
+ * How long a resume offset stays valid while its member hasn't fetched, in ms. A member asks for the end right after
+ * reading its commits, unless the partition has no leader. Meanwhile, other programs with its client id get it too.
  */
 export const RESUME_MS_MAX = 60_000;
 
@@ -26,8 +30,8 @@ export const RESUME_REPEATED_MS = 2000;
 export const ASSIGNMENT_HELD_MS_MAX = 10_000;
 
 /**
- * The notes in the catalog, at about 300 bytes each. That is 2,000 groups on 100 partitions without a commit. The oldest
- * go first, and they are counted at most once in this time.
+ * The most notes in the catalog, at about 300 bytes each: 2,000 groups on 100 partitions without a commit. The oldest
+ * are deleted first. The rows are counted at most once in START_NOTES_COUNTED_MS.
  */
 export const START_NOTES_MAX = 200_000;
 export const START_NOTES_COUNTED_MS = 60_000;
@@ -36,24 +40,24 @@ export const START_NOTES_COUNTED_MS = 60_000;
 export const NOTES_PER_STATEMENT = 32;
 
 /**
- * The partitions whose notes wait in memory while the catalog is away, and the pause between two tries, in ms. Clients
+ * The partitions whose notes wait in memory while the catalog is down, and the pause between retries, in ms. Clients
  * ask again for offsets every 100 ms to 1 s, and another replica can give a resume offset only once it is written.
  */
 export const UNWRITTEN_NOTES_MAX = 100_000;
 export const UNWRITTEN_NOTES_PAUSE_MS = 100;
 
-/** How long a question for the end waits for the client's unwritten notes, in ms. A job may give it only a few seconds. */
+/** How long a ListOffsets request waits for the client's unwritten notes, in ms. A batch job may allow only seconds. */
 export const UNWRITTEN_NOTES_AWAITED_MS = 1000;
 
 /** How long an OffsetFetch or a Fetch is held until its note is stored, in ms. kafka-go waits 5 s for a reply. */
 export const REPLY_HELD_MS_MAX = 2500;
 
-/** The assignments and starts that share a transaction. With SQLite, the main thread waits for all of them. */
+/** The note updates that share one transaction. With SQLite, the main thread is blocked for all of them. */
 export const NOTE_STEPS_AT_ONCE = 256;
 
 /**
- * How often a replica looks for those of an earlier release, and how long none must have shown itself, in ms. They do
- * so every 2 s, and the rest is for one that restarts or stalls.
+ * How often a replica checks for replicas of an earlier release, and how long none must have been seen, in ms. They
+ * show up in the catalog every 2 s, and the margin is for one that restarts or stalls.
  */
 export const EARLIER_REPLICAS_PROBE_MS = 5000;
 export const EARLIER_REPLICAS_QUIET_MS = 30_000;

@@ -1,10 +1,18 @@
-/** The limits of the status of groups, each with its reason (docs/contract/catalog.md §8). */
+/**
+ * The limits of the status and metrics of groups, each with its reason (docs/contract/catalog.md §8).
+ *
+ * A *round* measures all groups for a Prometheus scrape. The *match lag* counts from a group's first uncommitted match,
+ * which must be searched for. A *note* is a fact about a group, such as a blocking record, to store in the catalog.
+ */
 
-/** The sample behind an estimate of matches. It takes about one slice, and finds a share to within 3 points. */
+/**
+ * The sample used to estimate a group's matches. It takes about one worker task, and is accurate to 3 percentage
+ * points.
+ */
 export const SAMPLE_RECORDS = 1000;
 export const SAMPLE_BYTES = 1024 * 1024;
 
-/** A sample goes on behind a bad record, since a stuck group has one right ahead. Each one costs another scan. */
+/** Sampling continues past a bad record, since a stuck group has one right ahead. Each one costs another scan. */
 export const SAMPLE_SCANS_MAX = 4;
 
 /** A page of the list takes no further group after this time, and one group gets as long. So clients don't time out. */
@@ -13,26 +21,26 @@ export const STATUS_LIST_MS = 5000;
 /** How long the pages of a list of views share the groups' commits. That is twice Kafka's default between commits. */
 export const LIST_COMMITS_AGE_MS_MAX = 10_000;
 
-/** The lists whose commits are kept for their next page. Each can take megabytes, and a forgotten one only asks again. */
+/** The paged lists whose commits are cached for the next page. Each can take megabytes; an evicted one is refetched. */
 export const LISTS_FOLLOWED = 4;
 
 /** How long a scrape waits for new figures. Prometheus gives up after 10 s by default. */
 export const SCRAPE_WAIT_MS = 2000;
 
-/** After measuring for a scrape, the service rests this many times as long. That leaves it a tenth of one worker. */
+/** After a round, the service pauses this many times as long, so that measuring takes a tenth of one worker. */
 export const SCRAPE_REST_FACTOR = 9;
 
 /**
- * The rest follows a round's usual time, which starts at the minimum and grows by this factor at most. So it takes 20
- * slow rounds in a row, and not one, to reach the 7 s that a silent broker costs.
+ * That pause is based on a smoothed round time, which starts at ROUND_MS_MIN and grows by this factor per round at
+ * most. So it takes 20 slow rounds in a row, and not one, to reach the 7 s that an unresponsive broker costs.
  */
 export const ROUND_GROWTH = 1.25;
 export const ROUND_MS_MIN = 100;
 
-/** Figures are withdrawn when a round has taken this much more than twice the last one. A silent broker takes less. */
+/** Metrics are withdrawn if a round takes this much over twice the last one. An unresponsive broker costs less. */
 export const ROUND_LATE_MS = 10_000;
 
-/** Figures are withdrawn when the next ones are this late. Prometheus keeps a sample for as long. */
+/** Metrics are withdrawn if the next round is this late. Prometheus treats a sample as current for as long. */
 export const SCRAPE_OVERDUE_MS = 300_000;
 
 /** The partitions of groups that get series. Each has up to five, so they add about 250 KB to a scrape. */
@@ -51,31 +59,37 @@ export const MATCH_FIRST_FETCH_BYTES = 16 * 1024;
 /** So many partitions are searched at a time. One is filtered while the others wait for their brokers. */
 export const MATCH_FETCHES_AT_ONCE = 4;
 
-/** The passes that are offered to one turn. It gets through about as many small ones, and the rest is sent again. */
+/**
+ * The filter jobs sent to a worker in one task. It gets through about as many small ones, and the rest is sent again.
+ */
 export const MATCH_PASSES_PER_TURN = 64;
 
-/** Unused bytes and time of that search are saved up for this long, which is Prometheus's default between scrapes. */
+/**
+ * The search's unused byte and time budgets accumulate for this long, which is Prometheus's default scrape interval.
+ */
 export const MATCH_SAVED_MS_MAX = 60_000;
 
 /**
- * The search may always take this long. It is half of what a scrape waits. If the last search took as long, a scrape
- * doesn't wait for the next. No more than this counts towards the rest after a round.
+ * The search's minimum time budget: half of what a scrape waits. If the last search took as long, a scrape doesn't wait
+ * for the next. No more than this counts towards the pause after a round.
  */
 export const MATCH_SEARCH_MS_MIN = SCRAPE_WAIT_MS / 2;
 
 /** A waiting match, or a partition that failed, is read again after this time. So it costs one batch a minute. */
 export const MATCH_RECHECK_MS = 60_000;
 
-/** A view's status has no older match lag. It is longer than the rest between two rounds over thousands of views. */
+/** The oldest match lag that a view's status shows. It exceeds the pause between two rounds over thousands of views. */
 export const MATCH_SHOWN_AGE_MS_MAX = 60_000;
 
 /** How often the log says that a match lag is missing. The cause, such as a missing right, often stays. */
 export const MATCH_WARNING_REPEAT_MS = 600_000;
 
-/** How often a replica looks for faults that groups have passed, and repeats a fault that it still sees. */
+/** How often a replica clears the faults that groups have moved past, and records again one that it still sees. */
 export const FAULT_CHECK_MS = 2000;
 
-/** How often a replica repeats where a group reads. That matters only after a restore or a move to another store. */
+/**
+ * How often a replica records again which broker or store a group reads. That matters only after a restore or a move.
+ */
 export const PLACE_REPEAT_MS = 600_000;
 
 /** The notes that a replica remembers or queues: four for each group of a full catalog. A dropped one comes again. */
@@ -105,7 +119,7 @@ export const WAIT_PARTITIONS_MAX = 4096;
 /** The offsets in one partition of a view whose waits are kept. Only the longest is shown, so a few are enough. */
 export const WAIT_OFFSETS_MAX = 8;
 
-/** The share of records that are left out is a moving average over about this many. A few odd records don't move it. */
+/** The share of records that a filter can't evaluate is a moving average over about this many, to ignore outliers. */
 export const LEFT_OUT_RECENT_RECORDS = 1000;
 
 /** From the high share on, "nearly all" records are left out. The log says so again only after the share was low. */
@@ -122,5 +136,5 @@ export const LOOKUP_ANSWER_MS_MAX = 5000;
 /** The groups whose commits one request asks for. With 1,000 partitions each, the reply has 2 MB. */
 export const GROUPS_PER_REQUEST = 100;
 
-/** So many of those requests go to a broker together. In a busy service, each round trip takes a long turn of the loop. */
+/** How many such requests go to a broker at once. In a busy service, each round trip costs a long event loop turn. */
 export const GROUP_REQUESTS_AT_ONCE = 8;

@@ -13,7 +13,7 @@ export type OptionValue =
     }
   /** From 0 to `max`. */
   | { readonly kind: 'integer'; readonly placeholder: string; readonly max: number }
-  /** A list of such integers. Its flag is repeated, and so is in the singular. */
+  /** A list of such integers. Its flag is repeated, and so has a singular name: `--schema-ref` for `schema_refs`. */
   | { readonly kind: 'integers'; readonly placeholder: string; readonly max: number; readonly itemsMax: number }
   /** A list of paths such as `user.email`. Its flag takes them with commas, and may be repeated. */
   | { readonly kind: 'paths'; readonly placeholder: 'paths' }
@@ -28,13 +28,13 @@ export type OptionValue =
   | { readonly kind: 'jsonSchema'; readonly placeholder: 'file' };
 
 /**
- * Which languages take an option next to their filters. Lists of options are in this order.
+ * Which filter languages accept an option. Lists of options are in this order.
  *
- * - `common`: all but those that have it inside the filter.
- * - `own`: those that name it in their `OptionRules.members`.
- * - `avro`: like `common`, but only if they read Avro.
- * - `all`: all, because it acts outside the language. It is a member of the `FilterTextSpec` itself.
- * - `view`: like `all`, but only a view's own filter takes it.
+ * - `common`: all languages, except those that set options inside the filter's text.
+ * - `own`: the languages that list it in their `OptionRules.members`.
+ * - `avro`: like `common`, but only languages that read Avro.
+ * - `all`: all languages, because it doesn't affect how the text is compiled. It is a field of `FilterTextSpec`.
+ * - `view`: like `all`, but only a view's own filter accepts it.
  */
 export const OPTION_SCOPES = ['common', 'own', 'avro', 'all', 'view'] as const;
 

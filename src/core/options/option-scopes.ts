@@ -1,4 +1,4 @@
-/** Decides which filter options a language takes next to its filters. */
+/** Decides which filter options each filter language accepts. */
 import type { CodecName } from '../codecs.js';
 import { type FilterOption, OPTION_SCOPES } from './declaration.js';
 import { FILTER_OPTION_LIST, type OptionName } from './filter-options.js';
@@ -11,7 +11,7 @@ export const OPTIONS_BY_SCOPE = OPTION_SCOPES.flatMap((wanted) =>
   FILTER_OPTION_LIST.filter(({ scope }) => scope === wanted),
 );
 
-/** True if the option acts outside the language, and is a member of the `FilterTextSpec` itself. */
+/** True if the option is independent of the language. It is then a field of the `FilterTextSpec` itself. */
 export function actsOutside({ scope }: Pick<FilterOption, 'scope'>): boolean {
   return scope === 'all' || scope === 'view';
 }
@@ -23,7 +23,7 @@ export function takesOption(rules: Rules, { name, scope }: FilterOption): boolea
   return scope === 'common' || rules.codecs.includes('avro');
 }
 
-/** Returns those that any request may give with a filter of the language. */
+/** Returns the options that any request may pass with a filter of the language, so none that only views accept. */
 export function optionsTakenBy(rules: Rules): OptionName[] {
   return OPTIONS_BY_SCOPE.filter((option) => option.scope !== 'view' && takesOption(rules, option)).map(
     ({ name }) => name,

@@ -1,4 +1,4 @@
-/** How the `options` of a view that hashes name its secret, without giving it away. */
+/** A view that hashes fields stores a fingerprint (mark) of the hash secret in its `options`, to detect a change. */
 import { createHmac } from 'node:crypto';
 
 const OPTION = 'hash_secret';
@@ -7,7 +7,7 @@ const MARK_BYTES = 8;
 
 type Secret = Uint8Array | string;
 
-/** Returns the last entry of those options. Its mark is the first bytes of a fixed label's HMAC under the secret. */
+/** Returns the entry to append to `options`. The mark is the first bytes of a fixed label's HMAC under the secret. */
 export function secretOption(secret: Secret): [name: string, mark: string] {
   return [OPTION, createHmac('sha256', secret).update(LABEL).digest().toString('hex', 0, MARK_BYTES)];
 }

@@ -1,4 +1,4 @@
-/** Picks the options that say how a view delivers its matches. Their names follow from the table of options. */
+/** Picks a view's delivery options: the field lists `keep`, `hide` and `hash`, `hash_context`, and `as_table`. */
 import { FILTER_OPTION_LIST, type GivenOptions, type HidingOptions } from './filter-options.js';
 
 export type DeliveryOptions = HidingOptions & GivenOptions<'as_table'>;
@@ -9,12 +9,12 @@ export const DELIVERY_OPTIONS = FILTER_OPTION_LIST.filter(
 
 const NAMES: ReadonlySet<string> = new Set(DELIVERY_OPTIONS.map(({ name }) => name));
 
-/** Also returns those that turn something off, such as an empty list. */
+/** Returns the delivery options that are set, including those that turn something off, such as an empty list. */
 export function deliveryIn(options: object = {}): DeliveryOptions {
   return Object.fromEntries(Object.entries(options).filter(([name]) => NAMES.has(name)));
 }
 
-/** Leaves out the lists and the other such options. Previews and searches of a view's base take only the rest. */
+/** Removes all delivery options, which previews and searches of a view's source topic don't accept. */
 export function withoutLists<Options extends object>(options: Options): Omit<Options, keyof DeliveryOptions> {
   return Object.fromEntries(Object.entries(options).filter(([name]) => !NAMES.has(name))) as Options;
 }
@@ -24,7 +24,7 @@ export function countingOptions(options: Readonly<Record<string, unknown>>): obj
   return { ...withoutLists(options), ...(options['fault_policy'] === 'stop' && { fault_policy: 'drop' }) };
 }
 
-/** The hash context goes wherever the lists go. */
+/** `hash_context` is treated as one of the lists. */
 type ListName = keyof HidingOptions;
 
 const LIST_NAMES = FILTER_OPTION_LIST.flatMap(({ name, heading }) => (heading === 'hiding' ? [name as ListName] : []));
@@ -34,7 +34,7 @@ export function listsIn(options: object = {}): HidingOptions {
   return Object.fromEntries(Object.entries(options).filter(([name]) => LIST_NAMES.includes(name as ListName)));
 }
 
-/** Returns the lists of `before` that `after` neither repeats nor empties. Without hashes, no context is missed. */
+/** Returns the lists that `before` has and `after` omits. `hash_context` counts only if `after` hashes something. */
 export function droppedLists(before: HidingOptions, after: HidingOptions): ListName[] {
   const dropped = LIST_NAMES.filter((name) => before[name]?.length && after[name] === undefined);
   return after.hash?.length ? dropped : dropped.filter((name) => name !== 'hash_context');

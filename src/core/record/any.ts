@@ -1,13 +1,13 @@
 /**
- * The names by which codecs, filters and commands speak of a `google.protobuf.Any`
- * (docs/contract/typed-values.md "Protobuf's Any").
+ * Constants for `google.protobuf.Any` that codecs, filters and commands share (docs/contract/typed-values.md
+ * "Protobuf's Any").
  */
 
-/** The member that names a held message's type, as in Protobuf's JSON. */
+/** The member that names the type of the message inside an `Any`, as in Protobuf's JSON. */
 export const TYPE_MEMBER = '@type';
 
 /**
- * Among a filter's `entryLists`, this says that `value` of an `Any` stays its bytes, even if the message that it holds
- * has a field of that name.
+ * A special entry in `entryLists`, a filter's list of Protobuf fields to keep in their raw form. With it, `value` of an
+ * `Any` stays the packed bytes, even if the message inside has a field of that name.
  */
 export const ANY_BYTES = 'google.protobuf.Any.value';

@@ -1,6 +1,6 @@
 /**
- * The change feeds that Winnow knows, and Debezium's connectors. Every check for leaks and all advice take
- * their facts from here.
+ * The CDC formats (change feeds) and Debezium connectors that Winnow knows. All checks for data leaks and all advice
+ * take their facts from here.
  *
  * Paths begin at the event, which is the payload or the `payload` of Connect's envelope.
  */
@@ -13,7 +13,7 @@ export interface Mark {
   readonly values: readonly (string | boolean)[];
 }
 
-/** What a database, or the tool that reads it, tells of a row before its change. */
+/** How much of a row's state before a change the database, or its CDC tool, reports. */
 export interface OldRows {
   /**
    * - `whole`: every column, unless the setting was changed.
@@ -23,18 +23,21 @@ export interface OldRows {
    * - `optional`: none, unless the setting asks for them.
    */
   readonly extent: 'whole' | 'with_setting' | 'without_large' | 'changed' | 'optional';
-  /** Makes them whole, as far as anything does. It fits after "needs". */
+  /** The setting that makes old rows as complete as possible. Messages put it after the word "needs". */
   readonly setting?: string;
   /** Sentences that a user must know about them. */
   readonly risk?: string;
 }
 
-/** `run`: tests run the real tool. `recorded`: it wrote events that Winnow was run on. `read`: only its docs or source. */
+/**
+ * How an entry was verified. `run`: tests run the tool. `recorded`: on its recorded events. `read`: from docs or
+ * source.
+ */
 export type Evidence = 'run' | 'recorded' | 'read';
 
 export interface ChangeFeed {
   readonly name: string;
-  /** An object is its event if it has all paths of one of these lists. */
+  /** An object is an event of this feed if it has all paths of one of these lists. */
   readonly signs: readonly (readonly Steps[])[];
   /** The member with the row. Without one, the event is the row. */
   readonly row?: string;
@@ -45,13 +48,13 @@ export interface ChangeFeed {
   /** True if `row` and `oldRow` are lists, with all rows that one statement has changed. */
   readonly hasRowLists?: boolean;
   readonly updateMark: Mark;
-  /** An event has one of them, or several. */
+  /** A delete event has at least one of these. */
   readonly deleteMarks: readonly Mark[];
   /** True if a delete has its row where other events have theirs, so that a test of the row matches it. */
   readonly deleteHasRow: boolean;
   /** Where the SQL statement may be, with the values of any row in it. */
   readonly statements: readonly Steps[];
-  /** The members whose own members describe the event, and hold nothing of the row but a statement. */
+  /** The members that hold metadata. They contain no data of the row, except in an SQL statement. */
   readonly metadata: Steps;
   /** True if its JSON may leave out a column that is NULL. */
   readonly absentMeansNull: boolean;
@@ -129,7 +132,7 @@ export const CONNECTORS: ReadonlyMap<string, Connector> = new Map(
 /** Where Debezium's event names its connector. */
 export const CONNECTOR_PATH: Steps = ['source', 'connector'];
 
-/** Recent releases add it to every record, so flattened rows have it too. */
+/** Recent Debezium releases add this header to every record, so flattened rows have it too. */
 export const CONNECTOR_HEADER = '__debezium.context.connectorName';
 
 export const DEBEZIUM = {
@@ -229,7 +232,7 @@ export const CHANGE_FEEDS: readonly ChangeFeed[] = [
   },
 ];
 
-/** GoldenGate's events have Debezium's two rows. Of them, only this is known besides. */
+/** GoldenGate's events have `before` and `after` like Debezium's. Beyond that, only its delete marker is known. */
 export const GOLDENGATE_DELETE: Mark = { path: ['op_type'], values: ['D'] };
 
 /** The deletes of GoldenGate, of DMS's files and of MongoDB's change streams, which are no known feeds. */

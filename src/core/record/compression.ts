@@ -5,7 +5,7 @@
  *     payload  [00 id(4) [00]] compressed      a registry's prefix may stay outside, with the index of Protobuf's first message
  *              | 03 05 uuid(16) zlib        AWS Glue's frame
  *
- * Invariant: `workers/kernel/prefilter/compressed.ts` lets every such payload through.
+ * Invariant: the prefilter (`workers/kernel/prefilter/compressed.ts`) never rejects such a payload unread.
  */
 import { isUtf8 } from '../utf8.js';
 import { GLUE_HEAD_BYTES, GLUE_ZLIB, isGlueFrame } from './glue-frame.js';
@@ -13,7 +13,7 @@ import { UUID_BYTES } from './uuid.js';
 
 export type Compression = (typeof MARKED)[number][0] | 'zlib';
 
-/** The formats that begin with a mark, which is in hexadecimal. Snappy has one only in the framing of snappy-java. */
+/** The formats that begin with magic bytes (a "mark"), in hex. Snappy has them only in the framing of snappy-java. */
 const MARKED = [
   ['gzip', '1f8b08'],
   ['zstd', '28b52ffd'],
@@ -37,7 +37,7 @@ const MARKS = Array.from({ length: 256 }, (_, byte) => {
 const ZLIB_METHOD = 0x78;
 const ZLIB_LEVELS: readonly number[] = [0x01, 0x5e, 0x9c, 0xda];
 
-/** A field may hold a hash or any other bytes, so Glue's short mark doesn't count there. zlib's is tried by unpacking. */
+/** A bytes field may hold anything, so Glue's short mark doesn't count there. zlib's is confirmed by decompressing. */
 const NOT_IN_FIELDS: Compression = "Glue's zlib";
 export const FIELD_MARKS: readonly Uint8Array[] = [
   ...MARKS.flatMap((mark) => (mark && mark.name !== NOT_IN_FIELDS ? [mark.bytes] : [])),
@@ -90,7 +90,7 @@ function markAt(bytes: Uint8Array, start: number, end: number): Compression | un
   return mark.name;
 }
 
-/** A bare block has no mark. It counts if its elements add up to the length in front (see `segment/portable/snappy.ts`). */
+/** Raw Snappy has no mark, so check that its elements add up to its length prefix (`segment/portable/snappy.ts`). */
 function isSnappyBlock(bytes: Uint8Array, start: number, end: number): boolean {
   let at = start;
   let total = 0;
@@ -122,7 +122,7 @@ function isSnappyBlock(bytes: Uint8Array, start: number, end: number): boolean {
   return at === end && length === total;
 }
 
-/** Of the control characters, text has only white space and the escape that begins a colour. */
+/** True for UTF-8 without control characters, other than white space and those from ESC on (for ANSI colours). */
 export function isPlainText(bytes: Uint8Array, start: number, end: number): boolean {
   for (let at = start; at < end; at++) {
     const byte = bytes[at]!;

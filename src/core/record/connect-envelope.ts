@@ -1,11 +1,11 @@
 /**
- * Folds the schema of Kafka Connect's JSON envelope, `{"schema": …, "payload": …}`, where people read a record.
+ * Collapses the `schema` of Kafka Connect's JSON envelope, `{"schema": …, "payload": …}`, for display.
  *
- * Invariant: only a schema with `type` and `optional` is folded, as the converter writes it. Any other may be data.
+ * Invariant: only a `schema` with `type` and `optional`, as the converter writes it, is collapsed. Others may be data.
  */
 import { childOf, childrenOf, type Json, jsonOf } from '../json/json-levels.js';
 
-/** Spares other records a pass over their text. */
+/** A quick test, so that other records needn't be parsed. */
 const ENVELOPE_START = /^\{\s*"(schema|payload)"/;
 
 const SCHEMA_PATH = /^(record\.key\.)?schema(?=[.[])/;
@@ -25,7 +25,7 @@ export function withFoldedSchema(text: string): string {
   return data === undefined ? text : `{"schema":…,"payload":${data.text}${data.isCut ? '' : '}'}`;
 }
 
-/** Leaves out the fields inside `schema`, if every sampled record that has one has Connect's. */
+/** Leaves out the fields inside `schema`, if in every sampled record that member is a Kafka Connect schema. */
 export function withoutSchemaFields<Field extends { readonly path: string; readonly records?: number }>(
   fields: readonly Field[],
 ): Field[] {

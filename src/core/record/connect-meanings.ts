@@ -1,17 +1,17 @@
 /**
- * What the names of types in Kafka Connect and Debezium mean. In Avro they give a value its typed reading. In Connect's
- * JSON a filter sees only the plain value, and hints go by them.
+ * Maps the logical type names of Kafka Connect and Debezium to Winnow's logical types (`Meaning`). In Avro, filters see
+ * such a value as a time or a decimal. In Connect's JSON they see the raw value, and the types serve only hints.
  */
 import { DECIMAL_SCALE_MAX, Meaning } from './meaning.js';
 
-/** Other tools print these as integers, and so did earlier releases. So people search for the integer too. */
+/** A time type that is stored as an integer. Other tools print that integer, so `search` also matches it. */
 function count(kind: Meaning['kind'], scale: number): Meaning {
   return new Meaning(kind, { scale, isCountSought: true });
 }
 
 const TIME_TEXT = new Meaning('timeText');
 
-/** The times of Debezium and of Kafka Connect, each after the Avro type that it needs. */
+/** The time types of Debezium and Kafka Connect, keyed by the underlying Avro type and the name. */
 export const CONNECT_TIMES = new Map([
   ['int io.debezium.time.Date', count('time', 0)],
   ['long io.debezium.time.Timestamp', count('time', 3)],
@@ -33,7 +33,7 @@ export const CONNECT_DECIMAL = 'org.apache.kafka.connect.data.Decimal';
 export const VARIABLE_SCALE_DECIMAL = 'io.debezium.data.VariableScaleDecimal';
 export const DECIMAL_RECORD = new Meaning('Decimal');
 
-/** Takes the members of a schema in Connect's JSON. */
+/** Returns the logical type for the `type`, `name` and scale of a schema in Connect's JSON. */
 export function meaningInConnect(type: unknown, name: unknown, scale: number): Meaning | undefined {
   if (name === VARIABLE_SCALE_DECIMAL) return DECIMAL_RECORD;
   if (name === CONNECT_DECIMAL) return decimalOf(scale);

@@ -33,5 +33,5 @@ export interface Diagnosis {
   readonly cause?: Cause | undefined;
 }
 
-/** What a detail says of a schema that the registry may well have. */
+/** The `detail` text for a schema that wasn't requested from the registry, and so may well exist there. */
 export const NOT_LOOKED_UP = 'was not looked up, because too many other records named unknown schemas';

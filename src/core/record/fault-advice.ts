@@ -1,6 +1,6 @@
 /**
- * What to do about records that a filter can't judge. The log, `winnow kafka check`, the commands and the client all take
- * their advice from here.
+ * Advice on records that a filter can't evaluate (faults). The log, `winnow kafka check`, the commands and the client
+ * all take their advice from here.
  *
  * Invariant: nobody is told to skip or drop a record unless it seems broken. One that lacks its schema, is in another
  * format or exceeds a limit may match, and so may all that follow it.
@@ -10,10 +10,10 @@ import { commandText } from '../shell-word.js';
 import type { Cause } from './diagnosis.js';
 import type { REASON_NAMES } from './verdict.js';
 
-/** The reasons for leaving out a table's row that the status of a view also reports as problems. */
+/** The reasons for omitting a row from a view with `as_table` that the view's status also reports as problems. */
 export const UNJUDGED_REASONS = ['column_changed', 'old_row_unsure'] as const;
 
-/** A page's fault and a group's both fit. */
+/** The fields that a fault in a scan's reply and a fault in a group's status have in common. */
 export interface NamedFault {
   readonly reason: string;
   readonly schema_id?: number | undefined;
@@ -32,7 +32,7 @@ export const OTHER_TYPE_ADVICE = `A field probably has another type than its tes
 export interface Advised {
   readonly kind: 'group' | 'view';
   readonly names?: readonly string[];
-  /** For a view of faults: the view whose filter it runs. */
+  /** If this view delivers the faults of another view: that view's name. */
   readonly faultsOf?: string | undefined;
   /** True for a view that is known to accept the policy `pass`. One that is private or hides fields refuses it. */
   readonly mayPass?: boolean;
@@ -46,7 +46,7 @@ export function isDamage({ reason }: NamedFault): boolean {
 /** Why a reader of the Kafka listener is stuck at a batch that is too large to unpack. No filter gives this reason. */
 export const OVERSIZED_BATCH = 'oversized_batch';
 
-/** What makes a packed value readable. */
+/** How to make a value readable that couldn't be unpacked: a Protobuf `Any`, or compressed bytes. */
 export const UNPACK_ADVICE =
   "If it is a google.protobuf.Any, the record's schema must declare its type, or import it from a file that is at hand: in a registry, as a reference; in a schema folder, in a descriptor set made with protoc --include_imports and added under a new id or to a new folder. If it is compressed, it must be intact gzip, zlib, zstd, lz4 or snappy, and decompress to a payload within the size limit.";
 
@@ -90,7 +90,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
     "Raise the service's limits.batch_bytes_max, up to 256 MiB, and have the producer write smaller batches. A skip leaves out all records of the batch.",
 } satisfies Record<Exclude<(typeof REASON_NAMES)[number], 'none'> | typeof OVERSIZED_BATCH, string>;
 
-/** `other_schema` is never sent. It follows from a fault's schema, as a serializer that names one writes sound records. */
+/** `other_schema` is inferred here, never sent: a record that names its schema came from a serializer, so is valid. */
 type KnownCause = Cause | 'other_schema';
 
 const USE_THAT_CODEC = 'The record is not broken. Give the filter that codec.';
@@ -130,7 +130,7 @@ const CAUSE_REMEDIES: Readonly<Record<KnownCause, string>> = {
     "The record is probably sound, and read without its schema or with another one. Check that [registries], or else schemas.registry_url, names the producer's registry and context, and that the schema folder has no other schema of that id.",
 };
 
-/** Causes, and the reasons of faults whose cause isn't known. */
+/** The causes that only another filter can fix. For faults without a known cause, their reasons. */
 const NEEDS_OTHER_FILTER: ReadonlySet<string> = new Set([
   'foreign_codec',
   'missing_schema',
@@ -180,8 +180,8 @@ export function faultText({ reason, schema_id, schema_guid, detail }: NamedFault
 }
 
 /**
- * Returns whole sentences, or nothing for a reason that isn't a record's, such as `source_changed`. `skipHint` says how
- * to go past the record, in the caller's terms. It comes last, and only where skipping is good advice.
+ * Returns advice in whole sentences, or '' for a reason that isn't about a record, such as `source_changed`. `skipHint`
+ * says how to skip the record, in the caller's terms. It comes last, and only where skipping is good advice.
  */
 export function faultAdvice(fault: NamedFault, skipHint?: string): string {
   const { reason } = fault;
@@ -204,7 +204,7 @@ export function causeOf(fault: NamedFault): KnownCause | undefined {
   const { reason, detail, cause = causeInDetail(reason, detail), schema_id, schema_guid } = fault;
   if (cause !== undefined && !isKnown(cause)) return undefined;
   if (reason === 'malformed') {
-    // Read as JSON, sound Avro that begins with a text of 17 bytes is a string with a control character.
+    // Parsed as JSON, valid Avro that starts with a 17-byte string (length byte 0x22, `"`) gives a syntax error.
     const isVague = cause === undefined || cause === 'lax_syntax';
     return isVague && (schema_id ?? schema_guid) !== undefined ? 'other_schema' : cause;
   }
@@ -216,7 +216,7 @@ function isKnown(cause: string): cause is KnownCause {
   return Object.hasOwn(CAUSE_REMEDIES, cause);
 }
 
-/** Like {@link faultAdvice}, for the faults of a group or a view. It also says how that gets another filter. */
+/** Like {@link faultAdvice}, for the faults of a group or a view. It adds the commands that change its filter. */
 export function groupAdvice(
   faults: readonly NamedFault[],
   skipHint?: string,
@@ -250,7 +250,9 @@ export function groupAdvice(
   ];
 }
 
-/** Counts the records that only validation finds. Under `validate: candidates`, there may be more of them. */
+/**
+ * Counts the malformed and too deep records. `validate: candidates` doesn't parse all records, so there may be more.
+ */
 export function brokenOf({ malformed = 0, too_deep = 0 }: Readonly<Record<string, number>>): number {
   return malformed + too_deep;
 }

@@ -1,6 +1,6 @@
 /**
- * Reads the members of a record that a caller has written out, for a filter's test or in a segment's list. Each
- * function throws `invalid_request`, and points at or below its `field`.
+ * Reads the members of a record that a request contains inline, for a filter test or a scan. Each function throws
+ * `invalid_request`, with a JSON pointer at or below its argument `field`.
  */
 import { decodeBase64 } from '../base64.js';
 import { refuse } from '../error-codes.js';
@@ -18,7 +18,7 @@ const VALUE_EXAMPLE = '{"kind": "string", "value": "eu"}';
 
 export type Members = { readonly [key: string]: unknown };
 
-/** Reads the member `name` as bytes or null, or else `textName` as text. A null beside the other counts as unset. */
+/** Reads the member `name` as bytes or null, or else `textName` as text. If one is set, the other may be null. */
 export function contentOf(
   record: Members,
   field: string,
@@ -115,7 +115,7 @@ const SPECIAL_FLOATS: Readonly<Record<string, number>> = {
 
 function floatOf(value: unknown, field: string): number {
   if (typeof value === 'number') return value;
-  // A body's readers give a large integer as text.
+  // The request body's parsers turn an integer beyond 2^53 into a string.
   if (typeof value === 'bigint' || (typeof value === 'string' && /^-?\d{16,309}$/.test(value))) return Number(value);
   if (typeof value === 'string' && Object.hasOwn(SPECIAL_FLOATS, value)) return SPECIAL_FLOATS[value]!;
   const names = Object.keys(SPECIAL_FLOATS).join(', ');

@@ -24,8 +24,8 @@ export function isPlainGlueFrame(bytes: Uint8Array, start: number, end: number):
 }
 
 /**
- * True for a plain frame whose UUID is a random one (version 4), as Glue makes them. This decides where Glue can't be
- * asked, because much else begins with `03 00`, such as a little-endian 3.
+ * True for an uncompressed frame whose UUID is version 4, as Glue's are. Use this stricter test where the Glue registry
+ * can't be asked, because much else begins with `03 00`, such as a little-endian 3.
  */
 export function isLikelyGlueFrame(bytes: Uint8Array, start: number, end: number): boolean {
   const uuid = start + GLUE_UUID_AT;

@@ -4,7 +4,7 @@
  *
  * `int` and `uint` are exact integers of up to 64 bits. `float` is any double, including NaN and the infinities. `raw`
  * covers everything kept as bytes: kind 1, 128-bit integers and unknown kinds. `null` is a Kafka header without a
- * value. Only a stored block tells that a float `is32Bit`; replies don't.
+ * value. `is32Bit` is set only for headers read from storage, since replies don't carry it.
  */
 export type HeaderValue =
   | { readonly kind: 'bool'; readonly value: boolean }

@@ -1,10 +1,10 @@
-/** Tells the keys that aren't plain text. A test of their bytes against a plain text finds nothing. */
+/** Detects record keys that aren't plain text. Comparing such a key with a plain string never matches. */
 import { isUtf8 } from 'node:buffer';
 
-/** Each completes "the key is". */
+/** The values are worded to follow "the key is" in a message. */
 export type KeyEncoding = 'binary' | 'in JSON quotes' | 'JSON';
 
-/** A schema's frame and a small long begin with a zero byte. */
+/** Returns undefined for plain text. A leading zero byte means a schema registry prefix or a small long. */
 export function keyEncodingOf(key: Uint8Array): KeyEncoding | undefined {
   if (key[0] === 0 || !isUtf8(key)) return 'binary';
   const ends = String.fromCharCode(key[0] ?? 0, key.at(-1) ?? 0);

@@ -1,4 +1,4 @@
-/** The headers in which Debezium names a row's other key, which may be another tenant's. */
+/** Debezium's headers for a changed primary key. They reveal a row's other key, which may be another tenant's. */
 
-/** When a row's key changes, its delete has the new key in the first, and its create the old key in the second. */
+/** A key change is a delete with the header `newkey`, followed by a create with the header `oldkey`. */
 export const KEY_HEADERS: readonly string[] = ['__debezium.newkey', '__debezium.oldkey'];

@@ -6,20 +6,20 @@
  *     session window               key end(8) start(8)
  *     changelog of a window store  key start(8) sequence(4)
  *
- * Nothing marks these forms. But each suffix begins with two zero bytes, which no text, JSON or Protobuf goes on with.
+ * Nothing marks these forms. But each suffix begins with two zero bytes, which can't continue text, JSON or Protobuf.
  */
 import { isPlainText } from './compression.js';
 
 /** The lengths of the suffixes, in the order in which they are tried. */
 export const WINDOW_BYTES: readonly number[] = [8, 12, 16];
 
-/** A long, an int and a UUID. A long goes first, because with its window it can look like either of the others. */
+/** The sizes of a long, an int and a UUID. The long is tried first: with its window it can look like either other. */
 const ID_BYTES: readonly number[] = [8, 4, 16];
 
 const TIME_BYTES = 8;
 const SESSION_BYTES = 16;
 
-/** From September 2001 to the year 2100. A text and a long in this range is hardly anything but a windowed key. */
+/** From September 2001 to the year 2100. Text followed by a long in this range is almost surely a windowed key. */
 const LIKELY_MS = { min: 1e12, max: 4_102_444_800_000 };
 
 export interface KeyWindow {
@@ -59,7 +59,7 @@ function isLikelyWindow(bytes: Uint8Array, start: number, end: number, at: numbe
   return ms >= LIKELY_MS.min && ms < LIKELY_MS.max;
 }
 
-/** Takes the whole suffix. */
+/** Decodes a window from the key's whole suffix. */
 export function windowOf(suffix: Uint8Array): KeyWindow {
   const first = timeAt(suffix, 0);
   if (suffix.length !== SESSION_BYTES) return { startMs: first, endMs: undefined };

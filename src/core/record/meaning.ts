@@ -1,6 +1,6 @@
 /**
- * What a schema says that a value means (docs/contract/typed-values.md). The value itself stays *plain*: a decimal is
- * still a list of bytes, and an enum is still a number. Its meaning is a second reading, which only `cel` uses.
+ * A `Meaning` is a value's logical type from its schema (docs/contract/typed-values.md). The decoded value stays
+ * *plain*: a decimal is still a list of bytes, and an enum is still a number. Only CEL filters apply the meaning.
  *
  * | kind | plain value | means |
  * |---|---|---|
@@ -89,7 +89,7 @@ export const BYTES_MEANING = new Meaning('bytes');
 export const FLOAT_MEANING = new Meaning('float');
 export const UUID_MEANING = new Meaning('uuid');
 
-/** Whoever fills slots with typed values. */
+/** A decoder that puts values with meanings into slots (`slots.ts`). The slots hold indexes into `meanings`. */
 export interface MeaningSource {
   readonly meanings?: readonly (Meaning | undefined)[];
 }
@@ -107,13 +107,13 @@ export function putMeaning(slots: Slots, index: number, meaning: number): void {
   meaningsColumn(slots, index)[index] = meaning;
 }
 
-/** A text needs its `ends`, and no other value does. */
+/** Returns the array that stores a slot's meaning index: `ends`, or `high` for a string, which needs its `ends`. */
 function meaningsColumn({ kinds, ends, high }: Slots, index: number): Int32Array | Uint32Array {
   const kind = kinds[index]! & SLOT_PLAIN;
   return kind === SLOT_STRING || kind === SLOT_STRING_ESCAPED ? high : ends;
 }
 
-/** Numbers the meanings that one walker puts in slots. The number 0 stands for none. */
+/** Assigns indexes to the meanings that one decoder puts into slots. The index 0 stands for none. */
 export class MeaningTable {
   readonly meanings: (Meaning | undefined)[] = [undefined];
   private readonly numbers = new Map<Meaning | undefined, number>([[undefined, 0]]);

@@ -28,13 +28,13 @@ export function comparePaths(left: Path, right: Path): number {
   return left.length - right.length;
 }
 
-/** Goes on inside a value: in each element of a list, or in the JSON that a text holds. */
+/** A path that continues inside a value: in each element of a list, or in the JSON that a string holds. */
 export interface InnerPath {
   readonly of: 'elements' | 'json';
   readonly path: Path;
 }
 
-/** A path below `payload`, `headers` or `record`. For `items[].sku`, `path` leads to `items`, and `inner` on from there. */
+/** A path below `payload`, `headers` or `record`. For `items[].sku`, `path` is `items`, and `inner` has `sku`. */
 export interface NestedField {
   readonly root: string;
   readonly path: Path;

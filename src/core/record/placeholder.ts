@@ -3,7 +3,7 @@
 /** The default of `unavailable.value.placeholder`. */
 export const PLACEHOLDER = '__debezium_unavailable_value';
 
-/** No two have the same length. */
+/** The placeholder in each encoding. No two have the same length. */
 export const PLACEHOLDER_FORMS: readonly string[] = [
   PLACEHOLDER,
   // Bytes in JSON, or with a `binary.handling.mode` of base64 or hex.

@@ -11,7 +11,10 @@ export const MARK_ODD_HEADERS = 2;
 export const MARK_KEY_LAST = 4;
 /** The broker kept no timestamp for the record; the field is 0. */
 export const MARK_NO_TIMESTAMP = 8;
-/** No filter of the pass can match the record (`filter/engine/prefilter/`). Its frame has the right sizes, but may lack the bytes. */
+/**
+ * The prefilter (`filter/engine/prefilter/`) found that no filter can match. The record's bytes may be missing, but not
+ * its sizes.
+ */
 export const MARK_RULED_OUT = 16;
 
 /** The name under which filters see a record's key among its headers. */

@@ -1,6 +1,6 @@
 /** The headers in which serializers name the schema of a payload or a key (docs/contract/schema-payloads.md). */
 
-/** One thing for each of these headers, such as its key or its slot. */
+/** One value for each of these headers, such as its name or the index of its decoded value. */
 export interface SchemaHeaders<Header> {
   readonly confluent: Header;
   /** Apicurio writes one of these two ids, and for Protobuf the name of the message. */

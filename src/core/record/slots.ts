@@ -1,6 +1,6 @@
 /**
- * Slots hold the values that a walker extracts from one payload or header block. They are flat typed arrays that are
- * reused for every record, so nothing is allocated.
+ * Slots hold the values that a walker (a decoder that extracts only the paths that filters read) finds in one payload
+ * or header block. They are flat typed arrays that are reused for every record, so nothing is allocated.
  *
  * Slot `i` describes the value at wanted path `i`: its kind, its byte range and, for a number, its value. Every codec's
  * walker (TypeScript or WebAssembly) and the header walker write slots, and the program reads them. They are in `core`
@@ -37,8 +37,8 @@ export const SLOT_ARRAY = 10;
 export const SLOT_OBJECT = 11;
 
 /**
- * Is added to the kind of a value that has a meaning (`meaning.ts`). `ends` is then the meaning's index in the walker's
- * `meanings`, or `high` for a text. A payload's walker writes such kinds only with `isTyped` in its limits.
+ * Added to the kind of a value that has a logical type (`meaning.ts`). `ends`, or `high` for a string, then holds that
+ * type's index in the walker's `meanings`. A payload's walker writes such kinds only with `isTyped` in its limits.
  */
 export const SLOT_TYPED = 16;
 /** `kind & SLOT_PLAIN` is the kind without SLOT_TYPED. */
@@ -46,8 +46,8 @@ export const SLOT_PLAIN = SLOT_TYPED - 1;
 /** A Protobuf wrapper that isn't set. It is missing, but compares as null. */
 export const SLOT_UNSET = SLOT_TYPED + SLOT_MISSING;
 /**
- * A 32-bit float in `numbers`. A double has no other meaning, so this one needs no index. Header walkers always write
- * it, because filters of all languages share their slots.
+ * A 32-bit float in `numbers`. That is a double's only logical type, so it needs no index. Header walkers always write
+ * this kind, because filters of all languages share their slots.
  */
 export const SLOT_FLOAT = SLOT_TYPED + SLOT_DOUBLE;
 

@@ -2,8 +2,8 @@
  * Notices text that a caller has put where base64 belongs, as in `"key": "70410003"`. Most text is refused there, but
  * an id of 8 digits or 32 hex digits is valid base64, and would silently become other bytes.
  *
- * A member is doubted if no record gives it with padding or a `+`, and some record's bytes aren't UTF-8. So the base64
- * of text is left alone, and that of binary values nearly always.
+ * A member is suspect (`doubted`) if no record's value has base64 padding or a `+`, and some value doesn't decode to
+ * UTF-8. So real base64 of text isn't reported, and that of binary values hardly ever.
  */
 import { isUtf8 } from 'node:buffer';
 import type { Members } from './given-record.js';
@@ -28,7 +28,7 @@ export class UnencodedText {
   readonly #payload: Evidence = { isBase64: false };
   readonly #headers = new Map<string, Evidence>();
 
-  /** Takes a record as it was given, once its members have proved valid. */
+  /** Inspects a record as the request gave it. Call it after the record's members were validated. */
   note({ key, payload, headers }: Members): void {
     weigh(this.#key, key);
     weigh(this.#payload, payload);

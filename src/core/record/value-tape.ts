@@ -1,9 +1,9 @@
 /**
  * A tape holds whole values, including their contents, in flat typed arrays that are reused for every record.
  *
- * Slots are enough for most filters. A tape serves those that need more: each element of an array, the members of an
- * object, or equality with a whole value. A walker writes a slot's value to the tape on demand, and the program
- * reads it. Neither allocates, unless the tape has to grow.
+ * Slots (`slots.ts`) hold scalars, which is enough for most filters. A tape serves those that need more: each element
+ * of an array, the members of an object, or equality with a whole value. A decoder (walker) writes a slot's value to
+ * the tape on demand, and the filter reads it. Neither allocates, unless the tape has to grow.
  *
  * Cells are in document order, each container before its contents. The first child of cell `c` is `c + 1`, and its next
  * sibling is `past[c]`. For example, `[[1, 2], 3]` takes five cells, with `past` = 5, 4, 3, 4, 5.
@@ -217,7 +217,7 @@ function newMemory(cells: number): TapeMemory {
   return { buffer: new ArrayBuffer(cells * CELL_BYTES), at: 0, cells };
 }
 
-/** The kernel knows this order of columns. */
+/** The WebAssembly kernel relies on this order of columns. */
 function columnsIn({ buffer, at, cells }: TapeMemory): TapeColumns {
   const behindSlots = at + cells * SLOT_BYTES;
   return {

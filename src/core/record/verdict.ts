@@ -7,7 +7,7 @@
 
 export const REJECTED = 0;
 export const SELECTED = 1;
-/** The filter could not judge the record; the reason and the filter's policies decide what happens to it. */
+/** The filter could not evaluate the record; the reason and the filter's policies decide what happens to it. */
 export const FAULT = 2;
 
 export type Verdict = 0 | 1 | 2;
@@ -31,10 +31,10 @@ export const UNKNOWN_SCHEMA = 9;
  * record is judged again when the answer is there.
  */
 export const SCHEMA_PENDING = 10;
-/** MISSING_SCHEMA as a fault of the data, which it is for `cel`. The two have the same name. */
+/** Like MISSING_SCHEMA, and with the same wire name, but subject to `fault_policy`. CEL filters report this one. */
 export const MISSING_SCHEMA_FAULT = 11;
 /**
- * The verdict rests on a value that can't be unpacked. Such a record is foreign
+ * The verdict depends on a Protobuf `Any` or compressed value that can't be unpacked. `foreign_policy` applies
  * (docs/contract/typed-values.md "Records that stay packed").
  */
 export const PACKED = 12;
@@ -50,11 +50,11 @@ export const NOT_CHANGE_EVENT = 15;
 export const UNAVAILABLE_VALUE = 16;
 /** A record without a key is no row. It is left out, whatever the policies are. */
 export const KEYLESS = 17;
-/** So are the rest. This is a database row that lacks a tested column, or has another type there. */
+/** This and the following are always left out too. This one: a row lacks a tested column, or has another type there. */
 export const COLUMN_CHANGED = 18;
-/** A NULL in the old row may stand for an unchanged value, and the two readings differ. */
+/** A NULL in the old row may be real or stand for an unchanged value, and the verdict depends on which. */
 export const OLD_ROW_UNSURE = 19;
-/** One of these two in a record that is older than the view's filter. The view may well be right. */
+/** COLUMN_CHANGED or OLD_ROW_UNSURE in a record that is older than the view's filter, so probably harmless. */
 export const OLDER_ROW = 20;
 
 export type Reason = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17 | 18 | 19 | 20;
@@ -90,10 +90,10 @@ export const SHOWN_REASONS = [...REASON_NAMES.slice(FOREIGN_CODEC, SCHEMA_PENDIN
 /** A search for each key's latest record leaves records out for this reason too. */
 export const NO_KEY = REASON_NAMES[KEYLESS];
 
-/** The header in which a view of faults gives the name of the reason. */
+/** The header that names the reason, in a view that delivers another view's faults. */
 export const FAULT_HEADER = 'winnow.fault';
 
-/** True for the reasons that `fault_policy` decides (`stop`, `pass`, `drop`); the others obey a record policy. */
+/** True if `fault_policy` decides this reason. Most others follow `foreign_policy` or `mismatch_policy`. */
 export function isDataFault(reason: Reason): boolean {
   return reason >= MALFORMED && reason !== PACKED && reason < KEYLESS;
 }
@@ -101,7 +101,7 @@ export function isDataFault(reason: Reason): boolean {
 /** `verdict | reason << 2`. A reason may accompany REJECTED (under a `reject` policy) and always accompanies FAULT. */
 export type Outcome = number;
 
-/** A view with `as_table` may select a record in order to deliver another in its place. The second byte says which. */
+/** A view with `as_table` may deliver a record as a create, a delete or a tombstone. The second byte says which. */
 export const AS_CREATE: Outcome = SELECTED | (1 << 8);
 export const AS_DELETE: Outcome = SELECTED | (2 << 8);
 export const AS_TOMBSTONE: Outcome = SELECTED | (3 << 8);

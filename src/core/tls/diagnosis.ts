@@ -35,7 +35,7 @@ export const NO_TUNNEL = 'WINNOW_NO_TUNNEL';
 
 const UNTRUSTED = /^(UNABLE_TO_(GET_ISSUER|VERIFY)|(DEPTH_ZERO_)?SELF_SIGNED|CERT_(UNTRUSTED|SIGNATURE))/;
 
-/** Node reads the files of a program's own `fetch` only when it connects. */
+/** Errors in our own client certificate or key. For `fetch`, Node parses those only when it connects. */
 const OWN_FILES = /^ERR_OSSL_(PEM_|X509_KEY_|UNSUPPORTED|(EVP_)?BAD_DECRYPT)/;
 
 /** Takes the error of a socket or of `fetch`. Returns undefined if TLS isn't the cause. */

@@ -17,14 +17,16 @@ import { readMsgpackBody } from './msgpack-body.js';
 import { bytesIn, SegmentRoom } from './segment-room.js';
 import { refuseTooManyValues } from '../../api/too-many-values.js';
 
-/** Has a worker read a large body. The body's whole buffer moves to that worker, unless it is shared. */
+/** A worker task that parses a large request body. The body's whole buffer is transferred, unless it is shared. */
 export interface BodyTask {
   readonly kind: 'body';
   readonly bytes: Uint8Array;
   readonly isMsgpack?: boolean;
-  /** Takes the decoded segments. */
+  /** The buffer into which the body's inline log segments are decoded. */
   readonly room?: Uint8Array | undefined;
-  /** Set for a scan, whose list of filters the main thread may remember. */
+  /**
+   * Set for a scan. It lets the parser skip a list of filters that the main thread has cached from an earlier request.
+   */
   readonly filtersHint?: FilterListHint | undefined;
 }
 
@@ -60,8 +62,8 @@ export function runBodyTask({ bytes, isMsgpack, room, filtersHint }: BodyTask): 
 }
 
 /**
- * Takes what a worker has made of the task. Shared memory comes back from a thread as another object, which would count
- * as new memory each time. So the segments become views of the task's own room again.
+ * Fixes up a body that a worker returns. A SharedArrayBuffer comes back from a thread as another object, which would
+ * count as new memory each time. So this points the segments at the task's own buffer, `room`, again.
  */
 export function withOwnRoom(body: unknown, { room }: BodyTask): unknown {
   if (!(room?.buffer instanceof SharedArrayBuffer)) return body;

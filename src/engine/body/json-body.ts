@@ -1,9 +1,9 @@
 /**
- * The fast reader of JSON bodies. It works on the bytes: a list of records goes straight into frames, and megabytes of
- * base64 never become one string.
+ * The fast parser of JSON request bodies. It works on the bytes: a list of records goes straight into the binary record
+ * format (frames), and megabytes of base64 never become one string.
  *
- * Invariant: it returns what the ordinary reader (`body.ts`) would, or gives up. So only the ordinary reader words
- * refusals, and a request's faults are found in one order.
+ * Invariant: it returns what the ordinary parser (`body.ts`) would, or gives up. So only the ordinary parser writes
+ * error messages, and a request's errors are always found in the same order.
  */
 import { isUtf8 } from 'node:buffer';
 import { decodeBase64 } from '../../core/base64.js';
@@ -23,15 +23,15 @@ import { EXACT_BODY_MEMBERS, FILTER_HOLDERS } from '../../api/exact-members.js';
 import { type FilterListHint, locate } from '../../api/filter-list-range.js';
 import type { SegmentRoom } from './segment-room.js';
 
-/** Strings of this length die young, and stay in the CPU's cache. */
+/** Base64 is decoded in pieces of this size, which are cheap to garbage-collect and stay in the CPU's cache. */
 const PIECE_BYTES = 32 * 1024;
 
 /** As in `\u002B`. */
 const ESCAPE_LENGTH_MAX = 6;
 
 /**
- * Returns the body with its segments in `room`, or undefined if the ordinary reader must take it. It also gives up
- * after `workBytesMax` bytes, not counting the segments' `bytes` and a skipped list of filters.
+ * Parses a body, and decodes its inline log segments into `room`. Returns undefined if the ordinary parser must take
+ * over, or after `workBytesMax` bytes, not counting the segments' `bytes` and a cached list of filters.
  */
 export function readJsonFast(
   { buffer, byteOffset, length }: Uint8Array,
@@ -111,7 +111,7 @@ class Reader {
     const cursor = this.#cursor;
     if (name === 'bytes' && cursor.peek() === QUOTE) return this.#segmentBytes();
     if (name !== 'records' || cursor.peek() !== OPEN_ARRAY) return cursor.plain(3);
-    // The list needs no pointer, because its refusals are discarded.
+    // The list needs no JSON pointer, because its errors are discarded.
     return cursor.enter(OPEN_ARRAY, CLOSE_ARRAY) ? this.#room.takeList('', new JsonRecords(cursor)) : [];
   }
 

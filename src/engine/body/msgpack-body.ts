@@ -5,7 +5,7 @@
  * - Keys must be strings, duplicate keys are refused, and strings must be valid UTF-8.
  * - Integers keep all 64 bits. Beyond ±(2^53−1) they become decimal strings.
  * - `bin` values are views of the body, not copies, because a body can contain 64 MiB of segments.
- * - A list of records becomes frames while it is read, so its records die young.
+ * - A list of records is converted to binary frames while it is read, so the parsed records are short-lived.
  * - Filters, records and schemas are converted to JSON text, including any duplicate keys. That way the worker uses one
  *   parser for both encodings.
  *
@@ -42,8 +42,8 @@ const DIGIT_NINE = 0x39;
 const FOR_A_WORKER = new Error('This body is too much work for the main thread.');
 
 /**
- * Reads a MessagePack body. Only its segments' `bytes` are views of it. Throws `invalid_request` with `position` (bytes
- * from 0) or, for members, `field`.
+ * Reads a MessagePack body. Only its segments' `bytes` share memory with the input. Throws `invalid_request` with
+ * `position` (bytes from 0) or, for members, `field`.
  */
 export function readMsgpackBody(
   bytes: Uint8Array,
@@ -54,8 +54,8 @@ export function readMsgpackBody(
 }
 
 /**
- * Like {@link readMsgpackBody}, for the main thread. All `bin` values are views, and so cost nothing. Returns undefined
- * if a large body has much else, such as a list of records or base64 text.
+ * Like {@link readMsgpackBody}, for the main thread. No `bin` value is copied, so they cost nothing. Returns undefined
+ * if a large body has much other content, such as a list of records or base64 text: a worker must parse that.
  */
 export function readMsgpackInPlace(bytes: Uint8Array, hint?: FilterListHint): Plain | undefined {
   try {
@@ -70,12 +70,14 @@ class Reader extends MsgpackReader {
   private readonly room: SegmentRoom;
   private readonly isInPlace: boolean;
   private readonly hint: FilterListHint | undefined;
-  /** False once the list of filters has a value whose memory doesn't follow from its bytes, or is a view of the body. */
+  /**
+   * False if the list of filters can't be cached: a value's memory is out of proportion, or is shared with the body.
+   */
   private mayRememberFilters = true;
   private depth = 0;
   private values = 0;
   private isInList = false;
-  /** The position at which a read in place gives up. */
+  /** The position at which the main thread gives up, and leaves the body to a worker. */
   private cheapEnd = WORKER_BODY_BYTES_MIN;
   private readonly numbered = new NumberedMembers();
 
@@ -188,7 +190,7 @@ class Reader extends MsgpackReader {
     return super.text(length);
   }
 
-  /** Call it before the next `length` bytes are decoded. */
+  /** Throws FOR_A_WORKER if decoding the next `length` bytes would be too much for the main thread. */
   private spend(length: number): void {
     if (this.isInPlace && this.at + length >= this.cheapEnd) throw FOR_A_WORKER;
   }

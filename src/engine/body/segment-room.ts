@@ -1,4 +1,4 @@
-/** The memory that takes a body's decoded segments, one after another. What doesn't fit gets ordinary memory. */
+/** A bump allocator for the decoded log segments of a request body. What doesn't fit gets a buffer of its own. */
 import { decodeBase64 } from '../../core/base64.js';
 import { copyBytes } from '../../core/copy-bytes.js';
 import { SEGMENTS_PER_SCAN_MAX } from '../../core/limits/limits.js';
@@ -16,8 +16,8 @@ export class SegmentRoom {
   }
 
   /**
-   * Moves the body's segments here, and returns the body. Invalid base64 stays as it is, so that a request's faults are
-   * found in the same order whatever its size.
+   * Moves the body's segments into this buffer, and returns the body. Invalid base64 stays as it is, so that a
+   * request's errors are found in the same order whatever its size.
    */
   takeSegments(body: unknown): unknown {
     for (const segment of segmentsIn(body)) {
@@ -25,7 +25,7 @@ export class SegmentRoom {
       if (typeof bytes === 'string') segment!.bytes = decodeBase64(bytes, (length) => this.#take(length)) ?? bytes;
       else if (bytes instanceof Uint8Array) segment!.bytes = this.copyOf(bytes);
     }
-    // A list that its reader has framed is empty here.
+    // A list of records that the parser has already converted to binary frames has length 0 here.
     for (const [at, segment] of segmentsIn(body).entries()) {
       const records = segment?.records;
       if (Array.isArray(records) && records.length > 0)

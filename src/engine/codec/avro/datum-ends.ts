@@ -1,15 +1,17 @@
 /**
- * Finds where the datums end that a block of a container file holds back to back. It reads only what tells a length.
- * The walkers validate each datum afterwards.
+ * Finds where each datum ends in a block of an Avro container file. It reads only what determines a length. The
+ * decoders validate each datum afterwards.
  */
 import type { AvroType } from './schema.js';
 
-/** Bounds the recursion. The walkers refuse far shallower datums, one by one. */
+/** Bounds the recursion. The decoders later reject single datums at a far lower depth. */
 const DEPTH_MAX = 1000;
 /** Values can take no bytes, so the block's length doesn't bound the work. This many take a few seconds. */
 const VALUES_MAX = 2 ** 28;
 
-/** The ends that are kept from the check. Later ones are found again, since a block can hold 64 million datums. */
+/**
+ * End positions cached from the first pass. Later ones are computed again, since a block can hold 64 million datums.
+ */
 const ENDS_KEPT = 2 ** 16;
 
 const FIXED_BYTES: Partial<Record<AvroType['kind'], number>> = { null: 0, boolean: 1, float: 4, double: 8 };

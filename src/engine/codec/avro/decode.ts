@@ -1,9 +1,9 @@
 /**
- * The obvious Avro decoder. It turns a datum into a `Value` using its writer schema, or returns why it can't
- * (docs/contract/codecs.md).
+ * The reference Avro decoder: simple and slow. It turns a datum into a `Value` using its writer schema, or returns why
+ * it can't (docs/contract/codecs.md).
  *
- * It is meant to be read next to the contract and the Avro specification. Tests compare the walkers with it, so it
- * shares only the schema with them. It checks the size first and then reports the first fault in reading order.
+ * It is meant to be read next to the contract and the Avro specification. Tests compare the fast decoders with it, so
+ * it shares only the schema with them. It checks the size first and then reports the first fault in reading order.
  *
  * Invariants: the depth check at the start of each value bounds recursion. The bytes read and the value budget bound
  * allocation. Faults are returned, never thrown to the caller.

@@ -1,10 +1,11 @@
 /**
- * The instruction set of an Avro walk plan. The planner writes these instructions and the kernel executes them.
+ * The bytecode for decoding Avro. `plan.ts` compiles schemas to it, and the WebAssembly kernel executes it. A value is
+ * *wanted* if a filter reads it, and is then stored in a `slot`. Its `meaning` is its logical type.
  *
- * An instruction is a sequence of words, starting with its code. A word shown as `+` or `begun` is the number of values
- * started since the last instruction with a `+`. A `+` is added to the value count when the instruction executes; a
- * `begun` is only used if it fails. This way the value budget costs nothing between loops and jumps, yet the exact
- * count is known at every fault.
+ * An instruction is a sequence of words, starting with its code. A datum may have only so many values, so they are
+ * counted. A word shown as `+` or `begun` is the number of values started since the last instruction with a `+`. A `+`
+ * is added to the count when the instruction executes; a `begun` is only used if it fails. This way counting costs
+ * nothing between loops and jumps, yet the exact count is known at every fault.
  *
  *     END        +
  *     STRINGS    n begun×n                values of one type, one after another, all unwanted; likewise LONGS … BOOLEANS

@@ -1,4 +1,7 @@
-/** Serializes an Avro walk plan for the kernel. `workers/kernel/avro/avro-image.ts` reads the image and documents its layout. */
+/**
+ * Serializes Avro decoding bytecode (`plan.ts`) into a memory image for the WebAssembly kernel.
+ * `workers/kernel/avro/avro-image.ts` reads the image and documents its layout.
+ */
 import { AVRO_FREE_VALUES_MAX } from '../../../core/limits/limits.js';
 import type { DecoderLimits } from '../walker.js';
 import type { AvroPlan } from './plan.js';
@@ -7,7 +10,7 @@ const HEADER_WORDS = 9;
 /** The kernel compares keys eight bytes at a time. */
 const PADDING_BYTES = 8;
 
-/** Returns the image of `plan`, for `count` slots. */
+/** Returns the image of `plan`, which extracts `count` values from each record. */
 export function avroImage({ code, entries, types, keys }: AvroPlan, limits: DecoderLimits, count: number): Uint8Array {
   const entriesAt = HEADER_WORDS + code.length;
   const nameStartsAt = entriesAt + entries.length;

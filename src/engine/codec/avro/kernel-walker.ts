@@ -1,10 +1,11 @@
 /**
- * The Avro walker that executes its plan in the WebAssembly kernel. Each call walks one payload into one row of slots.
+ * Decodes Avro in the WebAssembly kernel. Each call validates one payload, and extracts the values that filters read
+ * into `Slots`. A whole list or object is written to a `ValueTape` on demand.
  *
- * Enum symbols and field names aren't in the payload. Slots and cells point into the plan's table of names instead, and
- * `unescape` copies them from there.
+ * Enum symbols and field names aren't in the payload. Extracted values point into the plan's table of names instead,
+ * and `unescape` copies them from there.
  *
- * Invariant: if another walker has used the kernel, this one reloads its image before it walks or writes a tape.
+ * Invariant: if another walker has used the kernel, this one first reloads its image (its serialized plan).
  */
 import type { Kernel, SchemaValidator } from '../../../core/kernel.js';
 import { DEPTH_CEILING } from '../../../core/limits/limits.js';

@@ -1,6 +1,6 @@
 /**
- * Finds what the attributes of an Avro type say that its values mean (docs/contract/typed-values.md): `logicalType`, or
- * the `connect.name` that Kafka Connect's converters write. An attribute counts only on the type that it is made for.
+ * Finds an Avro type's logical type, or `Meaning` (docs/contract/typed-values.md), from `logicalType` or from the
+ * `connect.name` that Kafka Connect's converters write. An attribute counts only on the type that it is made for.
  */
 import {
   CONNECT_DECIMAL,
@@ -21,7 +21,7 @@ export interface TypeAttributes {
   readonly connectScale: number | undefined;
 }
 
-/** The logical types of times, each after the type that it needs. A time without a zone is taken as UTC. */
+/** The logical time types, keyed by the underlying type and the name. A time without a zone is taken as UTC. */
 const LOGICAL_TIMES = new Map([
   ['int date', new Meaning('time')],
   ...Object.entries({ millis: 3, micros: 6, nanos: 9 }).flatMap(([unit, scale]) =>
@@ -41,7 +41,7 @@ export function meaningByAttributes(type: AvroType, attributes: TypeAttributes):
   return connectName === CONNECT_DECIMAL ? decimalOf(attributes.connectScale ?? NaN) : undefined;
 }
 
-/** Returns the meaning of a record if it has the fields of a decimal, on which whoever reads its value relies. */
+/** Returns `meaning` only if the record has exactly a decimal's fields, `scale` and `value`, which readers rely on. */
 export function fittingFields(meaning: Meaning | undefined, fields: readonly AvroField[]): Meaning | undefined {
   const has = (name: string, kind: AvroType['kind']): boolean =>
     fields.some((field) => field.name === name && field.type.kind === kind);

@@ -1,5 +1,6 @@
 /**
- * Compiles writer schemas and wanted paths into a walk plan: one flat program for the kernel.
+ * Compiles writer schemas and the paths that filters read ("wanted" paths) into one flat bytecode program
+ * (`instructions.ts`) for the WebAssembly kernel. It stores each wanted value in a slot, and only validates the others.
  *
  * Nested records are inlined, so a datum is mostly read by going straight through the program. A record becomes a
  * procedure if it is recursive, or if it is large and used more than once. There is one procedure for each node of the
@@ -118,7 +119,7 @@ class Planner {
     if (!isCounted) this.pending++;
     const slot = this.slotOf(node);
     const meaning = slot === NONE ? 0 : this.types.meaningOf(type);
-    // The meaning takes the place of the slot's end. So the slot of bytes names their type, which tells where they end.
+    // A logical type's index overwrites the slot's end position. So for bytes, store their type, which gives the end.
     const isTypedBytes = meaning !== 0 && (type.kind === 'bytes' || type.kind === 'fixed');
     if (isTypedBytes) this.read(op.TUPLE, slot, this.types.entryOf(type));
     this.plainValue(type, node, isTypedBytes ? NONE : slot, level);

@@ -132,7 +132,9 @@ class Resolver {
   };
 }
 
-/** The writer knows the unit or scale of what it wrote. The reader's counts only if the writer names none. */
+/**
+ * The writer's logical type wins, since it knows the unit or scale. The reader's counts only if the writer has none.
+ */
 function meaningBetween(writer: AvroType, reader: AvroType): Meaning | undefined {
   return declaredMeaningOf(writer) ?? declaredMeaningOf(reader);
 }

@@ -1,6 +1,7 @@
 /**
- * Describes the types of wanted values to the kernel, which needs them to write a value to the tape: Avro bytes carry
- * no types, field names or enum symbols. An entry starts with the code of the instruction that reads such a value.
+ * Describes the types of the values that filters read to the WebAssembly kernel, which needs them to decode a whole
+ * list or object: Avro bytes carry no types, field names or enum symbols. An entry starts with the code of the
+ * instruction (`instructions.ts`) that reads such a value.
  *
  *     NULL, STRING … BOOLEAN, BYTES
  *     FIXED   size
@@ -10,7 +11,7 @@
  *     UNION   type…
  *     OBJECT  fields names type…
  *
- * If values are typed, the entry of a type with a meaning starts with two more words:
+ * With `isTyped`, the entry of a type that has a logical type (a meaning) starts with two more words:
  *
  *     TYPED   meaning               `meaning`: its number in `meanings`
  *

@@ -3,12 +3,12 @@ import { BYTES_MEANING, FLOAT_MEANING, type Meaning } from '../../../core/record
 
 export const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const;
 
-/** A type whose attributes may give it a meaning (`meanings.ts`). */
+/** A type whose attributes may give it a logical type, called its meaning (`meanings.ts`). */
 interface Logical {
   readonly meaning?: Meaning;
 }
 
-/** What makes a deserializer convert a text or bytes, also if Winnow doesn't know it. It may then refuse some values. */
+/** Attributes that make a consumer's deserializer convert a string or bytes, and so perhaps reject some values. */
 export interface Conversion {
   readonly logicalType: string | undefined;
   readonly javaClass: string | undefined;
@@ -26,7 +26,7 @@ export interface AvroPrimitive extends Logical, Converted {
   readonly kind: (typeof PRIMITIVES)[number];
 }
 
-/** Earlier names, as written. For filters they only count in a reader schema, as do defaults. */
+/** Earlier names, as written. Like defaults, they affect filters only in a reader schema. */
 export interface Aliased {
   readonly aliases?: ReadonlySet<string>;
 }
@@ -122,7 +122,7 @@ export function meaningOf(type: AvroType): Meaning | undefined {
   return declaredMeaningOf(type) ?? MEANINGS_OF_KINDS[type.kind];
 }
 
-/** Leaves out the meanings that all types of a kind have. */
+/** Like `meaningOf`, but without the meanings that all bytes, fixed and float types have. */
 export function declaredMeaningOf(type: AvroType): Meaning | undefined {
   return 'meaning' in type ? type.meaning : undefined;
 }
@@ -132,13 +132,13 @@ export function withMeaning<Type extends AvroType>(type: Type, meaning: Meaning 
   return meaning === undefined ? type : { ...type, meaning };
 }
 
-/** Like `withMeaning`. The member isn't enumerable, so that two definitions that filters read alike stay equal. */
+/** Like `withMeaning`. The property isn't enumerable, so types that differ only in it still compare as deep-equal. */
 export function withConversion<Type extends AvroType>(type: Type, conversion: Conversion): Type {
   if (Object.values(conversion).every((value) => value === undefined || value === false)) return type;
   return Object.defineProperty({ ...type }, 'conversion', { value: conversion });
 }
 
-/** Gives a record its meaning in place, because it is known by reference before its fields are read. */
+/** Sets a record's meaning without copying it, because its own fields may already refer to it. */
 export function setMeaning(record: AvroRecord, meaning: Meaning | undefined): AvroRecord {
   return meaning === undefined ? record : Object.assign(record, { meaning });
 }

@@ -1,9 +1,9 @@
 /**
- * The obvious CBOR decoder. It turns a whole payload into a `Value`, or returns why it can't
+ * The reference CBOR decoder: simple and slow. It turns a whole payload into a `Value`, or returns why it can't
  * (docs/contract/codecs.md).
  *
- * It is meant to be read next to the contract. Tests compare the walkers with it, so it shares no code with them. It
- * checks the size first and then reports the first error in reading order. Depth is checked before a value's first
+ * It is meant to be read next to the contract. Tests compare the fast decoders with it, so it shares no code with them.
+ * It checks the size first and then reports the first error in reading order. Depth is checked before a value's first
  * byte, a length or count as soon as it is read, and a duplicate key before its value.
  *
  * Invariants: the depth limit bounds recursion, and the bytes read bound memory.
@@ -66,7 +66,7 @@ class Reader {
   readonly #isTyped: boolean;
   readonly #heap = new HeapBudget();
   #at = 0;
-  /** Where the last head is, or should be. */
+  /** The position of the last item's initial byte (its head), for error messages. */
   headAt = 0;
 
   constructor(payload: Uint8Array, { maxDepth, isLenient = false, isTyped = false }: DecoderLimits) {

@@ -1,6 +1,6 @@
 /**
- * Serializes the wanted paths for the kernel's CBOR walker, which reads them in `workers/kernel/cbor/cbor-tree.ts`. The
- * image is a `PathTrie` whose nodes and tables refer to each other by their addresses in kernel memory.
+ * Serializes the paths that filters read for the WebAssembly CBOR decoder (`workers/kernel/cbor/cbor-tree.ts`). The
+ * image is a `PathTrie` whose nodes and tables refer to each other by their addresses in the kernel's memory.
  */
 import { randomFillSync } from 'node:crypto';
 import { DEPTH_CEILING } from '../../../core/limits/limits.js';
@@ -8,7 +8,7 @@ import { NONE, type PathTrie } from '../path-trie.js';
 import type { DecoderLimits } from '../walker.js';
 
 const HEADER_WORDS = 12;
-/** The header's random bytes, which keep payloads from choosing keys that collide. They never affect a result. */
+/** The header's random hash seed, so that a payload can't choose keys that collide. It never affects a result. */
 const SEED_AT = 16;
 const SEED_BYTES = 24;
 const NODE_WORDS = 12;

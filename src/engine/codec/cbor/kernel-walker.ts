@@ -1,7 +1,8 @@
 /**
- * The CBOR walker that uses the WebAssembly kernel. Each call walks one payload into one row of slots.
+ * Decodes CBOR in the WebAssembly kernel. Each call validates one payload, and extracts the values that filters read
+ * into `Slots`. A whole list or object is written to a `ValueTape` on demand.
  *
- * Invariant: if another walker has used the kernel, this one reloads its image before it walks or writes a tape.
+ * Invariant: if another walker has used the kernel, this one first reloads its image (its serialized paths).
  */
 import type { Kernel } from '../../../core/kernel.js';
 import { BYTES_MEANING, FLOAT_MEANING, MeaningTable, UUID_MEANING } from '../../../core/record/meaning.js';
@@ -17,7 +18,7 @@ import type { DecoderLimits } from '../walker.js';
 import { decodeCbor } from './decode.js';
 import { cborTree } from './kernel-tree.js';
 
-/** The kernel numbers them in this order. */
+/** The logical types that CBOR values can have, in the order in which the kernel numbers them. */
 const MEANINGS = [BYTES_MEANING, FLOAT_MEANING, UUID_MEANING];
 
 export class CborKernelWalker extends KernelWalker {

@@ -1,9 +1,9 @@
 /**
- * The obvious JSON decoder. It turns a whole payload into a `Value`, or returns why it can't
+ * The reference JSON decoder: simple and slow. It turns a whole payload into a `Value`, or returns why it can't
  * (docs/contract/codecs.md).
  *
- * It is meant to be read next to the contract. Tests compare the walkers with it, so it shares no code with them. It
- * checks the size first, then the depth by counting brackets in all bytes. Any other error is `malformed`.
+ * It is meant to be read next to the contract. Tests compare the fast decoders with it, so it shares no code with them.
+ * It checks the size first, then the depth by counting brackets in all bytes. Any other error is `malformed`.
  *
  * Invariants: the depth check runs before parsing and bounds recursion. Faults are returned, never thrown.
  */
@@ -182,7 +182,7 @@ class Parser {
       const character = this.#next();
       if (character < ' ') this.#fail(RAW_CONTROL, this.#at - 1);
       if (character !== '\\') continue;
-      // A joined string keeps its parts, so each escape takes memory.
+      // V8 keeps both parts of a concatenated string, so each escape takes memory.
       this.#heap.addValues(2);
       text += this.#text.slice(from, this.#at - 1) + this.#escape();
       from = this.#at;

@@ -1,8 +1,9 @@
 /**
- * The JSON walker that uses the WebAssembly kernel. One call walks a batch of payloads, each into its own row of slots.
+ * Decodes JSON in the WebAssembly kernel. One call validates ("walks") a batch of payloads, and extracts the values
+ * that filters read into one row of `Slots` for each payload.
  *
- * If the record is in the frame table, the following rows are walked with it. The read-ahead is at most twice what was
- * used last time, which bounds the wasted work.
+ * If the record is in the frame table, the kernel's list of the current batch's records, the following ones are walked
+ * with it. The read-ahead is at most twice what was used last time, which bounds the wasted work.
  *
  * Invariants: those of `PayloadWalker`. Rows belong to one batch and one owner, and both are checked before use.
  */
@@ -20,7 +21,7 @@ import { TapeParts } from '../tape-parts.js';
 import type { DecoderLimits, RowJudge } from '../walker.js';
 import { decodeJson } from './decode.js';
 
-/** Most records and bytes per call. They bound the work that is wasted when a scan stops. A set of rows is one word. */
+/** The most records and bytes per call. They bound the work wasted when a scan stops, and 32 rows fit one bit mask. */
 const ROWS_AHEAD_MAX = 32;
 const BYTES_AHEAD_MAX = 64 * 1024;
 
@@ -28,7 +29,7 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
   readonly rowJudge: RowJudge = this;
   readonly rowAnswers: Int32Array;
   private readonly rowImage: Int32Array;
-  /** Whether the kernel has the image of `judgeRows`, and whether it has the answers for the rows in the slots. */
+  /** Whether the kernel has loaded the conditions given to `judgeRows`, and has evaluated them on the current rows. */
   private hasRowImage = false;
   private hasRowAnswers = false;
   private readonly frames: FrameTable;

@@ -1,7 +1,7 @@
 /**
  * The MessagePack decoder. It turns a whole payload into a `Value`, or returns why it can't
- * (docs/contract/codecs.md "MessagePack"). The kernel doesn't read this codec, so programs use this decoder too,
- * through the adapter.
+ * (docs/contract/codecs.md "MessagePack"). The WebAssembly kernel doesn't read this codec, so scans use this decoder
+ * too, through `adapter.ts`.
  *
  * Its rules follow lenient CBOR. It checks the size first and then reports the first error in reading order.
  *
@@ -48,7 +48,7 @@ class PayloadReader extends MsgpackReader {
   private readonly maxDepth: number;
   private readonly isTyped: boolean;
   private readonly heap = new HeapBudget();
-  /** Where the last head is, or should be. */
+  /** The position of the last value's first byte, for error messages. */
   private headAt = 0;
 
   constructor(payload: Uint8Array, { maxDepth, isTyped = false }: DecoderLimits) {

@@ -1,18 +1,18 @@
 /**
- * Finds out where a `google.protobuf.Any` can be, and whether a payload has one, without decoding. Only such payloads
- * and such reads leave the kernel (see `any.ts`).
+ * Finds out whether a filter's read can reach into a `google.protobuf.Any`, and whether a payload has one, without
+ * decoding. Only then must the slow TypeScript decoder (`any.ts`) be used instead of the WebAssembly kernel.
  *
- * `has(event)`, `event == null`, `event.type_url`, `size(event.value)`, and the size or keys of a list or map of `Any`s
- * stay in the kernel. `event.tries`, `size(event)`, `string` and `search` leave it.
+ * If `event` is an `Any`, the kernel handles `has(event)`, `event == null`, `event.type_url`, `size(event.value)`, and
+ * the size or keys of a list or map of `Any`s. `event.tries`, `size(event)`, `string` and `search` need unpacking.
  */
 import { ANY_BYTES } from '../../../core/record/any.js';
 import type { ValueRead } from '../schema-source.js';
 import type { ProtobufField, ProtobufMessage } from './message.js';
 
-/** How a read meets an `Any`: its path goes on into the message that is held, or it takes that message whole. */
+/** How a read uses the message in an `Any`: a field `inside` it, the `whole` message, or not at all. */
 export type Meeting = 'inside' | 'whole' | undefined;
 
-/** Says how a read meets what an `Any` holds, if the first `at` steps of its path lead to that. */
+/** Says how a read uses the message in an `Any`, given that the first `at` steps of its path lead to the `Any`. */
 export function meetingAt(
   { path, isDeep, isLookup, member }: ValueRead,
   at: number,
@@ -21,11 +21,11 @@ export function meetingAt(
   const step = path[at];
   if (step === undefined && (isLookup === true || (member === 'type_url' && !isDeep))) return undefined;
   if (step === 'type_url' || (step === 'value' && entryLists.includes(ANY_BYTES))) return undefined;
-  // The message may have a field `value`. If that isn't known, the bytes are no answer.
+  // The packed message may have its own field `value`, so the `Any`'s bytes can't be used without unpacking it.
   return step === undefined || step === 'value' ? 'whole' : 'inside';
 }
 
-/** Says how a read may meet an `Any` in some message of this type. In doubt, it does. */
+/** Says how a read may use an `Any` in some message of this type. In doubt, it assumes that the read does. */
 export function meetingIn(root: ProtobufMessage, read: ValueRead, entryLists?: readonly string[]): Meeting {
   const { path, isDeep } = read;
   const takesMembers = isDeep && read.member === undefined;
@@ -39,7 +39,7 @@ export function meetingIn(root: ProtobufMessage, read: ValueRead, entryLists?: r
     message = field?.message;
     if (field === undefined || field.shape === 'singular' || message?.mayHaveAny !== true) continue;
     if (++at === path.length) return (field.shape === 'map' ? takesMembers : isDeep) ? 'whole' : undefined;
-    // Filters see written entries as a list or as a map.
+    // Filters may see a map that is declared as a repeated entry message as a list or a map, so assume the worst.
     if (message.isWrittenEntry === true) return 'whole';
     if (field.shape === 'map') message = message.byNumber.get(2)!.message;
   }

@@ -2,11 +2,11 @@
  * Unpacks each `google.protobuf.Any` of a payload whose type the schema knows
  * (docs/contract/typed-values.md "Protobuf's Any").
  *
- * Such an `Any` becomes a wrapper: its first member is the message that it holds, and its own fields follow. Any other
- * stays the plain message that it is, and its place is noted.
+ * Such an `Any` becomes a wrapper: its first member is the message that it holds, and its own fields follow. An `Any`
+ * of an unknown type stays as it is, and its path is recorded.
  *
- * Invariants: what an `Any` holds never makes the payload a fault, nor the `Any` null. The depth limit counts through
- * all levels, and they share one small heap.
+ * Invariants: the content of an `Any` never makes the payload unreadable, nor the `Any` null. Nested `Any`s share one
+ * depth limit and one small memory budget.
  */
 import { UNPACKED_PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
 import { ANY_BYTES, TYPE_MEMBER } from '../../../core/record/any.js';
@@ -25,7 +25,7 @@ import { withMaps } from './written-maps.js';
 const WITH_BYTES = new Meaning('wrapper', { names: ['type_url', 'value'] });
 const WITHOUT_BYTES = new Meaning('wrapper', { names: ['type_url'] });
 
-/** Like `protobufDecoder`, but unpacks if values are typed. */
+/** Like `protobufDecoder`, but unpacks each `Any` if `limits.isTyped` is set. */
 export function unpackingDecoder(schema: ProtobufSchema): PayloadDecoder {
   const decode = protobufDecoder(schema);
   return (payload, limits) => {
@@ -37,7 +37,7 @@ export function unpackingDecoder(schema: ProtobufSchema): PayloadDecoder {
   };
 }
 
-/** Returns undefined if the payload is too large for that. */
+/** Decodes a payload and unpacks each `Any`. Returns undefined if the payload is too large for that. */
 export function decodeUnpacked(
   schema: ProtobufSchema,
   payload: Uint8Array,
@@ -61,7 +61,7 @@ export function allPacked({ root }: ProtobufSchema, { entryLists }: DecoderLimit
   };
 }
 
-/** The places in a value where an `Any` stayed packed: words about why, or the steps that lead to some. */
+/** A tree of the paths in a value where an `Any` stayed packed. Each leaf is a text that says why. */
 type Left = string | Map<string | number, Left>;
 
 interface Unpacked {
@@ -163,7 +163,7 @@ const WELL_KNOWN_FILES = ['any', 'duration', 'empty', 'field_mask', 'struct', 't
 
 let wellKnownTypes: ProtobufMessage['anyTypes'];
 
-/** A file needn't import these to put them into an `Any`. */
+/** Looks up one of Protobuf's well-known types, which an `Any` may hold even if the schema doesn't import it. */
 function wellKnownType(name: string): ProtobufSchema | undefined {
   if (!name.startsWith('google.protobuf.')) return undefined;
   const imports = WELL_KNOWN_FILES.map((file) => `import "google/protobuf/${file}.proto";`);

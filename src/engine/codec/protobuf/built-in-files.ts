@@ -45,7 +45,7 @@ const DECLARATIONS: Readonly<Record<string, string>> = {
   // AWS Glue's serializer has it built in.
   'additionalTypes/decimal.proto':
     'message Decimal { int64 units = 1; int32 fraction = 2; uint32 precision = 3; int32 scale = 4; }',
-  // Glue's too. It declares only options.
+  // Also built into Glue's serializer. It declares only options.
   'metadata/metadata.proto': '',
   'confluent/meta.proto': `
     message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; repeated Rule rules = 4; }

@@ -1,10 +1,10 @@
 /**
- * The obvious Protobuf decoder. It turns a whole message into a `Value`, or returns why it can't
+ * The reference Protobuf decoder: simple and slow. It turns a whole message into a `Value`, or returns why it can't
  * (docs/contract/codecs.md).
  *
- * It is meant to be read next to the contract. Tests compare the walkers with it, so it shares only the schema with
- * them. It first reads the whole payload, merging messages that occur more than once. Only then does it check required
- * fields and floats, and fill in defaults.
+ * It is meant to be read next to the contract. Tests compare the fast decoders with it, so it shares only the schema
+ * with them. It first reads the whole payload, merging messages that occur more than once. Only then does it check
+ * required fields and floats, and fill in defaults.
  *
  * Invariants: the depth limit bounds recursion. Faults are returned, never thrown.
  */

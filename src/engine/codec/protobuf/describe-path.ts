@@ -39,7 +39,7 @@ export function describePath(schema: ProtobufSchema, path: Path, isTyped: boolea
   const { root } = withMaps(schema, indexed);
   const steps = spelledOut(root, path);
   const shape = describeFrom(root, steps, true);
-  // Steps are only added before the one that is missing.
+  // `spelledOut` inserts steps only before the missing one, so subtract them all to get its index in `path`.
   return shape.kind === 'closed-missing' ? { ...shape, step: shape.step - (steps.length - path.length) } : shape;
 }
 
@@ -59,7 +59,7 @@ function describeFrom(root: ProtobufMessage, path: Path, isTyped: boolean): Path
       message = field.message;
       continue;
     }
-    // It may hold any message.
+    // An `Any` may hold any message.
     if (isTyped && message?.anyTypes !== undefined && key !== 'type_url') return { kind: 'open' };
     if (message !== null) {
       const found: ProtobufField | undefined = message.fields.find(({ name }) => name === key);
@@ -96,7 +96,9 @@ function describeFrom(root: ProtobufMessage, path: Path, isTyped: boolean): Path
   };
 }
 
-/** An unset member of a oneof gets none: it means that another member was chosen. */
+/**
+ * Returns the default of an optional field, which filters don't apply. None in a oneof: unset means another was chosen.
+ */
 function unreadDefaultOf(field: ProtobufField): FieldDefault | undefined {
   const { type, defaultText, enumeration } = field;
   if (field.presence !== 'explicit' || field.oneof >= 0 || type === 'message' || type === 'bytes') return undefined;
