@@ -82,7 +82,7 @@ export type ValueSource =
   | { readonly from: 'within'; readonly path: Path; readonly steps: readonly Step[]; readonly written: string }
   /** Inside the object `{"headers": {…}}` (docs/contract/iii-filter.md §1). The payload must be valid too. */
   | { readonly from: 'metadata'; readonly steps: readonly Step[]; readonly written: string }
-  /** Inside the current element of the innermost `some`. Only valid below a `some`. */
+  /** Inside the current array element of the innermost `SomeLeaf`. Only valid in the `where` of such a leaf. */
   | { readonly from: 'element'; readonly steps: readonly Step[]; readonly written: string };
 
 /**
@@ -182,9 +182,9 @@ export interface LoweredFilter {
   readonly faultPolicy: FaultPolicy;
   readonly foreignPolicy: RecordPolicy;
   readonly mismatchPolicy: RecordPolicy;
-  /** If set, a record that can't match may be rejected without being validated. It is no part of the digest. */
+  /** If set, a record that can't match may be rejected without validating its payload. Not part of the digest. */
   readonly validate?: 'candidates';
-  /** Set with `validate` if its first condition names a view's tenant (`engine/other-tenants.ts`). */
+  /** Set with `validate` if the filter's first condition selects a view's tenant (`engine/other-tenants.ts`). */
   readonly isOfTenant?: true;
   /** Set for a view with `as_table`. The evaluators ignore it: `table/table-judge.ts` gives that view's verdict. */
   readonly asTable?: TableForm;
@@ -193,8 +193,8 @@ export interface LoweredFilter {
   /** The id of the Avro schema through which the filter sees every payload. */
   readonly readerSchema?: number;
   /**
-   * True if a record may name its schema in every way of docs/contract/schema-payloads.md, or in none. `schemaRefs` is
-   * then an allow-list, and allows every schema if it is empty.
+   * True if a record may refer to its schema in any of the ways in docs/contract/schema-payloads.md, or not at all.
+   * `schemaRefs` is then an allow-list, and allows every schema if it is empty. Only `cel` filters set this.
    */
   readonly findsSchemas?: boolean;
   /** True if its writer schemas may come from a schema registry. */
@@ -205,18 +205,18 @@ export interface LoweredFilter {
   readonly depthMax: number;
   /** If false, the filter ignores all headers, including the content type. */
   readonly heedsHeaders: boolean;
-  /** If true, binary payloads are read as encoders write them. Otherwise the stricter rules of `laser` apply. */
+  /** If true, binary payloads are accepted as common encoders write them. Otherwise `laser`'s stricter rules apply. */
   readonly isLenient?: boolean;
-  /** The names of Protobuf fields that stay lists of entries even if typed values would make them maps. */
+  /** The names of Protobuf map fields that the filter reads as lists of key-value entries instead of as maps. */
   readonly entryLists?: readonly string[];
   readonly root: Predicate;
-  /** Where each node is written, for a language that is not JSON. Filters with one digest may differ in this. */
+  /** Each node's range in the filter's text, for a language that is not JSON. Not determined by the digest. */
   readonly spans?: ReadonlyMap<Predicate, Span>;
 }
 
-/** What a table's verdict needs to know of its view. It is no part of any digest. */
+/** The properties of an `as_table` view that affect its verdicts. They are not part of any digest. */
 export interface TableTerms {
-  /** When the view got its filter. An older record may be from before a tested column was added. */
+  /** When the view got its filter. An older record may predate a column that the filter tests. */
   readonly sinceMicros: number;
   readonly isPrivate: boolean;
 }
@@ -246,7 +246,7 @@ export const EVERYTHING: LoweredFilter = {
   root: { node: 'all', children: [] },
 };
 
-/** Rejects every record without reading it, so it never faults. It stands for a refused entry of a sparse scan. */
+/** Rejects every record without reading it, so it never faults. A sparse scan runs it in place of a refused filter. */
 export const NOTHING: LoweredFilter = { ...EVERYTHING, root: { node: 'not', child: EVERYTHING.root } };
 
 /** Returns the ids of all schemas that a filter needs: those of the writers, then that of the reader. */
@@ -262,19 +262,19 @@ export function followsSchemas({ findsSchemas, codec, schemaRefs }: LoweredFilte
   return findsSchemas === true && takesSchemas(codec) && schemaRefs.length === 0;
 }
 
-/** True if the filter looks at how a payload names its schema. For `json`, that means stepping over a prefix. */
+/** True if the filter parses a payload's schema reference (prefix or header). `json` only skips the prefix. */
 export function readsNames({ codec, findsSchemas }: LoweredFilter): boolean {
   return takesSchemas(codec) || (codec === 'json' && findsSchemas === true);
 }
 
-/** True if the filter sees what a packed value holds (docs/contract/typed-values.md). Only `cel` does. */
+/** True if the filter sees inside compressed or embedded values (docs/contract/typed-values.md). Only `cel` does. */
 export function unpacks({ findsSchemas }: LoweredFilter): boolean {
   return findsSchemas === true;
 }
 
 /**
- * True if a payload that looks compressed counts as such, given how the codec took its stored bytes. What decodes is not
- * compressed, but `text` takes anything.
+ * True if a payload that starts like a compression format should be treated as compressed. `reason` is the result of
+ * decoding the stored bytes. A payload that decodes is not compressed, except with `text`, which decodes anything.
  */
 export function mayBeCompressed(codec: CodecName, reason: Reason): boolean {
   return reason === NO_REASON ? codec === 'text' : reason !== SCHEMA_PENDING;
@@ -285,7 +285,7 @@ export function judgesHeaders({ root, codec, schemaRefs }: LoweredFilter): boole
   return needsSchema(codec) || schemaRefs.length > 0 || readsHeaders(root);
 }
 
-/** A key is read like the payload of a filter with these rules, whatever its own filter says. See also `keyLimitsFor`. */
+/** A record key is decoded like a payload with these settings, whatever the filter's codec. See `keyLimitsFor`. */
 export const KEY_RULES: NameRules & Pick<LoweredFilter, 'entryLists'> = {
   codec: 'auto',
   schemaRefs: [],
@@ -295,22 +295,22 @@ export const KEY_RULES: NameRules & Pick<LoweredFilter, 'entryLists'> = {
 };
 
 /**
- * True if a key that can't be read for this reason is a fault. Any other such key is just not structured. So is one that
- * seems to name schema 0, as every small integer of 8 bytes does.
+ * True if a key that fails to decode with `reason` makes the record a fault. Otherwise the key is just treated as
+ * having no fields. That includes a key with schema id 0, since every small 8-byte integer starts with that prefix.
  */
 export function isKeyFault(reason: Reason, name: SchemaName | undefined, hasRegistry: boolean): boolean {
   if (reason === UNKNOWN_SCHEMA) return hasRegistry && (typeof name === 'string' || (name ?? 0) > 0);
   return reason === SCHEMA_PENDING || reason === TOO_LARGE || reason === TOO_DEEP;
 }
 
-/** The fault of a compressed key that can't be unpacked. Nobody knows what it holds. */
+/** The fault reason for a compressed key that can't be decompressed. */
 export function packedKeyFault({ cause }: Diagnosis): Reason {
   return cause === 'compressed' ? TOO_LARGE : MALFORMED;
 }
 
 /**
- * True if a key's schema is unknown, and the key has the size of a long or a UUID, or is a binary id with a window. Those
- * often begin like a prefix, so a search takes the key as bytes.
+ * True if a key's schema is unknown, and the key has the size of a long or a UUID, or is a binary id followed by a
+ * Kafka Streams window. Such keys often start like a schema prefix by chance, so `search()` treats them as bytes.
  */
 export function mayBeBinaryId(reason: Reason, bytes: Uint8Array, start: number, end: number): boolean {
   return reason === UNKNOWN_SCHEMA && (end - start === 8 || end - start === 16 || binaryIdEnd(bytes, start, end) < end);
@@ -334,7 +334,7 @@ export function limitsFor(filter: LoweredFilter, limits: EvaluationLimits): Deco
   };
 }
 
-/** A key may have `NaN` with every codec, but an unpaired surrogate or a byte order mark only with `auto`. */
+/** True if a JSON key may have an unpaired surrogate or a byte order mark. `NaN` is allowed with every codec. */
 export function readsKeysLeniently({ codec }: LoweredFilter): boolean {
   return codec === 'auto';
 }
@@ -344,17 +344,17 @@ export function keyLimitsFor(filter: LoweredFilter, limits: EvaluationLimits): D
   return { ...limitsFor({ ...filter, ...KEY_RULES }, limits), isLenientJson, allowsNonFinite: true };
 }
 
-/** True if the filter sees a 32-bit float in a header as it was written. Only `cel` does, whatever its codec. */
+/** True if the filter reads a 32-bit float header as its shortest decimal, such as 19.99. Only `cel` does. */
 export function readsTypedHeaders({ findsSchemas }: LoweredFilter): boolean {
   return findsSchemas === true;
 }
 
-/** True if the filter sees typed values (docs/contract/typed-values.md). JSON and text have none. */
+/** True if the filter sees logical types, like timestamps (docs/contract/typed-values.md). JSON and text have none. */
 export function readsTyped({ findsSchemas, codec }: LoweredFilter): boolean {
   return findsSchemas === true && (takesSchemas(codec) || codec === 'cbor' || codec === 'msgpack');
 }
 
-/** The codec `json` has one set of rules, so filters of all languages share its walks and columns. */
+/** `json` is never lenient, so that filters of all dialects can share one parse of a payload, and cached columns. */
 export function readsLeniently({ isLenient, codec }: LoweredFilter): boolean {
   return isLenient === true && codec !== 'json';
 }

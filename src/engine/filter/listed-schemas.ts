@@ -2,7 +2,7 @@
 import type { SchemaFinder } from '../codec/schema-source.js';
 import { UNKNOWN_SCHEMA } from '../../core/record/verdict.js';
 
-/** Null stands for a JSON Schema. `guids` has the ids of those that records name by a GUID. */
+/** A null in `schemas` stands for a JSON Schema. `guids` maps the GUID of a schema to its id. */
 export function finderOf<Schema>(
   schemas: ReadonlyMap<number, Schema | null>,
   idBytes: 4 | 8 = 4,

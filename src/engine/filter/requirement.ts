@@ -4,7 +4,7 @@
  *
  * The index and the prefilter reject a record that fails the requirement without looking at its other fields, so they
  * can't know whether `qty` has the wrong type. Therefore a mismatch is counted in `left_out` only if the record meets
- * the requirement. Both evaluators test it as this file derives it, so no count depends on a shortcut.
+ * the requirement. Both evaluators test the requirement from this file, so counts don't depend on optimizations.
  */
 import { MATCH, NO_MATCH } from '../../core/record/truth.js';
 import type { CompareLeaf, Leaf, Predicate, Undecided } from './ir.js';
@@ -56,7 +56,7 @@ export function conjunctsOf(node: Predicate): Leaf[] {
   return node.node === 'any' || node.node === 'not' ? [] : [node];
 }
 
-/** For an equality, returns the test that its field has a value. Null is one only if the equality matches it. */
+/** For an equality, returns the test that its field has a value. Null counts only if the equality matches null. */
 function valueTestOf(leaf: CompareLeaf): CompareLeaf[] {
   const { op, undecided } = leaf;
   if ((op !== 'eq' && op !== 'in') || undecided.missing === MATCH) return [];
@@ -75,7 +75,7 @@ function textTermsOf(term: Term): Term[] {
   return textTermsOf(term.where).map((where) => ({ ...term, quantifier: 'exists', where }));
 }
 
-/** `ref.split("/")[1] == "tags"` asks for no value "tags" in the record. */
+/** True if the term builds a list or map. `ref.split("/")[1] == "tags"` needs no value "tags" in the record. */
 function usesMadeEntries(term: Term): boolean {
   return makesEntries(term) || operandsOf(term).some(usesMadeEntries);
 }
@@ -101,7 +101,7 @@ function textsOfTerm(term: Term): RequiredText[] {
 
 type Place = 'equals' | 'prefix' | 'suffix' | 'contains';
 
-/** Returns texts only if the subject is found rather than computed. */
+/** Returns the string constants in `others`, but only if the first term is read from the record, not computed. */
 function textsIn({ term }: Term, others: readonly Term[], place: Place = 'equals'): RequiredText[] {
   if (term !== 'input' && term !== 'member' && term !== 'variable') return [];
   const values = others.map((other) => (other.term === 'constant' ? other.value : null));

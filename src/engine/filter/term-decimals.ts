@@ -1,4 +1,4 @@
-/** The rules of expressions for exact decimals (docs/contract/typed-values.md). Both evaluators follow them. */
+/** Exact decimals in CEL expressions (docs/contract/typed-values.md). Both evaluators use this. */
 import { DECIMAL_BYTES_MAX, DECIMAL_SCALE_MAX } from '../../core/record/meaning.js';
 
 /** The number `units` ÷ 10^`scale`. For example, 40.50 has the units 4050 and the scale 2. */
@@ -17,12 +17,12 @@ export function scaledOf(units: bigint, scale: number): Scaled | undefined {
   return scale < 0 ? scaledOf(unitsAt({ units, scale }, 0), 0) : { units, scale };
 }
 
-/** Reads a big-endian two's complement integer. No bytes are 0. */
+/** Reads a big-endian two's complement integer. An empty array gives 0. */
 export function unitsOf(bytes: Uint8Array): bigint {
   return BigInt.asIntN(8 * bytes.length, BigInt(`0x0${Buffer.from(bytes).toString('hex')}`));
 }
 
-/** A finite double counts as the shortest decimal that gives it, so the literal `40.58` is exactly 40.58. */
+/** Converts to a decimal. A finite double becomes its shortest round-trip decimal, so `40.58` is exactly 40.58. */
 export function asScaled(value: Scaled | bigint | number): Scaled {
   if (typeof value !== 'number') return typeof value === 'bigint' ? { units: value, scale: 0 } : value;
   const [, whole, fraction = '', exponent] = /^(-?\d)(?:\.(\d+))?e(.+)$/.exec(value.toExponential())!;

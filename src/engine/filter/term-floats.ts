@@ -2,7 +2,7 @@
  * Finds the number that the writer of a 32-bit float meant (docs/contract/typed-values.md): the decimal with the fewest
  * digits that gives that float. For the float 19.989999771118164 it is 19.99. Both evaluators use this.
  *
- * It allocates nothing and prints nothing, because one record may ask for millions of floats.
+ * It allocates nothing and builds no strings, because one record may contain millions of floats.
  */
 
 /** The powers of ten that the last digit of a float can have. */
@@ -34,7 +34,7 @@ function partsOf(power: number): number[] {
   return [fixed - afterFirst, afterFirst - afterSecond, afterSecond].map((part) => Number(part) / 2 ** fractionBits);
 }
 
-/** Replaces the float in `cell[0]` with the double of its shortest decimal. An array keeps V8 from boxing the number. */
+/** Replaces the float in `cell[0]` with the double of its shortest decimal. The array avoids boxing in V8. */
 export function shortenFloat(cell: Float64Array): void {
   const size = Math.abs(cell[0]!);
   if (!(size < Infinity) || (size <= WHOLE_MAX && size === Math.floor(size))) return;
@@ -43,7 +43,7 @@ export function shortenFloat(cell: Float64Array): void {
     const digits = Math.floor(size / (PARTS[at]! + PARTS[at + 1]! + PARTS[at + 2]!) + 0.5);
     const high = digits * PARTS[at]!;
     const middle = digits * PARTS[at + 1]!;
-    // What the first sum loses is added again, so the decimal is rounded only once, as a literal is.
+    // Compensated summation: the rounding error of `sum` is added back, so the result is rounded once, like a literal.
     const sum = high + middle;
     const decimal = sum + (high - sum + middle + digits * PARTS[at + 2]!);
     if (Math.fround(decimal) !== size) continue;
@@ -55,7 +55,7 @@ export function shortenFloat(cell: Float64Array): void {
 const FLOAT = new Float32Array(1);
 const FLOAT_BITS = new Int32Array(FLOAT.buffer);
 
-/** Returns at least the power of ten of the sixth digit or, for the smallest floats, of the first. */
+/** The power of ten at which the search starts: at least that of the sixth digit, or of the first for a subnormal. */
 function firstPowerOf(cell: Float64Array): number {
   FLOAT[0] = cell[0]!;
   const exponent = ((FLOAT_BITS[0]! >> 23) & 0xff) - 126;

@@ -1,13 +1,13 @@
 /**
- * Says whether the truth of a leaf rests on a part of the record that stayed packed
- * (docs/contract/typed-values.md "Records that stay packed"). Such a leaf is unknown. Both evaluators first judge it on
- * what can be seen, and then ask here.
+ * Decides whether a leaf's result depends on a *packed* part of the record: a compressed or embedded value that
+ * couldn't be decoded (docs/contract/typed-values.md "Records that stay packed"). Such a leaf is unknown. Both
+ * evaluators first evaluate the leaf on the visible values, and then call `packedCause`.
  *
- * | the leaf | example | stands if it is |
+ * | the leaf | example | its result is kept if it is |
  * |---|---|---|
- * | looks up a value inside the part | `event.tries > 2` | true or false, since a missing value decides nothing |
- * | asks what the part has, or takes it whole | `has(event.tries)`, `search("x")` | true, since a find is a find |
- * | does that under a `!`, `filter` or `map` of its own | `events.all(e, !has(e.tries))` | neither |
+ * | looks up a value inside the part | `event.tries > 2` | true or false: a missing value would give unknown |
+ * | tests what the part has, or uses it whole | `has(event.tries)`, `search("x")` | true: more data can't undo a hit |
+ * | does so under its own `!`, `filter` or `map` | `events.all(e, !has(e.tries))` | never kept |
  */
 import type { PackedParts } from '../codec/schema-source.js';
 import { MATCH, type Truth, UNKNOWN } from '../../core/record/truth.js';
@@ -18,7 +18,7 @@ import { forEachTerm } from './term.js';
 /** Returns the packed parts of the payload or the key, if it was read and has any. */
 export type PackedOf = (part: LeafRead['part']) => PackedParts | undefined;
 
-/** Returns words about the packed part that leaves the leaf unknown, or undefined if `truth` stands. */
+/** Returns a message about the packed part that makes the leaf unknown, or undefined if `truth` is kept. */
 export function packedCause(leaf: Leaf, truth: Truth, packedOf: PackedOf): string | undefined {
   const { negates, asksPresence } = factsOf(leaf);
   if (truth === MATCH && !negates) return undefined;

@@ -1,9 +1,10 @@
 /**
- * Says which values of a payload and a key decide a leaf, so that a leaf on ciphertext can be a fault
- * (docs/contract/schema-payloads.md §6).
+ * Lists the values of a payload and a key that a leaf depends on, so that a leaf that reads an encrypted field can be
+ * made a fault (docs/contract/schema-payloads.md §6).
  *
- * `items.exists(i, i.sku == "A")` reads the list `items` and every `items[].sku`, but no other field of an item. A test
- * for presence or null is only a *lookup*, because encryption changes neither. Its path may still lead into a packed value.
+ * `items.exists(i, i.sku == "A")` *reads* the list `items` and every `items[].sku`, but no other field of an item. A
+ * test for presence or null is only a *lookup*, because encryption changes neither. Lookups still matter if their path
+ * leads into a value that couldn't be decoded (`term-packed.ts`).
  */
 import type { ValueRead } from '../codec/schema-source.js';
 import { parametersAt } from './functions/call.js';
@@ -18,12 +19,12 @@ type Place = Pick<LeafRead, 'part' | 'path'>;
 
 const KNOWN = new WeakMap<Leaf, { readonly reads: readonly LeafRead[]; readonly lookups: readonly LeafRead[] }>();
 
-/** Returns the same objects for the same leaf. */
+/** Returns the leaf's reads. They are cached, so callers may compare them by identity. */
 export function readsOf(leaf: Leaf): readonly LeafRead[] {
   return knownOf(leaf).reads;
 }
 
-/** Returns the leaf's inputs, and what it tests for null below them. */
+/** Returns the leaf's lookups: the paths of its inputs, and the paths inside those that it tests for null. */
 export function lookupsOf(leaf: Leaf): readonly LeafRead[] {
   return knownOf(leaf).lookups;
 }
@@ -76,7 +77,7 @@ function readsOfValue(leaf: ValueLeaf, element: ValueRead['path'] = []): LeafRea
 
 function readsOfExpression({ inputs, term: whole }: ExpressionLeaf): LeafRead[] {
   const reads: LeafRead[] = [];
-  /** Where the elements of each enclosing loop are. */
+  /** The path of the elements of each enclosing loop. */
   const variables: (Place | undefined)[] = [];
 
   function read(term: Term, isDeep: boolean): Place | undefined {
@@ -85,7 +86,7 @@ function readsOfExpression({ inputs, term: whole }: ExpressionLeaf): LeafRead[] 
     return place;
   }
 
-  /** Returns where a term's value is if it is only looked up. Otherwise notes what it is computed from. */
+  /** Returns the path of a term that only selects a value from the record. For a computed term, records its reads. */
   function placeOf(term: Term): Place | undefined {
     switch (term.term) {
       case 'input': {
@@ -108,7 +109,7 @@ function readsOfExpression({ inputs, term: whole }: ExpressionLeaf): LeafRead[] 
         const place = read(term.of, false);
         variables[term.level] = inside(place, null);
         read(term.where, true);
-        // The elements that `filter` keeps are still where they were.
+        // The elements that `filter` keeps have the same path as those of the original list.
         return term.collector === 'filter' ? place : undefined;
       }
       case 'has': {

@@ -87,7 +87,7 @@ export function relationHolds(op: Relation, order: number): boolean {
   }
 }
 
-/** Only a decimal gives a decimal, so constants give a constant. */
+/** Does arithmetic. The result is a decimal only if an operand is, so two literals always give a literal. */
 export function calculate(op: Arithmetic, a: Literal, b: Literal): Literal | undefined;
 export function calculate(op: Arithmetic, a: Atom, b: Atom): Atom | undefined;
 export function calculate(op: Arithmetic, a: Atom, b: Atom): Atom | undefined {

@@ -1,4 +1,4 @@
-/** The work of terms and values, by the rules in `core/limits/expression-limits.ts`. */
+/** Computes the work units that CEL expressions charge to a record's budget (`core/limits/expression-limits.ts`). */
 import { plainOf, unwrapped, type Value } from '../codec/value.js';
 import {
   ENTRY_WORK,
@@ -30,7 +30,7 @@ export function patternWork(bytes: number, subjectBytesMax: number): number {
   return Math.floor((bytes * (EXPRESSION_WORK_MAX / PATTERN_SEARCHES_MAX)) / subjectBytesMax);
 }
 
-/** The size of a result, without what its entries hold. */
+/** The work for the size of a result. For a list or map, only the number of entries counts. */
 export function sizeWork(result: unknown): number {
   const plain = plainOf(result);
   if (typeof plain === 'string' || plain instanceof Uint8Array) return Buffer.byteLength(plain);
@@ -39,8 +39,8 @@ export function sizeWork(result: unknown): number {
 }
 
 /**
- * The size of a value and of all keys and values in it. It stops adding once no filter could pay, because a schema can
- * repeat a name of 100 KB half a million times.
+ * The work for the size of a value, including all nested keys and values. It stops adding above `FILTER_WORK_MAX`,
+ * because a schema can repeat a field name of 100 KB half a million times.
  */
 export function deepWork(whole: Value): number {
   const value = plainOf(whole);
@@ -55,8 +55,8 @@ export function deepWork(whole: Value): number {
 }
 
 /**
- * The work of going through a value as people see it. With `readsBytes`, bytes that hold a text are one value. It stops
- * where `deepWork` does.
+ * The work of visiting a value in its display form, as `string()` and `search()` do. With `readsBytes`, bytes that are
+ * UTF-8 count as one value instead of a list. Like `deepWork`, it stops above `FILTER_WORK_MAX`.
  */
 export function shownWork(whole: Value, printsNumbers: boolean, readsBytes: boolean = false): number {
   const value = shownAs(whole);

@@ -1,6 +1,6 @@
 /**
- * Terms: the small tree inside an `expression` leaf (docs/contract/expressions.md). It says what the other leaves
- * can't, such as `before.state != after.state` or `items.exists(i, i.price * i.qty > 100)`.
+ * *Terms* are the nodes of the CEL expression inside an `expression` leaf (docs/contract/expressions.md). They express
+ * what the other leaves can't, such as `before.state != after.state` or `items.exists(i, i.price * i.qty > 100)`.
  *
  * A term gives a value or an error. The values are those of payloads (null, boolean, integer in −2^63 … 2^64−1, double,
  * text, list, object), and also NaN and the infinities, bytes, times and durations. The lists and objects that a term
@@ -15,7 +15,7 @@
  * that gives an error, which is then its result. Where a condition is needed, null is *absent* and any other value that
  * is not a boolean is a *mismatch*.
  *
- * A fault is not an error: nothing absorbs it. `core/limits/expression-limits.ts` says how work is counted.
+ * A fault is not an error: even `||` can't ignore it. `core/limits/expression-limits.ts` says how work is counted.
  * `term-values.ts` has the rules for values that are not containers, and `functions/` declares the functions.
  */
 import type { Path } from '../../core/record/path.js';
@@ -25,8 +25,8 @@ import type { Arithmetic, Constant, Relation } from './term-values.js';
 /**
  * The record's own data. `key` is text if it is UTF-8, bytes if not, and null if the record has none. `offset` is an
  * integer and `time` is a time. `schema` is the full name of the payload's type, and `schema_id` the id of its schema.
- * All but the key are missing if the record doesn't have them. If the key is a text and a window, `key` is that text,
- * and `stored_key` has both. `size` is the payload's bytes before it is unpacked, and 0 for a tombstone.
+ * All but the key are missing if the record doesn't have them. If a text key has a Kafka Streams window suffix, only
+ * `stored_key` includes the suffix. `size` is the payload's bytes before decompression, and 0 for a tombstone.
  */
 export type RecordField =
   | 'key'
@@ -59,9 +59,9 @@ export interface SearchInput {
   /** At least one, and none is empty. */
   readonly texts: readonly string[];
   readonly ignoresCase: boolean;
-  /** It needs the whole payload. */
+  /** Always empty, because a search reads the whole payload. */
   readonly path: readonly [];
-  /** Like that of a leaf: each search has a share of its own. */
+  /** The work limit per record. Like each expression leaf, each search has its own share of `FILTER_WORK_MAX`. */
   readonly workMax: number;
 }
 
@@ -85,11 +85,11 @@ export type Term =
    * stays as it is.
    */
   | { readonly term: 'bytes'; readonly of: Term }
-  /** The items of a map are its keys and values by turns. A repeated key is a *mismatch*. */
+  /** A list or map literal. For a map, `items` alternates keys and values, and a repeated key is a *mismatch*. */
   | { readonly term: 'list' | 'map'; readonly items: readonly Term[] }
-  /** Joins two lists, or bytes with bytes. For all other values it is the `arithmetic` that adds. */
+  /** `+` that concatenates two lists, or bytes with bytes. For all other values it adds, like `arithmetic`. */
   | { readonly term: 'join'; readonly left: Term; readonly right: Term }
-  /** A declared function. `args` are its arguments without the words. */
+  /** Calls a function from `functions/`. `args` excludes keyword arguments, like "ms" in `timestamp(at, "ms")`. */
   | ({ readonly term: 'call'; readonly args: readonly Term[] } & Call)
   | { readonly term: 'arithmetic'; readonly op: Arithmetic; readonly left: Term; readonly right: Term }
   /**
@@ -97,7 +97,7 @@ export type Term =
    * others take two numbers, texts, booleans, bytes, times or durations. With NaN only `ne` is true.
    */
   | { readonly term: 'relation'; readonly op: Relation; readonly left: Term; readonly right: Term }
-  /** Whether `item` equals an element of a list, or a key of an object. For an object, it takes no null or container. */
+  /** Whether `item` equals an element of a list, or a key of an object. A key can't be null or a container. */
   | { readonly term: 'in'; readonly item: Term; readonly of: Term }
   /** Whether `item` equals one of `among`. All of them are evaluated, so an error in any is the result. */
   | { readonly term: 'among'; readonly item: Term; readonly among: readonly Term[] }
@@ -213,7 +213,7 @@ export function mapOperands(term: Term, map: (operand: Term) => Term): Term {
   return Object.fromEntries(members) as Term;
 }
 
-/** True if the term makes a list or an object, whose entries are then no parts of the record. */
+/** True if the term builds a new list or map, whose entries may not occur in the record. */
 export function makesEntries(term: Term): boolean {
   if (term.term !== 'call') return ['list', 'map', 'join', 'collect'].includes(term.term);
   return term.overloads.every(({ gives }) => gives.every((type) => type === 'a list or an object'));

@@ -1,6 +1,7 @@
 /**
- * Works out what a decoded value means, and which of its two readings an operation takes
- * (docs/contract/typed-values.md). The reference evaluator uses this, and so does whoever shows a payload to people.
+ * Handles decoded values with a logical type (docs/contract/typed-values.md). Such a value has two *readings*: the
+ * *plain* one as stored, and the *meant* one. For example, an Avro timestamp is stored as an integer and means a time.
+ * This file chooses the reading for each operation, for the reference evaluator and for displaying payloads.
  */
 import { isUtf8 } from 'node:buffer';
 import { plainOf, type PlainValue, Typed, unwrapped, type Value } from '../codec/value.js';
@@ -16,8 +17,8 @@ import { type Atom, atomText, isNanos, orderAtoms } from './term-values.js';
 const DAY_NANOS = 86_400n * SECOND_NANOS;
 
 /**
- * Returns the second reading of a value that is no wrapper, or undefined if it has none. A time or duration may be
- * outside CEL's range.
+ * Returns the meant reading, or undefined if the value has no logical type. A wrapper, such as Protobuf's
+ * `StringValue`, must be unwrapped first. A time or duration may be outside CEL's range.
  */
 export function meantOf(value: unknown): Scaled | Nanos | Uint8Array | string | number | undefined {
   if (!(value instanceof Typed)) return undefined;
@@ -60,7 +61,7 @@ function decimalOf(list: Value, scale: number): Scaled | undefined {
   return bytes.length > DECIMAL_BYTES_MAX ? undefined : scaledOf(unitsOf(Uint8Array.from(bytes, Number)), scale);
 }
 
-/** A loop may ask for the same bytes many times, and pays for them only once. */
+/** A cache: a loop may read the same bytes many times, but their size is charged to the work budget only once. */
 const knownBytes = new WeakMap<Typed, Uint8Array>();
 
 function bytesOf(value: Typed): Uint8Array {
@@ -68,13 +69,13 @@ function bytesOf(value: Typed): Uint8Array {
   return knownBytes.get(value)!;
 }
 
-/** Returns the text that bytes hold. Undefined if they aren't UTF-8, or if the value is no bytes. */
+/** Decodes bytes as UTF-8. Returns undefined if they are invalid, or if the value is not bytes. */
 export function textInBytes(value: TermValue): string | undefined {
   const bytes = meantOf(value) ?? value;
   return bytes instanceof Uint8Array && isUtf8(bytes) ? Buffer.from(bytes).toString() : undefined;
 }
 
-/** A value of an expression, and one that has no meaning any more. */
+/** `TermValue` is any value in an expression. `TypedReading` is such a value after one reading was chosen. */
 export type TermValue = Value | Atom;
 export type TypedReading = PlainValue | Atom;
 
@@ -106,8 +107,8 @@ export function isNamed(value: TermValue, text: TermValue): boolean {
 }
 
 /**
- * Returns the reading in which `value` is compared with `other`: what it means, if that can be compared with a reading
- * of the other. Two enums are compared by number. A float also equals the exact value of its bits.
+ * Returns the reading in which `value` is compared with `other`: the meant one, if that is comparable with a reading of
+ * `other`. Two enums are compared by number. A 32-bit float also equals the exact value of its bits.
  */
 export function comparedAs(value: TermValue, other: TermValue): TypedReading {
   const meant = meantOf(value);
@@ -119,7 +120,7 @@ export function comparedAs(value: TermValue, other: TermValue): TypedReading {
   return isWanted ? meant : plain;
 }
 
-/** Returns the reading in which `value` takes part in arithmetic. An integer stays one beside a number or decimal. */
+/** Returns the reading of `value` for arithmetic. A stored integer stays one if `other` is a number or a decimal. */
 export function calculatedAs(value: TermValue, other: TermValue): TypedReading {
   const plain = plainOf(value);
   const meant = meantOf(value) ?? plain;
@@ -128,8 +129,8 @@ export function calculatedAs(value: TermValue, other: TermValue): TypedReading {
 }
 
 /**
- * Returns the reading in which people see a value: what it means, unless that is a time outside CEL's range. Bytes stay
- * a list, and a text stays as it is written.
+ * Returns the reading that is displayed to users: the meant one, unless that is a time outside CEL's range. Bytes stay
+ * a list, and a string stays as it is written.
  */
 export function shownAs(whole: Value): TypedReading {
   const value = unwrapped(whole);
@@ -155,8 +156,8 @@ export function readableJson(whole: Value): string {
 }
 
 /**
- * The names and texts of one printed value. Five bytes of Avro can stand for 400,000 records, each with the names of its
- * fields. Joining the parts holds the text two or three times, which must fit in a worker's 512 MiB.
+ * The most characters in the keys and strings of one printed value. Five bytes of Avro can expand to 400,000 records,
+ * each with its field names. Joining holds the text two or three times, which must fit in a worker's 512 MiB.
  */
 const SHOWN_CHARACTERS_MAX = 128 * 1024 * 1024;
 

@@ -9,9 +9,9 @@ export interface KnownSchema {
   readonly family: SchemaCodec;
   /** True if it has an `ENCRYPT` rule. */
   readonly isEncrypted?: boolean;
-  /** Returns what a payload of this schema can contain at a path. For `isTyped`, see `DecoderLimits`. */
+  /** Returns what a payload of this schema can contain at a path. `isTyped`: see `DecoderLimits` (logical types). */
   describe(path: Path, isTyped?: boolean): PathShape;
-  /** True if a payload's prefix can name a Protobuf message of the schema's file that has the path. */
+  /** Protobuf only: true if the path exists in any message type that a payload's message indexes can select. */
   hasInSomeMessage?(path: Path, isTyped?: boolean): boolean;
 }
 

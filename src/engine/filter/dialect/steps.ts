@@ -2,11 +2,10 @@
  * Converts a path whose segments may be keys or indexes (docs/contract/net-filter.md §3,
  * docs/contract/iii-filter.md §2) to a `ValueSource`.
  *
- * Leading segments that can only be keys become a `Path`, which every walker follows without building any values. From
- * the first segment that may be an index or doesn't fit in a `Path`, the rest is followed inside the value found there.
- * For example, `order.items.0.sku` becomes the path `order.items` and the steps `0` and `sku`.
- *
- * Both methods find the same value, so the split only affects speed.
+ * Leading segments that can only be keys become a `Path`, which the payload parsers follow without allocating. From the
+ * first segment that may be an index or exceeds the limits of a `Path`, the remaining segments become `steps`, which
+ * are followed inside the value at that path. For example, `order.items.0.sku` becomes the path `order.items` and the
+ * steps `0` and `sku`. Where the path is split only affects speed.
  */
 import { PATH_BYTES_MAX, PATH_SEGMENTS_MAX } from '../../../core/limits/limits.js';
 import type { Step, ValueSource } from '../ir.js';
@@ -17,7 +16,7 @@ export function payloadSource(steps: readonly Step[], written: string): ValueSou
   let bytes = 0;
   for (const { key, index } of steps) {
     bytes += Buffer.byteLength(key);
-    // Paths are told apart by their text form, and an empty key has none (docs/contract/laser-filter.md §2).
+    // A `Path` is identified by its text, which can't express an empty key (docs/contract/laser-filter.md §2).
     if (index >= 0 || key === '' || path.length === PATH_SEGMENTS_MAX || bytes > PATH_BYTES_MAX) break;
     path.push(key);
   }

@@ -1,6 +1,6 @@
 /**
- * Checks that the builders of all languages share. They only refuse values that can't be written in a filter at all;
- * the service checks everything else, including limits. This file also runs in browsers.
+ * Argument checks shared by the filter builders of all dialects. They only refuse values that can't be written in a
+ * filter at all; the service checks everything else, including limits. This file also runs in browsers.
  */
 import { refuse } from '../../../core/error-codes.js';
 import { typeNameOf } from '../../../core/json/exact-text.js';
@@ -36,7 +36,7 @@ export function writableInteger(value: number | bigint): bigint {
   return BigInt(value);
 }
 
-/** Returns the condition. Refuses (`invalid_request`) what no builder has made, such as the `false` of `a && b`. */
+/** Returns `child`. Refuses (`invalid_request`) a value that is not a filter node, such as `false` from `a && b`. */
 export function writableNode<Node extends { readonly node: string }>(child: Node): Node {
   if (typeof child?.node !== 'string')
     refuse(

@@ -1,22 +1,22 @@
-/** Applies a declared function to values. Both evaluators do it here, unless the engine has a fast body. */
+/** Calls a declared CEL function. The reference evaluator always uses this; the fast one if it has no fast body. */
 import { plainOf, Typed } from '../../codec/value.js';
 import { nanosOf } from '../term-times.js';
 import { isNanos } from '../term-values.js';
 import { isContainer, meantOf, type TermValue } from '../typed-values.js';
 import type { Callee, Overload, Parameter, Result, Signature } from './declaration.js';
 
-/** A function as one place in a filter calls it. */
+/** One call site of a function in a filter. */
 export interface Call {
   readonly callee: Callee;
-  /** The callee's overloads that fit the number of arguments and the words. */
+  /** The callee's overloads that match the number of arguments and the `words`. */
   readonly overloads: readonly Overload[];
-  /** The last arguments, if they choose among words, as "ms" does in `timestamp(at, "ms")`. They are never evaluated. */
+  /** Trailing keyword arguments: literals from a fixed set, like "ms" in `timestamp(at, "ms")`. Never evaluated. */
   readonly words: readonly string[];
   /** Set on a call of `json` under the codec `auto`. See `LENIENT_JSON`. */
   readonly isLenientJson?: true;
 }
 
-/** `count` is the number of the arguments that are not words. */
+/** Creates a call site. `count` is the number of arguments before the keyword arguments `words`. */
 export function callOf(callee: Callee, count: number, words: readonly string[] = []): Call {
   return { callee, overloads: overloadsFor(callee.overloads, count, words), words };
 }
@@ -31,20 +31,20 @@ export function overloadsFor<One extends Signature>(
   return overloads.filter((one) => one.takes.length === count + words.length && takesWords(one));
 }
 
-/** Of so many arguments, how many come before the words. */
+/** For a call with `count` arguments, returns how many of them come before the keyword arguments. */
 export function countBeforeWords(overloads: readonly Signature[], count: number): number {
   const { takes } = overloads.find((one) => one.takes.length === count)!;
   return takes.filter(({ words }) => words === undefined).length;
 }
 
-/** The parameters that an argument can meet. */
+/** Returns the parameter that each overload has at the index `at`. */
 export function parametersAt(overloads: readonly Signature[], at: number): Parameter[] {
   return overloads.flatMap(({ takes }) => takes[at] ?? []);
 }
 
 /**
- * Returns the result for these values, which are no wrappers, or undefined if the function doesn't take them. `spend` is
- * given the work that depends on the values, and throws to end the call.
+ * Runs the first overload that accepts `values`; returns undefined if none does. The values must be `unwrapped`.
+ * `spend` charges the work that depends on the values to the record's work budget, and throws if that is used up.
  */
 export function resultOf(call: Call, values: readonly TermValue[], spend: (work: number) => void): Result | undefined {
   values.forEach((value, at) => spendOnEntries(call, value, at, spend));
@@ -59,7 +59,7 @@ export function resultOf(call: Call, values: readonly TermValue[], spend: (work:
   return undefined;
 }
 
-/** It is spent whichever overload takes the call, because the engine has copied the entries by then. */
+/** Charges for the entries of a list or map argument, whichever overload runs: the engine has already copied them. */
 function spendOnEntries({ overloads }: Call, value: TermValue, at: number, spend: (work: number) => void): void {
   const plain = plainOf(value);
   // A decimal or a time may be stored as a list or an object, but a short one.
@@ -68,7 +68,7 @@ function spendOnEntries({ overloads }: Call, value: TermValue, at: number, spend
   if (reader !== undefined) spend(reader.entriesWork!(plain));
 }
 
-/** A schema's time or duration may be one that CEL doesn't have. */
+/** True for a time or duration outside CEL's range. Schema types such as Avro's timestamps can hold such values. */
 function isBeyondRange(reading: unknown): boolean {
   return isNanos(reading) && nanosOf(reading.kind, reading.nanos) === undefined;
 }

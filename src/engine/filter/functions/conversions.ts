@@ -1,4 +1,4 @@
-/** The functions that make a number, a text, a boolean or bytes of a value. */
+/** The CEL functions that convert a value to a number, a string, a boolean or bytes. */
 import { OBVIOUS_CALL_WORK, PRINT_WORK } from '../../../core/limits/expression-limits.js';
 import { scaledOf, unitsAt } from '../term-decimals.js';
 import { secondsOf } from '../term-times.js';
@@ -34,7 +34,7 @@ export const NEGATE: Callee = {
   ],
 };
 
-/** `string` without the JSON text of lists and objects. It is used beside `<` and its like, because JSON has no order. */
+/** `string()` for scalars only. It is used in operands of `<`, `>=` and so on, because JSON has no order. */
 export const STRING_OF_ATOM: Callee = {
   name: 'string of an atom',
   isConversion: true,

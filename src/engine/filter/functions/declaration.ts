@@ -1,6 +1,6 @@
 /**
- * What the declaration of a CEL function says. The parser, the checker, both evaluators, the costs, the hints, the
- * console's completion and the table in the docs all read it, so a new function is written down once:
+ * The types for declaring a CEL function. The parser, the type checker, both evaluators, the cost estimate, the hints,
+ * the console's completion and the table in the docs all read the declaration, so a new function is written only once:
  *
  *     {
  *       name: 'repeats',
@@ -11,10 +11,10 @@
  *       overloads: [overload([TEXT, TEXT], 'a condition', (text, part) => text === part + part)],
  *     }
  *
- * Add it to the list in one of this folder's files, and run `npm run generate`. `parameters.ts` has what it can take.
+ * Add it to the list in one of this folder's files, and run `npm run generate`. `parameters.ts` has the parameters.
  *
- * Its bodies are the obvious ones, and allocate. A function that scans use often also gets a fast body, in
- * `../compiled/expression/fast-bodies.ts`.
+ * The *body* of an overload is its implementation. Bodies here are straightforward, and may allocate. A function that
+ * scans use often also gets an optimized body in `../compiled/expression/fast-bodies.ts`.
  */
 import type { Value } from '../../codec/value.js';
 import type { Atom } from '../term-values.js';
@@ -24,7 +24,7 @@ import type { Types, ValueType } from './value-types.js';
 /** What a filter can call by name. */
 export type CelFunction = Usage & (Callee | Macro);
 
-/** How a function is written, and what people are told about it. */
+/** The syntax and the user documentation of a function. */
 interface Usage {
   /** It may have a namespace, as `base64.encode` has. */
   readonly name: string;
@@ -32,14 +32,12 @@ interface Usage {
   readonly form: 'function' | 'method';
   /** True if the other form is accepted too. */
   readonly isCalledBothWays?: boolean;
-  /** What it gives, in a few words. */
+  /** What the function returns, in a few words. */
   readonly description: string;
   readonly example: Example;
-  /**
-   * What the console types between the brackets, with `|` for the caret. By default it leaves room for each argument.
-   */
+  /** What the console's completion inserts in the parentheses; `|` marks the caret. Default: a gap per argument. */
   readonly completion?: string;
-  /** The refusal for a wrong word (`oneOf` in `parameters.ts`). By default it lists the words. */
+  /** The error message for an invalid keyword argument (`oneOf` in `parameters.ts`). Default: a list of valid ones. */
   readonly wrongWord?: string;
 }
 
@@ -54,24 +52,24 @@ export interface Example {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** A function of the values of its arguments. */
+/** An ordinary function: its arguments are evaluated before the call, unlike those of a `Macro`. */
 export interface Callee {
   readonly name: string;
   /** The first overload that takes the values is used. If none does, the call is an error (`../term.ts`). */
   readonly overloads: readonly Overload[];
   readonly cost: Cost;
   /**
-   * True if it gives one value in another form. A call on a literal, such as `duration("5m")`, is then worked out when
-   * the filter is compiled. A wrong type is refused at the function's name, and otherwise at the argument.
+   * True for a conversion. A call on a literal, such as `duration("5m")`, is then evaluated when the filter is
+   * compiled. A type error points at the function's name for a conversion, and at the argument for other functions.
    */
   readonly isConversion?: boolean;
-  /** Set if it tests where a text has another one. The prefilter and the kernel can then answer it for a literal. */
+  /** Set for `startsWith`, `endsWith` and `contains`. With a literal, the prefilter and the kernel can run them. */
   readonly textTest?: 'prefix' | 'suffix' | 'contains';
 }
 
 /**
- * It looks like a function, but needs its arguments as they are written: `has(a.b)` must not read `a.b`. It has no
- * body. `../dialect/cel/lower-term.ts` turns it into other terms.
+ * A macro looks like a function, but needs its arguments unevaluated: `has(a.b)` must not read `a.b`. It has no body.
+ * `../dialect/cel/lower-term.ts` rewrites it to other expression nodes.
  */
 export interface Macro {
   readonly name: string;
@@ -81,20 +79,20 @@ export interface Macro {
 
 export interface Cost {
   /**
-   * The work of each call, besides that of any term (`core/limits/expression-limits.ts`). One unit stands for at most
-   * 8 ns, so a body that takes 2 µs on short values has 256.
+   * The work units that each call costs, on top of what every expression node costs
+   * (`core/limits/expression-limits.ts`). A unit is at most 8 ns, so a body that takes 2 µs on short values has 256.
    */
   readonly work: number;
-  /** Its part in a filter's `cost.score`. Comparing two integers has 25, and validating a payload 1,000. */
+  /** What a call adds to a filter's `cost.score`. Comparing two integers adds 25, and validating a payload 1,000. */
   readonly score: number;
   /** True if it takes far longer than a comparison on a long value. `validate` then advises to put it last. */
   readonly isHeavy?: boolean;
   /**
-   * Promises that a call never faults by itself, and that its result is at most so many times as long as its longest
-   * argument, or else `printedBytes` long. Shortcuts can then skip a call on a small record. In doubt, leave it out.
+   * If set, a call never faults by itself, and its result is at most `growth` times as long as its longest argument,
+   * or else `printedBytes` long. Optimizations can then skip the call on a small record. In doubt, leave it out.
    */
   readonly growth?: number;
-  /** The longest text that it makes of a number or a time. */
+  /** The length of the longest string that the function makes from a number or a time. */
   readonly printedBytes?: number;
 }
 
@@ -108,7 +106,7 @@ export interface Overload extends Signature {
   readonly work: ((...values: unknown[]) => number) | undefined;
 }
 
-/** What a body may give. An integer has 64 bits, and a text has no lone surrogate. */
+/** What a body may return. An integer must fit in 64 bits, and a string must have no lone surrogate. */
 export type Result = Atom | ContainedValue;
 
 /** What the lists and objects that a body makes may hold. */
@@ -123,15 +121,15 @@ export interface Parameter<Taken = unknown> {
   readonly types: Types;
   /** Returns the value as the body gets it, or undefined if this parameter doesn't take it. */
   readonly read: (value: TermValue) => Taken | undefined;
-  /** Set if the argument must be one of these texts, in quotes. Such parameters come last. */
+  /** Set for a keyword argument, which must be one of these string literals. Such parameters come last. */
   readonly words?: readonly string[];
-  /** The checker refuses a text in quotes that breaks this rule, and tells the user what the rule `says`. */
+  /** The type checker refuses a string literal for which `holds` is false, and adds `says` to the message. */
   readonly literalRule?: { readonly holds: (text: string) => boolean; readonly says: string };
-  /** The work that a call takes in addition if this argument is no literal. */
+  /** Extra work units for each call if this argument is not a literal. */
   readonly computedWork?: number;
   /** True if a text or a list of bytes is first turned into bytes. All overloads must agree on that. */
   readonly makesBytes?: boolean;
-  /** Set if it takes a list or an object and looks inside. Returns the work of that. */
+  /** Set if the function reads the entries of a list or an object. Returns the work units for reading them. */
   readonly entriesWork?: (container: Container) => number;
   /** True if it takes a list or an object, but only counts its entries. */
   readonly onlyCounts?: boolean;
@@ -142,11 +140,11 @@ type ValuesOf<Takes extends readonly Parameter[]> = {
 };
 
 /**
- * Declares one list of parameters and its body. The body returns undefined for a *mismatch*, and may throw a `Fault`
- * that is `too_large` or `too_deep`.
+ * Declares one overload: its parameters, result type and body. The body returns undefined for arguments that it can't
+ * handle (a *mismatch*), and may throw a `Fault` that is `too_large` or `too_deep`.
  *
- * The sizes of the arguments and of the result count as work anyway. A body that may do more than that, or make a far
- * larger result, must say how much in `work`, which is spent before it runs.
+ * The sizes of the arguments and of the result are always charged to the record's work budget. If a body may do more
+ * work than that, or return a far larger result, `work` must return the amount, which is charged before the body runs.
  */
 export function overload<const Takes extends readonly Parameter[]>(
   takes: Takes,

@@ -1,4 +1,4 @@
-/** The functions that read what a text or bytes encode, or that encode them. */
+/** The CEL functions that decode or encode strings and bytes: JSON, hex, base64, integers and record keys. */
 import { decodeJson } from '../../codec/json/decode.js';
 import { EMBEDDED_JSON_DEPTH_MAX, JSON_BYTE_WORK, OBVIOUS_CALL_WORK } from '../../../core/limits/expression-limits.js';
 import { binaryIdEnd } from '../../../core/record/key-window.js';
@@ -14,7 +14,7 @@ const BASE64_TEXT = textFor(fromBase64, 'It takes letters, digits, + and /, and 
 /** A surrogate pair, an unpaired surrogate (the group), or the start of any other escape. */
 const JSON_ESCAPE = /\\u[dD][89abAB]\w\w\\u[dD][c-fC-F]\w\w|(\\u[dD][89a-fA-F][\da-fA-F]{2})|\\./g;
 
-/** Replaces these parts of a call of `json` under the codec `auto`. */
+/** Overrides for a `json()` call under the codec `auto`: skips a BOM, and reads unpaired surrogates as U+FFFD. */
 export const LENIENT_JSON: Pick<Call, 'overloads' | 'isLenientJson'> = {
   overloads: jsonOverloads((text) =>
     jsonIn(text.replace(/^\uFEFF/, '').replaceAll(JSON_ESCAPE, (escape, unpaired) => (unpaired ? '\uFFFD' : escape))),
@@ -79,7 +79,7 @@ export const ENCODINGS: readonly CelFunction[] = [
   },
 ];
 
-/** Node's decoder steps over what doesn't belong, so the text is checked first. */
+/** Node's base64 decoder silently skips invalid characters, so the text is checked first. */
 function fromBase64(text: string): Uint8Array | undefined {
   const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0;
   const hasWholeGroups = padding === 0 ? text.length % 4 !== 1 : text.length % 4 === 0;

@@ -1,4 +1,4 @@
-/** The body of `format`, by the rules of CEL's extension for strings. A clause is `%[.precision]letter`. */
+/** Implements `format` from CEL's strings extension. A *clause* is a placeholder, `%[.precision]letter`. */
 import { plainOf, unwrapped, type Value } from '../../codec/value.js';
 import { compareByCodePoint } from '../../../core/text-order.js';
 import { asScaled, type Scaled, scaledText, unitsAt } from '../term-decimals.js';
@@ -12,12 +12,12 @@ const PRECISION_DEFAULT = 6;
 /** As in CEL's implementation in Go. A few bytes could otherwise ask for gigabytes of zeros. */
 const PRECISION_MAX = 100;
 
-/** Rounding the smallest double, which has 1,074 digits, takes 16 µs. */
+/** Work units (8 ns each) per value. The worst case, rounding the 1,074 digits of the smallest double, takes 16 µs. */
 const VALUE_WORK = 2048;
-/** A text of nothing but `%%` takes 60 ns a byte. */
+/** Work units per byte of the template. The worst case, nothing but `%%`, takes 60 ns a byte. */
 const TEMPLATE_BYTE_WORK = 8;
 
-/** The checker refuses a text in quotes with a clause that no value fits. Every sound clause takes an integer. */
+/** The template parameter. A literal is validated by formatting zeros, since every valid clause accepts an integer. */
 export const TEMPLATE = textFor(
   (template) => formatted(template, Array<Value>(clauseCount(template)).fill(0n)),
   'There are no widths or flags: to pad `n` to five digits, write `("00000" + string(n)).substring(size(string(n)))`. ' +
@@ -29,7 +29,7 @@ export function clauseCount(template: string): number {
   return Array.from(template.matchAll(CLAUSE)).filter(([clause]) => clause !== '%%').length;
 }
 
-/** Returns undefined if a clause has no value, or one that it doesn't take. Values without a clause are ignored. */
+/** Returns undefined if a clause has no value, or a value of the wrong type. Surplus values are ignored. */
 export function formatted(template: string, values: readonly Value[]): string | undefined {
   let text = '';
   let from = 0;
@@ -96,7 +96,7 @@ function valueText(whole: Value): string {
   return value === null ? 'null' : isNumeric(value) ? numberText(value) : atomText(value);
 }
 
-/** Each run of bytes that are not UTF-8 becomes one U+FFFD. Those that the bytes spell out stay as many as they are. */
+/** Decodes UTF-8. Each run of invalid bytes becomes one U+FFFD, but validly encoded U+FFFD are all kept. */
 function repairedText(bytes: Uint8Array): string {
   return Buffer.from(bytes)
     .toString('latin1')
@@ -128,7 +128,7 @@ function signOf(double: number): string {
   return double < 0 || Object.is(double, -0) ? '-' : '';
 }
 
-/** All digits of a double. 1.2345 is really 1.23449999…, and so is no tie. */
+/** Returns the exact decimal value of a double, for rounding: 1.2345 is really 1.23449999…, so it rounds down. */
 function exactly(double: number): Scaled {
   let whole = double;
   let scale = 0;
@@ -136,7 +136,7 @@ function exactly(double: number): Scaled {
   return { units: BigInt(whole) * 5n ** BigInt(scale), scale };
 }
 
-/** Like the two functions below, it takes no negative number. */
+/** Formats for `%f`. Here and in the two functions below, `number` must not be negative. */
 function fixed(number: Scaled, precision: number): string {
   return scaledText({ units: roundedUnits(number, precision), scale: precision });
 }
@@ -150,7 +150,7 @@ function scientific(number: Scaled, precision: number): string {
   return `${mantissa}e${exponent < 0 ? '-' : '+'}${String(Math.abs(exponent)).padStart(2, '0')}`;
 }
 
-/** The units at another scale. A tie goes to the even digit. */
+/** Rounds to `scale` decimal places, half to even, and returns the unscaled integer: 1.25 at scale 1 gives 12. */
 function roundedUnits(number: Scaled, scale: number): bigint {
   if (scale >= number.scale) return unitsAt(number, scale);
   const step = 10n ** BigInt(number.scale - scale);

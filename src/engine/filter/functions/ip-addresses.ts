@@ -17,9 +17,9 @@ const ADDRESS_RULE = 'an IPv4 or IPv6 address without leading zeros in IPv4, a p
 const ADDRESS = networkIn('address', `It takes ${ADDRESS_RULE}`);
 const RANGE = networkIn('range', `It takes ${ADDRESS_RULE}, then a slash and a prefix length up to 32 or 128`);
 
-/** For the functions that have a fast body. */
+/** The cost of the functions that have an optimized implementation in `fast-bodies.ts`. */
 const FAST_COST: Cost = { work: 64, score: 60, growth: 1 };
-/** The canonical text can be a little longer: `1::2:3:4:5:6:7` becomes `1:0:2:3:4:5:6:7`. */
+/** `growth` is 2 because the canonical text can be longer: `1::2:3:4:5:6:7` becomes `1:0:2:3:4:5:6:7`. */
 const COST: Cost = { work: 768, score: 250, growth: 2 };
 
 const UNSPECIFIED = ranges('0.0.0.0/32', '::/128');
@@ -128,7 +128,7 @@ export const IP_FUNCTIONS: readonly CelFunction[] = [
   },
 ];
 
-/** A parameter that takes a text in this notation. The checker refuses a literal that is not valid, and shows `rule`. */
+/** A parameter that takes a string in this notation. The type checker refuses an invalid literal, showing `rule`. */
 function networkIn(notation: IpNotation, rule: string): Parameter<IpNetwork> {
   const parse = (text: string | undefined): IpNetwork | undefined =>
     text === undefined ? undefined : parseIpNetwork(notation, text);
@@ -139,7 +139,7 @@ function ranges(...texts: string[]): IpNetwork[] {
   return texts.map((text) => parseIpNetwork('range', text)!);
 }
 
-/** Declares a method that gives `ifInside` for an address in one of these ranges, and the opposite for other addresses. */
+/** Declares a method that returns `ifInside` for an address in one of the ranges `within`, and else the opposite. */
 function addressTest(name: string, says: string, example: string, within: IpNetwork[], ifInside: boolean): CelFunction {
   const test = (address: IpNetwork): boolean => within.some((range) => range.contains(address)) === ifInside;
   return {

@@ -1,4 +1,4 @@
-/** The functions of lists and objects. A loop goes over the elements of a list, or the keys of an object. */
+/** CEL's macros that loop over the elements of a list or the keys of an object, such as `exists` and `map`. */
 import type { CelFunction, Signature } from './declaration.js';
 import { written } from './parameters.js';
 

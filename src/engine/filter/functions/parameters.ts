@@ -1,8 +1,9 @@
 /**
- * The parameters that functions are declared with.
+ * The parameter types for declaring CEL functions.
  *
- * A value with a schema can have two readings (docs/contract/typed-values.md): an Avro timestamp is an integer and a
- * time. Each parameter takes the reading that fits it, so the order of the overloads says which one a function prefers.
+ * A value with a schema can be read in two ways (docs/contract/typed-values.md): an Avro timestamp is an integer as
+ * stored, and a time by its logical type. Each parameter accepts the *reading* that fits its type, so the order of the
+ * overloads decides which reading a function prefers.
  */
 import { plainOf, type Value } from '../../codec/value.js';
 import { COPY_WORK_FACTOR } from '../../../core/limits/expression-limits.js';
@@ -64,7 +65,7 @@ export const BYTES: Parameter<Uint8Array> = parameter(
   byMeaning,
   (value) => value instanceof Uint8Array,
 );
-/** The same, or the UTF-8 of a text, or a list of integers from 0 to 255, which is how payloads hold bytes. */
+/** Like `BYTES`, but also accepts a string (as UTF-8) or a list of integers from 0 to 255, as payloads store bytes. */
 export const AS_BYTES: Parameter<Uint8Array> = {
   ...BYTES,
   types: [...BYTES.types, 'a list or an object'],
@@ -81,8 +82,8 @@ export function copyWork(value: Container): number {
 }
 
 /**
- * These two don't take a value that is only stored as a list or an object, such as a decimal. Their entries keep their
- * meanings, so read them with a parameter, as in `TEXT.read(entry)`.
+ * `LIST` and `OBJECT` reject a logical type that is merely stored as a list or an object, such as a decimal. Their
+ * entries may have logical types too, so read each entry through a parameter, as in `TEXT.read(entry)`.
  */
 export const LIST: Parameter<Value[]> = {
   ...parameter('list', CONTAINER_TYPES, byMeaning, (value): value is Value[] => Array.isArray(value)),
@@ -93,7 +94,7 @@ export const OBJECT: Parameter<Map<string, Value>> = {
   entriesWork: copyWork,
 };
 
-/** A list or an object, for a body that does so much work inside it. */
+/** A list or an object. `entriesWork` returns the work units that the function spends on its entries. */
 export function container(entriesWork: (container: Container) => number): Parameter<Container> {
   return { ...parameter('list | object', CONTAINER_TYPES, plainOf, isContainer), entriesWork };
 }
@@ -116,12 +117,12 @@ export function oneOf<const Word extends string>(...words: Word[]): Parameter<Wo
   return { name, types: ['a string'], words, read: (value) => words.find((word) => word === value) };
 }
 
-/** A text that `parse` must be able to read. The checker refuses a literal that it can't, and adds what the rule `says`. */
+/** A string that `parse` must accept. The type checker refuses an invalid literal, and adds `says` to the message. */
 export function textFor(parse: (text: string) => unknown, says: string): Parameter<string> {
   return { ...TEXT, literalRule: { holds: (text) => parse(text) !== undefined, says } };
 }
 
-/** A parameter of a macro, which gets no value. */
+/** A parameter of a macro. Its argument is not evaluated. */
 export function written(name: string, types: Types = []): Parameter<never> {
   return { name, types, read: () => undefined };
 }

@@ -1,4 +1,4 @@
-/** The functions that ask what a record has, and how much of it. */
+/** The CEL functions `has`, `search` and `size`. */
 import { type CelFunction, overload } from './declaration.js';
 import { BYTES, ENTRY_COUNT, oneOf, PLAIN_TEXT, written } from './parameters.js';
 

@@ -1,8 +1,8 @@
 /**
- * CEL's extension for strings. An index counts code points, from 0 up to the text's size; any other is a mismatch.
+ * CEL's strings extension. An index counts code points, from 0 to the string's size; any other index is a mismatch.
  *
- * The bodies work on UTF-8. Both a text and its part may come from the record, and JavaScript's own searches are not
- * linear in the worst case.
+ * Searches run on UTF-8 with `LiteralSearch`. Both the string and the substring may come from the record, and
+ * JavaScript's own searches don't take linear time in the worst case.
  */
 import { OBVIOUS_CALL_WORK, PIECE_WORK } from '../../../core/limits/expression-limits.js';
 import { unwrapped, type Value } from '../../codec/value.js';
@@ -11,12 +11,12 @@ import { type CelFunction, type Cost, overload } from './declaration.js';
 import { formatted, formatWork, TEMPLATE } from './format.js';
 import { INTEGER, LIST, TEXT } from './parameters.js';
 
-/** The cost of a body that is linear, and whose result is no longer than its text. */
+/** The cost of a function that takes linear time, and whose result is no longer than its input. */
 const LINEAR: Cost = { work: 2 * OBVIOUS_CALL_WORK, score: 500, growth: 1 };
-/** The cost of a body that says its own work. */
+/** The cost of a function whose overloads compute their extra work from the arguments. */
 const MEASURED: Cost = { work: 2 * OBVIOUS_CALL_WORK, score: 1000 };
 
-/** A text of single letters, or one that needs an escape for each, takes 60 ns a letter. */
+/** Work units per character in `reverse` and `strings.quote`, which take up to 60 ns a character. */
 const LETTER_WORK = 8;
 
 const UPPER_ASCII = SAME_BYTES.map((byte) => (byte >= 0x61 && byte <= 0x7a ? byte - 0x20 : byte));
@@ -222,7 +222,7 @@ function join(list: readonly Value[], separator: string = ''): string | undefine
   return texts.includes(undefined) ? undefined : texts.join(separator);
 }
 
-/** The texts around the first `count` occurrences of a part. */
+/** Splits `text` at the first `count` occurrences of `part`. */
 function piecesOf(text: string, part: string, count: bigint): string[] {
   const bytes = Buffer.from(text);
   const pieces: string[] = [];
@@ -241,7 +241,7 @@ function countOf(text: string, part: string, count: bigint): number {
   return found;
 }
 
-/** Visits those that don't overlap, from the left. A negative count never runs out. */
+/** Visits up to `count` non-overlapping occurrences of `part`, from the left. A negative count means all. */
 function forEachOccurrence(
   bytes: Uint8Array,
   part: Uint8Array,
@@ -257,7 +257,7 @@ function forEachOccurrence(
   }
 }
 
-/** Where the character with this index begins. The index after the last one is the end. */
+/** Converts a character index to a byte position. The index after the last character gives `bytes.length`. */
 function positionOf(bytes: Uint8Array, index: bigint): number | undefined {
   if (index < 0n) return undefined;
   let at = 0;

@@ -30,7 +30,7 @@ const GROUPS = [
 
 export const FUNCTIONS: ReadonlyMap<string, CelFunction> = new Map(GROUPS.flat().map((one) => [one.name, one]));
 
-/** The function with this name, unless it is a macro. An operator has none. */
+/** Returns the function with this name, or undefined for a macro, an operator or an unknown name. */
 export function calleeNamed(name: string): Exclude<CelFunction, { isMacro: true }> | undefined {
   const declared = FUNCTIONS.get(name);
   return declared === undefined || 'isMacro' in declared ? undefined : declared;
@@ -41,7 +41,7 @@ export function givesOnly(name: string, types: Types): boolean {
   return calleeNamed(name)?.overloads.every(({ gives }) => gives.every((type) => types.includes(type))) ?? false;
 }
 
-/** For `startsWith` and its like, where the part must be. */
+/** Returns the kind of substring test for `startsWith`, `endsWith` and `contains`; undefined for other names. */
 export function textTestOf(name: string): 'prefix' | 'suffix' | 'contains' | undefined {
   return calleeNamed(name)?.textTest;
 }

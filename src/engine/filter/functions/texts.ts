@@ -1,4 +1,4 @@
-/** The functions of texts. */
+/** The CEL functions that test a string, such as `contains` and `matches`, and `lowerAscii`. */
 import { literalMatcher, TEXT_YES } from '../text/text.js';
 import { type CelFunction, overload } from './declaration.js';
 import { TEXT, written } from './parameters.js';

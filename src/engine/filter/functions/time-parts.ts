@@ -1,4 +1,4 @@
-/** The parts of a time, in UTC or in a zone, and those of a duration. They count from where CEL counts. */
+/** CEL's accessors of times and durations, such as `getHours`. As in CEL, some count from 0 and some from 1. */
 import { OBVIOUS_CALL_WORK } from '../../../core/limits/expression-limits.js';
 import { type Nanos, nanosOf, SECOND_NANOS, secondsOf } from '../term-times.js';
 import { type CelFunction, overload, type Parameter } from './declaration.js';
@@ -20,9 +20,9 @@ const ZONE: Parameter<string> = {
 interface Part {
   readonly name: string;
   readonly description: string;
-  /** For the time of the example, which is a Saturday. */
+  /** The result for the example in the docs, 2026-01-31T08:15:20.5Z, which is a Saturday. */
   readonly gives: string;
-  /** Gets a date whose UTC fields are those of the clock in the zone. */
+  /** `clock` is shifted by the zone's offset, so its UTC getters return the local time. */
   readonly ofTime: (clock: Date) => number;
   readonly ofDuration?: (nanos: bigint) => bigint;
 }
@@ -98,7 +98,7 @@ export const TIME_PARTS: readonly CelFunction[] = PARTS.map(({ name, description
   };
 });
 
-/** The time of a record may lie beyond the years of CEL, and beyond those of a `Date`. */
+/** Returns the time shifted to the zone. Undefined for an unknown zone, or a time outside CEL's range of years. */
 function clockIn(zone: string, { nanos }: Nanos): Date | undefined {
   if (nanosOf('time', nanos) === undefined) return undefined;
   const seconds = secondsOf(nanos);

@@ -1,6 +1,6 @@
-/** Says how far a zone's clocks are from UTC. Names are looked up in the time zone database that Node was built with. */
+/** Computes a time zone's offset from UTC. Names are looked up in the time zone database that Node was built with. */
 
-/** Asking a known zone for its offset takes 3 µs. */
+/** Work units (8 ns each) for getting the UTC offset of a cached zone, which takes 3 µs. */
 export const ZONE_OFFSET_WORK = 384;
 /** Looking up a new name takes 100 µs, also if there is no such zone. */
 export const ZONE_LOOKUP_WORK = 2 ** 14;
@@ -9,10 +9,10 @@ const OFFSET = /^([+-]?)([01]?\d|2[0-3]):([0-5]\d)(?::(\d\d))?$/;
 /** The longest name has 32 letters. */
 const NAME = /^[a-z][\w+/-]{1,63}$/i;
 
-/** Node knows more names of three letters than the database has, and takes `BST` for Bangladesh. */
+/** The three-letter names in the IANA database. Node accepts more, and would read `BST` as Bangladesh's time. */
 const SHORT_NAME = /^(?:CET|EET|EST|GMT|HST|MET|MST|PRC|ROC|ROK|UCT|UTC|WET)$/i;
 
-/** By name in lower case. Only zones that exist get here, and there are about 600. */
+/** Cached formatters by lower-case zone name. Only existing zones are cached, and there are about 600. */
 const formats = new Map<string, Intl.DateTimeFormat>();
 
 /** `zone` is a name such as `Europe/Berlin`, or an offset such as `+05:30`. Returns undefined for any other text. */

@@ -1,4 +1,4 @@
-/** The function `type`. A type is its name, as a text, and the parser reads `int` in `type(a) == int` as that text. */
+/** CEL's `type()`. A type is represented by its name, so the parser reads `int` in `type(a) == int` as "int". */
 import { plainOf } from '../../codec/value.js';
 import { OBVIOUS_CALL_WORK } from '../../../core/limits/expression-limits.js';
 import { isScaled } from '../term-decimals.js';
@@ -25,12 +25,12 @@ export const TYPE: CelFunction = {
   overloads: [overload([ANY], 'a string', typeNameOf)],
 };
 
-/** `type` of an argument whose type only the text tells, as in `type(1u)`. An error in the argument stays one. */
+/** `type()` where only the filter's syntax shows the type, as in `type(1u)`. Errors in the argument still propagate. */
 export function knownType(name: 'uint' | 'type'): Callee {
   return { name: `type of ${name}`, cost: COST, overloads: [overload([ANY], 'a string', () => name)] };
 }
 
-/** A value with two readings has the type of what it means. As in CEL, an enum is an integer. */
+/** A logical type wins over the stored type: an Avro timestamp is a Timestamp. As in CEL, an enum is an integer. */
 function typeNameOf(value: TermValue): string {
   const [plain, meant] = [plainOf(value), meantOf(value) ?? value];
   if (isNanos(meant)) return TEMPORAL_NAMES[meant.kind];

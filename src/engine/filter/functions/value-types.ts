@@ -1,6 +1,6 @@
 /**
- * The types that the checker knows, under the names that its messages use. A key or a header counts as a text, even if
- * it turns out to be bytes. A decimal has no type here, because only a field can be one.
+ * The types that the CEL type checker knows, named as in its messages ('a condition' is a boolean). A key or a header
+ * counts as a string, even if it turns out to be bytes. Decimals have no type here, because only a field can be one.
  */
 
 export type ValueType =
@@ -14,7 +14,7 @@ export type ValueType =
   | 'a time'
   | 'a duration';
 
-/** The types that a part of an expression can have, of which each record decides for one. */
+/** The possible types of an expression. The actual type depends on the record. */
 export type Types = readonly ValueType[];
 
 export const HEADER_TYPES: Types = ['null', 'a condition', 'an integer', 'a double', 'a string'];

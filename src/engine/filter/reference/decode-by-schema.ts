@@ -1,6 +1,6 @@
 /**
- * Finds the schema of a payload or key and decodes it, following docs/contract/schema-payloads.md step by step. It
- * shares no code with the program's reader of names, so that tests can compare the two.
+ * Finds the schema of a payload or key and decodes it, following docs/contract/schema-payloads.md step by step. This is
+ * the reference evaluator's version. It shares no code with the fast evaluator's, so that tests can compare the two.
  */
 import type { RecordDecoders, SchemaDecoder } from '../../codec/schema-decoders.js';
 import {
@@ -35,7 +35,7 @@ import { type Naming, namingInFrame, namingInHeaders, namingInPrefix } from './s
 /** A decoded payload or key, and how it was read. */
 export interface Datum {
   readonly decoded: Decoded;
-  /** How the record names its schema, also if that wasn't found or needed. */
+  /** The schema id or GUID that the record refers to, even if that schema wasn't found or needed. */
   readonly name?: SchemaName | undefined;
   /** The id of the Avro or Protobuf schema that it was read with, and the full name of its type. */
   readonly writer?: {
@@ -50,11 +50,11 @@ export interface Datum {
   readonly encrypted?: EncryptedFields | undefined;
   /** The bytes after the prefix. */
   readonly bytes?: Uint8Array;
-  /** True if it names a schema, but was read as JSON because none can be had. */
+  /** True if the record refers to a schema, but was read as JSON because no source of schemas is configured for it. */
   readonly lacksSchemas?: boolean;
-  /** The bytes after a key's datum, if they are a window. */
+  /** The window suffix that Kafka Streams has appended to the key, if there is one. */
   readonly window?: Uint8Array;
-  /** What a compressed key holds. */
+  /** The decompressed bytes of a compressed key. */
   readonly unpacked?: Uint8Array;
   /** True for a compressed key that can't be unpacked. */
   readonly isPacked?: boolean;
@@ -71,7 +71,7 @@ export interface DatumSetting {
 
 const STRICT_RULE =
   'the payload has a schema prefix, which the stricter rules of laser do not allow; cel and iii read it';
-/** Version 4, as Glue makes them. */
+/** Matches a version 4 UUID, the kind that AWS Glue uses for schema versions. */
 const RANDOM_UUID = /-4\w{3}-[89ab]\w{3}-\w{12}$/;
 const NO_NAME = 'the record names no schema, so schema_refs must list exactly one of this codec';
 
@@ -122,7 +122,7 @@ export class DatumReader {
     return other.decoded.ok || bare.decoded.reason === MISSING_SCHEMA_FAULT ? other : bare;
   }
 
-  /** A small long doesn't count, though it seems to name schema 0. */
+  /** True if a prefix or header refers to a schema. A small 8-byte integer only looks like a prefix with id 0. */
   get namesSchema(): boolean {
     const hasPrefix = this.#prefix !== undefined && (this.#prefix.name !== 0 || this.#bytes.length > 8);
     return hasPrefix || this.#inHeaders() !== undefined || this.#idInHeaders() !== undefined;
@@ -144,7 +144,7 @@ export class DatumReader {
     return (typeof inHeader === 'object' ? inHeader : this.#prefix)?.name;
   }
 
-  /** A JSON object needs no schema, but the one in Confluent's header may encrypt its fields. */
+  /** JSON decodes without its schema, but the schema in Confluent's header is looked up to find encrypted fields. */
   #withRules(json: Datum): Datum {
     const naming =
       this.#finder.options.hasRegistry && this.#idInHeaders() === undefined ? this.#inHeaders() : undefined;
@@ -180,7 +180,7 @@ export class DatumReader {
     return { ...failure(decoded.reason, detail, hasSchemas ? 'auto_codec' : 'no_registry'), name };
   }
 
-  /** A prefix counts only if the payload is no valid datum of the schema in `agdx.sid`. */
+  /** Decodes with the schema id from the header `agdx.sid`. A prefix in the payload is only tried if that fails. */
   #byId(id: number): Datum {
     const { schemaRefs, isLenient } = this.#rules;
     if (schemaRefs.length > 0 && !schemaRefs.includes(id)) return { ...failure(SCHEMA_NOT_ALLOWED), name: id };
@@ -194,7 +194,7 @@ export class DatumReader {
     return decoded.ok || ([TOO_LARGE, TOO_DEEP, SCHEMA_PENDING] as Reason[]).includes(decoded.reason) ? prefixed : bare;
   }
 
-  /** Keeps the fault, but says so if another language would read the payload. */
+  /** For `laser`, which ignores prefixes: keeps the fault, but adds a hint if the prefix would have worked. */
   #strictly(failed: Datum): Datum {
     if (failed.decoded.ok || this.#prefix === undefined || !this.#byNaming(this.#prefix).decoded.ok) return failed;
     return failure(failed.decoded.reason, STRICT_RULE, 'stricter_rules');
@@ -207,7 +207,7 @@ export class DatumReader {
     const isUnknown = !decoded.ok && decoded.reason === UNKNOWN_SCHEMA && decoded.cause !== 'reader_schema';
     if (!isUnknown || findsSchemas !== true || hasRegistryFor(prefix.name ?? NO_ID, this.#finder.options))
       return prefixed;
-    // Without a registry, a datum may only seem to have a prefix, and nobody can tell the id of a JSON Schema.
+    // Without a registry, the prefix may be a coincidence, or hold the id of a JSON Schema. So try without the schema.
     const behind = codec === 'auto' && schemaRefs.length === 0 ? this.#jsonBehindPrefix() : undefined;
     const isListed = prefix.name !== undefined && prefix.name === schemaRefs[0];
     const other = behind ? { ...this.#asJson(behind), name: prefix.name } : isListed ? prefixed : this.#asBare();
@@ -244,7 +244,7 @@ export class DatumReader {
     });
   }
 
-  /** Returns the schema if the filter may read with it, and otherwise the fault. `place` is what names it. */
+  /** Returns the schema if the filter allows it, or else the fault. `place` says where the id was, for messages. */
   #find(name: SchemaName, place: string, kind?: IdKind): FoundSchema<SchemaDecoder> | Datum {
     const { codec, schemaRefs } = this.#rules;
     const unknown = (cause: Cause, why: string): Datum =>
@@ -268,7 +268,7 @@ export class DatumReader {
     return codec === 'auto' || found.schema?.family === codec ? found : failure(SCHEMA_MISMATCH);
   }
 
-  /** An id of 8 bytes looks like id 0 to a reader of 4, and an id of 4 bytes looks huge to a reader of 8. */
+  /** Hints at a wrong `schemas.id_bytes`: an 8-byte id read as 4 bytes is 0, and a 4-byte id read as 8 is huge. */
   #otherIdLength(): string {
     const prefix = this.#prefix;
     if (prefix?.form !== 'prefix' || this.#rules.findsSchemas !== true) return '';
@@ -277,7 +277,7 @@ export class DatumReader {
     return isCut ? "; if it is Apicurio's prefix with an 8-byte id, set schemas.id_bytes to 8" : '';
   }
 
-  /** Reads what follows the name, and then the datum. */
+  /** Decodes what follows the schema id: for Protobuf, the message indexes or message name, and then the data. */
   #behind({ form, rest, place }: Naming, name: SchemaName, found: FoundSchema<SchemaDecoder>): Datum {
     const { schema } = found;
     const findsSchemas = this.#rules.findsSchemas === true;

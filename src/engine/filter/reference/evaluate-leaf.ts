@@ -4,7 +4,7 @@
  * It works on decoded values, and shares only the comparison, coercion and text code with the fast program. The rest is
  * deliberately written a second time, so that it can be read side by side with the contract.
  *
- * Judges keep no state between calls. The caller tracks whether a record had a mismatch.
+ * A *judge* is the function that evaluates one leaf. It keeps no state; the caller tracks a record's mismatches.
  */
 import { Typed, UNSET, unwrapped, type Value } from '../../codec/value.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
@@ -55,7 +55,7 @@ import { compileText, TEXT_TOO_LARGE, TEXT_YES } from '../text/text.js';
 import type { TextMatcher } from '../text/text.js';
 import { isSameNumber, isWhole, someElement } from './evaluate-element.js';
 
-/** The input of a leaf: a value, the bytes of a composite header, or undefined if it is missing. */
+/** The value that a leaf tests: a decoded value, the bytes of a header that isn't UTF-8, or undefined if missing. */
 export type Subject = Value | Uint8Array | undefined;
 
 /** The truth of a leaf, and whether the subject had a type that the leaf can't compare. */
@@ -127,7 +127,7 @@ function judgeComparison(leaf: CompareLeaf, subject: Subject): Judgement {
   return judgeOne(leaf, subject, leaf.literals[0]!);
 }
 
-/** Only `cel` sees typed values, so they are compared as in an expression (docs/contract/typed-values.md). */
+/** Compares a value with a logical type. Only `cel` sees those, so its rules apply (docs/contract/typed-values.md). */
 function judgeTyped({ op, literals, undecided: rules }: CompareLeaf, value: Value): Judgement {
   if (value === null) return undecided(rules.nullValue);
   const relation = op === 'in' ? 'eq' : (op as Relation);

@@ -1,4 +1,4 @@
-/** Looks for a text anywhere in a record, the obvious way (`search` in docs/contract/expressions.md). */
+/** The reference implementation of `search("text")`, which looks in a whole record (docs/contract/expressions.md). */
 import type { RecordDecoders } from '../../codec/schema-decoders.js';
 import { Typed, unwrapped, type Value } from '../../codec/value.js';
 import { PRINT_WORK, TERM_WORK } from '../../../core/limits/expression-limits.js';
@@ -31,8 +31,8 @@ interface Searched {
 const JSON_TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[-\dNI][-+.\w]*/g;
 
 /**
- * Returns whether the record has the text, or words about a compressed field that may have it. Throws a `Fault` if
- * nobody can tell for another reason.
+ * Returns whether the record contains the text. If a field that can't be decompressed might contain it, returns a
+ * message about that field. Throws a `Fault` if the result is unknown for another reason.
  */
 export function searchRecord(
   input: SearchInput,
@@ -72,7 +72,7 @@ export function searchRecord(
       spend(TERM_WORK + shownWork(decoded.value, sought.mayBeInNumber, true));
       return isInValue(decoded.value);
     }
-    // A key's bytes were paid for before it was decoded.
+    // The key's bytes were already charged to the work budget, before the key was decoded.
     if (stored !== key) spend((decoded.ok ? bytes! : stored).length);
     if (!decoded.ok) return has(stored);
     return [...Buffer.from(bytes!).toString().matchAll(JSON_TOKEN)].some(

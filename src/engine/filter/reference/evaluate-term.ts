@@ -52,9 +52,7 @@ export function expressionJudge(leaf: ExpressionLeaf, engine: RegexEngine): Expr
   };
 }
 
-/**
- * The value of any term for these elements of the loops around it. Gives undefined for an error, and throws a `Fault`.
- */
+/** Evaluates any term. `variables` are the enclosing loops' elements. Returns undefined on an error; throws faults. */
 export function valueOfTerm(
   leaf: ExpressionLeaf,
   engine: RegexEngine,
@@ -99,7 +97,7 @@ class Evaluation {
     return this.#evaluate(term);
   }
 
-  /** The result may be a wrapper. */
+  /** The result may still be in a wrapper, such as a Protobuf `StringValue`; `unwrapped` removes that. */
   #evaluate(term: Term): Result {
     this.#spend(callWork(term));
     const result = this.#resultOf(term);
@@ -151,7 +149,7 @@ class Evaluation {
     }
   }
 
-  /** Applies a term to the values of all its operands. Returns undefined if it doesn't take them. */
+  /** Applies a term to the values of all its operands. Returns undefined if their types don't fit. */
   #apply(term: Term, values: readonly TermValue[]): Result | undefined {
     const [first = null, second = null] = values.map(unwrapped);
     const [a, b] = [plainOf(first), plainOf(second)];
@@ -206,7 +204,7 @@ class Evaluation {
     }
   }
 
-  /** Evaluates an entry of a list or an object, and pays for holding it. A made one may hold any value of a term. */
+  /** Evaluates an entry of a list or map that the expression builds, and charges the work budget for storing it. */
   #entry(term: Term): Value | Failure {
     const value = unwrapped(this.#evaluate(term)) as Value | Failure;
     if (!isFailure(value)) this.#spend(HOLD_WORK + deepWork(value));
@@ -335,19 +333,19 @@ function decide<Item>(
   return result;
 }
 
-/** Returns the value in which `key` is looked up. A wrapper's own fields go first. */
+/** Returns the value in which `key` is looked up: a wrapper itself if it has that field, or else the wrapped value. */
 function holderOf(value: TermValue, key: TermValue): TermValue {
   return value instanceof Typed && value.meaning.names.some((name) => name === plainOf(key)) ? value : unwrapped(value);
 }
 
-/** The key of a made object may also be an integer or a boolean. A whole double finds that integer. */
+/** Converts a key for a lookup in a map literal, whose keys may be integers or booleans. `1.0` finds the key `1`. */
 function otherKeyOf(key: TermValue): string {
   const plain = plainOf(key);
   // SAFETY: it is only looked up, and a `Map` takes any key.
   return (Number.isInteger(plain) ? BigInt(plain as number) : plain) as string;
 }
 
-/** Two typed times subtract to a duration. If both count time in the same unit, it is such a count too. */
+/** Does arithmetic. Two schema times subtract to a duration, which stays an integer count if both have one unit. */
 function calculated(op: Arithmetic, first: TermValue, second: TermValue): TermValue | undefined {
   if (op === 'subtract' && isTypedTime(first) && isTypedTime(second)) {
     const { kind, scale } = first.meaning;
@@ -377,7 +375,7 @@ function isEqual(left: TermValue, right: TermValue): boolean {
   return isAtom(a) && isAtom(b) ? orderAtoms(a, b) === 0 : a === b;
 }
 
-/** The error of an operation that doesn't take these operands. */
+/** The error for operands of the wrong type: *absent* if one of them is null, and otherwise a *mismatch*. */
 function failureOf(operands: readonly TermValue[]): Failure {
   return operands.includes(null) ? ABSENT : MISMATCH;
 }

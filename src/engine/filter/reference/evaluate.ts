@@ -115,8 +115,8 @@ export class Evaluator {
   }
 
   /**
-   * Returns a `result` of `evaluate` as scans count it. `left_out` counts a mismatch only if the record meets the
-   * filter's requirement (`../requirement.ts`).
+   * Adjusts a `result` of `evaluate` to how scans count it. A type mismatch counts in `left_out` only if the record has
+   * the texts and fields that a match requires (`../requirement.ts`). Otherwise it is a plain rejection.
    */
   counted(result: Outcome, record: EvaluatedRecord, limits: EvaluationLimits): Outcome {
     if (result !== outcome(REJECTED, TYPE_MISMATCH)) return result;
@@ -126,7 +126,7 @@ export class Evaluator {
 
   /**
    * Decodes the headers that the filter needs. Returns undefined if the header block is malformed. A compressed payload
-   * is unpacked, unless the filter has a fault on what it holds.
+   * is decompressed, but the stored payload is kept if the filter would fault on the decompressed one.
    */
   read(record: EvaluatedRecord, limits: EvaluationLimits): RecordValues | undefined {
     const stored = readRecord(this.filter, this.#decoders, record, limits);
@@ -139,8 +139,8 @@ export class Evaluator {
   truthOfLeaf(leaf: Leaf, values: RecordValues): Truth | Unjudged {
     const truth = leaf.node === 'expression' ? this.#truthOfExpression(leaf, values) : this.#truthOfTest(leaf, values);
     if (isUnjudged(truth)) return truth;
-    // Nobody can judge an encrypted field. But a search that found its text has matched, whatever else is hidden
-    // (docs/contract/schema-payloads.md §6).
+    // A leaf that reads an encrypted field can't be evaluated. The exception is a `search()` that found its text
+    // elsewhere in the record (docs/contract/schema-payloads.md §6).
     const hasFoundText = truth === MATCH && leaf.node === 'expression' && loneSearchOf(leaf) !== undefined;
     if (hasFoundText) return truth;
     if (values.ciphertextIn(readsOf(leaf)) !== undefined) return { unjudged: UNKNOWN_SCHEMA };
@@ -164,7 +164,7 @@ export class Evaluator {
     if ('unjudged' in inputs) return inputs.unjudged === PACKED ? UNKNOWN : inputs;
     const judgement = this.#expressions.get(leaf)!(inputs);
     if (typeof judgement === 'number') return { unjudged: judgement };
-    // A path into a key that is plain text, such as `user-7`, meets the wrong type rather than a missing field.
+    // A field lookup in a plain-text key, such as `user-7`, counts as a type mismatch rather than a missing field.
     const readsPlainKey = leaf.inputs.some(({ from }) => from === 'key') && values.keyDatum?.decoded.ok === false;
     if (judgement.mismatch || (judgement.truth === UNKNOWN && readsPlainKey)) values.mismatched = true;
     return judgement.truth;
@@ -229,7 +229,7 @@ export class Evaluator {
 function inputsOf(leaf: ExpressionLeaf, values: RecordValues): (TermValue | undefined)[] | Unjudged {
   const payload = needsValidPayload(leaf) ? values.decoded : null;
   if (payload?.ok === false) return { unjudged: payload.reason };
-  // The fault of a search comes after all others.
+  // `search()` inputs are read last, so that a fault in any other input is the one that is reported.
   const searches = leaf.inputs.filter(({ from }) => from === 'search');
   const others = leaf.inputs.filter(({ from }) => from !== 'search');
   const inputs: (TermValue | undefined)[] = [];

@@ -1,8 +1,8 @@
 /**
  * Says why a record couldn't be evaluated, for messages and explanations. No verdict depends on it.
  *
- * The cause is the first of these that the filter reads: a payload that doesn't unpack or decode, a key that doesn't
- * decode, an encrypted field, or a value that stayed packed.
+ * The cause is the first of these that the filter reads: a payload that doesn't decompress or decode, a key that
+ * doesn't decode, an encrypted field, or a *packed* value, which is a compressed or embedded one that stayed undecoded.
  */
 import type { SchemaName } from '../../codec/schema-source.js';
 import type { Cause } from '../../../core/record/diagnosis.js';
@@ -17,7 +17,7 @@ export interface FaultCause {
   /** What is wrong with the payload or the key, if anything is and the decoder can say. */
   readonly detail: string | undefined;
   readonly cause?: Cause | undefined;
-  /** The schema that the record names: that of the key if the fault is there. */
+  /** The schema that the payload refers to, or the key's schema if the fault is in the key. */
   readonly schema: SchemaName | undefined;
 }
 
@@ -40,7 +40,7 @@ export function faultCauseOf(values: RecordValues | undefined, alsoRead?: 'paylo
   const key = (readsKey(root) || alsoRead === 'key') && values.isKeyFault ? values.keyDatum : null;
   if (key?.decoded.ok === false) {
     const { reason, detail, cause } = key.decoded;
-    // A binary key may only seem to name a schema, which matters more than where that was looked for.
+    // A binary key may look like a schema prefix by chance. That hint helps more than where the schema was looked up.
     const mayBeBinary = reason === UNKNOWN_SCHEMA && cause !== 'not_looked_up' && cause !== 'encrypted';
     return { detail: detail && `in the key, ${detail}`, cause: mayBeBinary ? 'key_schema' : cause, schema: key.name };
   }
@@ -54,7 +54,7 @@ function packedDetail(values: RecordValues): string | undefined {
   let detail: string | undefined;
   forEachLeaf(values.filter.root, (leaf) => {
     detail ??= packedCause(leaf, UNKNOWN, (part) => values.packedOf(part));
-    // Only a search meets the fields of bytes that are compressed, and notes those that stay so.
+    // Only `search()` decompresses bytes fields. Running it sets `values.packedCause` if one can't be decompressed.
     for (const source of sourcesOf(leaf)) if (source.from === 'search') values.findInput(source);
   });
   return detail ?? values.packedCause;

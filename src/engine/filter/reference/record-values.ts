@@ -1,9 +1,9 @@
 /**
- * Gives the reference evaluator the values of one record: its headers, its payload, its key and its place in the log
+ * Gives the reference evaluator the values of one record: its headers, payload and key, and metadata such as its offset
  * (docs/contract/codecs.md §1).
  *
- * The payload and the key are each decoded whole, once, when a leaf first asks for them. So a filter that a header
- * decides never meets the fault of a bad payload.
+ * The payload and the key are each decoded whole, once, when a leaf first needs them. So if a header decides the
+ * filter, a malformed payload causes no fault. A value is *packed* while it is compressed or embedded, and not decoded.
  */
 import { withinSmallHeap } from '../../codec/heap-budget.js';
 import { decodeJson } from '../../codec/json/decode.js';
@@ -64,14 +64,14 @@ export interface EvaluatedRecord {
    * has to be included. Returns undefined if the part of the block that was read is malformed.
    */
   headers(need: Exclude<HeaderNeed, 'nothing'>): ReadonlyMap<string, HeaderValue> | undefined;
-  /** The values under text keys, also repeated ones, without the record's key. It defaults to those of `headers`. */
+  /** All values of headers with text keys, including repeats, without the record's key. Default: from `headers`. */
   headerValues?(): readonly HeaderValue[];
   /** Null for a tombstone. Every path is then missing, which is not a fault in any codec. */
   readonly payload: Uint8Array | null;
-  /** The record's own data, which only expressions read. Each is left out if the record doesn't have it. */
+  /** This and the members below are only read by CEL expressions. Each is omitted if the record doesn't have it. */
   readonly key?: Uint8Array | null | undefined;
   readonly offset?: bigint | undefined;
-  /** Absent or empty if it has none. */
+  /** Absent or empty if the topic is unknown. */
   readonly topic?: string | undefined;
   readonly partition?: number | undefined;
   readonly timeNanos?: bigint | undefined;
@@ -114,7 +114,7 @@ export function readRecord(
 export class RecordValues {
   /** Set by the evaluator when a leaf meets a type that it can't compare. */
   mismatched = false;
-  /** Set by the evaluator when a leaf is unknown because a value stayed packed. It says which. */
+  /** Set by the evaluator when a leaf is unknown because a value stayed packed. The message names that value. */
   packedCause: string | undefined;
   readonly filter: LoweredFilter;
   /** The payload that is read, or null for a tombstone. */
@@ -126,7 +126,7 @@ export class RecordValues {
   #storedBytes: number;
   #datum: Datum | undefined;
   #keyDatum: Datum | undefined;
-  /** True if `payload` is what the stored one holds. */
+  /** True if `payload` is the result of decompressing the stored payload. */
   isUnpacked = false;
   #unpacked: RecordValues | Diagnosis | undefined;
 
@@ -220,7 +220,7 @@ export class RecordValues {
     return (this.#datum ??= this.isUnpacked ? (withinSmallHeap(read) ?? TOO_MANY_VALUES) : read());
   }
 
-  /** The format in which the payload is compressed, if it is and the filter unpacks. */
+  /** The payload's compression format. Undefined if it isn't compressed, or if the filter doesn't decompress. */
   get compression(): Compression | undefined {
     const { payload, filter } = this;
     if (payload === null || !unpacks(filter) || payload.length > this.#limits.maxPayloadBytes) return undefined;
@@ -230,7 +230,7 @@ export class RecordValues {
     return mayBeCompressed(filter.codec, decoded.ok ? NO_REASON : decoded.reason) ? name : undefined;
   }
 
-  /** The record with what its compressed payload holds, or why it can't be unpacked. */
+  /** The same record with its payload decompressed, or why that failed. Undefined if it isn't compressed. */
   get unpacked(): RecordValues | Diagnosis | undefined {
     if (this.#unpacked !== undefined || this.compression === undefined) return this.#unpacked;
     if (this.isUnpacked)
@@ -247,7 +247,7 @@ export class RecordValues {
     return (this.#unpacked = values);
   }
 
-  /** The record as people see it: unpacked, if it can be. */
+  /** The record as it is shown to users: decompressed if possible, and otherwise as stored. */
   get shown(): RecordValues {
     return this.unpacked instanceof RecordValues ? this.unpacked : this;
   }
@@ -282,7 +282,7 @@ export class RecordValues {
     return { ...(withinSmallHeap(() => this.#readKey(unpacked, false)) ?? TOO_MANY_VALUES), unpacked };
   }
 
-  /** A key that doesn't decode whole may do so without its window. */
+  /** Decodes a key. If that fails, tries again without a possible Kafka Streams window suffix. */
   #readKey(key: Uint8Array, heedsHeaders: boolean): Datum {
     const whole = this.#keyReaderOf(key, heedsHeaders).read();
     if (whole.decoded.ok || whole.decoded.reason !== MALFORMED) return whole;
@@ -310,12 +310,12 @@ export class RecordValues {
     return this.#limits.maxPayloadBytes;
   }
 
-  /** True if a payload that no schema reads is JSON. */
+  /** True if a payload without a schema is read as JSON. */
   get mayBeJson(): boolean {
     return this.filter.codec === 'auto' || this.filter.codec === 'json';
   }
 
-  /** Returns the first encrypted field among what is read. */
+  /** Returns the first encrypted field that one of `reads` touches. */
   ciphertextIn(reads: readonly LeafRead[]): Ciphertext | undefined {
     for (const read of reads) {
       const isInKey = read.part === 'key';
@@ -331,7 +331,7 @@ export class RecordValues {
     return this.payload === null ? undefined : this.#decoders.advise?.(this.payload);
   }
 
-  /** True if the key can't be read for a reason that is a fault. Any other such key is just not structured. */
+  /** True if the key fails to decode in a way that is a fault. Other undecodable keys just have no fields. */
   get isKeyFault(): boolean {
     const datum = this.keyDatum;
     const { hasRegistry } = this.#decoders.ofKeys.options;
@@ -351,7 +351,7 @@ export class RecordValues {
     return { subject: map };
   }
 
-  /** JSON is read without its schema, so its GUID may not be known yet. */
+  /** The value of `record.schema_id`. JSON is decoded without its schema, so a GUID may still have to be looked up. */
   #schemaId(): { readonly subject: bigint | undefined } | Unjudged {
     const { writer, jsonSchema, name } = this.datum ?? {};
     const finder = this.#decoders.ofPayloads;

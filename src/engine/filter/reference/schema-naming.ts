@@ -1,12 +1,13 @@
-/** Reads the name of a schema in a prefix or in headers, the obvious way (docs/contract/schema-payloads.md §1). */
+/** Parses a record's schema id or GUID for the reference evaluator (docs/contract/schema-payloads.md §1). */
 import type { IdKind, SchemaName, SchemaOptions } from '../../codec/schema-source.js';
 import type { NameRules } from '../../codec/walker.js';
 import { type HeaderValue, SCHEMA_ID_MAX } from '../../../core/record/header-value.js';
 import type { SchemaHeaders } from '../../../core/record/schema-headers.js';
 
+/** A record's reference to its schema, from a prefix or a header. The *name* is the schema's id or GUID. */
 export interface Naming {
   readonly form: 'prefix' | 'fingerprint' | 'confluent' | 'apicurio' | 'glue' | 'glue_zlib';
-  /** Words for where it is. */
+  /** Where the reference is, for messages: "the prefix", "the frame" or "the header …". */
   readonly place: string;
   readonly kind?: IdKind;
   /** Undefined for a fingerprint, and for an id that no schema can have. */
@@ -34,14 +35,14 @@ export function namingInPrefix(bytes: Uint8Array, rules: NameRules, options: Sch
   return named && { form: 'prefix', place, name: named.name, rest: named.rest };
 }
 
-/** Reads Glue's frame, whether or not its name can be looked up. */
+/** Parses AWS Glue's 18-byte prefix, even if no Glue registry is configured. */
 export function namingInFrame(bytes: Uint8Array, rules: NameRules): Naming | undefined {
   if (rules.findsSchemas !== true || bytes.length < 18 || bytes[0] !== 3) return undefined;
   const form = bytes[1] === 0 ? 'glue' : bytes[1] === 5 ? 'glue_zlib' : undefined;
   return form && { form, place: 'the frame', name: `glue:${guidOf(bytes.subarray(2, 18))}`, rest: bytes.subarray(18) };
 }
 
-/** Returns a text if a header is there but holds no name. It says what is wrong. */
+/** Parses Confluent's or Apicurio's schema header. Returns an error message if the header is malformed. */
 export function namingInHeaders(
   headers: ReadonlyMap<string, HeaderValue>,
   keys: SchemaHeaders<string>,

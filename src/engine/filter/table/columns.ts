@@ -1,10 +1,11 @@
 /**
- * Says when a condition of a table's filter can't judge a database row: a column is absent, has another type, or doesn't
- * show its value. A document may lack any field, but a row has all columns of its table, also those that are NULL.
+ * For views with `as_table`: finds the *doubts* of a filter, the cases in which a condition can't be trusted on a
+ * database row. A column may be absent, have another type, or hold Debezium's placeholder in place of its value. A
+ * document may lack any field, but a row has all its table's columns, even NULL ones, so absence means a schema change.
  *
- * A column may be absent if the filter asks for it with `has()`, or if the row has a *twin* of it. Twins are the columns
- * in which two branches of an `||` differ, as in `region == "eu" || area == "eu"`. It may also be absent from
- * the new row of an update if the producer has only left out a NULL (`lostColumnTest`).
+ * An absent column is no doubt if the filter tests it with `has()`, or if the row has a *twin* of it. Twins are the
+ * columns in which two branches of an `||` differ, as in `region == "eu" || area == "eu"`. Nor is it one in the new row
+ * of an update if the producer has only left out a NULL (`lostColumnTest`).
  */
 import { type Path, pathKey } from '../../../core/record/path.js';
 import { COLUMN_CHANGED, FAULT, OLD_ROW_UNSURE, outcome, REJECTED } from '../../../core/record/verdict.js';
@@ -40,14 +41,14 @@ const KINDS_OF_TYPES: Partial<Record<ValueType, Literal['kind']>> = {
 };
 
 export interface Doubt {
-  /** The same for equal doubts. */
+  /** A cache key: equal doubts have the same name. */
   readonly name: string;
   readonly kind: string;
   readonly result: Outcome;
   readonly column: Path;
-  /** Most views share the test of another, so it is made on demand. */
+  /** Builds the predicate that matches if the doubt applies. It is lazy, since most views share another view's test. */
   readonly test: () => Predicate;
-  /** The doubt ends if the record's schema has one of these, because Protobuf leaves out a NULL. */
+  /** The doubt doesn't apply if the record's schema declares one of these columns: Protobuf omits NULL values. */
   readonly unlessDeclared: readonly Path[];
 }
 
@@ -56,21 +57,21 @@ export interface Condition {
   readonly name: string;
   readonly test: Predicate;
   readonly columns: readonly Path[];
-  /** The columns for which it asks with `has()`. */
+  /** The columns that the condition tests with `has()`. */
   readonly asked: readonly Path[];
   readonly doubts: readonly Doubt[];
-  /** True for an expression on whole columns, in which a mismatch is the only sign of another type. */
+  /** True for an expression on whole columns. There, only a type mismatch reveals that a column's type changed. */
   readonly computes: boolean;
-  /** Set if a value can cause a mismatch too, as in `int("abc")` or `1 / 0`. It matches if a type or form is the cause. */
+  /** Set if a bad value can cause a mismatch too, as in `int("abc")`. Matches if a changed type or format caused it. */
   readonly misfit: Predicate | undefined;
-  /** Set for an expression. It matches if the expression reads an infinite time, which may be the cause of a mismatch. */
+  /** Set for an expression. Matches if the expression reads an infinite time, which may have caused a mismatch. */
   readonly infinity: Predicate | undefined;
 }
 
-/** The filter without `!`. A number is the index of a condition. */
+/** The filter's tree of `&&` and `||`, with each `!` pushed down into the conditions. A number indexes a condition. */
 export type Logic = number | { readonly isAny: boolean; readonly children: readonly Logic[] };
 
-/** With `ofEvents`, only `before` and `after` are rows. */
+/** Splits a filter into its conditions. With `ofEvents` (Debezium's events), only `before` and `after` are rows. */
 export function conditionsOf(root: Predicate, ofEvents: boolean): { logic: Logic; conditions: Condition[] } {
   const conditions: Condition[] = [];
   const optional = new Set(askedColumns(root).map(pathKey));
@@ -123,7 +124,7 @@ export function conditionsOf(root: Predicate, ofEvents: boolean): { logic: Logic
   return { logic: logicOf(root, false, () => []), conditions };
 }
 
-/** Matches if one of the doubts may hold. */
+/** Builds one quick predicate that matches if any of the doubts might apply to a record. */
 export function suspicionOf(doubts: readonly Doubt[]): Predicate {
   const texts = doubts.filter(({ kind }) => kind === 'no string').map(({ column }) => column);
   const isOfText = ({ column, result }: Doubt): boolean =>
@@ -138,7 +139,7 @@ function doubtOf(kind: string, result: Outcome, column: Path, test: Doubt['test'
   return { name: JSON.stringify([kind, column, unlessDeclared]), kind, result, column, test, unlessDeclared };
 }
 
-/** Returns the column in which a path ends, or none. */
+/** Returns the column that a path leads into, as a list of one, or an empty list if there is none. */
 function columnOf(path: readonly (Path[number] | null)[], ofEvents: boolean): Path[] {
   const row = rowOf(path);
   const name = path[row.length];
@@ -156,7 +157,7 @@ function mayAskForNull(leaf: Leaf, isNegated: boolean): boolean {
   return hasNull;
 }
 
-/** Returns the columns for which `has()` or `in` asks. */
+/** Returns the columns whose presence is tested with `has()` or `in`. */
 function askedColumns(root: Predicate): Path[] {
   const asked = payloadReadsOf(root).flatMap(({ path, member }) => (member === undefined ? [] : [[...path, member]]));
   forEachLeaf(root, (leaf) => {
@@ -170,7 +171,7 @@ function askedColumns(root: Predicate): Path[] {
   return asked.flatMap((path) => columnOf(path, false).filter(({ length }) => length === path.length));
 }
 
-/** A column fits if it can be compared with any of its literals, so `a == 1 || a == true` takes both types. */
+/** The types of the literals that each column is compared with. Any of them is fine: `a == 1 || a == true` has two. */
 function literalsByColumn(root: Predicate): Map<string, Set<Literal['kind']>> {
   const kinds = new Map<string, Set<Literal['kind']>>();
   forEachLeaf(root, (leaf) => {
@@ -186,7 +187,7 @@ function kindsOf(leaf: Leaf): Literal['kind'][] {
   return leaf.node === 'compare' ? leaf.literals.flatMap(({ kind }) => (kind === 'null' ? [] : kind)) : [];
 }
 
-/** Matches if a function or an operator gets a text, number or boolean from a column, and takes none of that type or form. */
+/** Builds `Condition.misfit`: matches if a function or operator gets a column of a type or format that it rejects. */
 function misfitOf({ term: root, inputs }: ExpressionLeaf): Predicate | undefined {
   const children: Predicate[] = [];
   let mayFailByValue = false;
@@ -198,7 +199,7 @@ function misfitOf({ term: root, inputs }: ExpressionLeaf): Predicate | undefined
       const kinds = kindsTaken(term, at);
       if (input?.from !== 'payload' || kinds.length === 0) continue;
       const isAtom: Predicate = { node: 'not', child: objectTest(input.path) };
-      // A count that is no time in its unit, as in `timestamp(at, "ms")`, has another unit now.
+      // If `timestamp(at, "ms")` fails, the number is out of range, so the column's unit must have changed.
       if (term.term === 'call' && term.words.length > 0) children.push(EVERYTHING.root);
       else children.push({ node: 'all', children: [retypedTest(input.path, kinds), isAtom] });
     }
@@ -227,14 +228,14 @@ function kindsTaken(term: Term, at: number): Literal['kind'][] {
   return parametersAt(term.overloads, at).flatMap(({ types }) => types.flatMap((type) => KINDS_OF_TYPES[type] ?? []));
 }
 
-/** What a JSON column holds differs from row to row. */
+/** True if the leaf reads inside a JSON column. Types there vary by row, so a mismatch shows no schema change. */
 function looksInside(leaf: Leaf & { node: 'expression' }, ofEvents: boolean): boolean {
   let isInside = payloadReadsOf(leaf).some(({ path }) => path.length > (columnOf(path, ofEvents)[0] ?? path).length);
   forEachTerm(leaf.term, (term) => (isInside ||= term.term === 'call' && term.callee.name === 'json'));
   return isInside;
 }
 
-/** Describes a branch without the name of one column, and without its guards. */
+/** Describes a branch without the name of `column` and without `has()` tests. Equal shapes reveal twin columns. */
 function shapeOf(node: Predicate, column: Path): string {
   if (node.node === 'not') return `!${shapeOf(node.child, column)}`;
   if (node.node === 'all' || node.node === 'any') {
@@ -248,7 +249,7 @@ function shapeOf(node: Predicate, column: Path): string {
   return own.reduce((text, one) => text.replaceAll(('written' in one && one.written) || '?', '?'), node.text);
 }
 
-/** The same for predicates that mean the same. */
+/** Serializes a predicate as a cache key. Predicates with the same key mean the same. */
 export function textOf(predicate: Predicate): string {
   return JSON.stringify(predicate, (key, value: unknown) =>
     key === 'term' ? undefined : typeof value === 'bigint' ? String(value) : value,

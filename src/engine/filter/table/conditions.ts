@@ -1,4 +1,4 @@
-/** Takes the filter of a view with `as_table` apart, by what each of its conditions reads. */
+/** Splits and rewrites the filter of an `as_table` view by what each condition reads: the key, the row or the table. */
 import type { Path } from '../../../core/record/path.js';
 import { EVERYTHING, forEachLeaf, type Leaf, type Predicate, sourcesOf } from '../ir.js';
 
@@ -20,7 +20,7 @@ function isOfKey(input: Input): boolean {
   return input.from === 'key' || (input.from === 'record' && (input.field === 'key' || input.field === 'stored_key'));
 }
 
-/** Returns the filter's *scope*: its top-level `&&` conditions that read only the key. It is empty if there are none. */
+/** Returns the filter's *scope*: its top-level `&&` conditions that read only the key. The list may be empty. */
 export function scopeOf(root: Predicate): Predicate[] {
   if (root.node === 'all') return root.children.flatMap(scopeOf);
   const inputs = inputsOf(root);
@@ -33,19 +33,19 @@ export function readsWholePayload(root: Predicate): boolean {
   return inputs.some((input) => input.from === 'search' || (input.from === 'payload' && input.path.length === 0));
 }
 
-/** True if the filter reads a field of the key, but its scope doesn't. A key that can't be decoded is in scope then. */
+/** True if the filter reads a field of the key, but `scopeOf` doesn't, so a key that can't be decoded is in scope. */
 export function decodesKeyOutOfScope(root: Predicate): boolean {
   const decodesKey = (predicate: Predicate): boolean => inputsOf(predicate).some(({ from }) => from === 'key');
   return decodesKey(root) && !scopeOf(root).some(decodesKey);
 }
 
-/** Returns where the filter expects the change event. If it reads no payload, that may be either place. */
+/** Returns the path of the change event: the root or `payload`. Returns both if the filter reads no payload field. */
 export function eventPathsOf(root: Predicate): readonly (readonly string[])[] {
   const first = inputsOf(root).find((input) => input.from === 'payload' && input.path.length > 0);
   return first === undefined ? EVENT_PATHS : [EVENT_PATHS.findLast((event) => isBelow(first, event))!];
 }
 
-/** Returns the first input of which an update doesn't tell what it was before. */
+/** Returns the first input whose old value an update event lacks: anything but the key, `after` and table names. */
 export function inputWithoutOldValue(root: Predicate, event: Path): Input | undefined {
   const inputs = inputsOf(mapLeaves(root, (leaf) => (isTombstoneTest(leaf) ? EVERYTHING.root : leaf)));
   return inputs.find((input) => !isOfKey(input) && !isBelow(input, [...event, 'after']) && !namesTable(input, event));
@@ -57,12 +57,12 @@ export function onOldRow(root: Predicate, event: Path): Predicate {
     isBelow(input, [...event, 'after']) ? { ...input, path: input.path.with(event.length, 'before') } : input;
   return mapLeaves(root, (leaf) => {
     if (leaf.node !== 'expression') return { ...leaf, source: moved(leaf.source) };
-    // The index takes leaves with the same text for the same test.
+    // The filter index merges leaves with the same `text`, so the rewritten leaf needs another.
     return leaf.inputs.every(isOfKey) ? leaf : { ...leaf, inputs: leaf.inputs.map(moved), text: `old ${leaf.text}` };
   });
 }
 
-/** Returns the test whether any row of an event's table could match. Conditions on a row or key count in its favour. */
+/** Builds the test whether any row of an event's table could match. Conditions on a row or key are taken as met. */
 export function onTable(root: Predicate, event: Path): Predicate {
   return mapLeaves(root, (leaf, isNegated) => {
     if (isTombstoneTest(leaf) || sourcesOf(leaf).every((input) => namesTable(input, event))) return leaf;

@@ -1,4 +1,7 @@
-/** What Debezium writes, as predicates. So they are read with a filter's own codec and schemas, in the same walk. */
+/**
+ * Predicates that recognize the parts of change events from Debezium and other CDC tools (*feeds*). As predicates, they
+ * run with the view's own codec and schemas, and share its parse of the payload. A *flattened* row has no envelope.
+ */
 import { EXPRESSION_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import {
   CHANGE_FEEDS,
@@ -24,7 +27,7 @@ export type EventKind = (typeof EVENT_KINDS)[number];
 
 const NEVER: Undecided = { missing: NO_MATCH, nullValue: NO_MATCH, incomparable: NO_MATCH, flagsMismatch: false };
 
-/** No payload is of two kinds. MongoDB's rows are texts, so its events are of none. */
+/** Matches an event of one kind. The kinds exclude each other. MongoDB's events match none: their rows are strings. */
 export function kindTest(kind: EventKind, event: Path): Predicate {
   const op = (...letters: string[]): Predicate => isAmong([...event, 'op'], letters);
   const has = (name: string): Predicate => isNoText([...event, name], { incomparable: MATCH });
@@ -40,7 +43,7 @@ export function kindTest(kind: EventKind, event: Path): Predicate {
   return { node: 'all', children: conditions[kind] };
 }
 
-/** Returns the values that the filter tests, and those around them. Any of them may be a column. */
+/** Returns the payload paths that the filter tests, and all their prefixes. Any of them may be a column. */
 export function testedPaths(root: Predicate): Path[] {
   const paths = readsBelow(root).flatMap(({ part, path }) =>
     part === 'payload' ? path.map((_, at) => path.slice(0, at + 1)) : [],
@@ -49,7 +52,7 @@ export function testedPaths(root: Predicate): Path[] {
   return [...new Map(named.map((path) => [pathKey(path), path])).values()];
 }
 
-/** Matches if the value is a placeholder: as a text, in a list of texts, in a map, or as bytes or a list of numbers. */
+/** Matches Debezium's placeholder for an unavailable value: as a string, in a list or map, or as bytes. */
 export function placeholderTest(path: Path): Predicate {
   const bytes = new TextEncoder().encode(PLACEHOLDER);
   const first = isAmong([...path, 0], PLACEHOLDER_FORMS);
@@ -74,13 +77,13 @@ const DOCUMENT_CONNECTORS = [...CONNECTORS].flatMap(([name, { hasDocuments }]) =
 
 const FEED_ROWS = [[], ['payload']].flatMap((event) => CHANGE_FEEDS.flatMap((feed) => rowsOf(feed, event)));
 
-/** Returns the row in which a path would name a column: that of a feed, or else the flattened one. */
+/** Returns the path of the row that `path` leads into: a feed's row such as `after`, or else the flattened row. */
 export function rowOf(path: readonly (Path[number] | null)[]): Path {
   const event = path[0] === 'payload' && path.length > 1 ? ['payload'] : [];
   return FEED_ROWS.find((row) => path.length > row.length && row.every((step, at) => path[at] === step)) ?? event;
 }
 
-/** Maxwell's `old` is no row, because it has only the columns that changed. */
+/** The paths of a feed's new and old row. Maxwell's `old` doesn't count, because it has only the changed columns. */
 function rowsOf({ row, oldRow, oldRows, hasRowLists }: ChangeFeed, event: Path): Path[] {
   const names = [row, oldRows === undefined ? oldRow : undefined].filter((name) => name !== undefined);
   return names.map((name) => [...event, name, ...(hasRowLists ? [0] : [])]);
@@ -89,7 +92,7 @@ function rowsOf({ row, oldRow, oldRows, hasRowLists }: ChangeFeed, event: Path):
 /**
  * Matches if a column is absent under all of these names, and is not just a NULL that the producer has left out of an
  * update's new row. It is such a NULL if the old row has the column, and the new row has no column that could be its
- * new name. An old row gets no such excuse, because it may hold only the key.
+ * new name. A column that is absent from an old row always matches, because an old row may hold only the key.
  */
 export function lostColumnTest(names: readonly Path[]): Predicate {
   const row = names[0]!.slice(0, -1);
@@ -116,7 +119,7 @@ function addedColumnTest(row: Path, oldRow: Path): Predicate {
   };
 }
 
-/** Matches a delete of a feed that writes it in the place of a row, such as `{"__deleted": true}`. */
+/** Matches a delete event that looks like a row with a marker, such as `{"__deleted": true}`. */
 export function deleteTest(event: Path): Predicate {
   const hasMark = ({ path, values }: Mark): Predicate => isAmong([...event, ...path], values);
   const feeds = CHANGE_FEEDS.filter(({ deleteHasRow }) => deleteHasRow);
@@ -131,8 +134,8 @@ function signTests({ signs }: ChangeFeed, event: Path): Predicate[] {
 }
 
 /**
- * Matches if the record shows that a database's row is there. A document, as of MongoDB or an outbox, is none. With
- * `withNulls`, the row must also have its columns that are NULL. With `hasRowSchema`, a flattened row needs no other sign.
+ * Matches if the record has signs that `row` is a database row, rather than a document from MongoDB or an outbox. With
+ * `withNulls`, the feed must also write NULL columns. With `hasRowSchema`, a flattened row needs no other sign.
  */
 export function databaseRowTest(row: Path, withNulls: boolean, hasRowSchema = false): Predicate {
   const event = row[0] === 'payload' ? ['payload'] : [];
@@ -158,9 +161,9 @@ export function databaseRowTest(row: Path, withNulls: boolean, hasRowSchema = fa
 const SQL_SOURCE_NAMES = ['table', 'schema', 'lsn', 'txId', 'file', 'pos', 'gtid', 'scn', 'change_lsn', 'commit_lsn'];
 
 /**
- * Older releases of MongoDB's transform write `id` for `_id`, and `__deleted` as a boolean. A SQL row may have both too,
- * after a cast. Taking that row for a document would delete it at a rename. So `id` must be as long as an ObjectId, and
- * the record must have no sign of a SQL row.
+ * Recognizes a document from older releases of MongoDB's transform, which write `id` for `_id`, and `__deleted` as a
+ * boolean. A SQL row may have both too, after a cast. Taking that row for a document would delete it when a column is
+ * renamed. So `id` must be as long as an ObjectId, and the record must have no sign of a SQL row.
  */
 function olderMongoTest(event: Path): Predicate {
   const names = SQL_SOURCE_NAMES.flatMap((name) => [`__${name}`, `__source_${name}`]);
@@ -193,7 +196,7 @@ const INFINITE_TIMES = [INFINITY, MINUS_INFINITY].flatMap((one) => [
   ...one.days,
 ]);
 
-/** Matches if the value is PostgreSQL's `infinity` or `-infinity`. In the path, `null` stands for any element of a list. */
+/** Matches PostgreSQL's `infinity` or `-infinity`. In the path, `null` stands for any element of a list. */
 export function infiniteTimeTest(path: readonly (Path[number] | null)[]): Predicate {
   const listAt = path.indexOf(null);
   if (listAt < 0) return isAmong(path as Path, INFINITE_TIMES);
@@ -245,7 +248,7 @@ export function patternTest(path: Path, pattern: string): Predicate {
   return { node: 'text', source, kind: 'regex', pattern, caseInsensitive: false, undecided: NEVER };
 }
 
-/** One quick test for a column that should have a text. It matches a placeholder, another type or no value. */
+/** One quick test for a string column. It matches a placeholder, a value of another type, or an absent column. */
 export function oddTextTest(path: Path): Predicate {
   return { ...isAmong(path, PLACEHOLDER_FORMS), undecided: { ...NEVER, missing: MATCH, incomparable: MATCH } };
 }
@@ -256,7 +259,7 @@ export function sparseOldRowTest(event: Path): Predicate {
   return allOf(isAmong([...event, ...CONNECTOR_PATH], names), isAmong([...event, 'op'], ['u']));
 }
 
-/** Matches if such an update has NULL in this column of `before`, and a text or bytes in that of `after`. */
+/** Matches if `sparseOldRowTest` does, and the column is NULL in `before` but a string or bytes in `after`. */
 export function maybeUnchangedTest(column: Path): Predicate {
   const isLarge = otherTypeTest(column.with(column.length - 2, 'after'), ['double', 'boolean']);
   return allOf(isNoText(column, { nullValue: MATCH }), sparseOldRowTest(column.slice(0, -2)), isLarge);
@@ -282,7 +285,7 @@ function isPresent(source: ValueSource): Predicate {
   return { node: 'presence', source, wanted: true };
 }
 
-/** No text is less than the empty one, so only `undecided` can give a match. */
+/** Matches only the cases set in `undecided` (missing, null, not a string): the test `< ""` fails for every string. */
 function isNoText(path: Path, undecided: Partial<Undecided>): Predicate {
   return { ...isAmong(path, ['']), op: 'lt', undecided: { ...NEVER, ...undecided } };
 }

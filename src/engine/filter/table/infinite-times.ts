@@ -9,7 +9,7 @@
  * Where an infinite time still makes an expression fail, `row-judge.ts` leaves the record out.
  *
  * Invariant: a row without an infinite time gets the verdict of the filter as it was written. The added tests
- * count toward its limit on work.
+ * count toward the filter's work limit.
  */
 import { onceForEach } from '../../../core/once-for-each.js';
 import type { Leaf, LoweredFilter } from '../ir.js';
@@ -22,7 +22,7 @@ import { mapLeaves } from './conditions.js';
 interface Spellings {
   /** For `timestamptz`, and then two for `timestamp` with `time.precision.mode=isostring`. */
   readonly texts: readonly string[];
-  /** For `timestamp`: the JDBC driver's constant, in any unit, and the end of 64 bits, in nanoseconds. */
+  /** For `timestamp` as an integer: the JDBC driver's constant, in any unit, and the 64-bit limit, in nanoseconds. */
   readonly counts: readonly bigint[];
   /** The driver's constant if Debezium takes it for microseconds, and writes milliseconds. */
   readonly millis: bigint;
@@ -49,7 +49,7 @@ export const MINUS_INFINITY: Spellings = {
 
 const DAY_SECONDS = 86_400n;
 
-/** Beyond every time and duration of CEL, and beyond every date of 32 bits. Its seconds are exact in a double. */
+/** Stands for infinity: beyond every CEL time and duration, and every 32-bit date. A double holds its seconds. */
 const FAR_NANOS = 10n ** 15n * SECOND_NANOS;
 
 /**
@@ -58,14 +58,14 @@ const FAR_NANOS = 10n ** 15n * SECOND_NANOS;
  */
 const SUMS_DEPTH_MAX = 3;
 
-/** The conditions under which a term is infinite, and the type of its finite values. */
+/** The conditions for a term to be +infinity (`above`) or −infinity (`below`), and the type of its finite values. */
 interface Infinities {
   readonly type: Nanos['kind'] | 'number';
   readonly above: Term;
   readonly below: Term;
 }
 
-/** Returns the same filter if it compares no time. */
+/** Rewrites a filter to handle infinite times. Returns the same object if the filter compares no time. */
 export const withInfiniteTimes = onceForEach((filter: LoweredFilter): LoweredFilter => {
   let hasChanged = false;
   const root = mapLeaves(filter.root, (leaf) => {
@@ -119,7 +119,7 @@ const rewrittenLeaf = onceForEach((leaf: ExpressionLeaf): Leaf => {
   };
 
   const term = rewrite(leaf.term);
-  // The index takes leaves with the same text for the same test.
+  // The filter index merges leaves with the same `text`, so the rewritten leaf needs another.
   return hasChanged ? { ...leaf, term, text: `with infinities ${leaf.text}` } : leaf;
 });
 
@@ -152,7 +152,7 @@ function countInfinities(argument: Term, mayBeMillis: boolean, outerFactor = 1):
       term = inner;
     } else return undefined;
   }
-  // A date's infinity is an ordinary count in any other unit: -622191234 seconds are in 1950.
+  // The values for an infinite date only count if the field is in days: -622191234 as seconds is a time in 1950.
   const isDays = factor % Number(DAY_SECONDS) === 0;
   return fieldInfinities(term, (one) => (isDays ? one.days : anyTimes(one, mayBeMillis || factor === 1 / 1000)));
 }
@@ -210,7 +210,7 @@ function anyTimes(spellings: Spellings, mayBeMillis: boolean): Constant[] {
   return [...texts, ...counts, ...(mayBeMillis ? [millis] : []), ...typedTimes(spellings)];
 }
 
-/** Only a value that its schema calls a date or a time equals one of these (docs/contract/typed-values.md). */
+/** The infinities as times. Only a field with a date or time type equals one (docs/contract/typed-values.md). */
 function typedTimes({ days, millis }: Spellings): Nanos[] {
   const nanos = [...days.map((count) => count * DAY_SECONDS * SECOND_NANOS), millis * 1_000_000n];
   return nanos.map((one) => ({ kind: 'time', nanos: one }));

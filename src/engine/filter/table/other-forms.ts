@@ -1,6 +1,7 @@
 /**
- * Tells a value in another form from one that is none, when a conversion such as `double(price)` fails.
- * `"12,50"` and `"BOI="` are prices that it can't read, so the row can't be judged. `""` and `"unknown"` are no prices.
+ * For views with `as_table`: when a conversion such as `double(price)` fails, tells a changed format from junk.
+ * `"12,50"` and `"BOI="` (base64) are prices in another format, so the row can't be evaluated. `""` and `"unknown"` are
+ * not prices at all, so the row simply doesn't match.
  */
 import type { Path } from '../../../core/record/path.js';
 import type { Predicate } from '../ir.js';
@@ -8,15 +9,21 @@ import { objectTest, patternTest, retypedTest } from './event-tests.js';
 
 const NUMBER = String.raw`^(?:[A-Z]{3} |[A-Z]{0,2}\p{Sc}|[-+( ])*\.?\d`;
 
-/** Connect writes a decimal so, unless it is told otherwise. */
+/** Base64 is how Kafka Connect writes a decimal by default. */
 const BASE64 = '^(?:[A-Za-z0-9+/]{4})*[A-Za-z0-9+/]{2}[A-Za-z0-9+/=]{2}$';
 
-/** `"Free"` is base64 too, but a column of decimals has few such values, and all its others give the view's warning. */
+/**
+ * Plain words such as `"Free"` are valid base64 too, but count as junk. Few base64 decimals look like a word, and the
+ * column's other values still trigger the view's warning.
+ */
 const WORD = '^(?:[A-Z]?[a-z]+|[A-Z]+)$';
 
 const OF_INTEGER = { others: `${NUMBER}|${BASE64}`, own: String.raw`^[+-]?\d+$|${WORD}` };
 
-/** By the function's name. A text of its `own` form fails only by its value, such as February 30. */
+/**
+ * Regexes by function name. `own` is the format that the function reads, in which only a bad value fails, such as
+ * February 30. `others` matches the same kind of value in other formats.
+ */
 const FORMS = new Map<string, { readonly others: string; readonly own: string }>([
   ['int', OF_INTEGER],
   ['uint', OF_INTEGER],
@@ -33,18 +40,18 @@ const FORMS = new Map<string, { readonly others: string; readonly own: string }>
   ['bool', { others: '(?i)^(?:t|f|true|false|y|n|yes|no|on|off)$', own: '^$' }],
 ]);
 
-/** Each matches if the column at `path`, which this function gets as it is, has a value in another form. */
+/** For a column that is passed directly to the function `name`: each test matches a value in another format. */
 export function otherFormTests(name: string, path: Path): Predicate[] {
   const forms = FORMS.get(name);
   if (forms === undefined) return [];
   // Debezium writes a decimal without a fixed scale as an object.
   const tests = [objectTest(path), textTest(path, forms.others, forms.own)];
-  // A count that is no time in seconds has another unit.
+  // If `timestamp()` fails on a number, the number must be in another unit than seconds.
   if (name === 'timestamp') tests.push(retypedTest(path, ['string']));
   return tests;
 }
 
-/** The same for a column that is edited first, as in `double(price.trim())`. Its own form is unknown, but is no base64. */
+/** For a column that is edited first, as in `double(price.trim())`. Only base64 and objects count as other formats. */
 export function otherEncodingTests(name: string, path: Path): Predicate[] {
   const forms = FORMS.get(name);
   return forms?.others === OF_INTEGER.others ? [objectTest(path), textTest(path, BASE64, forms.own)] : [];

@@ -1,8 +1,9 @@
 /**
- * Judges one row of a table in three values: it matches, it doesn't, or the record can't tell (`columns.ts`).
+ * Evaluates the filter of an `as_table` view on one row, with three results: match, no match, or can't tell. The last
+ * comes from a *doubt* (`columns.ts`): a tested column is absent, has another type, or holds a placeholder.
  *
- * Most rows give no doubt. That takes one test, which views of the same columns share, and the filter's own verdict then
- * stands. Only for other rows are the conditions asked one by one.
+ * Most rows raise no doubt. One quick test shows that, shared by views on the same columns, and the filter's own
+ * verdict then stands. Only for the other rows are the conditions evaluated one by one.
  */
 import type { SchemaDecoder } from '../../codec/schema-decoders.js';
 import { onceForEach } from '../../../core/once-for-each.js';
@@ -23,7 +24,7 @@ import {
 } from './columns.js';
 import { databaseRowTest, objectTest } from './event-tests.js';
 
-/** Evaluates one part on the current record. */
+/** Evaluates one *part*, a helper filter derived from the view's filter, on the current record. */
 export type Part = () => Outcome;
 
 export interface SchemaOutline {
@@ -33,12 +34,12 @@ export interface SchemaOutline {
 
 /** How an evaluator runs the parts of one view. */
 export interface PartMaker {
-  /** If all of a view's triggers say a plain no to an ordinary record, so does the view. An index needs only these. */
+  /** A part for the filter index. If all of a view's triggers give `NO` for an ordinary record, so does the view. */
   trigger(filter: LoweredFilter): Part;
   part(filter: LoweredFilter): Part;
-  /** Views that read payloads alike may share what is made under one name. */
+  /** Caches the result of `make` under `name`, for all views that decode payloads in the same way. */
   shared<Made>(name: string, make: () => Made): Made;
-  /** Asks about the schema of the current payload, which a part must have read. Without one, the answer is no. */
+  /** Tests the current payload's schema. A part must have read the payload first. Gives false without a schema. */
   ofSchema(question: (schema: SchemaOutline) => boolean): () => boolean;
   /** The timestamp of the current record, or 0 if it has none. */
   timeMicros(): number;
@@ -53,11 +54,11 @@ export const NO = outcome(REJECTED, NO_REASON);
 const MISMATCH = outcome(REJECTED, TYPE_MISMATCH);
 export const OLDER = outcome(REJECTED, OLDER_ROW);
 
-/** The listener links a program anew whenever a view joins it. */
+/** Cached per filter, because the Kafka proxy rebuilds its combined filter program whenever a view is added. */
 const derivedOf = onceForEach((filter: LoweredFilter) => {
   const { logic, conditions } = conditionsOf(filter.root, filter.asTable === 'debezium');
   const doubts = [...new Map(conditions.flatMap((one) => one.doubts).map((one) => [one.name, one])).values()];
-  // In `any`, a mismatch is reported whatever the record's texts are (`../requirement.ts`).
+  // Inside `any`, a condition has no requirement (`../requirement.ts`), so every mismatch is reported.
   const tests = conditions.map(({ test }) => validating(filter, { node: 'any', children: [test] }));
   return {
     logic,
@@ -68,13 +69,13 @@ const derivedOf = onceForEach((filter: LoweredFilter) => {
   };
 });
 
-/** The same for filters that have the same doubts. */
+/** Returns a cache key that is equal for filters with the same doubts. */
 export function doubtsNameOf(filter: LoweredFilter): string {
   return derivedOf(filter).name;
 }
 
 export class RowJudge {
-  /** A plain no unless the record may give a doubt. */
+  /** The quick test. It gives `NO` if the record certainly raises no doubt. */
   readonly suspect: Part;
   private readonly filter: LoweredFilter;
   private readonly maker: PartMaker;
@@ -82,9 +83,9 @@ export class RowJudge {
   private readonly conditions: readonly Condition[];
   private readonly tests: readonly Part[];
   private readonly doubts: readonly Doubt[];
-  /** By the doubt's name: whether it holds. */
+  /** For each doubt's name: tests whether the doubt applies to the current record. */
   private readonly holds: ReadonlyMap<string, () => boolean>;
-  /** By the condition's index: whether a mismatch there means another type. */
+  /** For each condition: tests whether a mismatch in that condition means that a column's type has changed. */
   private readonly computes: readonly (() => boolean)[];
   /** By the condition's index: whether it reads an infinite time. */
   private readonly readsInfinity: readonly (() => boolean)[];
@@ -105,7 +106,7 @@ export class RowJudge {
     }));
   }
 
-  /** With `isOld`, a changed column doesn't count. */
+  /** True if a doubt applies. With `isOld` (the record predates the view's filter), changed columns don't count. */
   hasDoubt(isOld = false): boolean {
     if (this.suspect() === NO) return false;
     for (const doubt of this.doubts) if (!(isOld && doubt.result === CHANGED) && this.has(doubt)) return true;
@@ -113,26 +114,26 @@ export class RowJudge {
   }
 
   /**
-   * Takes the filter's own verdict, and returns it or a better one. `other` is the other row of an update, and is given if
-   * a value that is left out here hasn't changed.
+   * Corrects `plain`, the filter's own verdict, for any doubts. `other` judges the other row of an update. It is given
+   * if a value that this row omits is unchanged, and so can be taken from the other row.
    */
   judge(plain: Outcome, other?: RowJudge): Outcome {
     if (!isDecided(plain) || (plain !== MISMATCH && !this.hasDoubt())) return plain;
     const found = this.resultOf(this.logic, other, false);
     if (found === NO) return plain === YES ? NO : plain;
     const { asTable, table: { sinceMicros = 0, isPrivate = false } = NO_TERMS } = this.filter;
-    // Deleting a row that the reader never had keeps its table right, and only shows that row.
+    // Assume that the old row matched. A needless delete leaves the consumer's table right, but reveals that row.
     if (found === UNSURE && plain === YES && !isPrivate) return YES;
     if ((found !== CHANGED && found !== UNSURE) || !isBefore(this.maker, sinceMicros)) return found;
     // An old record with an infinite time is no record from before the column was added.
     for (let at = 0; at < this.tests.length; at++) if (this.failsAtInfinity(at)) return CHANGED;
-    // The column may not have been added yet, and the check has looked at such records.
+    // The record predates the filter, so the column may not have existed yet. The view's check covered such records.
     if (found === UNSURE || (plain === YES && isPrivate)) return OLDER;
     const needsColumn = asTable === 'upsert' && this.resultOf(this.logic, other, true) === NO;
     return needsColumn && plain !== YES ? OLDER : plain;
   }
 
-  /** Returns the columns that keep the current record's conditions from a verdict. It allocates. */
+  /** Returns the columns that prevent a verdict on the current record. It allocates. */
   columnsInDoubt(): Path[] {
     return this.conditions.flatMap(({ columns, doubts }, at) => {
       const held = doubts.filter((doubt) => this.has(doubt)).map(({ column }) => column);
@@ -140,14 +141,14 @@ export class RowJudge {
     });
   }
 
-  /** Returns the columns whose absence would count as "no", because nothing shows that the record is a row. It allocates. */
+  /** Returns the columns whose absence would count as no match, as the record isn't recognized as a row. Allocates. */
   unguardedColumns(): Path[] {
     return this.doubts.flatMap(({ kind, column }) =>
       (kind === 'absent' || kind === 'lost') && !this.rowTest(column, true)() ? [column] : [],
     );
   }
 
-  /** With `atBest`, it says whether any row could match without the changed columns. */
+  /** Evaluates the tree. With `atBest`, every condition is taken as met, except those on changed columns. */
   private resultOf(logic: Logic, other: RowJudge | undefined, atBest: boolean): Outcome {
     if (typeof logic === 'number') {
       const value = this.valueOf(logic, other);
@@ -211,7 +212,7 @@ export class RowJudge {
     const row = column.slice(0, -1);
     const partOf = (test: Predicate): Part => maker.part(validating(filter, test));
     return maker.shared(`row ${filter.asTable} ${pathKey(row)} ${withNulls}`, () => {
-      // The form `debezium` takes nothing but database rows.
+      // With `as_table: debezium`, every object in `before` or `after` is a database row.
       const bySigns = partOf(filter.asTable === 'debezium' ? objectTest(row) : databaseRowTest(row, withNulls));
       if (row.length > 0) return () => bySigns() === YES;
       const hasRowSchema = maker.ofSchema(({ rootNames = [] }) => rootNames.some(isRowTypeName));
@@ -225,18 +226,18 @@ const [EITHER, BOTH] = [[YES, NO] as const, [NO, YES] as const];
 const NO_TERMS: Partial<NonNullable<LoweredFilter['table']>> = {};
 const isTrue = (test: () => boolean): boolean => test();
 
-/** A record without a timestamp counts as new. */
+/** True if the current record is older than `sinceMicros`. A record without a timestamp counts as new. */
 export function isBefore(maker: PartMaker, sinceMicros: number): boolean {
   const timeMicros = maker.timeMicros();
   return timeMicros > 0 && timeMicros < sinceMicros;
 }
 
-/** Returns a part that reports every fault, whatever the view's `validate` is. */
+/** Returns the filter with another root and without `validate`, so that it validates every payload. */
 export function validating({ validate: _validate, ...filter }: LoweredFilter, root: Predicate): LoweredFilter {
   return { ...filter, root };
 }
 
-/** A document with a value of another type is in no table, so it is deleted like any that doesn't match. */
+/** True for a definite verdict. A type mismatch counts as no match: such a document is deleted from the table. */
 export function isDecided(result: Outcome): boolean {
   return result === YES || result === NO || result === MISMATCH;
 }

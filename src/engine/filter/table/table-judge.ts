@@ -1,9 +1,9 @@
 /**
- * The verdict of a view with `as_table` (docs/guides/copy-part-of-a-table.md). It is put together from those of
- * ordinary filters, the view's *parts*, so either evaluator can give it.
+ * Computes the verdict of a view with `as_table` (docs/guides/copy-part-of-a-table.md). It combines the verdicts of
+ * ordinary filters derived from the view's filter, its *parts*, so it works with both evaluators.
  *
- * Invariants: it depends on one record only, and on the view's terms. A row is deleted only if it is known not to match
- * (`row-judge.ts`).
+ * Invariants: the verdict depends only on the record and on the view's `TableTerms`. A row is deleted only if it is
+ * known not to match (`row-judge.ts`).
  */
 import { onceForEach } from '../../../core/once-for-each.js';
 import type { Path } from '../../../core/record/path.js';
@@ -40,18 +40,18 @@ import {
   YES,
 } from './row-judge.js';
 
-/** Both functions take the marks of the current record. */
+/** `marks` are the current record's `MARK_…` flags, which say whether it has a key and whether it is a tombstone. */
 export interface TableJudge {
-  /** False if the triggers can't tell whom the record concerns, as for a truncate. Many views have the same function. */
+  /** False if the filter index can't rule out views for this record, as for a truncate. Shared by many views. */
   readonly isOrdinary: (marks: number) => boolean;
   readonly judge: (marks: number) => Outcome;
   /** For a record that `judge` has left out or stopped at: the columns that it couldn't judge. */
   readonly columnsInDoubt: (marks: number) => Path[];
-  /** The columns without which the record would become a tombstone, as a document does. */
+  /** The columns whose absence would make the record a tombstone, because it isn't recognized as a database row. */
   readonly unguardedColumns?: () => Path[];
 }
 
-/** The listener links a program anew whenever a view joins it. */
+/** Cached per filter, because the Kafka proxy rebuilds its combined filter program whenever a view is added. */
 const derivedOf = onceForEach((filter: LoweredFilter) => {
   const { root } = filter;
   const events = eventPathsOf(root);
@@ -91,7 +91,7 @@ function upsertJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
     // A header may have decided before anything read the payload.
     if (isDecided(plain) && verdictOf(row.suspect()) === FAULT) return row.suspect();
     const ofRow = row.judge(plain);
-    // A deleted row is in no table, whichever columns its record has.
+    // A delete event becomes a tombstone even if its columns have changed.
     if ((ofRow === CHANGED || ofRow === OLDER) && isDelete() === YES) return AS_TOMBSTONE;
     return isDecided(ofRow) && ofRow !== YES ? AS_TOMBSTONE : ofRow;
   };
@@ -113,7 +113,7 @@ function debeziumJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
   const [before, after] = [new RowJudge(derived.oldRow, maker), new RowJudge(filter, maker)];
 
   const family = maker.shared(derived.familyName, () => ({
-    /** Records from before this time are old for all its views. */
+    /** The earliest `sinceMicros` of the views that share this object. Older records predate all their filters. */
     sinceMicros: Infinity,
     isOrdinary(marks: number): boolean {
       const kind = kindOf(marks);
@@ -132,15 +132,15 @@ function debeziumJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
     if (!isDecided(plainWas) || !isDecided(plainIs)) return ofUndecided(plainWas, plainIs);
     const was = before.judge(plainWas, before.hasDoubt() && isSparse() ? after : undefined);
     const is = after.judge(plainIs);
-    // A create is right whatever the old row was, and doesn't show it.
+    // If the old row may not have matched, send a create. That is right either way, and doesn't reveal the old row.
     if (is === YES) return was === YES ? YES : AS_CREATE;
-    // A placeholder in the new row is an unchanged value, so the row may be known to stay outside.
+    // A placeholder in the new row is an unchanged value, so the old row's value may show that it still doesn't match.
     if (is === UNAVAILABLE && was === NO && after.judge(plainIs, before) === NO) return NO;
     if (!isDecided(is)) return is;
     return was === YES ? AS_DELETE : is === NO || !isDecided(was) ? was : is;
   };
 
-  /** As in any view, a broken record that can't match is only counted. */
+  /** As in any view, a malformed record that can't match is counted and rejected, instead of being a fault. */
   const ofUnread = (failure: Outcome): Outcome => {
     const excused = outcome(REJECTED, reasonOf(failure));
     return newRow() === excused && oldRow() === excused ? excused : failure;
@@ -165,7 +165,7 @@ function debeziumJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
   return { isOrdinary: family.isOrdinary, judge, columnsInDoubt };
 }
 
-/** For an update of which the filter couldn't read a row. */
+/** The outcome of an update if the filter couldn't evaluate its old row (`was`) or its new row (`is`). */
 function ofUndecided(was: Outcome, is: Outcome): Outcome {
   if (verdictOf(was) === FAULT) return was;
   if (verdictOf(is) === FAULT) return is;
@@ -175,7 +175,7 @@ function ofUndecided(was: Outcome, is: Outcome): Outcome {
 }
 
 interface Kinds {
-  /** An outcome says why the record is of no kind. */
+  /** Returns the kind of the current record, or an `Outcome` with the reason why it is no change event. */
   readonly kindOf: (marks: number) => EventKind | 'tombstone' | Outcome;
   /** True if a value that the old row leaves out is that of the new row. */
   readonly isSparse: () => boolean;

@@ -5,12 +5,12 @@ import type { RecordDecoders } from '../../codec/schema-decoders.js';
 import { compressionOf } from '../../../core/record/compression.js';
 import type { SoughtText } from './sought-text.js';
 
-/** Unpacking even a few bytes takes some 20 µs, and a payload has room for 50,000 such fields. */
+/** Decompressing even a few bytes takes some 20 µs, and one payload can hold 50,000 such fields. */
 const FIELDS_MAX = 64;
 
 /**
  * Takes all of a record's fields for which `isCompressedField` is true. They share `bytesMax` equally, so their order
- * doesn't matter. Returns whether one has the text, or words about why nobody can tell.
+ * doesn't matter. Returns whether one has the text, or a message that says why that is unknown.
  */
 export function isInCompressed(
   sought: SoughtText,
@@ -28,7 +28,7 @@ export function isInCompressed(
       continue;
     }
     const name = compressionOf(field, 0, field.length)!;
-    // One in 16,384 hashes begins like zlib, so only one that does unpack, but to too much, is taken for it.
+    // One in 16,384 hashes begins like zlib. So a zlib failure only counts if the output exceeded the size limit.
     if (name !== 'zlib' || held?.cause === 'compressed') failed ??= name;
   }
   return failed !== undefined && `a field of bytes has ${failed} that can't be decompressed`;

@@ -26,25 +26,25 @@ interface Prepared {
   readonly foldedClasses: number;
 }
 
-/** What can make a class wide: a property, a negation, or a range that ends beyond ASCII. It may find too much. */
+/** Finds what can make a character class large: `\p`, a negation, or a range beyond ASCII. It may overcount. */
 const WIDE_CLASS = /\\[pP]|\[:?\^|-(?:\\x\{\p{AHex}{3}|\P{ASCII})/gu;
 
-/** Records often bring the same pattern. */
+/** The last prepared pattern is cached, because consecutive records often have the same one. */
 let last: Prepared | undefined;
 
-/** The patterns of one evaluation. A pattern is paid for each time that it follows another one. */
+/** Runs the patterns of one evaluation. Compiling is charged whenever a pattern differs from the previous one. */
 export class ComputedPatterns {
   readonly #engine: RegexEngine;
   readonly #spend: (work: number) => void;
   #paid: string | undefined;
 
-  /** `spend` throws to end the search. */
+  /** `spend` charges the record's work budget, and throws if that is used up. */
   constructor(engine: RegexEngine, spend: (work: number) => void) {
     this.#engine = engine;
     this.#spend = spend;
   }
 
-  /** Returns undefined if the pattern is not RE2. One that is over the limits of a literal is a `too_large` fault. */
+  /** Returns undefined if the pattern is not RE2. Throws `too_large` if it exceeds the limits for literal patterns. */
   search(written: string, text: Uint8Array): boolean | undefined {
     if (Buffer.byteLength(written) > PATTERN_BYTES_MAX) throw new Fault(TOO_LARGE);
     const isNew = written !== this.#paid;

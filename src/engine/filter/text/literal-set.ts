@@ -3,7 +3,7 @@
  * subject as a string or as valid UTF-8, and a key or a binary payload is neither.
  *
  * A state is a prefix of some literal, and state 0 is the empty one. All edges are in one hash table, so the set takes
- * at most 29 bytes for each byte of its literals. Fold tables are those of `text-search.ts`.
+ * at most 29 bytes for each byte of its literals. `fold` maps each searched byte first, such as to its lower case.
  */
 export class LiteralSet {
   readonly #fold: Uint8Array;
@@ -39,7 +39,7 @@ export class LiteralSet {
     const fold = this.#fold;
     const lengthMin = this.#lengthMin;
     for (let at = start, state = 0; ;) {
-      // Every match that begins between the state's start and `needed` has the byte there.
+      // Skip ahead: every match that starts between the current prefix's start and `needed` covers the byte there.
       const needed = Math.max(at, at - this.#lengths[state]! + lengthMin - 1);
       if (needed >= end) return false;
       if (this.#isUsed[fold[bytes[needed]!]!] === 0) {

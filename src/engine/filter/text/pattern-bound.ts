@@ -7,13 +7,13 @@ import { forEachLeaf, type Predicate, type TextLeaf } from '../ir.js';
 import { regexSteps } from './pattern-size.js';
 import { forEachTerm } from '../term.js';
 
-/** Returns the longest text, in UTF-8 bytes, that a validated pattern reads. */
+/** Returns the longest text, in UTF-8 bytes, that a validated pattern may be run on. */
 export function subjectBytesMaxOf(pattern: string): number {
   const bytes = Math.floor(REGEX_WORK_MAX / regexSteps(pattern));
   return bytes > REGEX_SUBJECT_BYTES_FLOOR ? bytes : REGEX_SUBJECT_BYTES_FLOOR;
 }
 
-/** Returns the longest text that all regexes of a filter read, or the floor if it has none. */
+/** Returns the longest text that every regex of a filter may be run on, or `REGEX_SUBJECT_BYTES_FLOOR` without any. */
 export function commonSubjectBytesMax(root: Predicate): number {
   const bounds = regexesOf(root).map(({ pattern }) => subjectBytesMaxOf(pattern));
   return bounds.length === 0 ? REGEX_SUBJECT_BYTES_FLOOR : Math.min(...bounds);

@@ -1,8 +1,8 @@
 /**
- * Finds literal texts that every match of a regex contains, so that most subjects can be rejected without the engine.
+ * Finds literal texts that every match of a regex contains, so that most strings can be rejected without the engine.
  * For example, `^(GET|PUT) /api/v\d` needs " /api/v", and also one of "GET" and "PUT".
  *
- * Invariant: a subject that lacks the literals can't match. Syntax that this file doesn't know requires nothing.
+ * Invariant: a string that lacks the literals can't match. Syntax that this file doesn't know yields no literals.
  */
 import { refuseIn } from '../../../core/text-place.js';
 import { matchAt } from './pattern-classes.js';
@@ -23,7 +23,7 @@ const CASE_FLAG = /\(\?[a-zA-Z-]*i/;
 /** The repetitions that need their part at least once. */
 const AT_LEAST_ONCE = /^(?:\+|\{[1-9]\d*(?:,\d*)?\})\??$/;
 
-/** Returns the choices that every match satisfies, the most telling one first. The pattern must have been validated. */
+/** Returns the choices that every match satisfies, the most selective first. The pattern must have been validated. */
 export function findRequiredLiterals(pattern: string, caseInsensitive: boolean): LiteralChoice[] {
   if (caseInsensitive || CASE_FLAG.test(pattern)) return [];
   const walk = new LiteralWalk(pattern);

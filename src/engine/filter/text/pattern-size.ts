@@ -35,7 +35,7 @@ export function regexProgramBytes(pattern: string, caseInsensitive: boolean, ref
   return Math.min(new PatternWalk(pattern, caseInsensitive, refuseAt).whole().bytes, Number.MAX_SAFE_INTEGER);
 }
 
-/** Like `regexProgramBytes`, for a pattern that may set flags. If a part ignores case, the whole is counted so. */
+/** Like `regexProgramBytes`, for a pattern that may set flags. If any part ignores case, all parts count as if so. */
 export function flaggedProgramBytes(pattern: string, refuseAt: RefuseAt): number {
   const { bytes } = new PatternWalk(pattern, mayIgnoreCase(pattern), refuseAt, FLAGGED_GROUP).whole();
   return Math.min(bytes, Number.MAX_SAFE_INTEGER);

@@ -1,6 +1,6 @@
 /**
  * Rewrites a pattern from RE2's syntax, which CEL uses, to that of our regex engine. The two mostly agree, but in RE2
- * `\d`, `\w`, `\s` and `\b` are ASCII, classes neither nest nor have `&&`, and a `{` that starts no count is itself.
+ * `\d`, `\w`, `\s` and `\b` are ASCII, classes neither nest nor have `&&`, and a `{` that starts no count is a literal.
  */
 import type { RefuseAt } from '../../../core/text-place.js';
 import { matchAt } from './pattern-classes.js';

@@ -58,7 +58,8 @@ export const REGEX_PROGRAM_COSTS = {
 } as const;
 
 /**
- * The steps that a search may take per byte of text, which REGEX_WORK_MAX bounds. A character, class, anchor or choice
- * is one step. A class has many states, but only one of them is alive at a time. These parts measured slower.
+ * A search's cost per byte of text is counted in steps, which REGEX_WORK_MAX bounds. A character, class, anchor or
+ * alternation is one step; a class has many states, but only one is active at a time. The search loop itself and a word
+ * boundary were measured to be slower, so they count as this many steps.
  */
 export const REGEX_STEPS = { search: 4, wordBoundary: 3 } as const;

@@ -12,13 +12,13 @@ export interface CompiledRegex {
 }
 
 export interface RegexEngine {
-  /** One bound on the text for all patterns. If absent, each has its own (`pattern-bound.ts`). */
+  /** If set, the longest text that any pattern may be run on. Otherwise each has its own limit (`pattern-bound.ts`). */
   readonly subjectBytesMax?: number;
   /** Compiles a pattern, or throws an `invalid_request` refusal that quotes the engine's error message. */
   compile(pattern: string, caseInsensitive: boolean): CompiledRegex;
   /**
-   * Like `compile`, but the result is valid only until the next call. All such patterns share one piece of memory, so
-   * every record may bring another.
+   * Like `compile`, for a pattern that comes from a record. The result is valid only until the next call, because all
+   * such patterns reuse one WebAssembly instance.
    */
   compileBriefly(pattern: string): CompiledRegex;
 }

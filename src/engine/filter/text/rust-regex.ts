@@ -8,7 +8,7 @@
  * has trapped is never used again. The caller supplies the module, because this folder does no I/O.
  *
  * ABI: `rregex_new(ptr, len) → [regex, error, failed]` and `rregex_isMatch(regex, ptr, len) → 0|1` both take
- * ownership of (and free) the bytes at `ptr`, which must come from `__wbindgen_malloc(len, 1)` with exactly that length.
+ * ownership of (and free) the bytes at `ptr`, which must come from `__wbindgen_malloc(len, 1)` with that same length.
  * `error` is an index into the table of external references, where the engine has put its message.
  * `__wbg_rregex_free(regex, 0)` frees a compiled pattern.
  */
@@ -102,7 +102,7 @@ class RustRegex implements CompiledRegex {
   changeTo(pattern: string): this {
     if (this.#trapped) this.#renew();
     if (pattern === this.#pattern) return this;
-    // A refusal leaves its message in the instance, or comes from a trap.
+    // If compiling throws, the instance has leaked the error message or has trapped, so it must be replaced.
     this.#trapped = true;
     const regex = compileIn(this.#engine, pattern);
     this.#engine.free(this.#regex, 0);

@@ -1,10 +1,10 @@
 /**
  * The texts that `search("…")` looks for (docs/contract/expressions.md). Both evaluators use it.
  *
- * Case is ignored one code point at a time, so whatever is found with case is found without it too. Lowercasing whole
- * texts doesn't give that: `Σ` becomes `ς` at the end of a word, and `σ` inside one.
+ * Case is folded one code point at a time, so every case-sensitive match is also a case-insensitive one. Lowercasing
+ * whole strings would break that: `Σ` becomes `ς` at the end of a word, and `σ` inside one.
  *
- * A subject may be any bytes. The time is linear in the subject, and nothing is allocated unless a buffer has to grow.
+ * The *subject*, which is searched, may be any bytes. Time is linear, and nothing is allocated unless a buffer grows.
  */
 import { TERM_MEMORY_BYTES_KEPT } from '../../../core/limits/expression-limits.js';
 import { uuidBytes } from '../../../core/record/uuid.js';
@@ -23,21 +23,21 @@ interface Sought {
 const PREPARED = new WeakMap<Sought, SoughtText>();
 
 export class SoughtText {
-  /** False if no number, time or duration contains a text, so that they needn't be printed. */
+  /** False if no text can occur in a formatted number, time or duration, so such values needn't be formatted. */
   readonly mayBeInNumber: boolean;
-  /** A printed number has a text only in a run of at least this many digits. It is 0 if a text may span a point or a sign. */
+  /** A number needs this many digits in a row to contain a text. 0 if a text may include a point or a sign. */
   readonly digitsMin: number;
-  /** The only text as a number, if it is one of up to 15 digits without a leading zero. Otherwise 0. */
+  /** If there is one text, and it is an integer of up to 15 digits without a leading zero: its value. Otherwise 0. */
   readonly integer: number;
   readonly #ignoresCase: boolean;
   readonly #search: Search;
-  /** No shorter subject has a text. Most values are short, so this spares most searches. */
+  /** No shorter subject can contain a text. Most values are short, so this check skips most searches. */
   readonly #bytesMin: number;
-  /** For the texts that are whole UUIDs: their 16 bytes, and their lower case if they are written in another. */
+  /** For the texts that are whole UUIDs: a search for their 16 bytes, and one for their lower-case spelling. */
   readonly #uuidBytes: Search | undefined;
   readonly #loweredUuids: Search | undefined;
 
-  /** Prepares each input once, because a long list takes a tenth of a second. */
+  /** Cached per input, because preparing a long list of texts takes a tenth of a second. */
   static of(input: Sought): SoughtText {
     if (!PREPARED.has(input)) PREPARED.set(input, new SoughtText(input));
     return PREPARED.get(input)!;
@@ -61,12 +61,12 @@ export class SoughtText {
     this.#loweredUuids = searchOf(texts.filter((text) => /[A-F]/.test(text) && uuidBytes(text)).map(withoutCase));
   }
 
-  /** For a subject that needn't be a text, and may hold a UUID in 16 bytes. */
+  /** Searches binary data. A text that is a UUID is also found in its 16-byte form. */
   isInBytes(bytes: Uint8Array, start: number = 0, end: number = bytes.length): boolean {
     return this.isIn(bytes, start, end) || this.#uuidBytes?.test(bytes, start, end) === true;
   }
 
-  /** For the text that 16 bytes are printed as. The bytes have no case, so a whole UUID is found in either. */
+  /** Searches a binary UUID that was formatted in lower case. A text that is a whole UUID matches in either case. */
   isInUuid(bytes: Uint8Array, start: number = 0, end: number = bytes.length): boolean {
     return this.isIn(bytes, start, end) || this.#loweredUuids?.test(bytes, start, end) === true;
   }
@@ -93,7 +93,7 @@ function withoutCase(text: string): Buffer {
 
 let folded = new Uint8Array(0);
 
-/** Writes the text to `folded` without its case, and returns the length. A byte that isn't UTF-8 becomes 0xff. */
+/** Writes the case-folded text to `folded`, and returns its length. A byte that isn't UTF-8 becomes 0xff. */
 function fold(bytes: Uint8Array, start: number, end: number): number {
   // A letter of two bytes may fold to one of three.
   const needed = 2 * (end - start);
@@ -112,10 +112,10 @@ function fold(bytes: Uint8Array, start: number, end: number): number {
   return to;
 }
 
-/** What each code point that has been met folds to. No later one has a case. */
+/** Caches the folded form of each code point; 0 if not yet computed. Code points from U+20000 on have no case. */
 const FOLDS = new Int32Array(0x2_0000);
 
-/** Goes through the upper case, so that `ς` meets `σ`. A letter never becomes two, so `ß` stays apart from `ss`. */
+/** Folds via upper case, so that `ς` and `σ` are equal. A letter never becomes two, so `ß` differs from `ss`. */
 function foldOf(point: number): number {
   const letter = String.fromCodePoint(point);
   const upper = letter.toUpperCase();

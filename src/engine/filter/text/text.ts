@@ -109,7 +109,7 @@ class BoundedRegex implements TextMatcher {
   }
 }
 
-/** `equals`, `prefix` and `suffix`: one comparison at a known place. */
+/** `equals`, `prefix` and `suffix`: one comparison at a known position. */
 class Anchored implements ByteTest {
   readonly #kind: 'equals' | 'prefix' | 'suffix';
   readonly #literal: Uint8Array;

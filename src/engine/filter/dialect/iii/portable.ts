@@ -9,7 +9,7 @@ import type { ParsedIiiFilter, IiiOperator } from './tree.js';
 
 /** The limits that the language sets for every engine. Only those that are lower than `III_LIMITS` are here. */
 const III_LANGUAGE_LIMITS = {
-  /** The size of the filter without white space, in UTF-8. A normal form is exempt. */
+  /** The size of the filter without white space, in UTF-8. A filter in normal form (canonical text) is exempt. */
   sourceBytes: 8192,
   /** The outer filter is 1. Each `$or` member, `$not` and `$any` operand adds one. */
   depth: 8,
@@ -34,7 +34,7 @@ const UNITS: Readonly<Record<LimitName, string>> = {
   jsonDepth: 'levels of JSON',
 };
 
-/** An exceeded limit, with the first part that exceeds it and the highest figure in the whole filter. */
+/** An exceeded limit. `spot` locates the first part of the filter that exceeds it; `given` is the highest value. */
 export interface Excess {
   readonly name: LimitName;
   readonly spot: Spot;

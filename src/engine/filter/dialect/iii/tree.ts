@@ -2,8 +2,9 @@
  * The syntax tree of an `iii` filter, with the source location of every part (docs/contract/iii-filter.md §2,
  * docs/contract/iii-filter.md §3).
  *
- * There is no node for `$and`. Its clauses are merged into the enclosing filter, which is how the limits and the normal
- * form treat them. Literals use the IR's types; `spot` has their written form, which the normal form keeps.
+ * There is no node for `$and`: its clauses are merged into the enclosing filter, as the limits and the canonical text
+ * treat them. Literals use the types of `ir.ts`. A `Spot` is a node of the filter's JSON with its JSON Pointer; it
+ * keeps the spelling of a literal for the canonical text.
  */
 import type { Spot } from '../filter-reader.js';
 import type { Literal, Step } from '../../ir.js';

@@ -31,7 +31,7 @@ export function warnIii(
   return walk.warnings;
 }
 
-/** Warns if the filter has so many conditions on elements that `ELEMENT_WORK_MAX` lowers its payload size limit. */
+/** Warns if the filter has so many `$any` conditions that `ELEMENT_WORK_MAX` lowers its payload size limit. */
 export function warnOfSmallerPayloads({ payloadBytesMax }: LoweredFilter): readonly FilterWarning[] {
   if (payloadBytesMax >= PAYLOAD_BYTES_CEILING) return [];
   const hint =
@@ -139,7 +139,7 @@ class WarningWalk {
     }
   }
 
-  /** Each part is a pointer and its canonical text. */
+  /** Warns about each clause or filter whose canonical text equals that of an earlier one in `parts`. */
   private warnOfRepeats(parts: readonly (readonly [pointer: string, text: string])[]): void {
     const seen = new Map<string, string>();
     for (const [pointer, text] of parts) {

@@ -103,7 +103,7 @@ export function pred<Op extends keyof FieldOperands>(field: string, op: Op, valu
   return { node: 'pred', field: path(field), comparison: comparison(op, value) };
 }
 
-/** Compares a payload field as a number or an instant, whatever it was written as. */
+/** Compares a payload field after converting it to a number or a timestamp, for example the string "12.5" to 12.5. */
 export function predAs<Op extends keyof CoercedOperands>(
   field: string,
   op: Op,
@@ -161,7 +161,7 @@ export function laserText({ expr, codec, schemaRefs = [], schemaStream, ...polic
   return canonicalText({ expr, codec, faultPolicy, foreignPolicy, mismatchPolicy, schemaRefs: refs, schemaStream });
 }
 
-/** Takes one array in place of several arguments. Beside other arguments, an empty one would vanish unnoticed. */
+/** Accepts `all([a, b])` as well as `all(a, b)`. `all(a, [])` is not flattened, which would hide the empty array. */
 function childrenOf(given: readonly unknown[]): LaserNode[] {
   return [...(given.length === 1 && Array.isArray(given[0]) ? given[0] : given)];
 }
@@ -181,7 +181,7 @@ function scalarOf(value: unknown): WrittenScalar {
   if (typeof value === 'string') return string(value);
   if (typeof value === 'bigint') return long(value);
   if (typeof value === 'number') return Number.isInteger(value) ? long(value) : double(value);
-  // A literal is made again, because a value from parsed JSON may only look like one.
+  // Build the literal anew to validate it: an object from parsed JSON may have a `kind` but an invalid `value`.
   if (isTagged(value)) {
     if (value.kind === 'null') return NULL;
     if (value.kind === 'int') return int(value.value);

@@ -25,7 +25,7 @@ import { warnLaser } from './warn.js';
 /** Hashed with the text, so that the same text in another language gets another digest. */
 const DIGEST_DOMAIN = 'agdx.consumer-filter.v1';
 
-/** No JSON text starts like this. Expressions end up here if a request names no dialect. */
+/** Recognizes the start of a CEL expression, which arrives here if a request names no dialect. JSON never matches. */
 const EXPRESSION_START = /^\s*(?:[!(]|[A-Za-z_]\w*\s*(?:[.[(=!<>&|]|\sin\b))/;
 
 /**

@@ -1,8 +1,9 @@
 /**
- * Lowers a `laser` tree to the IR, and gives each leaf its results for values that it can't compare.
+ * Converts a `laser` syntax tree to the intermediate representation (IR) that all dialects share.
  *
- * In this language those results are unknown, and an incomparable type flags a mismatch. The exception is a null
- * literal, which decides every value (docs/contract/laser-filter.md §3 "Comparison of a payload field").
+ * Each leaf also gets its results for a missing, null or incomparable value. In `laser` these results are unknown, and
+ * an incomparable type flags a mismatch. The exception is a comparison with null, which is never unknown
+ * (docs/contract/laser-filter.md §3 "Comparison of a payload field").
  *
  * | literal | missing | explicit null | any other value |
  * |---|---|---|---|
@@ -77,7 +78,7 @@ export function lowerLeaf(node: LeafNode): ValueLeaf {
       return lowerComparison(payload(node.field), node.comparison);
     case 'pred_as': {
       const { op } = node.comparison;
-      // `validate` has refused both under a coercion; this narrows the type.
+      // `validate.ts` has already refused these two operators in `pred_as`; this check only narrows the type.
       if (op === 'contains' || op === 'prefix') throw new Error(`not a coerced operator: ${op}`);
       const literals = literalsOf(node.comparison);
       return {

@@ -101,7 +101,7 @@ function readVersion(reader: FilterReader, members: Members, name: string, suppo
   }
 }
 
-/** Serializers write null or "" for an absent value, and both have always been accepted here. */
+/** null and "" count as absent, because serializers write them for an unset value. */
 function readSchemaStream(reader: FilterReader, spot: Spot | undefined): string | undefined {
   if (spot === undefined || spot.json.kind === 'null') return undefined;
   const name = spot.json.kind === 'string' ? spot.json.value : undefined;

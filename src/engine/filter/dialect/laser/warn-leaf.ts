@@ -111,7 +111,7 @@ function isEqual(a: ScalarLiteral, b: ScalarLiteral): boolean {
   return left.value == right.value;
 }
 
-/** Says from which length on a regex can't test a text. */
+/** Returns the sentence that tells the user the longest string that this regex can be run on. */
 export function longTextHint(pattern: string): string {
   return `A string longer than ${subjectBytesMaxOf(pattern)} bytes is a \`too_large\` fault.`;
 }

@@ -1,8 +1,9 @@
 /**
  * Finds negations in a `laser` filter that leave out records without a value (`not_over_missing`).
  *
- * `status ne "deleted"` and `not (status eq "deleted")` are both unknown if `status` is missing or null. A source is
- * *settled* if the filter says what it wants then: it selects both cases, or it requires the field.
+ * `status ne "deleted"` and `not (status eq "deleted")` are both unknown if `status` is missing or null. A *source* is
+ * the field or header that a leaf tests. A source is *settled*, and needs no warning, if the filter handles its absence
+ * explicitly: the filter either selects records where it is missing or null, or requires it to be present.
  */
 import { sourceText } from '../../advice/labels.js';
 import { isAlwaysDecided, kindsMatched, matchesMissing, VALUE_KINDS } from '../../advice/leaf-overlap.js';
@@ -23,9 +24,7 @@ export function sourceName({ source }: ValueLeaf): string {
   return source.from === 'header' ? `header \`${shown(source.key)}\`` : `\`${shown(sourceText(source))}\``;
 }
 
-/**
- * Returns the sources that a group settles for its children. `absent` in an `any` doesn't, since it leaves out null.
- */
+/** Returns the sources that a group settles for its children. `absent` in an `any` isn't enough: it misses null. */
 export function settledBy({ node, children }: Group): string[] {
   const settles = (leaf: ValueLeaf): boolean =>
     node === 'any' ? matchesMissing(leaf) && matchesNull(leaf) : !matchesMissing(leaf) && !isOpenNe(leaf);
@@ -44,7 +43,7 @@ export function missingHint(node: ParsedLaserNode, settled: ReadonlySet<string>)
   if (leaf.source.from === 'header') return `If ${sourceName(leaf)} is missing, ${effect}`;
   const field = sourceText(leaf.source);
   const nullTest = (op: string): string => JSON.stringify({ pred: { field, op, value: { kind: 'null' } } });
-  // An alternative beside a negated group would also select records that the group's other tests rule out.
+  // For a negated group, adding `eq null` in an `any` would also select records that the group's other tests reject.
   const advice = isLeaf(test)
     ? `To select it, put this node in an \`any\` with ${nullTest('eq')} (\`absent\` leaves out null). ` +
       'To exclude it explicitly, use an `all` with `ne` null.'
@@ -71,7 +70,10 @@ function openLeaf(node: ParsedLaserNode, settled: ReadonlySet<string>, isNegated
   return node.children.map((child) => openLeaf(child, below, isNegated)).find((leaf) => leaf !== undefined);
 }
 
-/** Returns the sources whose absence decides the group. If that selects the record, null must decide it too. */
+/**
+ * Returns the sources whose absence alone decides the group, like `present(a)` in an `all`. If the absence makes the
+ * filter select the record, a null value must decide the group in the same way.
+ */
 function decidedWhereMissing({ node, children }: Group, isNegated: boolean): string[] {
   const isAny = node === 'any';
   const selects = isAny !== isNegated;

@@ -51,7 +51,7 @@ interface Surroundings {
   readonly required: readonly PlacedLeaf[];
   /** Sources for which an enclosing group says what happens if they are missing or null. */
   readonly settled: ReadonlySet<string>;
-  /** True below a `not`, which gives the warning about missing fields for its leaves. */
+  /** True below a `not`. The warning about missing fields is then given once for the `not`, and not for each leaf. */
   readonly isNegated: boolean;
 }
 
@@ -147,7 +147,7 @@ class WarningWalk {
     }
   }
 
-  /** Payload children run in written order, so a heavy one in front runs for records that a cheap one rejects. */
+  /** Payload tests run in written order. Warns if an expensive test comes before a cheap one that could spare it. */
   private warnOfHeavyFirst(group: Group): void {
     for (const [index, child] of group.children.entries()) {
       if (!isLeaf(child)) continue;

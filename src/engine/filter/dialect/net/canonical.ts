@@ -2,8 +2,8 @@
  * Writes the canonical text of a `net` filter, from which its digest is computed (docs/contract/net-filter.md §1).
  *
  * The text is compact, `path` comes before `value`, keys inside a value are sorted, and ignored members are dropped.
- * Numbers and strings are written as in `laser`. Nothing is simplified, and a shorthand equality stays a shorthand. The
- * builder also uses this file in browsers.
+ * Numbers and strings are written as in `laser`. Nothing is simplified: an equality written without `$eq` stays
+ * without it. The filter builder also uses this file in browsers.
  */
 import { doubleText, quoted } from '../laser/canonical.js';
 import type { Literal } from '../../ir.js';

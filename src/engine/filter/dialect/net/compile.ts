@@ -26,8 +26,8 @@ import { warnNet, warnOfIgnored } from './warn.js';
 const DIGEST_DOMAIN = 'winnow.net-filter.v1';
 
 /**
- * The filter options of `net` (docs/reference/filters.md "Options"). The default policy is `drop` because the Net bus
- * drops events that don't parse.
+ * The filter options of `net` (docs/reference/filters.md "Options"). The default fault policy is `drop` because Net,
+ * the event bus that this language comes from, drops events that don't parse.
  */
 export const NET_OPTIONS: OptionRules = { codecs: ['json'], faultPolicy: 'drop', members: ['net_compat'] };
 

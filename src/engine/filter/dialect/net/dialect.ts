@@ -8,7 +8,7 @@ import type { Dialect } from '../compiled-filter.js';
 import { compileNet, NET_OPTIONS } from './compile.js';
 import { netToLaser } from './to-laser.js';
 
-/** The bus filter language: two-valued, equality only. */
+/** The filter language of the Net event bus. It only tests equality, and a test is true or false, never unknown. */
 export const net: Dialect = {
   name: 'net',
   code: 2,

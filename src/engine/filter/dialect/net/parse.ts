@@ -1,9 +1,9 @@
 /**
  * Parses the text of a `net` filter into the dialect's tree (docs/contract/net-filter.md §1).
  *
- * Like the Net bus, it tries the forms of a filter object in order of precedence and uses the first that fits.
- * Everything it ignores is recorded in the tree. Strict mode parses the same way and then refuses anything that was
- * ignored (`refuseIgnored`), so a filter that both modes accept means the same in both.
+ * A filter object has one of five *forms*: `$and`, `$or`, `$not`, `$eq`, or `path` with `value`. Like the Net event
+ * bus, the parser tries them in this order, uses the first that fits, and records all ignored keys in the tree. Strict
+ * mode then refuses anything that was ignored (`refuseIgnored`), so a filter that both modes accept means the same.
  *
  * Each part of the text is tried under only one form, so parsing takes linear time. A form that doesn't fit returns a
  * `Misfit` instead of throwing, because a later form may still fit. The JSON reader's depth limit bounds the recursion.

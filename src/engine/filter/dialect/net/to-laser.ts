@@ -34,7 +34,7 @@ import type { Literal } from '../../ir.js';
 import { pathText } from '../../paths.js';
 import type { RegexEngine } from '../../text/regex.js';
 
-/** Any field will do, since it is either present or absent. Testing it keeps a broken payload a fault. */
+/** For the constant filters below. Any name works. They test a field so that a malformed payload is still a fault. */
 const SOME_FIELD = 'a';
 export const EVERY_RECORD = laser.any(laser.present(SOME_FIELD), laser.absent(SOME_FIELD));
 export const NO_RECORD = laser.all(laser.present(SOME_FIELD), laser.absent(SOME_FIELD));

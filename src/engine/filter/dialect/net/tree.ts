@@ -9,7 +9,7 @@ import type { Spot } from '../filter-reader.js';
 import type { Literal } from '../../ir.js';
 import type { WarningReason } from '../../advice/warning-reasons.js';
 
-/** Why a part of the text doesn't fit a form: the message and location for a refusal. */
+/** Why a filter object is not valid as one form (`$and`, `$eq`, …): the message and location for a refusal. */
 export interface Misfit {
   readonly at: Spot;
   readonly detail: string;
