@@ -1,8 +1,8 @@
 /**
- * Chooses the branch that a hidden union gets: null, or else the first that doesn't contain itself. If all do, it is the
- * one that can end soonest.
+ * Chooses the branch that is written in place of a hidden Avro union: null, or else the first branch that isn't
+ * recursive. If all are recursive, it is the one whose empty value needs the fewest levels.
  *
- * A list, a map and a union with null contain nothing here, because their empty values don't.
+ * An array, a map or a union with null doesn't make a type recursive here, because its empty value contains nothing.
  */
 import type { AvroType, AvroUnion } from '../../codec/avro/schema.js';
 import { DEPTH_CEILING } from '../../../core/limits/limits.js';
@@ -19,11 +19,11 @@ export function emptyBranchOf({ branches }: AvroUnion): number {
 
 interface Answers {
   containsItself?: boolean;
-  /** By the number of levels. */
+  /** The cached results of `endsWithin`, indexed by `levels`. */
   readonly endsWithin: (boolean | undefined)[];
 }
 
-/** Types are shared, so without this the work could double with each level. */
+/** Caches the results per type. A named type can be used many times, so the work could otherwise double per level. */
 const answersOf = onceForEach<AvroType, Answers>(() => ({ endsWithin: [] }));
 
 function containsItself(type: AvroType): boolean {
@@ -44,7 +44,7 @@ const contentsOf = onceForEach((type: AvroType): readonly AvroType[] => {
   return type.kind === 'union' && !type.branches.some(isNull) ? type.branches : [];
 });
 
-/** True if the type has a value with at most so many levels below it. */
+/** True if the type has a value that nests at most `levels` deep. */
 function endsWithin(type: AvroType, levels: number): boolean {
   if (levels < 0) return false;
   if (type.kind === 'enum') return type.symbols.length > 0;

@@ -1,8 +1,9 @@
 /**
- * Writes what a hidden Avro value becomes (docs/contract/hidden-fields.md "What a hidden field becomes").
+ * Writes the empty value that replaces a hidden Avro value (docs/contract/hidden-fields.md "What a hidden field
+ * becomes").
  *
- * A small schema can have an empty value of any size, such as a huge `fixed` in a union. So none is made in advance,
- * and the limits of a datum bound the writing.
+ * A small schema can have an empty value of any size, such as a huge `fixed` in a union. So the bytes are not prepared
+ * in advance, but written on demand, within the size and depth limits of a datum.
  */
 import type { AvroField, AvroRecord, AvroType, Conversion } from '../../codec/avro/schema.js';
 import { AVRO_FREE_VALUES_MAX } from '../../../core/limits/limits.js';
@@ -14,12 +15,12 @@ import { RewriteFault, tooDeep } from '../fault.js';
 import type { RewriteTools } from '../value-rewriter.js';
 import { emptyBranchOf } from './empty-branch.js';
 
-/** Java can't make a decimal of no bytes. */
+/** The empty value for `bytes`. It has one byte, because Java can't build a decimal from zero bytes. */
 const ZERO_BYTE = Uint8Array.of(0);
 /** One zero byte with its length, and the scale 0. */
 const ZERO_BIG_DECIMAL = Uint8Array.of(2, 0, 0);
 
-/** An empty value is these members in turn. */
+/** How to write an empty value: each of these members, in this order. */
 interface EmptyValue {
   /** The index of a branch or a symbol, or a number that isn't negative. */
   readonly integer: number | null;
@@ -64,7 +65,7 @@ const emptyValueOf = onceForEach((type: AvroType | EmptyValue): EmptyValue =>
   'kind' in type ? valueOf(membersOf(type)) : type,
 );
 
-/** PERF: all values get the same shape. */
+/** PERF: fills in all members, so that V8 gives every `EmptyValue` the same hidden class. */
 function valueOf({ integer = null, bytes = null, zeros = 0, parts = [] }: Partial<EmptyValue>): EmptyValue {
   return { integer, bytes, zeros, parts };
 }
@@ -102,7 +103,7 @@ function convertibleText({ logicalType, javaClass, connectName, connectAllowed }
   return emptyTextOf(connectName, connectAllowed) ?? (javaClass === undefined ? '' : '0');
 }
 
-/** Returns the value of a field in one of Debezium's structs, if it needs a certain one and its type can hold that. */
+/** Some of Debezium's structs need a specific value in a field. Returns that value if the field's type can hold it. */
 function typedValueOf(record: AvroRecord, { name, type }: AvroField): EmptyValue | undefined {
   const value = emptyMembersOf(record.name)?.get(name);
   if (value === undefined) return undefined;

@@ -1,14 +1,17 @@
-/** Says which of Avro's types can be entered or hashed, and what a lenient rule does with the others. */
+/**
+ * For hiding fields: checks whether a rule *fits* an Avro type, that is, whether the value can be hashed or *entered*
+ * (a path continues inside it). If not, an ordinary rule fails, and a *lenient* one falls back to `FieldRule.ifUnfit`.
+ */
 import type { AvroType } from '../../codec/avro/schema.js';
 import { type FieldRule, HIDDEN } from '../field-rule.js';
 import { HASH_BYTES } from '../hash.js';
 
-/** Java's readers make these of a text, and their constructors throw at a hash. Those of `URI` and `File` take it. */
+/** Java's readers build these classes from a string, and the constructors throw on a hash. `URI` and `File` don't. */
 const CLASSES_THAT_THROW = new Set(['java.math.BigDecimal', 'java.math.BigInteger', 'java.net.URL']);
 
 const NOUNS: Partial<Record<AvroType['kind'], string>> = { boolean: 'a boolean', enum: 'an enum', bytes: 'bytes' };
 
-/** Takes a type without parts. Returns what it is, such as "a number", unless it fits the rule. */
+/** For a scalar type: returns undefined if the rule fits, and otherwise a noun for the error, such as "a number". */
 export function misfitOf(type: AvroType, { action }: FieldRule): string | undefined {
   if (action === 'enter') return type.kind === 'string' ? undefined : nounOf(type);
   if (type.kind !== 'string' && type.kind !== 'bytes' && type.kind !== 'fixed') return nounOf(type);

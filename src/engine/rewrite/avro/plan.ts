@@ -1,21 +1,21 @@
 /**
- * Pairs the types of a writer's schema with the rules for their values.
+ * A *plan* pairs a type of an Avro writer schema with the rule that keeps, hides, hashes or enters its values.
  *
- * Invariants: a plan's parts are made when a datum first needs them, so a recursive type costs no recursion here. There
- * is one plan for each type and rule, however many ways lead to them.
+ * Invariants: a plan's children are created when a datum first needs them, so a recursive type causes no recursion
+ * here. There is one plan for each type and rule, however many paths lead to them.
  */
 import type { AvroType } from '../../codec/avro/schema.js';
 import { onceForEach } from '../../../core/once-for-each.js';
 import { type FieldAction, type FieldRule, KEPT } from '../field-rule.js';
 import { fittedToType } from './fit.js';
 
-/** PERF: types come in many shapes, which makes them slow to read. All plans have the same. */
+/** PERF: copies the hot properties of the type. Types have many V8 hidden classes, and plans have only one. */
 export class Plan {
   readonly type: AvroType;
   readonly rule: FieldRule;
   readonly kind: AvroType['kind'];
   readonly action: FieldAction;
-  /** The bytes of a `fixed`, or the symbols of an enum. */
+  /** The size of a `fixed`, or the number of symbols of an enum. */
   readonly size: number;
   private madeParts: readonly Plan[] | undefined;
 
@@ -41,7 +41,7 @@ export class Plan {
 
 const plansOf = onceForEach<FieldRule, WeakMap<AvroType, Plan>>(() => new WeakMap());
 
-/** The plan has another rule if this one is lenient and doesn't fit the type. */
+/** Returns the cached plan. Its rule differs from `rule` if `fittedToType` has chosen a fallback for the type. */
 export function planOf(type: AvroType, rule: FieldRule): Plan {
   const plans = plansOf(rule);
   let plan = plans.get(type);

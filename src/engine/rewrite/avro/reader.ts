@@ -2,7 +2,7 @@
  * Steps over the values of an Avro datum, and checks them as the decoder does (docs/contract/codecs.md). A float may be
  * NaN or infinite.
  *
- * Invariants: the depth limit bounds recursion. The budget of values bounds the work, also for values of no bytes.
+ * Invariants: the depth limit bounds recursion. A limit on the number of values, even empty ones, bounds the work.
  */
 import { AVRO_FREE_VALUES_MAX } from '../../../core/limits/limits.js';
 import { onceForEach } from '../../../core/once-for-each.js';
@@ -22,7 +22,7 @@ const NO_VIEW: DataView = new DataView(new ArrayBuffer(0));
 const viewOf = onceForEach((bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length));
 
 export class AvroReader extends BinaryCursor {
-  /** Where the block that was opened last says that it ends. */
+  /** The end position that the last opened array or map block declares, or `UNSIZED`. */
   blockEnd = UNSIZED;
   private view = NO_VIEW;
   private valuesLeft = 0;
@@ -123,12 +123,12 @@ export class AvroReader extends BinaryCursor {
     return items;
   }
 
-  /** A reader that jumps by a wrong size would find other values than the ones that were rewritten. */
+  /** Checks the block's declared size. A consumer that skips by a wrong size would see data that wasn't rewritten. */
   closeBlock(blockEnd: number): void {
     if (blockEnd !== UNSIZED && blockEnd !== this.at) this.fail('has a block whose byte size is wrong');
   }
 
-  /** Some deserializers ignore bytes after the datum, so nobody would notice what they hold. */
+  /** Rejects trailing bytes. Some deserializers ignore them, so they could leak data unnoticed. */
   expectEnd(): void {
     if (this.at < this.end) this.fail('is followed by more bytes');
   }

@@ -1,8 +1,8 @@
 /**
- * Rewrites Avro datums so that their writer's schema still reads them (docs/contract/hidden-fields.md).
+ * Hides or hashes fields in Avro datums, so that their writer schema still reads them (docs/contract/hidden-fields.md).
  *
- * Invariant: every value is checked, also one that is kept or hidden. Avro has no marks between values, so after a
- * wrong length the bytes of a hidden field would pass for those of another.
+ * Invariant: every value is validated, even one that is kept or hidden. Avro has no delimiters between values, so after
+ * a wrong length the bytes of a hidden field could be taken for those of a visible one.
  */
 import type { RootedAvro } from '../../codec/schema-roots.js';
 import { NOT_REWRITABLE } from '../../../core/record/verdict.js';
@@ -51,7 +51,7 @@ class AvroRewriter implements ValueRewriter {
       reader.expectEnd();
       reader.flush();
     } catch (thrown) {
-      // A broken datum is `malformed`, also if the rule fails before the broken place.
+      // Validate the whole datum: `malformed` takes precedence, even if the rule failed at an earlier byte.
       if (thrown instanceof RewriteFault && thrown.reason === NOT_REWRITABLE) {
         reader.begin(bytes, start, end);
         reader.skipValue(this.root, 0);
@@ -112,7 +112,7 @@ class AvroRewriter implements ValueRewriter {
     }
   }
 
-  /** The entries that stay form one block, so its blocks don't tell where the others were. */
+  /** Writes all remaining entries as one block, so that block boundaries don't reveal where entries were removed. */
   private map(plan: Plan, depth: number): void {
     const { reader } = this;
     const { out } = this.tools;
@@ -172,7 +172,7 @@ class AvroRewriter implements ValueRewriter {
   }
 }
 
-/** Throws unless a value without parts can be entered or hashed, as its rule asks. */
+/** Throws unless the rule can be applied to this scalar: hashing it, or following a path into the JSON in a string. */
 function checkScalar({ type, rule }: Plan): void {
   const found = misfitOf(type, rule);
   if (found !== undefined) (rule.action === 'hash' ? cannotHash : cannotEnter)(rule, found);

@@ -1,4 +1,7 @@
-/** Says what `*` and flattened names mean for the schema in Connect's envelope, which is written before any value is seen. */
+/**
+ * Applies *lenient* hiding rules (from paths with `*`, or flattened names) to the `schema` in Kafka Connect's JSON
+ * envelope. The schema is rewritten before any value is seen, so each decision must follow from the types alone.
+ */
 import type { JsonNode } from '../../../core/json/json-node.js';
 import { type FieldRule, HIDDEN } from '../field-rule.js';
 import { memberOf, textIn } from './nodes.js';
@@ -14,14 +17,14 @@ export function fittedToSchema(rule: FieldRule, schema: JsonNode | undefined): F
   return rule.ifUnfit(type === 'bytes' && textIn(schema, 'name') !== DECIMAL);
 }
 
-/** True for a field that is removed or not by what its text holds. The converter must then be told that it is optional. */
+/** True for a string field that is removed in some records, depending on its content. It must become optional. */
 export function mayBeRemoved(rule: FieldRule, field: JsonNode): boolean {
   return rule.action === 'enter' && textIn(field, 'type') === 'string' && rule.ifUnfit(true) === HIDDEN;
 }
 
 /**
- * Returns the one rule that shapes the schema of a map's values, or undefined if there is none. All values share that
- * schema, so the paths must treat those that stay alike. A map whose keys are no texts is written as a list of pairs.
+ * Returns the single rule by which the schema of a map's values is rewritten, or undefined if there is none. All values
+ * share that schema, so all that aren't hidden need the same rule. A map with non-string keys is a list of pairs.
  */
 export function ruleOfMapValues(rule: FieldRule, map: JsonNode): FieldRule | undefined {
   if (!(rule.hasWildcard || rule.isLenient) || textIn(memberOf(map, 'keys'), 'type') !== 'string') return undefined;
@@ -32,6 +35,6 @@ export function ruleOfMapValues(rule: FieldRule, map: JsonNode): FieldRule | und
   const [first = HIDDEN] = staying;
   if (staying.every((one) => one === first)) return first;
   if (textIn(values, 'type') !== 'string') return undefined;
-  // A text stays a text, whatever is done to it.
+  // Every rule leaves a string a string, so string values may have different rules.
   return staying.find(({ action }) => action === 'hash') ?? staying.find(({ action }) => action === 'enter') ?? first;
 }

@@ -1,6 +1,6 @@
 /**
- * Writes the `schema` of Connect's envelope as it must be once a rule was applied to its `payload`. The converter throws
- * at a field that its schema has and its payload lacks, or reads it as the default. So a hidden field leaves it too.
+ * Rewrites the `schema` of Kafka Connect's JSON envelope to match a `payload` whose fields were hidden. If the payload
+ * lacks a field of the schema, `JsonConverter` throws or uses the default. So hidden fields leave the schema too.
  */
 import type { JsonDocument } from '../../../core/json/exact-json.js';
 import type { JsonNode } from '../../../core/json/json-node.js';
@@ -19,13 +19,13 @@ export const CONNECT_TYPES: ReadonlySet<unknown> = new Set(
 const LOGICAL_NAME = /^(org\.apache\.kafka\.connect\.data|io\.debezium\.(data|time))\.[\w.]+$/;
 
 /**
- * - `written`: the converter wrote it, so it is a schema for sure. A rule that doesn't fit it is a fault.
- * - `accepted`: the converter would read it, but it may be a user's own data. The rule alone decides on faults.
- * - `bare`: the same, and `keep` doesn't list it. Only what the converter needs stays.
+ * - `written`: the converter wrote it, so it certainly is a schema. A rule that doesn't fit its types is a fault.
+ * - `accepted`: the converter could read it, but it may be user data. Its types cause no faults.
+ * - `bare`: like `accepted`, but the view's `keep` list omits `schema`. Only what the converter needs is kept.
  */
 export type SchemaForm = 'written' | 'accepted' | 'bare';
 
-/** The converter always writes these two. */
+/** True if the schema has `type` and `optional`, which the converter always writes. */
 export function isWrittenSchema(schema: JsonNode): boolean {
   return ['type', 'optional'].every((name) => memberOf(schema, name) !== undefined);
 }
@@ -69,7 +69,7 @@ export class SchemaNarrower {
     return `{${members.join(',')}}`;
   }
 
-  /** Returns the JSON of one member of a schema, or undefined if it must go. */
+  /** Returns the JSON of one member of a schema, or undefined if the member is removed. */
   private valueOf(schema: JsonNode, name: string, value: JsonNode, rule: FieldRule): string | undefined {
     const isBytes = textIn(schema, 'type') === 'bytes';
     // A hash is a plain text, so a sink must not parse it as a time, or the converter as base64.

@@ -1,13 +1,13 @@
 /**
- * The envelope of Kafka Connect's `JsonConverter`: `{"schema": …, "payload": …}`. Every envelope that the converter
- * accepts stays one.
+ * Hides fields inside the envelope of Kafka Connect's `JsonConverter`: `{"schema": …, "payload": …}`. An envelope that
+ * the converter accepts is still accepted after the rewrite.
  *
- * Invariant: only a schema that the converter wrote is exempt from the lists. Any other may be a user's own data, so
- * no more of it stays than the lists allow, but for the types that the converter needs.
+ * Invariant: only a schema that the converter wrote is exempt from the view's lists `keep`, `hide` and `hash`. Any
+ * other may be user data, so the lists apply to it, except for the types that the converter needs.
  *
- * An envelope is in doubt if its schema is null or lacks `optional`, or if it repeats `schema` or `payload`. Then:
- * - If `hide` or `hash` names `schema`, or `keep` a part of it, the record is plain JSON.
- * - A `payload` that is hidden as a whole becomes `{}`, unless it is null. A path fits wherever it fits plain JSON.
+ * An envelope is *doubtful* if its schema is null or lacks `optional`, or if it repeats `schema` or `payload`. Then:
+ * - If `hide` or `hash` names `schema`, or `keep` names a part of it, the record is treated as plain JSON.
+ * - A `payload` that is hidden as a whole becomes `{}`, unless it is null. Paths apply to it as they do to plain JSON.
  */
 import { onceForEach } from '../../../core/once-for-each.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
@@ -18,14 +18,14 @@ import { JsonEdit, type JsonTools } from './edit.js';
 import { readSchema } from './nodes.js';
 import { CLOSE_OBJECT, type JsonTokens, NULL_START, OPEN_OBJECT } from './tokens.js';
 
-/** Every record repeats its schema, and a topic has few. That of a table with 500 columns takes about 100 kB. */
+/** Cache limits. Every record repeats its schema, and a topic has few. One with 500 columns takes about 100 kB. */
 const SCHEMAS_KEPT_MAX = 16;
 const SCHEMAS_KEPT_LENGTH_MAX = 256 * 1024;
 
-/** The converter takes the last of a repeated name. No producer repeats one often, and each costs a look at it. */
+/** The most members of an envelope. More than two are repeats (the last wins), which are rare and each cost a parse. */
 const MEMBERS_MAX = 8;
 
-/** Tells those two names from others without making a text. */
+/** Recognizes the member names `schema` and `payload` without allocating a string. */
 const PARTS = FieldRule.keeping(['schema', 'payload']);
 
 const NO_SCHEMA = Buffer.from('null');
@@ -38,7 +38,7 @@ interface Member {
   readonly end: number;
 }
 
-/** What becomes of a stored schema. */
+/** The rewritten form of a stored schema. */
 interface NewSchema {
   readonly json: Uint8Array;
   /** True if the converter wrote it. */
@@ -49,7 +49,7 @@ interface WrittenSchema extends NewSchema {
   readonly stored: string;
 }
 
-/** Views with the same lists share these, text and all. A doubtful schema can hold hashes, so it is one view's own. */
+/** A cache shared by views with the same lists. Doubtful schemas aren't shared: they can contain one view's hashes. */
 const writtenSchemasOf = onceForEach(
   (_ofPayload: FieldRule) => new RecentlyUsed<WrittenSchema>(SCHEMAS_KEPT_MAX, SCHEMAS_KEPT_LENGTH_MAX),
 );
@@ -57,12 +57,12 @@ const writtenSchemasOf = onceForEach(
 export class ConnectEnvelopes {
   private readonly tools: JsonTools;
   private readonly ofPayload: FieldRule;
-  /** What the lists say of the member `schema`. */
+  /** The rule for the member `schema`. */
   private readonly ofSchema: FieldRule;
-  /** By the stored schema. Null if that is none of Connect's. */
+  /** Caches the rewritten schemas by their stored text. Null if the text is not a Connect schema. */
   private readonly schemas = new RecentlyUsed<NewSchema | null>(SCHEMAS_KEPT_MAX, SCHEMAS_KEPT_LENGTH_MAX);
 
-  /** `rule` enters the envelope. */
+  /** `rule` is the rule for the whole envelope; its action is `enter`. */
   constructor(rule: FieldRule, tools: JsonTools) {
     const ofPayload = rule.member('payload');
     this.ofPayload = ofPayload.action === 'hide' ? HIDDEN : ofPayload;
@@ -70,7 +70,7 @@ export class ConnectEnvelopes {
     this.tools = tools;
   }
 
-  /** Takes the outermost value. Returns false, and takes nothing, if that is no envelope. */
+  /** Rewrites the top-level value. Returns false, and consumes nothing, if that is not an envelope. */
   rewrite(edit: JsonEdit): boolean {
     const { tokens } = edit;
     const members = membersOfEnvelope(tokens);
@@ -79,7 +79,7 @@ export class ConnectEnvelopes {
     const isRepeated = members.length > 2;
     const schemas = members.map((one) => (one.isSchema ? this.schemaFor(tokens.bytes, one, isRepeated) : undefined));
     if (schemas.includes(null)) return false;
-    // Hidden as a whole, the payload of a doubtful envelope must not tell its type or its length.
+    // If the whole payload of a doubtful envelope is hidden, the output must not reveal its type or its length.
     const isEmptied = this.ofPayload === HIDDEN && !schemas.some((schema) => schema?.isWritten);
     members.forEach(({ start, end }, at) => {
       const json = schemas[at]?.json ?? (isEmptied && tokens.bytes[start] !== NULL_START ? NO_FIELDS : undefined);
@@ -113,7 +113,7 @@ export class ConnectEnvelopes {
     return { json: Buffer.from(json), isWritten: true, stored };
   }
 
-  /** Returns null if the converter wouldn't accept it, or if a list says that `schema` is data. */
+  /** Rewrites a doubtful schema. Returns null if the converter would reject it, or if a list treats it as data. */
   private doubtful(stored: string): NewSchema | null {
     const { ofSchema, ofPayload } = this;
     const isUnlisted = ofSchema.action === 'hide' && ofSchema.path === '';
@@ -127,7 +127,7 @@ export class ConnectEnvelopes {
     return { json: ofSchema.action === 'enter' ? this.withoutListed(json) : json, isWritten: false };
   }
 
-  /** Applies the paths that go on below `schema`. */
+  /** Applies the listed paths that start with `schema.` to the rewritten schema. */
   private withoutListed(json: Uint8Array): Uint8Array {
     const { out } = this.tools;
     const start = out.length;

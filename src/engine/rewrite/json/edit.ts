@@ -35,7 +35,7 @@ export interface JsonTools extends JsonLimits {
 export class JsonEdit {
   readonly tokens: JsonTokens;
   private readonly tools: JsonTools;
-  /** All before this position has been copied or cut. */
+  /** All input before this position has been copied or cut. */
   private doneTo: number;
 
   constructor(tools: JsonTools, bytes: Uint8Array, start: number, end: number) {
@@ -44,7 +44,7 @@ export class JsonEdit {
     this.doneTo = start;
   }
 
-  /** Takes the next value, which is inside `depth` objects and lists. With the rule `HIDDEN`, an object is emptied. */
+  /** Rewrites the next value, which is nested `depth` levels deep. With the rule `HIDDEN`, an object is emptied. */
   value(rule: FieldRule, shape: Shape | undefined, depth: number): void {
     const { tokens } = this;
     if (rule.action === 'keep') return tokens.skipValue(depth);
@@ -69,7 +69,7 @@ export class JsonEdit {
     this.cut(this.tokens.end, this.tokens.end);
   }
 
-  /** Takes the whole of a text that a path enters. See `RewriteTools.enterText`. */
+  /** Rewrites the content of a string that holds JSON, because a path continues in it. See `RewriteTools.enterText`. */
   wholeText(rule: FieldRule, depth: number): void {
     const { tokens, doneTo: start } = this;
     const { action } = fittedToText(rule, tokens.bytes, start, tokens.end, this.tools, true);
@@ -81,7 +81,7 @@ export class JsonEdit {
       this.value(rule, undefined, depth);
       this.finish();
     } catch (thrown) {
-      // The record around the text is sound.
+      // Only the embedded JSON is malformed, not the record, so report that the path can't be followed.
       if (thrown instanceof RewriteFault && thrown.reason === MALFORMED) cannotEnter(rule, found);
       throw thrown;
     }
@@ -94,11 +94,11 @@ export class JsonEdit {
       this.value(rule, items, depth + 1);
   }
 
-  /** Takes an object's members or a list's elements. One that is removed takes the comma before or after it along. */
+  /** Rewrites an object's members or a list's elements. A removed one also loses the comma before or after it. */
   private parts(closer: number, rule: FieldRule, shape: Shape | undefined, depth: number): void {
     const { tokens } = this;
     const { keepsUnlisted, nameBits } = rule;
-    // Members that no path names share one fate, unless a schema may require some that are hidden.
+    // Members that no path names are all kept or all removed, so they can be skipped, unless a schema requires some.
     const maySkip = closer === CLOSE_OBJECT && (keepsUnlisted || shape === undefined);
     let hasMore = tokens.open(closer, depth);
     let start = tokens.at;
@@ -123,7 +123,7 @@ export class JsonEdit {
     }
   }
 
-  /** Returns false if it is to be removed. */
+  /** Rewrites a list element. Returns false if the element is to be removed. */
   private element(ofList: FieldRule, shape: Shape | undefined, depth: number): boolean {
     const rule = fittedToValue(ofList, this.tokens, this.tools);
     if (rule.action === 'hide') this.tokens.skipValue(depth);
@@ -131,7 +131,7 @@ export class JsonEdit {
     return rule.action !== 'hide';
   }
 
-  /** Takes a name and its value. Returns false if both are to be removed. */
+  /** Rewrites an object member. Returns false if its name and value are to be removed. */
   private member(ofObject: FieldRule, shape: Shape | undefined, depth: number): boolean {
     const { tokens } = this;
     tokens.name();
@@ -163,7 +163,7 @@ export class JsonEdit {
     if (isPlaceholder(text, 0, text.length)) return;
     this.cut(textStart, textEnd);
     if (rule.action === 'hash') return hasher.writeText(out, text, 0, text.length);
-    // A text inside a text is read and copied again at each level.
+    // JSON embedded in a string is parsed and copied again at each level of embedding, so charge for that.
     spend(3 + (text.length >> 3));
     const start = out.length;
     new JsonEdit(tools, text, 0, text.length).wholeText(rule, depth);

@@ -16,13 +16,13 @@ import { CHOICES, isColumn, itemsOf, keywordsIn, propertiesOf, requiredBy, type 
  */
 const EMPTY_VALUE_WORK_MAX = 65_536;
 
-/** A larger `minLength` or `minItems` isn't met. It would make every record large, and real ones are far smaller. */
+/** A larger `minLength` or `minItems` is ignored: padding would make every record large. Real ones are far smaller. */
 const FILLING_MAX = 256;
 
 const ADDRESS = 'hidden@hidden.invalid';
 const HOST = 'hidden.invalid';
 
-/** A text for each `format` of the specification that doesn't take the empty one. No host has the domain `invalid`. */
+/** A value for each JSON Schema `format` that rejects the empty string. The domain `invalid` is reserved. */
 const BY_FORMAT: ReadonlyMap<string, string> = new Map([
   ['date-time', EPOCH_TEXT],
   ['date', '1970-01-01'],
@@ -40,16 +40,16 @@ const BY_FORMAT: ReadonlyMap<string, string> = new Map([
   ['relative-json-pointer', '0'],
 ]);
 
-/** One zero byte in base64. Java can't make a decimal of no bytes. */
+/** One zero byte in base64. Java can't build a decimal from zero bytes. */
 const ZERO_BYTE = 'AA==';
 
-/** True if a validator knows this `format`, and the nil UUID or a hash doesn't have it. */
+/** True if validators know this `format`, and would reject a UUID in it, such as the nil UUID or a hash. */
 export function refusesUuid(format: string): boolean {
   return BY_FORMAT.has(format) && !/^(uuid|(idn-)?hostname)$/.test(format);
 }
 
 export class EmptyValue {
-  /** The keywords that the values so far may break. */
+  /** The schema keywords, such as `pattern`, that the values generated so far may violate. */
   readonly unmet = new Set<string>();
   private readonly files: SchemaFiles;
   private work = 0;
@@ -100,7 +100,7 @@ export class EmptyValue {
     return JSON.stringify(text);
   }
 
-  /** Takes 0, or else a number at the nearer bound. */
+  /** Returns 0 if the bounds allow it, and otherwise a number at the bound that is nearest to 0. */
   private number(schemas: readonly JsonNode[], isInteger: boolean): string {
     const bound = (sign: number, keyword: string, exclusive: string): { at: number; isOpen: boolean } => {
       // Draft 4 has `exclusiveMinimum: true` beside `minimum`.
@@ -127,7 +127,7 @@ export class EmptyValue {
   private list(schemas: readonly JsonNode[], depth: number): string {
     const count = this.least(schemas, 'minItems');
     this.mayBreak(schemas, 'contains', ...(count > 1 ? ['uniqueItems'] : []));
-    // A tuple has a subschema for each place, and any other list has one for all.
+    // A tuple has a subschema for each position, and any other array has one for all elements.
     const places = schemas.map(itemsOf);
     const itemAt = (at: number): JsonNode[] => places.flatMap((items) => items[at] ?? items.at(-1) ?? []);
     return `[${Array.from({ length: count }, (_, at) => this.inner(itemAt(at), depth)).join(',')}]`;
@@ -156,7 +156,7 @@ export class EmptyValue {
     return this.of(schemas, depth + 1);
   }
 
-  /** Returns the length that `minLength` or `minItems` asks for, or 0 if that is too much. */
+  /** Returns the length that `minLength` or `minItems` requires, or 0 if that exceeds `FILLING_MAX`. */
   private least(schemas: readonly JsonNode[], keyword: string): number {
     const least = this.files.numbersIn(schemas, keyword).reduce((most, one) => Math.max(most, Math.ceil(one)), 0);
     if (least <= FILLING_MAX) return least;

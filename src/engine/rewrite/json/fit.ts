@@ -1,6 +1,6 @@
 /**
- * Looks at a text or a JSON value before a lenient rule is applied to it. Each function returns that rule if the value
- * fits it, and otherwise what `FieldRule.ifUnfit` says.
+ * Checks whether a *lenient* hiding rule, such as one from a path with `*`, can be applied to a string or JSON value.
+ * Each function returns the rule if the value can be hashed or entered, and otherwise the result of `ifUnfit`.
  */
 import { countEmptied } from '../emptied-strings.js';
 import { bufferOf } from '../../../core/record/buffer-of.js';
@@ -15,7 +15,7 @@ import { type JsonLimits, jsonStart, JsonTokens, NULL_START, OPEN_LIST, OPEN_OBJ
 const COLON = 0x3a;
 const EQUALS = 0x3d;
 
-/** For the next value, which isn't taken. A list always fits, because its elements are asked one by one. */
+/** Checks the next value without consuming it. A list always fits, because its elements are checked one by one. */
 export function fittedToValue(rule: FieldRule, tokens: JsonTokens, limits: JsonLimits): FieldRule {
   if (!rule.isLenient) return rule;
   const first = tokens.peek();
@@ -31,8 +31,8 @@ export function fittedToValue(rule: FieldRule, tokens: JsonTokens, limits: JsonL
 }
 
 /**
- * For the bytes of a text, or of a header, which may be no UTF-8. `isWritten` says that its field stays, and that its
- * content is written now, so that HIDDEN means an empty string.
+ * Checks the bytes of a string, or of a header, which may not be UTF-8. `isWritten` means that the field is kept and
+ * its content is being written now, so the result HIDDEN means an empty string.
  */
 export function fittedToText(
   rule: FieldRule,
@@ -49,8 +49,8 @@ export function fittedToText(
     mayHoldFields(bytes, start, end) && (!rule.onlySeeksNames || mayMention(rule, bytes, start, end)),
   );
   if (!isWritten || fitted !== rule || !rule.onlySeeksNames) return fitted;
-  // `**` reaches every comment and log message, so a fault would let their authors stop the view. Removing the field
-  // would make every string of a Connect schema optional.
+  // Empty the string. `**` reaches every comment and log message, so a fault would let their authors stop the view.
+  // Removing the field instead would force every string field of a Connect schema to be optional.
   countEmptied();
   return HIDDEN;
 }
@@ -78,7 +78,7 @@ function mayHoldFields(bytes: Uint8Array, start: number, end: number): boolean {
   return at < end;
 }
 
-/** True if a text has one of the rule's next names in any letter case. An escape or UTF-16's zeros may disguise one. */
+/** True if the text may contain a field name of the rule, in any case. Escapes or UTF-16's zeros could disguise one. */
 function mayMention({ names }: FieldRule, bytes: Uint8Array, start: number, end: number): boolean {
   spend(1 + (names.length * (end - start + 8)) / 128);
   // Unlike lower case, the upper case of a letter never depends on its neighbours.

@@ -1,6 +1,6 @@
 /**
- * Finds where a part of JSON ends, and validates it on the way (docs/contract/codecs.md). Each function takes the
- * position at which its part begins, and accepts nothing from `end` on.
+ * Finds the end of a JSON value or token, and validates it on the way (docs/contract/codecs.md). Each function takes
+ * the start position, and accepts no byte at or after `end`.
  */
 import type { DecoderLimits } from '../../codec/walker.js';
 import { MALFORMED } from '../../../core/record/verdict.js';
@@ -56,7 +56,7 @@ export function valueEnd(
   }
 }
 
-/** Takes the end of a member's name. */
+/** Skips the colon after a member's name, and returns where its value starts. */
 export function memberValueStart(bytes: Uint8Array, nameEnd: number, end: number): number {
   const at = tokenStart(bytes, nameEnd, end);
   return bytes[at] === 0x3a /* : */ ? tokenStart(bytes, at + 1, end) : broken();
@@ -70,7 +70,7 @@ export function textEnd(bytes: Uint8Array, start: number, end: number, isLenient
   return at + 1;
 }
 
-/** In a text: steps over the ASCII characters that need no escape. Something must follow them. */
+/** Inside a string: skips the ASCII characters that need no escape. Throws if it reaches `end`. */
 export function plainEnd(bytes: Uint8Array, start: number, end: number): number {
   for (let at = start; at < end; at++) if (IS_PLAIN[bytes[at]!] === 0) return at;
   return broken();
@@ -130,7 +130,7 @@ function isDigit(byte: number): boolean {
   return byte >= 0x30 && byte <= 0x39;
 }
 
-/** PERF: a record can have many texts that only begin like JSON, and a new error would take a stack trace for each. */
+/** PERF: one shared error. A record can have many strings that only begin like JSON, and stack traces are slow. */
 const BROKEN = new RewriteFault(MALFORMED, 'it is not valid JSON');
 
 export function broken(): never {

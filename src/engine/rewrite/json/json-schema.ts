@@ -23,14 +23,14 @@ export interface Filling {
   readonly unmet: ReadonlySet<string>;
 }
 
-/** Equal subschemas share a shape. Otherwise `**` would make one for each place in the records of a recursive schema. */
+/** Equal subschemas share a `Shape`. Otherwise `**` would create one for every path in a recursive schema's records. */
 const sharedBy = onceForEach((_files: SchemaFiles) => ({
   ids: new Map<JsonNode, number>(),
   shapes: new Map<string, Shape>(),
   memory: new BoundedMemory(),
 }));
 
-/** All that a schema says about the values at one path. Nothing tells which branch a record takes, so all count. */
+/** The subschemas for the values at one path. A record doesn't say which `anyOf` branch it uses, so all apply. */
 export class Shape {
   readonly files: SchemaFiles;
   readonly schemas: readonly JsonNode[];
@@ -39,9 +39,9 @@ export class Shape {
   /** For the members that `properties` doesn't name, as in a map. */
   private readonly others: readonly JsonNode[];
   private readonly ofItems: readonly JsonNode[];
-  /** By the subschemas of a member or element, so the keys of a map share one. */
+  /** Caches the shapes of members and elements by their subschemas, so all keys of a map share one shape. */
   private readonly inner = new Map<readonly JsonNode[], Shape>();
-  /** Only for names that the schema has. Null if the member may be removed. */
+  /** Caches `fillingOf`, only for names that the schema has. Null if the member may be removed. */
   private readonly fillings = new Map<string, Filling | null>();
 
   constructor(files: SchemaFiles, schemas: readonly JsonNode[]) {

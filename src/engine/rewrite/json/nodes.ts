@@ -14,7 +14,7 @@ export function readSchema(text: string): JsonDocument {
   }
 }
 
-/** Of a repeated name, the last counts. */
+/** Returns an object's member. If the name is repeated, the last value wins. */
 export function memberOf(node: JsonNode | undefined, name: string): JsonNode | undefined {
   return node?.kind === 'object' ? node.members.findLast(({ key }) => key.value === name)?.value : undefined;
 }

@@ -1,4 +1,4 @@
-/** Rewrites payloads or keys of JSON: plain, with a JSON Schema, or in Connect's envelope. */
+/** Hides or hashes fields in JSON payloads or keys: plain, with a JSON Schema, or in Kafka Connect's envelope. */
 import type { JsonSchemaTexts } from '../../codec/schema-source.js';
 import { NOT_REWRITABLE } from '../../../core/record/verdict.js';
 import { RewriteFault } from '../fault.js';
@@ -25,7 +25,7 @@ export function jsonRewriter(
         if (envelopes?.rewrite(edit) !== true) edit.value(rule, shape, 0);
         edit.finish();
       } catch (thrown) {
-        // Broken JSON is `malformed`, also if the rule fails before the broken place.
+        // Validate the whole value: `malformed` takes precedence, even if the rule failed at an earlier byte.
         if (thrown instanceof RewriteFault && thrown.reason === NOT_REWRITABLE) {
           const tokens = new JsonTokens(bytes, start, end, tools);
           tokens.skipValue(0);

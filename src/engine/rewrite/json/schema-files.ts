@@ -25,7 +25,7 @@ export class SchemaFiles {
     const files = [own, ...references.flatMap(({ name, text: other }) => readable(name, other))];
     this.root = own.document.root;
     for (const { document } of files) this.documents.set(document.root, document);
-    // A map also visits what is added on the way.
+    // Iterating a Map also visits the entries that are added meanwhile, so this reaches every descendant.
     for (const [node, document] of this.documents)
       for (const child of NODES.children(node)) this.documents.set(child, document);
     this.targets = refTargets(
@@ -44,9 +44,9 @@ export class SchemaFiles {
     return nodes.map((node) => Number(this.sourceOf(node))).filter(Number.isFinite);
   }
 
-  /** Adds all subschemas that describe the same value, with so many branches of each choice. */
+  /** Adds the subschemas from `$ref` and `allOf`, and the first `branches` ones of each `anyOf` and `oneOf`. */
   withParts(schemas: readonly JsonNode[], branches: number, more?: (schema: JsonNode) => JsonNode[]): JsonNode[] {
-    // A set also visits what is added on the way, and each only once.
+    // Iterating a Set also visits the items that are added meanwhile, each only once.
     const found = new Set(schemas);
     for (const schema of found) {
       const chosen = CHOICES.flatMap((choice) => listIn(schema, choice).slice(0, branches));
@@ -93,7 +93,7 @@ export function propertiesOf(schemas: readonly JsonNode[]): Map<string, JsonNode
   return byName;
 }
 
-/** Returns the subschemas for members that `properties` doesn't name. No pattern is tried, so all count. */
+/** Returns the subschemas for members that `properties` doesn't name. All `patternProperties` count, unmatched. */
 export function otherMembersOf(schema: JsonNode): JsonNode[] {
   const patterns = memberOf(schema, 'patternProperties');
   return [...listIn(schema, 'additionalProperties'), ...(patterns ? NODES.children(patterns) : [])];
@@ -103,7 +103,7 @@ export function itemsOf(schema: JsonNode): JsonNode[] {
   return [...listIn(schema, 'prefixItems'), ...listIn(schema, 'items')];
 }
 
-/** True for a property that Connect's converter wrote. It needs a value for one that can't be null. */
+/** True for a property that Kafka Connect's converter wrote. The converter requires a value unless it is nullable. */
 export function isColumn(property: JsonNode): boolean {
   return memberOf(property, 'connect.index') !== undefined;
 }

@@ -1,8 +1,8 @@
 /**
- * Steps through JSON in place, and validates all that it passes.
+ * A cursor over JSON bytes that validates everything it passes.
  *
- * If the kernel has validated the whole value, it does the long steps. That changes no result. Its slots wouldn't do
- * here: they tell neither where a name is, nor that it is repeated.
+ * If the WebAssembly kernel has validated the whole value, the kernel skips values and members, with the same results.
+ * The values that it extracts for filters are of no use here: they show neither where a name is, nor if it repeats.
  */
 import type { Kernel, KernelExports } from '../../../core/kernel.js';
 import { bufferOf } from '../../../core/record/buffer-of.js';
@@ -60,7 +60,7 @@ export class JsonTokens {
     this.limits = limits;
   }
 
-  /** Lets the kernel help, if the value is valid and lies in its buffer. It must read no other until this one is done. */
+  /** Uses the kernel if the value is valid and in its buffer. The kernel must not parse other JSON meanwhile. */
   mapWith(kernel: Kernel | undefined): void {
     if (this.bytes !== kernel?.readBuffer) return;
     const { maxDepth, isLenientJson = false } = this.limits;
@@ -79,7 +79,7 @@ export class JsonTokens {
     return this.bytes[this.at]!;
   }
 
-  /** Enters the object or list at `at`, which is inside `depth` others. Returns false, and leaves it, if it is empty. */
+  /** Enters the object or list at `at`, nested `depth` deep. If it is empty, moves past it and returns false. */
   open(closer: number, depth: number): boolean {
     if (depth >= this.limits.maxDepth) tooDeep();
     this.at += 1;
@@ -88,7 +88,7 @@ export class JsonTokens {
     return false;
   }
 
-  /** Takes the comma and returns true, or takes the closing bracket. */
+  /** Consumes a comma and returns true, or consumes the closing bracket and returns false. */
   hasMore(closer: number): boolean {
     const byte = this.peek();
     if (byte !== COMMA && byte !== closer) broken();
@@ -96,14 +96,14 @@ export class JsonTokens {
     return byte === COMMA;
   }
 
-  /** Takes a member's name and its colon. */
+  /** Consumes a member's name and its colon. */
   name(): void {
     this.peek();
     this.skipText();
     this.at = memberValueStart(this.bytes, this.at, this.end);
   }
 
-  /** Takes a value that is inside `depth` objects and lists. */
+  /** Consumes a value that is nested `depth` levels deep. */
   skipValue(depth: number): void {
     this.peek();
     const { bytes, at, end, limits, kernel } = this;
@@ -111,7 +111,7 @@ export class JsonTokens {
     else this.at = valueEnd(bytes, at, end, limits.maxDepth - depth, limits);
   }
 
-  /** May take members whose names have none of these bits, with the commas between them. Returns true if it did. */
+  /** Lets the kernel skip members whose names the bit mask `FieldRule.nameBits` rules out. True if any were skipped. */
   skipMembers(nameBits: number): boolean {
     if (this.kernel === null) return false;
     const start = tokenStart(this.bytes, this.at, this.end);
@@ -119,7 +119,7 @@ export class JsonTokens {
     return this.at > start;
   }
 
-  /** Takes the text whose quote is at `at`. */
+  /** Consumes the string whose opening quote is at `at`. */
   skipText(): void {
     const { bytes, at, end } = this;
     const afterPlain = plainEnd(bytes, at + 1, end);
@@ -130,7 +130,7 @@ export class JsonTokens {
     this.hasEscapes = !isPlain && bytes.subarray(afterPlain, this.at).includes(BACKSLASH);
   }
 
-  /** Some deserializers ignore bytes after the value, so nobody would notice what they hold. */
+  /** Rejects trailing bytes. Some deserializers ignore them, so they could leak data unnoticed. */
   expectEnd(): void {
     if (spaceEnd(this.bytes, this.at, this.end) < this.end) malformed('bytes follow the JSON value');
   }

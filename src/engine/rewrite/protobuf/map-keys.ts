@@ -1,4 +1,4 @@
-/** Finds the rule for a map's entry. A key that is no text is the step that filters see, such as "-7" or "true". */
+/** Finds the hiding rule for a Protobuf map entry by its key. Non-string keys match as text, such as "-7" or "true". */
 import type { ProtobufField } from '../../codec/protobuf/message.js';
 import type { FieldRule } from '../field-rule.js';
 import type { EntryPlan } from './plan.js';

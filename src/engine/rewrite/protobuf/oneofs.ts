@@ -2,11 +2,11 @@
  * Finds the members of oneofs that a hidden member has overwritten. The last member on the wire counts, so removing
  * only that one would uncover a value that no reader of the stored record sees.
  *
- * A message can come in parts that readers merge, so an overwritten member may have been copied long before. No
- * serializer writes that, so such a record is simply rewritten a second time.
+ * A message can be split into parts that parsers merge, so an overwritten member may have been copied to the output
+ * long before. No serializer writes that, so such a record is simply rewritten a second time.
  *
- * A **scope** tells the messages of one plan apart. It is where the closest list element or map entry around them
- * starts, or the root. So all parts of a message have the same.
+ * A *scope* identifies one message instance among those with the same `MessagePlan`. It is the byte position of the
+ * closest enclosing list element or map entry, or of the root. So all parts of a split message have the same scope.
  */
 
 /** A oneof of one plan, with the record and scope in which a member of it was last delivered. */
@@ -29,7 +29,7 @@ export class OverwrittenMembers {
     if (this.areFound) this.hiddenStarts.clear();
   }
 
-  /** Takes note of the member at `start`. Returns true if it is known to be overwritten. */
+  /** Records the oneof member at position `start`. Returns true if a later hidden member is known to overwrite it. */
   meet(oneof: Oneof, scope: number, start: number, isHidden: boolean): boolean {
     const starts = this.hiddenStarts.get(oneof);
     if (start < (starts?.get(scope) ?? 0)) return true;

@@ -1,5 +1,5 @@
 /**
- * Pairs the fields of the messages that paths enter with their rules.
+ * A *plan* pairs each field of a Protobuf message with the rule that keeps, hides, hashes or enters it.
  *
  * Invariants: plans form a tree that follows the paths, so a recursive message has one for each level. A plan is made
  * when a record first needs it.
@@ -15,18 +15,18 @@ import { inLowerCase } from '../listed-path.js';
 import { Oneof } from './oneofs.js';
 import { tagOf } from './reader.js';
 
-/** These stand for one value, such as a time. Their fields aren't what a path below them means. */
+/** Well-known types that represent one value, such as a time. A path can't refer to their internal fields. */
 const VALUE_MESSAGE = /^(google\.protobuf|confluent\.type)\./;
 const HASHED_WRAPPER = /^google\.protobuf\.(String|Bytes)Value$/;
 const TEXT_WRAPPER = /^google\.protobuf\.StringValue$/;
 const MAY_HOLD_FIELDS = /^google\.protobuf\.(Any|Struct|Value|ListValue|BytesValue|StringValue)$/;
 
 /**
- * The plans for fields that are kept from one record to the next, at about 150 bytes each. Under `*`, a recursive message
- * has far more ways than that, and records choose among them.
+ * The most field plans that stay cached between records, at about 150 bytes each. Under `*`, a recursive message has
+ * far more possible paths than that, and each record may use other ones.
  */
 const FIELD_PLANS_KEPT_MAX = 65_536;
-/** So one record can always make 200,000, which are 2,000 different places with 100 fields each. */
+/** The hard limit. One record can always add about 200,000 plans: 2,000 different paths with 100 fields each. */
 const FIELD_PLANS_MAX = 4 * FIELD_PLANS_KEPT_MAX;
 
 /** The plans of one schema. */
@@ -41,7 +41,7 @@ export class PlanTree {
     this.rule = rule;
   }
 
-  /** Call it once for each record. The tree never starts again within one, because its oneofs have a state. */
+  /** Returns the root plan for the next record. A full cache is only dropped here, as oneofs hold per-record state. */
   begin(): MessagePlan {
     if (this.fieldPlans > FIELD_PLANS_KEPT_MAX) {
       this.root = undefined;
@@ -50,14 +50,14 @@ export class PlanTree {
     return (this.root ??= new MessagePlan(this.message, this.rule, this));
   }
 
-  /** Counts the plan for a member of a value with this rule. Without wildcards, the paths alone bound the tree. */
+  /** Counts a new field plan below the rule `around`. Only wildcards count; without them the paths bound the tree. */
   count(around: FieldRule): void {
     if ((around.isLenient || around.hasWildcard) && ++this.fieldPlans > FIELD_PLANS_MAX)
       throw new RewriteFault(TOO_LARGE, 'the paths with `*` or `**` lead to too many places in its Protobuf message');
   }
 }
 
-/** Its holes can take kilobytes, so all plans of a message share it. */
+/** Maps field numbers to indexes. The sparse array can take kilobytes, so all plans of a message share it. */
 const indexesOf = onceForEach(({ fields }: ProtobufMessage): (number | undefined)[] => {
   const indexes: number[] = [];
   for (const [index, { number }] of fields.entries()) indexes[number] = index;
@@ -105,7 +105,7 @@ export class FieldPlan {
   private readonly tree: PlanTree;
   private messagePlan: MessagePlan | undefined;
 
-  /** The plan has another rule if `listed` is lenient and doesn't fit the field. */
+  /** `this.rule` differs from `listed` if that is lenient (as from a wildcard) and can't be applied to the field. */
   constructor(field: ProtobufField, listed: FieldRule, oneof: Oneof | null, tree: PlanTree) {
     const { type, shape, number, message } = field;
     const rule = fittedToField(listed, field);
@@ -116,7 +116,7 @@ export class FieldPlan {
     this.isRepeated = shape !== 'singular';
     this.tag = ownTagOf(field);
     this.packedTag = this.isRepeated ? tagOf(number, WIRE_BYTES) : this.tag;
-    // A registry serves a map as a list of its entries.
+    // A schema registry returns a map field as a repeated entry message.
     const isMap = shape === 'map' || (shape === 'repeated' && message?.isWrittenEntry === true);
     this.entries = isMap && rule.action === 'enter' ? new EntryPlan(message!, rule, tree) : null;
     this.messageType = message;
@@ -130,14 +130,14 @@ export class FieldPlan {
 }
 
 export class EntryPlan {
-  /** That of the map. */
+  /** The rule for the whole map. */
   readonly rule: FieldRule;
   readonly keyType: ProtobufField['type'];
   readonly keyTag: number;
   readonly valueTag: number;
   /**
-   * Set if a path such as `tags.value` may mean that field of every entry, as it can in a filter. Taken as a map's key,
-   * it would hide nothing.
+   * Set if a path such as `tags.value` could mean the `value` field of every entry, as it can in a filter. Reading it
+   * as the map key "value" would hide nothing, so the rewriter reports a fault.
    */
   readonly ambiguous: FieldRule | undefined;
   private readonly value: ProtobufField;
@@ -167,7 +167,7 @@ export class EntryPlan {
   }
 }
 
-/** A lenient rule takes a `StringValue` for its text, so that such a field beside the messages is no fault. */
+/** True if the rule can be applied to the message. A lenient rule treats a `StringValue` as its string, not a fault. */
 function fitsMessage({ action, isLenient }: FieldRule, message: ProtobufMessage): boolean {
   const wraps = (names: RegExp): boolean => names.test(message.name) && meaningOfMessage(message)?.kind === 'wrapper';
   if (action === 'hash') return wraps(HASHED_WRAPPER);

@@ -12,7 +12,7 @@ import type { RewriteTools } from '../value-rewriter.js';
 const WIRE_GROUP = 3;
 const WIRE_GROUP_END = 4;
 
-/** Those of the numbers 1 and 2^29−1. Some parsers drop higher bits, and would read a larger tag as another field's. */
+/** The tags for field numbers 1 to 2^29−1. Some parsers drop higher bits, and would take a larger tag for another. */
 const TAG_MIN = 8;
 const TAG_MAX = 2 ** 32 - 1;
 
@@ -34,7 +34,7 @@ export class ProtobufReader extends BinaryCursor {
     return tag;
   }
 
-  /** Reads a length, and moves `end` to the end of what it counts. Returns the `end` to put back afterwards. */
+  /** Reads a length prefix, and limits `end` to that value. Returns the previous `end`, for the caller to restore. */
   narrow(): number {
     const { end } = this;
     this.end = this.endOf(this.varint());

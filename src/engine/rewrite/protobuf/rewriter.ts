@@ -1,8 +1,8 @@
 /**
- * Rewrites Protobuf messages (docs/contract/hidden-fields.md).
+ * Hides or hashes fields in Protobuf messages (docs/contract/hidden-fields.md).
  *
- * Invariants: of a message that is entered, only declared fields with their own wire type stay, because parsers hand on
- * all others as unknown fields. A message that is kept or hidden as a whole isn't read.
+ * Invariants: inside a message that a path leads into, only declared fields with the right wire type are kept, because
+ * parsers would expose all others as unknown fields. A message that is kept or hidden as a whole isn't parsed.
  */
 import type { ProtobufField, ProtobufSchema } from '../../codec/protobuf/message.js';
 import { fillVarint } from '../binary-cursor.js';
@@ -114,8 +114,8 @@ class ProtobufRewriter implements ValueRewriter {
   }
 
   /**
-   * Reads an entry twice, because its last key counts and may follow the value. Keys and values that later ones
-   * overwrite are removed, since they may be those of a hidden entry. The parts of a message merge, so they all stay.
+   * Rewrites a map entry in two passes, because its last key wins and may follow the value. Overwritten keys and values
+   * are removed, since they may belong to a hidden entry. Repeated message values merge, so they are all kept.
    */
   private entry(plan: EntryPlan, entryStart: number, depth: number): void {
     const { reader } = this;
@@ -164,7 +164,7 @@ class ProtobufRewriter implements ValueRewriter {
     reader.flush();
   }
 
-  /** Cuts what was read from the length at `head` on, and returns the place for the new length. */
+  /** Drops the input from the length prefix at `head` on, and returns the output position for the new length. */
   private cutLength(head: number): number {
     this.reader.cut(head);
     return this.tools.out.reserve(1);
