@@ -1,6 +1,6 @@
 /**
- * Tracks which filters take part in the pass. Each one waits for its start, becomes active, and leaves at its own stop
- * (docs/contract/scan-protocol.md §1 "All filters run in one pass").
+ * Tracks which filters of a scan take part in its single pass over the records. Each one waits for its start, becomes
+ * active, and leaves at its own stop (docs/contract/scan-protocol.md §1 "All filters run in one pass").
  *
  * A record should cost nothing for the filters that reject it, so rejections aren't counted one by one. The pass keeps
  * running totals instead. If a filter was last updated at 100 records and the total is now 350, it has rejected 250.
@@ -11,7 +11,7 @@
  *
  * Invariants:
  * - A filter is waiting, active or stopped.
- * - A filter's row is settled before any call to its `FilterPager`.
+ * - A filter's row in the `ProgressTable` is settled (brought up to date) before any call to its `FilterPager`.
  * - Nothing is allocated for a record that no filter delivers.
  */
 import type { FrameTable } from '../../core/kernel.js';
@@ -46,7 +46,7 @@ const NEAREST_RECORDS = 5;
 const NEAREST_BYTES = 6;
 const FARTHEST_RECORDS = 7;
 const FARTHEST_BYTES = 8;
-/** The rest of the last record's stamp. */
+/** With its offset and position, these form the last record's *stamp*, by which a continuation recognizes it. */
 const LAST_FINGERPRINT = 9;
 const LAST_TIMESTAMP = 10;
 /** Those of RECORDS that weren't validated. */
@@ -74,7 +74,7 @@ export class ActiveFilters {
   private readonly lastBytes: Float64Array;
   readonly waiting: WaitingFilters;
 
-  /** `pages` are those that the slice before left open. */
+  /** `pages` are the reply pages that the previous slice left open. */
   constructor(
     entries: readonly CompiledFilterEntry[],
     context: SliceContext,
@@ -156,7 +156,8 @@ export class ActiveFilters {
   }
 
   /**
-   * Returns a row in `from`…`end` that can be reached without calling `admit`. Returns `from` if no filter is active.
+   * Returns a row in `from`…`end` up to which the frames can be processed without calling `admit`, because no filter
+   * starts or runs out of budget there. Returns `from` if no filter is active.
    */
   rowsUntilChange(
     frames: Pick<FrameTable, 'offsets' | 'frameStarts' | 'frameEnds'>,
@@ -228,7 +229,7 @@ export class ActiveFilters {
     pass[LAST_POSITION] = place.position;
   }
 
-  /** Notes bytes that a crash left just before `offset`. They count on the page that examines that record. */
+  /** Notes the bytes of a torn write just before `offset`. They are counted on the page that examines that record. */
   passTorn(bytes: number, offset: number): void {
     this.settleAll();
     this.table.passTorn(bytes, offset);
@@ -291,13 +292,13 @@ export class ActiveFilters {
     }
   }
 
-  /** Closes the open pages that have at least `runsMax` runs of counted matches. */
+  /** For a counting scan: closes each open page that holds at least `runsMax` runs of counts. */
   flushRuns(runsMax: number): void {
     this.settleAll();
     for (const pager of this.pagers) if (pager !== undefined && pager.openRuns >= runsMax) pager.flush();
   }
 
-  /** True if this slice found a filter's first match and its page is still open. A sparse scan doesn't hurry it. */
+  /** True if a filter's first match is in a page that is still open. Sparse scans don't send such pages early. */
   get holdsFirstMatch(): boolean {
     return this.context.sparse === undefined && this.pagers.some((pager) => pager?.holdsFirstMatch === true);
   }
@@ -371,7 +372,7 @@ export class ActiveFilters {
     counters.unvalidated += unvalidated;
   }
 
-  /** In a sparse scan, stops the filters that need no page at the end of the records. */
+  /** At the end of a sparse scan, stops the filters that are reported in the shared summary instead of in a page. */
   private stopWithoutPages(): void {
     const { table, context } = this;
     const { sparse, spec, frontier } = context;

@@ -1,12 +1,12 @@
 /**
- * Runs one scan's filter over chunks of several partitions (`run/chunks-run.ts`). Each chunk gets an ordinary slice, as if
- * it had a scan of its own.
+ * Runs one filter over fetched chunks of several partitions in one worker task (`run/chunks-run.ts`). Each chunk is
+ * scanned as an ordinary slice, as if it had a scan of its own.
  */
 import type { CompiledScan } from './compile/compile.js';
 import type { SliceRunner } from './slice.js';
 import type { ChunkJob, ChunksReply, ChunksTask, SliceReply } from './task.js';
 
-/** It begins no job once the time of a slice is over. */
+/** Runs the jobs in order, and starts no further job once the task's time limit has passed. */
 export function runChunksTask(runner: SliceRunner, { kind: _kind, jobs, ...task }: ChunksTask): ChunksReply {
   const { clock } = runner.deps;
   const endsAtMs = clock.nowMs() + task.bounds.timeMaxMs;

@@ -1,5 +1,5 @@
 /**
- * Decides when a pass must pause or stop. It checks the cancel flag, the deadline and the bounds of the slice
+ * Decides when a scan must give up its worker or stop. It checks the cancel flag, the deadline and the slice's bounds
  * (docs/contract/scan-protocol.md §1 "Stops").
  *
  * The cancel flag is in shared memory, because a busy loop reads no messages. A check costs more than a cheap record,

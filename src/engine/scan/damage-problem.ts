@@ -22,7 +22,7 @@ const NEWER_FILE = ' Read the topic from the broker instead of its files, or upg
 const CUT_FETCH =
   ' A Fetch reply may end like that. Send it as the last segment, with "sealed": false and its "last_offset".';
 
-/** For a request's segment without `verify_checksums`, whose caller may not know that they are verified. */
+/** Advice for a segment in a request that omits `verify_checksums`. The caller may not know that this is on. */
 const OWN_CHECKSUMS =
   ' If you build or edit batches without setting their checksums, send the segment with "verify_checksums": false.';
 

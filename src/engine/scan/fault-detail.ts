@@ -1,6 +1,6 @@
 /**
- * Finds out what is wrong with a record that stopped a filter. The kernel only says "malformed", so the plain decoder
- * reads that one payload again. Records that are passed or dropped don't pay for this.
+ * Finds out what is wrong with a record that stopped a filter. The WebAssembly kernel only says "malformed", so the
+ * reference decoder reads that one payload again. Records that are passed or dropped don't pay for this.
  */
 import { fittingCodec, hasOtherShape } from '../codec/fitting-codec.js';
 import type { SchemaName } from '../codec/schema-source.js';
@@ -22,7 +22,7 @@ import { explainedRecord } from './preview/explained-record.js';
 /** The largest payload whose fault gets a `detail` in a scan. Decoding it takes up to 40 ms, on every retry. */
 const FAULT_DETAIL_BYTES_MAX = 128 * 1024;
 
-/** More than any prefix takes. */
+/** How much of a larger payload is decoded, to find its schema id. No schema prefix is this long. */
 const NAME_BYTES_MAX = 1024;
 
 /** What is wrong with a record, and the schema that it names. */
@@ -41,7 +41,7 @@ export function faultMembers({
   return { ...(detail && { detail }), ...(cause && { cause }), ...schemaMembers(schema) };
 }
 
-/** `part` is where the fault is, if the filter's rewriter has found it. The filter itself may not read that. */
+/** `part` is set if the fault occurred while hiding fields: the part of the record, which the filter may not read. */
 export type FactsOfFault = (filter: LoweredFilter, bytes: Uint8Array, frame: Frame, part?: RecordPart) => FaultFacts;
 
 /** Finds the facts for one slice. Filters that stop at the same record share its decoding. */
@@ -53,7 +53,7 @@ export function faultFacts(
   let decodersOf: ReturnType<typeof sharedDecoders> | undefined;
   let last: { readonly offset: number; readonly record: EvaluatedRecord } | undefined;
   return (filter, bytes, { offset, payloadStart, payloadEnd, headersStart, headersEnd, marks }, part) => {
-    // The name of a schema is in the first bytes, so a large payload still gets it.
+    // The schema id is in the first bytes, so it is reported even for a large payload.
     const isLarge = payloadEnd - payloadStart > FAULT_DETAIL_BYTES_MAX;
     const end = isLarge ? payloadStart + NAME_BYTES_MAX : payloadEnd;
     if (last?.offset !== offset) {
@@ -71,11 +71,11 @@ export function faultFacts(
       const isUnexplained = schema === undefined && facts.cause === undefined && isMalformed(reading!);
       if (isUnexplained && hasOtherShape(bytes.subarray(payloadStart, payloadEnd), filter.codec))
         return withOtherFormat(facts);
-      // Only the detail of a small payload under CEL has said so already.
+      // For a small payload and a CEL filter, `detail` already says if another codec would fit.
       const isUntold = schema === undefined && (isLarge || filter.findsSchemas !== true);
       return isUntold && isOfOtherFormat(reading!, filter, last.record) ? withOtherFormat(facts) : facts;
     } catch (thrown) {
-      // A payload with too many values for the plain decoder is still just a fault.
+      // A payload with too many values for the reference decoder stays a fault without details.
       if (thrown instanceof Refusal) return {};
       throw thrown;
     }
@@ -104,7 +104,7 @@ function withOtherFormat({ detail, cause }: FaultFacts): FaultFacts {
   };
 }
 
-/** True if a malformed payload looks like one of another codec. Nobody must be told to drop such records. */
+/** True if a malformed payload seems to be in another codec. The error must then not advise to drop such records. */
 function isOfOtherFormat(reading: RecordValues, { codec }: LoweredFilter, { payload }: EvaluatedRecord): boolean {
   if (payload === null || !isMalformed(reading)) return false;
   return !maySkip({ reason: 'malformed', cause: fittingCodec(payload, codec)?.cause });

@@ -4,8 +4,8 @@ import type { FaultPolicy, LoweredFilter } from '../filter/ir.js';
 
 export function policyFor({ faultPolicy, usesRegistry }: LoweredFilter, reason: Reason): FaultPolicy {
   if (reason === SCHEMA_PENDING) return 'stop';
-  // A reason other than a data fault only makes a fault if its record policy is `pass`.
+  // A foreign or mismatched record only gets the verdict `fault` if `foreign_policy` or `mismatch_policy` is `pass`.
   if (!isDataFault(reason)) return 'pass';
-  // A producer can register a schema at any time. `drop` would then lose all that it writes from there on.
+  // A producer can start using a new schema at any time. `drop` would then silently lose all its later records.
   return faultPolicy === 'drop' && reason === UNKNOWN_SCHEMA && usesRegistry === true ? 'stop' : faultPolicy;
 }

@@ -1,9 +1,9 @@
 /**
  * Lets a continuation resume deep in a file whose records carry no offset, such as JSON lines.
  *
- * Other formats check a hint by reading the offset at its position. Here the token carries a *proof* instead: a hash of
- * the file's identity, the position, the offset there and the bytes before it. If the file was replaced or rewritten,
- * the proof fails and the scan counts lines from the start.
+ * A continuation token has a *hint*: the byte position to resume at. Other formats verify it by reading the offset
+ * there. Here the token carries a *proof* instead: a hash of the file's identity, the position, the offset there and
+ * the bytes before it. If the file was replaced or rewritten, the proof fails and the scan counts lines from the start.
  */
 import { bytesDigest } from '../../core/digest.js';
 import { SEGMENT_FORMATS } from '../segment/formats.js';
@@ -32,7 +32,7 @@ export function proofOf(source: SegmentSource, { baseOffset }: SegmentSpec, posi
   return Number.parseInt(bytesDigest('winnow.hint', [claim, before]).slice(0, 12), 16);
 }
 
-/** Returns the hinted place, if its proof holds for the record at offset `next` or the one before. */
+/** Returns the cursor position of the hint, if its proof holds for the record at offset `next` or the one before. */
 export function provenMark(
   source: SegmentSource,
   segment: SegmentSpec,

@@ -1,4 +1,7 @@
-/** What a worker does for a search by key, and for the two passes of one for each key's latest record (`search/latest/`). */
+/**
+ * The worker's part of two kinds of search: for one key, and for the latest record of each key (`search/latest/`). The
+ * second kind takes two passes: one collects all keys, and the other evaluates the latest records.
+ */
 import { refuse } from '../../core/error-codes.js';
 import { MARK_KEY_LAST, MARK_NULL_PAYLOAD } from '../../core/record/record-marks.js';
 import { copyChunk } from '../segment/copy-chunk.js';
@@ -49,7 +52,7 @@ export class KeyCollector {
   }
 }
 
-/** Tells the records that have one key from the others. */
+/** Tests whether a record has a given key. */
 export class KeyTest {
   readonly #key: Uint8Array;
 
@@ -69,9 +72,9 @@ export class KeyTest {
   }
 }
 
-/** The second pass: tells the records to judge from the others. */
+/** The second pass: tests whether an offset is in the sorted list of the records to evaluate. */
 export class OffsetMask {
-  /** How many of its offsets had a record. */
+  /** How many of the listed offsets the scan has found a record for. */
   met = 0;
   readonly #offsets: DataView;
   #at = 0;
@@ -81,7 +84,7 @@ export class OffsetMask {
     this.#offsets = new DataView(buffer, byteOffset, byteLength);
   }
 
-  /** The offsets that it is asked about must not go down. */
+  /** Successive calls must not decrease `offset`. */
   has(offset: number): boolean {
     for (; this.#at < this.#offsets.byteLength; this.#at += Float64Array.BYTES_PER_ELEMENT) {
       const next = this.#offsets.getFloat64(this.#at, true);

@@ -1,5 +1,5 @@
 /**
- * The `list` task: a worker lists a partition in a store, for at most one turn.
+ * The `list` task: a worker lists the segment files of a partition in a store, for at most `timeMaxMs`.
  *
  * Continuations are decoded here, because the main thread doesn't read them. Whether they belong to this scan is
  * checked later, when it runs. A wrong one only wastes the listing.
@@ -13,7 +13,7 @@ import { type Continuation, peekContinuation } from '../../api/continuation.js';
 import type { StartInput } from '../../api/scan-request.js';
 import type { ListTask } from './task.js';
 
-/** Lists the partition until it is done or the turn is over. Throws like `Stores.list`. */
+/** Lists the partition until it is done or the task's time is up. Throws like `Stores.list`. */
 export function listPartition(
   stores: Pick<Stores, 'list'>,
   task: ListTask,

@@ -121,7 +121,7 @@ export function openCursor(
     ...(logStart === undefined ? {} : { logStart }),
     ...(aborted === undefined ? {} : { aborted }),
   };
-  // A chunk without records lacks its format's prefix too.
+  // A chunk from a broker normally starts with a prefix that its format adds, but an empty chunk has none.
   const isBare = 'broker' in segment.place && source.length === 0;
   const reader = createReader(isBare ? SEGMENT_FORMATS[format].frameFormat : format, options, () => headOf(source));
   const mayBeTorn = index === spec.segments.length - 1 && !sealed;

@@ -13,8 +13,8 @@
  * - Counts are made of the bytes that would be delivered, so they show no hidden field.
  * - Pages and batches copy rewritten bytes immediately, so one buffer can serve every record.
  * - Nothing is allocated or copied for a record that is delivered unchanged.
- * - A filter that hides fields never delivers the stored bytes of a faulty record, whatever its policies are. Only its
- *   view of faults does.
+ * - A filter that hides fields never delivers the stored bytes of a faulty record, whatever its policies are. Only a
+ *   *view of faults* does, a separate view that delivers a filter's faulty records instead of its matches.
  */
 import {
   FAULT_HEADER,

@@ -1,9 +1,10 @@
 /**
- * Moves the cursor from candidate to candidate in one block.
+ * Skips the records that the column cache has ruled out. A *block* caches field values for a range of a segment, with
+ * one *row* per record. The *candidates* are the rows that some filter may select (`block-pruner.ts`).
  *
- * A jump leaves the cursor exactly as if it had read the rows in between. It lands on the last of them and reads that one
- * for real, which checks the block and gives the record's stamp. If no stamp is needed, it lands on the candidate behind
- * them instead, and doesn't unpack a batch without candidates.
+ * A jump leaves the cursor exactly as if it had read the skipped rows. It really reads the last of them, which verifies
+ * the block and gives that record's *stamp*, its identity for a continuation. If no stamp is needed, it goes straight
+ * to the next candidate, and doesn't decompress a batch without candidates.
  */
 import { type BlockRows, firstRow } from './block.js';
 import { ANY_FILTER, nextRow, rowsInARow, type RowSet } from './block-pruner.js';
@@ -49,13 +50,13 @@ export class BlockJumps {
     return this.row >= this.visibleEnd;
   }
 
-  /** The only filter that may not reject the row that was read last, or ANY_FILTER. */
+  /** The only filter that may select the row that was read last, or ANY_FILTER if all must be evaluated. */
   get filterOfLast(): number {
-    // A frame that was read ahead with the prefilter may lack its bytes. Only the program knows what to do with it.
+    // A frame that the prefilter ruled out may lack its bytes. Only the full filter program handles that case.
     return this.cursor.frame.marks & MARK_RULED_OUT ? ANY_FILTER : (this.filters[this.row - 1] ?? ANY_FILTER);
   }
 
-  /** Returns the end of the rows from `row` on that every filter rejects, and reads ahead only for what follows them. */
+  /** Returns the end of the run of rejected rows that starts at `row`, and limits read-ahead to the next candidates. */
   rejectedEnd(needsStamp: boolean): number {
     const { row, visibleEnd, cursor } = this;
     const end = this.mayJump() ? Math.min(nextRow(this.candidates, row, visibleEnd), visibleEnd) : row;
@@ -79,7 +80,7 @@ export class BlockJumps {
     return firstRow(this.visibleEnd, (row) => this.rows.offsets[row]! >= offset);
   }
 
-  /** Moves past the rows before `end`. Returns false, and leaves the cursor in its place, if the block is wrong. */
+  /** Moves past the rows before `end`. Returns false, and restores the cursor, if the block doesn't match the file. */
   jumpTo(end: number, needsStamp: boolean): boolean {
     const { cursor, rows, from } = this;
     const last = end - 1;
@@ -93,7 +94,7 @@ export class BlockJumps {
     return false;
   }
 
-  /** Moves past the record that the cursor has just read. Returns false if the block has another in its place. */
+  /** Advances `row` past the record that the cursor has just read. Returns false if the row doesn't describe it. */
   fitsFrame(): boolean {
     const { frame } = this.cursor;
     const { count, offsets, frameStarts, frameEnds } = this.rows;
@@ -104,7 +105,7 @@ export class BlockJumps {
     );
   }
 
-  /** A batch that the block doesn't know is read. It should have no visible record; `fitsFrame` notices if it has. */
+  /** A batch without rows in the block is read, not skipped. It should have no visible record; `fitsFrame` checks. */
   private mayJump(): boolean {
     const { cursor, row } = this;
     const { positions } = this.rows;
@@ -137,7 +138,7 @@ export class BlockJumps {
     return this.fitsFrame();
   }
 
-  /** Places the cursor after `row`, and looks only at the header of its batch. */
+  /** Moves the cursor past `row` without decompressing its batch; only the batch header is checked. */
   private passPacked(row: number): boolean {
     const { cursor, rows, to } = this;
     to.position = rows.positions[row]!;

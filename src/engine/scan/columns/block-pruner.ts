@@ -1,11 +1,12 @@
 /**
- * Finds a block's *candidates*: the rows that some filter may select, or may be unable to judge.
+ * Finds the *candidates* in a block of the column cache, which has one row of field values per record. Candidates are
+ * the rows that some filter may select, or may be unable to evaluate.
  *
- * Each condition is asked once per distinct value, or once per run of ranks (`ranked-rows.ts`), by the engine's own test.
- * That puts the value in one of four classes: match, no match, unknown, or "ask the record". The classes of 32 rows at a
- * time are then combined by bit operations.
+ * The filter engine evaluates each condition once per distinct value, or once per range of sorted values
+ * (`ranked-rows.ts`). That puts the value in one of four classes: match, no match, unknown, or *open* (the record
+ * itself must be read). The classes of 32 rows at a time are then combined by bit operations.
  *
- * Invariant: every filter says no to a row that isn't a candidate. Candidates are evaluated on the record itself, so a
+ * Invariant: every filter rejects a row that isn't a candidate. Candidates are evaluated on the record itself, so a
  * column never selects anything, and never gives the reason for which a record is left out.
  */
 import type { Clock } from '../../../core/clock.js';
@@ -51,7 +52,7 @@ export function rowsInARow(rows: RowSet, row: number): number {
   return others === 0 ? 32 : 31 - Math.clz32(others & -others);
 }
 
-/** Compiles the plan's conditions into a program whose records are kept values. */
+/** Compiles the plan's conditions into a program that runs on cached column values instead of on records. */
 export function compileConditions<Schema extends FamilySchema>(
   { conditions }: ColumnPlan,
   deps: ProgramDeps<Schema>,
@@ -75,7 +76,7 @@ export function prune(
   if (!kept.every((column) => column !== undefined)) return undefined;
   const columns = kept.map(({ codes, values, valueLengths }) => ({
     codes: unpackIntegers(codes),
-    // The engine is optimised for one class of arrays, and this may be a `Buffer`.
+    // V8 has optimized the filter engine for `Uint8Array`, and `values` may be a `Buffer`.
     values: new Uint8Array(values.buffer, values.byteOffset, values.length),
     starts: startsOf(valueLengths),
   }));
@@ -86,7 +87,7 @@ interface LoadedColumn {
   readonly codes: Int32Array;
   readonly values: Uint8Array;
   readonly starts: Int32Array;
-  /** Made for the first condition with borders. */
+  /** The rows sorted by value. Built for the first condition with `borders`, the values where its result changes. */
   ranking?: { readonly order: RankedRows; readonly all: RowSet };
 }
 
@@ -98,10 +99,10 @@ interface Truths {
 
 /** What is known of one condition so far. */
 interface Answers extends Truths {
-  /** The rows whose records have to be asked. */
+  /** The rows for which the record itself has to be evaluated. */
   readonly open: RowSet;
   readonly tested: RowSet;
-  /** The class of each code, or UNASKED. Made for the first code that is asked about. */
+  /** The class of each dictionary code, or `UNASKED` if it wasn't evaluated yet. Allocated on first use. */
   classes?: Uint8Array;
 }
 
@@ -111,7 +112,7 @@ const SETS_AT_ONCE = 32;
 class BlockPruner {
   private readonly count: number;
   private readonly everyRow: RowSet;
-  /** The rows that are candidates of every filter, so that no more is asked about them. */
+  /** The rows that are candidates of every filter. No further conditions are evaluated on them. */
   private readonly candidates: RowSet;
   private spare = new Int32Array(0);
   private spareUsed = 0;
@@ -232,7 +233,7 @@ class BlockPruner {
     return answers;
   }
 
-  /** Answers for all ranked rows at once, if the condition has borders. */
+  /** Creates a condition's results. With `borders`, evaluates one value per range, which decides all sorted rows. */
   private firstAnswers(condition: number, column: LoadedColumn): Answers {
     const answers = { yes: this.noRows(), no: this.noRows(), open: this.noRows(), tested: this.noRows() };
     const { borders, column: at } = this.plan.conditions[condition]!;
@@ -267,7 +268,7 @@ class BlockPruner {
     return this.program.truthOf(condition);
   }
 
-  /** PERF: a typed array of its own takes about a microsecond to make and collect. */
+  /** Returns an empty set. PERF: it is cut from a pool, since a new typed array costs about a microsecond. */
   private noRows(): RowSet {
     const words = this.everyRow.length;
     if (this.spareUsed + words > this.spare.length) {

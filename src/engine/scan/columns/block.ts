@@ -1,8 +1,9 @@
 /**
- * The format of a block: a MessagePack map of the members of `Block`.
+ * The format of a *block* of the column cache: a MessagePack map of the members of `Block`. A block has one *row* per
+ * record, and one dictionary-encoded column per cached field, so that scans can skip records without parsing them.
  *
- * Block `i` of a segment describes the records whose frame or batch starts in its `i`th span of bytes. So any worker
- * finds the block for a position without a directory, and blocks are built, stored and dropped one by one.
+ * A segment is divided into *spans* of equal size. Block `i` describes the records whose frame or batch starts in span
+ * `i`. So a worker finds the block for a position without a directory, and blocks are built and dropped one by one.
  *
  * Invariant: the rows are the span's first records, in order, with none left out. A block ends early at damage or at a
  * limit, and says nothing about what follows.
@@ -11,14 +12,14 @@ import { BLOCK_ROWS_MAX } from './limits.js';
 import { decodeMsgpack, encodeMsgpack } from '../../../api/msgpack.js';
 import { isWhole, type PackedIntegers, unpackIntegers } from './packed-integers.js';
 
-/** Part of every segment's key. Raise it when this format changes, or what a reader or codec makes of some bytes. */
+/** Part of every cache key. Increase it when this format changes, or when a reader or codec decodes differently. */
 export const BLOCK_FORMAT = 3;
 
-/** The code of a record whose header block is malformed. */
+/** The dictionary code for a record whose header block is malformed. */
 export const CODE_BROKEN_HEADERS = 0;
 /**
- * The code of a value that is too long, that found the dictionary full, or whose payload couldn't be read. Scans read
- * such a record, so a block never says that a schema is unknown.
+ * The code for a value that isn't cached: it is too long, the dictionary was full, or the payload couldn't be decoded.
+ * Scans read such a record itself, so a temporary failure such as an unknown schema is never cached.
  */
 export const CODE_NOT_KEPT = 1;
 
@@ -103,7 +104,7 @@ function sums(first: number, packed: PackedIntegers): Float64Array {
   return values;
 }
 
-/** Returns the first of `count` rows from which on `isReached` is true, or `count`. */
+/** Binary search: returns the first of `count` rows for which `isReached` is true, or `count`. */
 export function firstRow(count: number, isReached: (row: number) => boolean): number {
   let low = 0;
   let high = count;

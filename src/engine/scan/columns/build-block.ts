@@ -1,4 +1,4 @@
-/** Builds one block of columns as a task of its own, apart from any scan's slices. */
+/** Builds one block of the column cache (`block.ts`). This is a worker task of its own, separate from any scan. */
 import type { MadeBlock } from './exchange.js';
 import { BlockRecorder } from './recorder.js';
 import type { Clock } from '../../../core/clock.js';
@@ -19,7 +19,7 @@ export interface BlockBuildDeps {
   readonly clock: Clock;
 }
 
-/** Returns no block if the segment can't have columns, or has changed since the block was wanted. */
+/** Returns no block if the segment can't be cached, or has changed since a scan requested the block. */
 export function buildBlock(
   { columns, cursor, clock }: BlockBuildDeps,
   scan: CompiledScan,
@@ -31,10 +31,10 @@ export function buildBlock(
   const plan = scan.columns.plan();
   if (keyed === undefined || plan === null || (block ?? keyed).segmentKey !== keyed.segmentKey) return {};
   const { index = 0, leadIn = startMark() } = block ?? {};
-  // The block also serves scans that may see further than this one.
+  // Ignore this scan's last visible offset: the block also serves scans that may read further.
   const segments = scan.spec.segments.with(segment, { ...scan.spec.segments[segment]!, lastOffset: OFFSET_MAX });
   cursor.readAheadBytes = columns.spanBytes / 8;
-  // A wrong checksum ends the blocks, since a scan that jumped over it couldn't warn.
+  // Stop at a wrong checksum, since a scan that skipped that batch couldn't warn about it.
   openCursor(cursor, { ...scan.spec, segments }, segment, source, opened, leadIn, 0, true);
 
   // The cursor has no prefilter now, so every record has its bytes and is validated, whatever the filters ask for.
@@ -51,7 +51,7 @@ export function buildBlock(
     if (status === CURSOR_DAMAGED && cursor.unpacks && mark.ordinal > 0)
       return { made: columns.finish(keyed, index, new BlockRecorder(plan, program.places)) };
     if (status !== CURSOR_FRAME && status !== CURSOR_SKIPPED) break;
-    // Pages count the bytes that a crash left behind, so a scan must not jump over them.
+    // Scans report the bytes of a torn write, so the block ends there: a scan must not skip them.
     isRecording &&= cursor.skippedBytes === 0;
     if (isRecording && status === CURSOR_FRAME && Math.floor(cursor.framePosition / columns.spanBytes) === index) {
       program.begin(
@@ -65,7 +65,7 @@ export function buildBlock(
       isRecording = recorder.add(frame, cursor.framePosition);
     }
     if (cursor.nextPosition >= source.length) break;
-    // A block that runs out of time stays short. The next build reads past the rest of its span.
+    // If time runs out, the block stays incomplete. The next build skips the rest of this block's byte range.
     const next = Math.max(
       Math.floor(cursor.nextPosition / columns.spanBytes),
       index + Number(clock.nowMs() >= endsAtMs),

@@ -1,6 +1,6 @@
 /**
- * What workers and the main thread tell each other about columns. Workers only read the store of blocks. They report
- * what they made, used and missed, and the main thread does all the writing.
+ * The messages between workers and the main thread about the column cache (`block.ts`). Workers only read the store of
+ * blocks. They report which blocks they built, used and missed, and the main thread does all the writing.
  */
 import type { CursorMark } from '../../source/cursor-place.js';
 
@@ -31,11 +31,11 @@ export interface MadeBlock extends ScanBlock {
   readonly fileVersion: string;
 }
 
-/** A block whose start a scan has read without columns. */
+/** A cache miss: a block that should be built, because a scan has read its first records without it. */
 export interface WantedBlock extends ScanBlock {
   /** The same for all scans that need the same columns. */
   readonly columnsKey: string;
-  /** A place before the block's first record. */
+  /** A cursor position before the block's first record, where the build starts reading. */
   readonly leadIn: CursorMark;
 }
 

@@ -1,4 +1,4 @@
-/** What a set of filters needs to use and make columns. Each part is compiled when it is first needed. */
+/** What a set of filters needs to use and fill the column cache (`block.ts`). Each part is compiled on first use. */
 import type { SchemaFinder } from '../../codec/schema-source.js';
 import type { FamilySchema, ProgramDeps } from '../../filter/compiled/deps.js';
 import type { InspectableProgram } from '../../filter/compiled/program.js';
@@ -10,7 +10,7 @@ import { compileRecording } from './recorder.js';
 export interface FilterColumns {
   /** Identifies the filters. */
   readonly key: string;
-  /** True if no filter has the records validated that it can't match. */
+  /** True if all filters have `validate: candidates`, so records that can't match needn't be validated. */
   readonly skipsValidation: boolean;
   /** Null if columns can't help these filters. */
   plan(): ColumnPlan | null;
@@ -27,7 +27,7 @@ export interface CompiledParts<Schema extends FamilySchema> extends Pick<FilterC
 
 export function filterColumns<Schema extends FamilySchema>(parts: CompiledParts<Schema>): FilterColumns {
   const { key, filters, deps, schemaHash, finder } = parts;
-  // A table also needs records that its filter rejects.
+  // A view with `as_table` also needs the records that its filter rejects, so it can't skip any.
   const hasTable = filters.some(({ asTable }) => asTable !== undefined);
   const plan = once(() => (hasTable ? null : planColumns(filters, deps.limits, schemaHash, finder)));
   const skipsValidation = filters.every(({ validate }) => validate === 'candidates');

@@ -1,8 +1,9 @@
 /**
- * Says which columns the filters of a scan need, and rewrites each filter as a tree of conditions on columns.
+ * Plans a scan's use of the column cache (`block.ts`): finds the columns that its filters need, and rewrites each
+ * filter as a tree of conditions on columns.
  *
- * A column's name has everything that its values depend on, and nothing else. So `mode == "safe"` and `mode != "idle"`
- * share a column, but filters with different size limits, schemas or registries don't.
+ * A column's name is a hash of everything that its values depend on, and nothing else. So `mode == "safe"` and
+ * `mode != "idle"` share a column, but filters with different size limits, schemas or registries don't.
  */
 import { BLOCK_COLUMNS_MAX, UNRANKED_CONDITIONS_MAX } from './limits.js';
 import { NO_REGISTRY, type SchemaOptions } from '../../codec/schema-source.js';
@@ -38,7 +39,7 @@ export interface PlannedColumn {
 export interface ColumnCondition {
   readonly column: number;
   readonly filter: LoweredFilter;
-  /** Undefined if it has to be asked about every value. */
+  /** The only values at which the result can change, as 5 for `n < 5`. Undefined if every value must be evaluated. */
   readonly borders: readonly Border[] | undefined;
 }
 
@@ -58,7 +59,7 @@ export interface ColumnPlan {
   readonly trees: readonly ConditionTree[];
 }
 
-/** Where the schemas that records name are found. What a registry has under a name never changes. */
+/** Identifies where a scan finds its schemas. A registry's schema for an id never changes, so it needs no hash. */
 export interface SchemaPlaces {
   readonly options: SchemaOptions;
   /** Identifies the schemas of the request and the folder, also across restarts. */
@@ -100,7 +101,7 @@ export function planColumns(
     }
     const source = sourceToRead(node);
     if (source === undefined) {
-      // Such a leaf makes a malformed header block a fault even where it isn't reached. Any header's column shows that.
+      // If the leaf reads headers, a malformed header block is always a fault. Any header column reveals such records.
       if (readsHeaders(node)) columnOf(filter, { from: 'header', key: CONTENT_TYPE_KEY }, 'presence');
       return { node: 'opaque' };
     }
@@ -136,7 +137,7 @@ export function planColumns(
   };
 }
 
-/** Headers, schemas and limits were applied when the value was kept. The codec only has to be one without schemas. */
+/** Settings for running a filter on cached values, to which headers, schemas and limits were already applied. */
 const OVER_KEPT_VALUES = {
   codec: 'json',
   schemaRefs: [],

@@ -1,9 +1,9 @@
 /**
- * Sorts the rows of a column by where their values lie among the literals that the filters compare them with.
+ * Sorts the rows of a cached column by *rank*: where their values lie among the literals (*borders*) of the filters.
  *
- * `n < 5` has one answer for all integers below 5, one for 5 and one for all above. So it is asked about three values,
- * however many the column has. Integers, doubles and texts are ranked apart, because a language may tell them apart.
- * With the literals 5 and 9, the ranks of a kind are: below 5, 5, between them, 9, and above 9.
+ * `n < 5` has one result for all integers below 5, one for 5 and one for all above. So it is evaluated on three values,
+ * however many the column has. With the literals 5 and 9, the ranks are: below 5, 5, between them, 9, and above 9.
+ * Integers, doubles and strings are three *kinds* with separate ranks, because a dialect may treat them differently.
  */
 import { SLOT_DOUBLE, SLOT_INTEGER, SLOT_STRING } from '../../../core/record/slots.js';
 import { needsTape } from '../../filter/compiled/tape-tests.js';
@@ -22,14 +22,14 @@ export interface Scale {
 
 const KINDS: readonly number[] = [SLOT_INTEGER, SLOT_DOUBLE, SLOT_STRING];
 
-/** Returns the only values at which the leaf's answer may change within a kind, or undefined if it has no such list. */
+/** Returns the only values at which the leaf's result may change within a kind, or undefined if they aren't known. */
 export function bordersOf(leaf: Leaf): Border[] | undefined {
   if (leaf.node === 'text' && (leaf.kind === 'equals' || leaf.kind === 'prefix') && !leaf.caseInsensitive)
     return textBorders(leaf.pattern);
   if (leaf.node !== 'compare' || leaf.op === 'contains' || needsTape(leaf)) return undefined;
   return leaf.literals.flatMap((literal): Border[] => {
     if (literal.kind === 'string') return textBorders(literal.value);
-    // Rounding a wide integer moves it past no double.
+    // Rounding a 64-bit integer to a double is safe here: no other double lies between the two.
     return literal.kind === 'integer' || literal.kind === 'double' ? [Number(literal.value)] : [];
   });
 }
@@ -71,7 +71,7 @@ export class RankedRows {
       if (kinds[0] === SLOT_STRING) ranks[code] = this.rankOf(kind, text.toString('latin1', starts[0], ends[0]));
       else if (kind >= 0 && !isNaN(numbers[0]!)) ranks[code] = this.rankOf(kind, numbers[0]!);
     }
-    // A counting sort. Each rank is filled from its end, which leaves its start.
+    // A counting sort. Each rank is filled backwards, so its counter ends up as its start index.
     const places = (this.starts = new Int32Array(unranked + 1));
     const sorted = new Int32Array(codes.length);
     for (let row = 0; row < codes.length; row++) places[ranks[codes[row]!]!]! += 1;

@@ -1,4 +1,4 @@
-/** Collects the rows of one block from a program, record by record. */
+/** Builds one block of the column cache (`block.ts`), record by record, from the values that a program extracts. */
 import { BLOCK_COLUMNS_MAX, BLOCK_FRAME_BYTES_MAX, BLOCK_ROWS_MAX } from './limits.js';
 import type { SchemaFinder } from '../../codec/schema-source.js';
 import { MATCH } from '../../../core/record/truth.js';
@@ -26,8 +26,8 @@ interface RecordedColumn {
 const OFFSET_STEP_MAX = 2 ** 31 - 1;
 
 /**
- * Compiles the program whose values are recorded. The scan's own won't do: it unpacks only what its filters look into,
- * and a column serves other filters too.
+ * Compiles the program that extracts the column values. The scan's own program won't do: it decompresses only what its
+ * filters need, and a column serves other filters too.
  */
 export function compileRecording<Schema extends FamilySchema>(
   { columns }: ColumnPlan,
@@ -38,7 +38,7 @@ export function compileRecording<Schema extends FamilySchema>(
   return compileProgram(filters, deps, { finder, isIndexed: false });
 }
 
-/** The leaf is never evaluated. */
+/** Returns a dummy leaf that makes the program extract the column's value. The leaf is never evaluated. */
 function leafThatReads({ source, detail }: PlannedColumn): Leaf {
   if (source === null) return { node: 'constant', source: { from: 'payload', path: [] }, truth: MATCH };
   if (source.from === 'header' || detail === 'presence') return { node: 'presence', source, wanted: true };

@@ -1,7 +1,7 @@
 /**
- * Follows the cursor through the blocks of one segment, for one slice. Where a block exists, it hands out a
- * `BlockJumps`. Where none does, it reports that. A scan makes no block itself, because that takes the values of
- * the records that its prefilter spares it.
+ * Follows a slice's cursor through the blocks of the column cache for one segment (`block.ts`). Where a block exists,
+ * `BlockJumps` skips the records that can't match. A missing block is reported, and built by a separate task: building
+ * needs the values of all records, including those that the scan's prefilter skips.
  */
 import type { Prefilter } from '../../../core/kernel.js';
 import type { ColumnReport } from './exchange.js';
@@ -45,7 +45,7 @@ export class SegmentBlocks {
   private readonly isFromStart: boolean;
   /** Where the current block's span ends, or 0 before the first call of `follow`. */
   private end = 0;
-  /** The cursor's place at the last call of `follow`. */
+  /** The cursor's position at the last call of `follow`. */
   private readonly before = startMark();
 
   /** `cursor` has just been opened at `mark`, in a segment of `length` bytes, and has its prefilter. */
@@ -69,19 +69,19 @@ export class SegmentBlocks {
     cursor.prefilter = this.jumps === null ? this.prefilter : null;
     cursor.endRunsAt(this.jumps === null ? this.end : 0);
     cursor.saveNext(this.before);
-    // A build begins at `before`, so that should be near the next block. A batch may be far longer than this margin.
+    // A block build starts at `before`, so keep it updated near the next block. A batch may be longer than the margin.
     const isIdle = this.jumps === null && !cursor.unpacks;
     this.idleUntil = isIdle ? this.end - this.columns.worker.spanBytes / 32 : 0;
     return this.jumps !== jumps;
   }
 
-  /** Call it for each record that the cursor reads. Returns the only filter that may not reject it, or ANY_FILTER. */
+  /** Call it for each record that the cursor reads. Returns the only filter that may select it, or ANY_FILTER. */
   met(): number {
     if (this.jumps?.fitsFrame() === false) this.distrust();
     return this.jumps?.filterOfLast ?? ANY_FILTER;
   }
 
-  /** Gives up on the segment's columns, because a record wasn't where they said. */
+  /** Stops using the segment's cached columns, because a record wasn't at the position that they gave. */
   distrust(): void {
     this.columns.worker.distrust(this.segment.segmentKey);
     this.report.stale.push(this.segment.segmentKey);

@@ -1,13 +1,13 @@
 /**
- * The encoding of values in a dictionary. It is the same for headers and for every codec. Numbers are little-endian.
+ * The encoding of values in the column cache's dictionaries, the same for headers and all codecs. It is little-endian.
  *
  *     value   = missing | null | false | true                 one byte, the kind of slot
  *             | SMALL_INTEGER i32 | (integer | double) f64 | (wide | negative wide) high:u32 low:u32
  *             | text | array value* END | object (text value)* END
- *             | unset | TYPED kind:u8 scale:u8 text* END value    a meaning with its names, then the plain value
+ *             | unset | TYPED kind:u8 scale:u8 text* END value    a logical type with its names, then the stored value
  *     text    = string length:u8 bytes
  *
- * `KeptValues` reads it as if it were a codec, so the engine's own tests run on kept values.
+ * `KeptValues` reads this encoding as if it were a codec, so the normal filter engine can run on cached values.
  */
 import type { PayloadWalker } from '../../codec/walker.js';
 import { COLUMN_VALUE_BYTES_MAX } from './limits.js';
@@ -37,13 +37,15 @@ const SMALL_INTEGER = 12;
 const END = 13;
 const TYPED = 14;
 
-/** How much a column keeps: only that a value is there, the value with containers left empty unless they mean a
- * scalar, or all of it. */
+/**
+ * How much of a value a column stores. `presence`: only whether it exists. `scalar`: lists and objects are stored
+ * empty, unless their logical type is a scalar, such as a decimal. `whole`: everything.
+ */
 export type Detail = 'presence' | 'scalar' | 'whole';
 
 /** Encodes one value at a time into `bytes[0, length)`. A length above COLUMN_VALUE_BYTES_MAX means it didn't fit. */
 export class ValueWriter {
-  /** Has room past the limit for a meaning and a number, and for the ends of the containers around it. */
+  /** Extends past the limit, by enough for a logical type, a number, and the end markers of the open containers. */
   readonly bytes = new Uint8Array(2 * COLUMN_VALUE_BYTES_MAX + 16);
   length = 0;
   private readonly view = new DataView(this.bytes.buffer);
@@ -54,13 +56,13 @@ export class ValueWriter {
     this.append(reader, detail);
   }
 
-  /** Like `write`, behind the values so far. Those must have fitted. */
+  /** Like `write`, but keeps the values that are already written. Those must be within the length limit. */
   append(reader: ValueReader, detail: Detail): void {
     const kind = reader.kind & SLOT_PLAIN;
     if (detail === 'presence') return this.byte(kind === SLOT_MISSING ? SLOT_MISSING : SLOT_NULL);
     if (kind < SLOT_ARRAY) return this.scalar(reader.kind, reader.slots, reader.index, reader.texts);
     if (detail === 'whole' && reader.isHeader) {
-      // Bytes that are no text have no encoding here, so the record is asked.
+      // A binary header has no encoding here. Mark it as too long, so that scans read the record itself.
       this.length = COLUMN_VALUE_BYTES_MAX + 1;
       return;
     }
@@ -76,7 +78,7 @@ export class ValueWriter {
     if (kind < SLOT_ARRAY) return this.scalar(tape.slots.kinds[cell]!, tape.slots, cell, texts);
     this.meaning(tape.slots, cell, texts);
     this.byte(kind);
-    // Shared members go first, because the last member with a key wins.
+    // Write the shared members (the schema's defaults) first, because the last member with a key wins.
     if (kind === SLOT_OBJECT && needsShared(tape, cell, texts)) this.children(tape, tape.sharedOf(cell), true, texts);
     this.children(tape, cell, kind === SLOT_OBJECT, texts);
     this.byte(END);
@@ -139,7 +141,7 @@ export class ValueWriter {
   }
 }
 
-/** A wrapper stands for its first member, so its default must not come before the value that was written. */
+/** True if the object's default members must be written. Not for a wrapper with a value: that must stay first. */
 function needsShared(tape: ValueTape, cell: number, texts: Texts): boolean {
   if (tape.sharedOf(cell) < 0) return false;
   const isWrapper =
@@ -147,12 +149,12 @@ function needsShared(tape: ValueTape, cell: number, texts: Texts): boolean {
   return !isWrapper || tape.firstMember(cell) === tape.past[cell];
 }
 
-/** A walker whose payloads are encoded values. Its one slot is the whole value. */
+/** A `PayloadWalker` (parser) for one encoded value. Its only slot (extracted value) is that whole value. */
 export class KeptValues implements PayloadWalker {
   readonly slots = new Slots(1);
   readonly memberOrder = 'lost';
   readonly unescaped = new Uint8Array(0);
-  /** Those of the current value. */
+  /** The logical types that occur in the current value. */
   readonly meanings: Meaning[] = [];
   private bytes: Uint8Array = this.unescaped;
   private view: DataView = new DataView(this.bytes.buffer);
@@ -178,7 +180,7 @@ export class KeptValues implements PayloadWalker {
     this.writeTapeValue(tape, this.start);
   }
 
-  /** Appends the value at `start` to the tape, and returns where it ends. */
+  /** Appends the value at `start` to the tape, the flat form of a parsed value. Returns where the value ends. */
   private writeTapeValue(tape: ValueTape, start: number): number {
     const { bytes } = this;
     const cell = tape.add();

@@ -1,5 +1,6 @@
 /**
- * One worker's access to columns: it decides which segments may have them, and keeps the blocks that it has pruned.
+ * A worker's access to the column cache (`block.ts`). It decides which segments may be cached, and remembers the result
+ * of *pruning* a block: which of its records a set of filters may select.
  *
  * Invariant: a segment's key covers the file's version and everything that decides which records a reader finds in it.
  * A changed file has a new key, so its old blocks are never looked up again.
@@ -51,7 +52,7 @@ export class WorkerColumns {
     this.spanBytes = deps.spanBytes ?? BLOCK_SPAN_BYTES;
   }
 
-  /** Returns undefined unless the segment is a sealed file that has settled, and columns are allowed for it. */
+  /** Returns the segment's cache key. Undefined unless it is an allowed, sealed file that hasn't changed lately. */
   keyed(
     spec: ScanSpec,
     segment: number,
@@ -73,7 +74,7 @@ export class WorkerColumns {
     if (file === undefined || isBrokersNewest || !(sealed || SEGMENT_FORMATS[format].isAlwaysSealed)) return undefined;
     if (this.deps.wallClock.unixMs() - file.changedAtMs < FILE_SETTLED_MS || !this.deps.isAllowed(spec, segment))
       return undefined;
-    // A block of frames has a row for each one, so it can't leave out the deleted.
+    // In formats that can't hide records, a block has a row for every frame, even for those below the log start.
     if (logStart > 0 && SEGMENT_FORMATS[format].hidesRecords !== true) return undefined;
     const facts = [
       [VERSION, BLOCK_FORMAT, this.spanBytes, this.batchBytesMax],

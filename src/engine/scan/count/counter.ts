@@ -1,10 +1,11 @@
 /**
- * Counts the matches of one slice by their rows, for the `Output` of a scan that has `countBy`.
+ * Counts the matches of one slice for a scan with `countBy`, like SQL's GROUP BY. A *row* is one combination of the
+ * grouped fields' values. A *run* holds the counts for a range of offsets, and is sent to the main thread as a unit.
  *
- * A match that it can't make a row of, such as one that doesn't decode, leaves as a record. The caller then says what is
- * wrong with it, or reads its row with what only the caller has.
+ * A match whose row can't be computed, such as one that doesn't decode, is delivered as a record. The caller then
+ * reports what is wrong with it, or computes its row with schemas that only the caller can fetch.
  *
- * Invariant: counts are exact. A run that is full ends, and only the caller ever forgets a row.
+ * Invariant: counts are exact. A full run is closed, and only the caller ever discards a row.
  */
 import { PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
 import type { FrameFormat } from '../../segment/formats.js';
@@ -32,7 +33,7 @@ import type { CountedRow, SlotRows } from './slot-rows.js';
 export interface CounterParts {
   readonly spec: RowSpec;
   readonly slots: SlotRows | undefined;
-  /** Most slices decode no record, and don't call it. */
+  /** Lazy, because most slices decode no record. */
   readonly makeDecoder: () => RecordDecoder;
   readonly schemaCache: SchemaCache;
   readonly format: FrameFormat;
@@ -51,7 +52,7 @@ export class Counter implements MatchCounter {
   /** The row of every record, if the fields are the same in the whole partition. */
   private readonly onlyRow: CountedRow | null;
   private run: OpenRun;
-  /** The interval of the last match, and the rows in it by their rows without it. Most matches share it. */
+  /** The last match's time interval, and a cache from each row to the same row with that interval in front. */
   private intervalMs = NaN;
   private readonly inInterval = new Map<CountedRow, CountedRow>();
   private readonly range = { from: 0, to: 0, lowestUs: Infinity, highestUs: -Infinity, matched: 0 };
@@ -69,7 +70,7 @@ export class Counter implements MatchCounter {
   }
 
   take(bytes: Uint8Array, frame: Frame, isAsStored: boolean): Counted {
-    // It may be too large to read, and the page knows how to say so.
+    // The record may be too large to decode. Deliver it instead; the page reports that case.
     if (frame.frameEnd - frame.frameStart > PAYLOAD_BYTES_MAX) return 'declined';
     const { slots } = this.parts;
     const row = isAsStored && slots !== undefined ? slots.current() : this.onlyRow;
@@ -119,21 +120,21 @@ export class Counter implements MatchCounter {
     return 'counted';
   }
 
-  /** `known` is the record's row, if it was found without decoding and has no text yet. */
+  /** Counts a record by decoding it. `known` is its row if that was found without decoding, but has no text yet. */
   private takeDecoded(bytes: Uint8Array, frame: Frame, known: CountedRow | null): Counted {
     const { spec, schemaCache, control } = this.parts;
     const decoder = (this.decoder ??= this.parts.makeDecoder());
     const found = this.recordOf(bytes, frame);
-    // In a flood of unknown schemas, a key or a name would stay undecoded without a sign.
+    // With too many unknown schemas, not all are requested, so a key or a schema's name would silently be missing.
     if (found === undefined || schemaCache.isFlooded) return 'declined';
-    // A small payload may unpack to a large one.
+    // Check the clock after this record: a small payload may decompress to a large one.
     control.checkSoon();
     schemaCache.takeWanted();
     const key = this.fields.some(needsKey) ? decoder.readableKey(found, spec.padsTimes)?.json : undefined;
-    // Binary keys can look like prefixes. Their misses must not use up the requests that payloads need.
+    // A binary key can look like a schema prefix. Don't spend registry requests, which payloads need, on keys.
     if (schemaCache.takeWanted().length > 0) return 'declined';
     const { json, names } = this.fields.some(needsPayload) ? decoder.readable(found, spec.padsTimes) : UNREAD;
-    // Only the search of a log goes on if the registry is down.
+    // Wait for the schema, except for a line of a file. Only the search of a log continues if the registry is down.
     if (schemaCache.hasWanted) return 'record' in found ? 'pending' : 'declined';
     if (json === undefined) return 'declined';
     const rows = new RecordRows(found, { payload: json, names, key }, spec.padsTimes);
@@ -142,7 +143,7 @@ export class Counter implements MatchCounter {
     return this.noteMatch(frame);
   }
 
-  /** Returns undefined for a line that ends in two carriage returns. The decoder would take off the second one too. */
+  /** Returns undefined for a line that ended in two carriage returns: the decoder would strip the second too. */
   private recordOf(bytes: Uint8Array, frame: Frame): RowRecord | undefined {
     const { format, topic, partition } = this.parts;
     const { offset } = frame;

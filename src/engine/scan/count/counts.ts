@@ -1,4 +1,4 @@
-/** The counts of one reply of `POST /v1/search`, added up from what workers have counted. */
+/** Adds up the workers' counts for one reply of `POST /v1/search`. A *row* is one combination of counted values. */
 import type { CountedRows } from '../pages/plain-page.js';
 import type { RowSpec } from '../plan/spec.js';
 import { FIELD_TALLY, LISTED_VALUES_MAX, REPLY_TALLY } from './limits.js';
@@ -17,7 +17,7 @@ export interface CountsOfField {
   readonly present: number;
   /** Most frequent first. */
   readonly values: readonly { readonly json: string; readonly count: number }[];
-  /** True if `values` lacks some, or its counts may be too low. */
+  /** True if `values` is incomplete, or its counts may be too low. */
   readonly isApproximate: boolean;
 }
 
@@ -35,7 +35,7 @@ export class Counts {
     this.each = spec.each?.map(() => ({ tally: new RowTally(false, FIELD_TALLY), present: 0, isPartial: false })) ?? [];
   }
 
-  /** True if `rows` may lack some, or its counts may be too low. */
+  /** True if `rows` may be incomplete, or its counts may be too low. */
   get isApproximate(): boolean {
     return this.combined.error > 0 || this.isPartial;
   }
@@ -62,12 +62,12 @@ export class Counts {
     return inOrder(this.combined).map(({ count, startMs, values }) => ({
       count,
       startUs: startMs === undefined ? undefined : startMs * 1000,
-      // A row of no fields has the same text as one with a missing value.
+      // A row without fields is encoded like a row with one missing value, so it must be corrected here.
       values: this.spec.fields.length === 0 ? [] : values,
     }));
   }
 
-  /** For each field of `RowSpec.each`. */
+  /** Returns the counts of the fields that are counted separately (`RowSpec.each`). */
   fields(): CountsOfField[] {
     return this.each.map(({ tally, present, isPartial }) => {
       const rows = inOrder(tally);

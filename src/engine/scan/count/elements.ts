@@ -1,13 +1,13 @@
 /**
- * Follows the `[]` and `json(…)` of paths (docs/contract/search.md §7).
+ * Evaluates the `[]` (each element) and `json(…)` steps in selected or counted paths (docs/contract/search.md §7).
  *
- * Invariant: every record has a row. Where there is no element to take, the value is missing.
+ * Invariant: every record gives at least one row of values. If a list is empty or absent, the value is missing.
  */
 import type { InnerPath } from '../../../core/record/path.js';
 import type { PrintedValue } from './printed-value.js';
 import type { Row } from './row-text.js';
 
-/** How far a path has come: to its end, or to a list whose elements `rest[0]` asks for. */
+/** A partly evaluated path. Either `rest` is empty, or `value` is a list and `rest[0]` is a `[]` step. */
 export interface Reached {
   readonly value: PrintedValue | undefined;
   readonly rest: readonly InnerPath[];

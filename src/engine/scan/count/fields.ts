@@ -1,4 +1,4 @@
-/** Reads the paths by which the command and the route choose and count. */
+/** Parses the field paths of `--select` and `--count-by`, and of the same options of `POST /v1/search`. */
 import { refuse } from '../../../core/error-codes.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import type { RowField } from '../plan/spec.js';
@@ -16,7 +16,7 @@ export const RECORD_FIELDS: readonly string[] = [
   'schema_id',
 ];
 
-/** Refuses a text that is no path. `option` is what the user gave it to, and `pointer` its place in a request. */
+/** Refuses an invalid path. `option` names the option for the message, and `pointer` locates it in a request. */
 export function rowFieldOf(text: string, option: string, pointer?: string): RowField {
   const field = nestedFieldOf(text);
   if (field !== undefined && (field.root !== 'record' || RECORD_FIELDS.includes(String(field.path[0])))) return field;

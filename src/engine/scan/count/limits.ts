@@ -1,17 +1,20 @@
-/** The limits of counting, each with its reason. A count that one of them has changed is marked. */
+/**
+ * The limits of counting matches, each with its reason. A count that a limit has affected is marked as approximate.
+ * A *row* is one combination of counted values, and a *run* is a worker's counts for one range of offsets.
+ */
 
 const MIB = 1024 * 1024;
 
-/** A run ends once its rows take this much. A search holds it as one finding, so it has to fit into a small room. */
+/** A run is closed at this size. A search buffers a run like a single match, and its buffer can be small. */
 export const RUN_BYTES_MAX = MIB / 2;
 
 /** A page with this many runs is sent when its slice ends. An open page's runs are copied to and from every slice. */
 export const OPEN_RUNS_MAX = 3;
 
-/** What a row takes in a run besides its text: its count, and the mark between two rows. */
+/** What a row takes in a run besides its text: 8 bytes for its count, and 1 for the separator. */
 export const ROW_BYTES = 9;
 
-/** The rows that a worker knows by their slots. Together they take up to about 16 MB. Then it starts afresh. */
+/** The limits of a worker's cache of rows (`slot-rows.ts`), which takes up to about 16 MB. A full cache is cleared. */
 export const KNOWN_ROWS_MAX = 100_000;
 export const KNOWN_BYTES_MAX = 2 * MIB;
 
@@ -23,18 +26,18 @@ export interface TallyBounds {
   readonly characters: number;
 }
 
-/** The rows of one record. Different lists multiply, so a small record could have billions. */
+/** The most rows from one record. Paths into different lists multiply, so a small record could give billions. */
 export const RECORD_ROWS: TallyBounds = { values: 10_000, characters: 4 * MIB };
 
-/** Together about 50 MB of memory. */
+/** The table of counts on the command line. It takes up to about 50 MB of memory. */
 export const COMMAND_TALLY: TallyBounds = { values: 100_000, characters: 16 * MIB };
 
-/** A service has many searches open, and sends all rows of each once a second. */
+/** The table of counts of one search over HTTP. It is smaller: many searches each send all their rows once a second. */
 export const REPLY_TALLY: TallyBounds = { values: 10_000, characters: MIB };
 
-/** For a field that is counted by itself. It holds many more values than are listed, so that those are the frequent ones. */
+/** The table for a separately counted field. It holds far more values than are listed, to find the most frequent. */
 export const FIELD_TALLY: TallyBounds = { values: 1000, characters: MIB / 8 };
 
-/** Such a field lists only its frequent and short values. Ids and stack traces would fill every frame. */
+/** A separately counted field lists only its frequent and short values. Ids and stack traces would bloat the reply. */
 export const LISTED_VALUES_MAX = 100;
 export const LISTED_VALUE_LENGTH_MAX = 1024;

@@ -1,7 +1,8 @@
 /**
- * Adds up rows in a worker, until they go to the main thread.
+ * Collects a worker's counts for a range of offsets (a *run*) until they are sent to the main thread. A *row* is one
+ * combination of the counted fields' values.
  *
- * Invariant: it forgets no row. Whoever fills it ends it once it is full.
+ * Invariant: no row is ever dropped. The caller must check `isFull` and then call `end`.
  */
 import type { CountedRows, FieldMisses, RowCounts } from '../pages/plain-page.js';
 import type { RowSpec } from '../plan/spec.js';
@@ -13,7 +14,7 @@ import type { CountedRow } from './slot-rows.js';
 /** The rows of one way to group the matches. */
 class Grouping {
   bytes = 0;
-  /** Those that slots didn't give are also in `byText`. */
+  /** The rows counted in this run. Those that didn't come from the cache in `slot-rows.ts` are also in `byText`. */
   private readonly rows: CountedRow[] = [];
   private readonly byText = new Map<string, CountedRow>();
 
@@ -37,14 +38,14 @@ class Grouping {
   end(): RowCounts {
     const { rows } = this;
     const counts = new Float64Array(rows.map(({ count }) => count));
-    // Slots keep their rows for later runs.
+    // Reset the counts, because `slot-rows.ts` reuses its row objects in later runs.
     for (const row of rows) row.count = 0;
     return { rows: rows.map(({ text }) => text).join('\n'), counts };
   }
 }
 
 export class OpenRun {
-  /** By the interval and the fields together. */
+  /** The counts grouped by the time interval and all of `spec.fields` together. */
   readonly combined: Grouping = new Grouping();
   private readonly spec: RowSpec;
   private readonly misses: FieldMisses[];

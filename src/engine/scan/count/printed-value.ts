@@ -1,8 +1,8 @@
 /**
- * A value of one record, as the JSON text that `--json` prints. It is taken apart only as far as paths lead into it.
+ * A value of one record, as the JSON text that `--json` prints. It is parsed lazily, only as deep as paths lead.
  *
- * Invariant: one place in the record is one object. So many paths cost one pass over the text, and two paths that lead
- * through the same list can tell that they do.
+ * Invariant: each value in the record has exactly one `PrintedValue`. So many paths cost one pass over the text, and
+ * two paths through the same list can be recognized by object identity.
  */
 import { isJson } from '../../../core/json/is-json.js';
 import { forEachChild, stringOf } from '../../../core/json/text-at.js';
@@ -12,7 +12,7 @@ import type { Path } from '../../../core/record/path.js';
 export class PrintedValue {
   readonly json: string;
   #children: Map<string | number, PrintedValue> | undefined;
-  /** Null if it holds none. */
+  /** Caches `embedded()`. Null if the string doesn't contain JSON. */
   #embedded: PrintedValue | null | undefined;
 
   /** The text must be valid JSON on one line. */
@@ -34,7 +34,7 @@ export class PrintedValue {
     return path.reduce<PrintedValue | undefined>((parent, step) => parent && parent.#parts().get(step), this);
   }
 
-  /** Like `at`, for a decoded payload or key. An `Any` that is unpacked prints its `type_url` under another name. */
+  /** Like `at`, but also finds the `type_url` of a decoded Protobuf `Any`, which is printed as `TYPE_MEMBER`. */
   fieldAt(path: Path): PrintedValue | undefined {
     return this.at(path) ?? (path.at(-1) === 'type_url' ? this.at([...path.slice(0, -1), TYPE_MEMBER]) : undefined);
   }

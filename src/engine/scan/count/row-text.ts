@@ -1,10 +1,10 @@
-/** A row as one text, under which it is counted. */
+/** Encodes a *row*, the values of a record's counted fields, as one string that serves as the key for counting. */
 import { stringOf } from '../../../core/json/text-at.js';
 
 /** A value as JSON text for each field. Undefined if the record doesn't have it. */
 export type Row = readonly (string | undefined)[];
 
-/** Parts a row's values in its text. No JSON text has it, and none is empty, as a missing value is there. */
+/** Separates a row's values. JSON never contains it and is never empty, so an empty part means a missing value. */
 const BETWEEN = '\0';
 
 /** Returns a text that equal rows share, even if their strings were written with different escapes. */
@@ -33,7 +33,7 @@ export function valuesMember(names: readonly string[], row: Row, isText: boolean
   return { [isText ? 'values_json' : 'values']: `{${members.join(',')}}` };
 }
 
-/** Returns a copy that lets go of the longer text that a row's text was cut from. */
+/** Copies a string before it is stored. In V8, a substring would keep the whole record's text in memory. */
 export function keptText(text: string): string {
   return Buffer.from(text).toString();
 }

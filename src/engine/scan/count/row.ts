@@ -1,9 +1,9 @@
 /**
- * Reads the values that a record has at some paths, as `--select` prints them and `--count-by` counts them. This is the
- * definition of a row. `slot-rows.ts` is a shortcut to the same result.
+ * Reads a record's *row*: its values at the paths that `--select` prints or `--count-by` counts. This file defines the
+ * result; `slot-rows.ts` is a faster way to the same row.
  *
- * Invariant: a value is JSON text, cut out of what `--json` prints. So it is the same in every codec, and is exact. Only
- * the times of `--csv` differ: they have the width of their type.
+ * Invariant: a value is JSON text, cut out of what `--json` prints. So it is the same in every codec, and is exact.
+ * Only times in `--csv` differ: their fractions are padded to the precision of their type.
  */
 import type { Path } from '../../../core/record/path.js';
 import { base64Of } from '../../segment/header-reply.js';
@@ -17,7 +17,7 @@ import { RECORD_ROWS } from './limits.js';
 import { PrintedValue } from './printed-value.js';
 import type { Row } from './row-text.js';
 
-/** A record of a log, or a line, which has nothing but its payload and its place. */
+/** A record of a log, or a line of a file, which has only a payload and a line number. */
 export type RowRecord = Undecoded & {
   readonly offset?: number;
   readonly topic?: string | undefined;
@@ -67,7 +67,7 @@ export function withInterval({ everyMs }: RowSpec, timeUs: number, row: Row): Ro
   return [startMs === NO_INTERVAL ? undefined : String(startMs), ...row];
 }
 
-/** The rows of one record. Its methods add to `misses` what they learn about the values that are missing. */
+/** The rows of one record. The methods count in `misses` the known reasons why a value is missing. */
 export class RecordRows {
   private readonly found: RowRecord;
   private readonly parts: DecodedParts;
@@ -158,13 +158,13 @@ function printedOf(value: object | string | undefined): PrintedValue | undefined
   return printed(JSON.stringify(value));
 }
 
-/** Only an `Any` that stays packed prints a `type_url`. */
+/** True if the path leads into a Protobuf `Any` that couldn't be decoded. Only such an `Any` prints a `type_url`. */
 function isInPackedAny(payload: PrintedValue | undefined, path: Path): boolean {
   if (payload?.json.includes('"type_url":') !== true) return false;
   return path.some((_, depth) => payload.at([...path.slice(0, depth), 'type_url']) !== undefined);
 }
 
-/** Iggy's records, which have an id, count microseconds. Kafka's count milliseconds, and so have one width anyway. */
+/** Only Iggy's records (those with an `id`) need padding: they have microseconds, and Kafka's always have 3 digits. */
 function recordTime({ id, timestamp }: LogRecord, isPadded: boolean): string | undefined {
   const time = timeOf(timestamp);
   return time !== undefined && isPadded && id !== undefined ? withFraction(time, 6) : time;

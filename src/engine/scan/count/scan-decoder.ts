@@ -1,11 +1,11 @@
-/** The decoder with which a scan counts. Making one compiles the filter again, which is too slow for every slice. */
+/** Caches the record decoder of a counting scan. Creating one compiles the filter, too slow to do for every slice. */
 import type { Program } from '../../filter/compiled/program.js';
 import type { CompiledScan, ScanCompiler } from '../compile/compile.js';
 import { decoderOfMatches, type RecordDecoder } from '../describe/record-decoder.js';
 
 /**
- * Scans with the same filter and schemas share their program, as all windows of a search do. A decoder holds its last
- * payload, which the cache of programs doesn't weigh, so it may be collected first.
+ * Keyed by the compiled program, which scans with the same filter and schemas share. The references are weak because a
+ * decoder retains its last payload, which doesn't count toward the size limit of the program cache.
  */
 const decoders = new WeakMap<Program, WeakRef<RecordDecoder>>();
 

@@ -1,13 +1,14 @@
 /**
- * Finds a record's row from the slots of the program that has judged it, so the payload is walked once and never
- * decoded. The slots are encoded as a column's values are, and a dictionary knows the row of each encoding.
+ * The fast path for counting. It finds a record's *row* (the values of the counted fields) in the *slots*, the values
+ * that the filter program has already extracted, so the payload is never fully decoded. The slots are encoded as in the
+ * column cache, and a dictionary maps each encoding to its row.
  *
- * It declines a record whose slots don't say all that is printed: a list, an object, a JSON number with a fraction
- * (`1.0` is not `1.00`), a part of a typed value, and whatever is packed or encrypted.
+ * It declines a record whose slots don't determine the printed text: a list, an object, a JSON number with a fraction
+ * (`1.0` is not `1.00`), a part of a value with a logical type, and anything compressed, embedded or encrypted.
  *
  * Invariants:
- * - Records that get the same row here have the same row in `row.ts`, and no misses.
- * - A row that it knows allocates nothing. A lookup visits a bounded number of cells, whatever the values are.
+ * - Records that get the same row here have the same row in `row.ts`, which counts no `FieldMisses` for them.
+ * - Looking up a known row allocates nothing, and takes a bounded number of hash probes, whatever the values are.
  */
 import { TYPE_MEMBER } from '../../../core/record/any.js';
 import { bufferOf } from '../../../core/record/buffer-of.js';
@@ -42,7 +43,7 @@ import { rowText } from './row-text.js';
 export interface CountedRow {
   /** Its `rowText`. For a typed value it is undefined, until the caller has decoded one record with that value. */
   text: string | undefined;
-  /** Its matches in the open run. */
+  /** The row's matches since its counts were last sent to the main thread. */
   count: number;
 }
 
@@ -53,10 +54,10 @@ interface FieldSlots {
   readonly typeUrls: readonly ValueReader[];
 }
 
-/** The lists and objects that are printed as one number or text. */
+/** The logical types that are stored as a list or an object, but printed as one number or string. */
 const SCALAR_MEANINGS: readonly Meaning['kind'][] = ['decimal', 'Decimal', 'Timestamp', 'Duration', 'uuid'];
 
-/** A walker puts this in place of half a surrogate pair, which is printed as it was written. */
+/** The parser turns a lone surrogate into this, but the printed value keeps the escape, so such rows are declined. */
 const REPLACEMENT = '\uFFFD';
 
 /** Returns a filter that reads all the slots that the rows need, or undefined if slots can't give them. */
@@ -80,10 +81,10 @@ export class SlotRows {
   private readonly writer = new ValueWriter();
   private readonly ofTombstones: CountedRow = { text: undefined, count: 0 };
   private dictionary = new Dictionary(KNOWN_BYTES_MAX);
-  /** By their codes in the dictionary. Null for an encoding that different rows may have. */
+  /** The rows by dictionary code. Null if the encoding is ambiguous, so that the record must be decoded. */
   private known: (CountedRow | null)[] = [];
 
-  /** `reader` is from `readerOf`, and the program must have it. */
+  /** `reader` is the filter from `readerOf`. It must be compiled into the program. */
   constructor(places: ProgramPlaces, reader: LoweredFilter, { fields }: RowSpec) {
     const slotOf = (path: Path): ValueReader => new ValueReader(places, reader, { from: 'payload', path });
     this.payload = new ValueReader(places, reader, null);

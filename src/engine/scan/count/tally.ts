@@ -1,5 +1,5 @@
 /**
- * Counts rows in bounded memory. If the table is full, it forgets its rarer half.
+ * Counts rows (combinations of values) in bounded memory. If the table is full, its less frequent half is dropped.
  *
  * Invariant: a row's true count is at least its `count`, and at most `error` more. As in the Space-Saving algorithm,
  * a new row is ranked as if it had occurred `error` times before, so a frequent row that comes late stays too.

@@ -2,7 +2,7 @@
  * The worker's side of `POST /v1/search`: writes its `record` frames, and the `problem` frames of bad records
  * (docs/contract/search.md §3). It also counts the matches that a scan has delivered instead of counting them.
  *
- * Invariant: a member is whole or is in `cut`, so the start of a value is never taken for the value.
+ * Invariant: a value that is too long is moved to the member `cut`, so a truncated value is never taken for complete.
  */
 import type { Clock } from '../../../core/clock.js';
 import { base64Of } from '../../segment/header-reply.js';
@@ -16,12 +16,12 @@ import { objectText, type WrittenMembers } from '../../../core/json/object-text.
 import { describe, storedMembers } from './record-text.js';
 import { decoderOfTask } from './task-decoder.js';
 
-/** The most bytes of UTF-8 for one unit of a string's length. */
+/** The most UTF-8 bytes for one UTF-16 code unit. */
 const UNIT_BYTES_MAX = 3;
 
 /**
- * Writes frames until the time is up, or until a record names a schema that must be fetched first. Keys are decoded
- * apart from payloads: binary keys can look like prefixes, and a flood of those must not leave payloads undecoded.
+ * Writes frames until the time is up, or until a record needs a schema that must be fetched first. Keys get their own
+ * pass: binary keys can look like schema prefixes, and many such lookups must not use up those that payloads need.
  */
 export function describeRecords(compiler: ScanCompiler, task: DescribeTask, clock: Clock): DescribeReply {
   const { select, countBy, padsTimes = false } = task;
@@ -29,7 +29,7 @@ export function describeRecords(compiler: ScanCompiler, task: DescribeTask, cloc
   const fields = countBy === undefined ? select?.fields : allFields(countBy);
   const run = countBy && new OpenRun(countBy);
   const hasRoom = (): boolean => run?.isFull !== true;
-  /** Reads up to `most` records, and keeps what was read without a schema being wanted. */
+  /** Reads up to `most` records, and passes each result to `keep`. Stops at the first record that lacks a schema. */
   const pass = <T>(
     part: keyof DescribeTask['told'],
     most: number,
@@ -103,7 +103,7 @@ export function frameOf(
   const { members, written } = describe(found, decoder.readable(found, task.padsTimes), readableKey, partition);
   const short: Record<string, unknown> = Object.assign({ frame: 'record', topic }, members);
   short['payload_bytes'] = found.payload?.length;
-  // The members whose length a record's producer chooses.
+  // The members that can have any length, and may have to be truncated.
   const long: WrittenMembers = {
     key: takeJson(short, 'key'),
     key_text: takeJson(short, 'key_text'),

@@ -1,4 +1,4 @@
-/** Gives times the width of their type, so that a column of them sorts as text and parses with one format. */
+/** Pads the fractions of times to the precision of their type, so that a CSV column sorts as text and parses alike. */
 import { Typed, unwrapped, type Value } from '../../codec/value.js';
 import { TIME_KINDS } from '../../../core/record/meaning.js';
 import { isNanos } from '../../filter/term-values.js';

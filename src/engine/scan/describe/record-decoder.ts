@@ -1,9 +1,9 @@
 /**
- * Decodes single records for people, as a filter reads them. It judges none. The commands use it on their main thread,
- * and the service in a worker.
+ * Decodes single records for display, in the way that a filter reads them, but without evaluating it. The command line
+ * uses this on its main thread, and the service in a worker.
  *
- * The reference evaluator chooses the schema. One that only the registry has leaves the record undecoded, and its name
- * in the schema cache's `takeWanted`. The caller fetches it and asks again.
+ * The reference evaluator's code finds the schema. If that must first be fetched from the registry, the record stays
+ * undecoded, and the schema cache's `takeWanted` returns its id. The caller fetches the schema and tries again.
  */
 import { isUtf8 } from 'node:buffer';
 import type { PayloadDecoders } from '../../codec/schema-decoders.js';
@@ -35,8 +35,8 @@ import type { FilterTextSpec, SchemaSpec } from '../plan/spec.js';
 import { withPaddedTimes } from './padded-times.js';
 
 /**
- * A line of a text, or a record of a log. A null payload is a tombstone. A record of an
- * Avro container file is a line with the `schemas` of its file.
+ * A line of a text file, or a record of a log. A null payload is a tombstone. A record of an Avro container file counts
+ * as a line, and has the `schemas` of its file.
  */
 export type Undecoded = { readonly payload: Buffer | null; readonly schemas?: readonly SchemaInput[] } & (
   | { readonly line: number }
@@ -63,7 +63,7 @@ export function payloadOf(found: Undecoded): Buffer | null {
   return 'line' in found && schemas === undefined && payload?.at(-1) === 0x0d ? payload.subarray(0, -1) : payload;
 }
 
-/** A payload for people. */
+/** A payload, decoded for display. */
 export interface Readable {
   /** The payload as JSON. Undefined if it doesn't decode. */
   readonly json: string | undefined;
@@ -73,7 +73,7 @@ export interface Readable {
   readonly names: { readonly schema?: string | undefined } & ReturnType<typeof schemaMembers>;
 }
 
-/** A key for people: its JSON, and the window that Kafka Streams has appended, if any. */
+/** A key, decoded for display: its JSON, and the window that Kafka Streams has appended, if any. */
 export interface ReadableKey {
   readonly json: string;
   readonly window: KeyWindow | undefined;
@@ -113,7 +113,7 @@ export class RecordDecoder {
     );
   }
 
-  /** With `padsTimes`, each typed time has the width of its type. */
+  /** Decodes the payload. With `padsTimes`, the fractions of times are padded to the precision of their type. */
   readable(found: Undecoded, padsTimes: boolean = false): Readable {
     const { payload } = found;
     if (payload === null) return { json: 'null', isPlain: true, names: {} };
@@ -126,7 +126,7 @@ export class RecordDecoder {
     const unpacked = reading.isUnpacked ? reading.payload! : undefined;
     const { decoded, name, writer, bytes = payload } = reading.datum!;
     const names = { schema: writer?.typeName };
-    // The id of a container file's schema is made up.
+    // An Avro container file's schema has only a synthetic id, so that is not shown.
     if (found.schemas === undefined) Object.assign(names, schemaMembers(name), schemaMembers(writer?.id));
     if (!decoded.ok && unpacked !== undefined && isPlainText(unpacked, 0, unpacked.length))
       return { json: JSON.stringify(bufferOf(unpacked).toString()), isPlain: false, names };
@@ -145,7 +145,7 @@ export class RecordDecoder {
   readableKey(found: Undecoded, padsTimes: boolean = false): ReadableKey | undefined {
     const key = 'record' in found ? found.record.key : null;
     if (!key) return undefined;
-    // Most keys are plain words, and the decoder is slow to find that out. No object or prefix begins like one.
+    // Most keys are plain words, on which the decoder fails slowly. No JSON object or schema prefix starts like a word.
     const isWord = /\w/.test(String.fromCharCode(key[0] ?? 0)) && !hasHeader(found, KEY_SCHEMA_NAMES);
     const datum = isWord ? null : this.readingOf(found).keyDatum;
     if (datum?.decoded.ok !== true || (datum.name === undefined && !(datum.decoded.value instanceof Map)))
@@ -164,7 +164,7 @@ export class RecordDecoder {
       ? `the record has over ${maxPayloadBytes} bytes`
       : 'the expression needs too much work for this record';
     const isOfSize = reason === 'too_large' && (isLong || reading.decoded?.ok === true);
-    // This reading has its own share of requests, so it can find a schema that the search went without.
+    // This second decoding has its own limit on registry requests, so it can find a schema that the scan didn't get.
     const isFoundNow = reason === 'unknown_schema' && !isRegistryDown && reading.decoded?.ok !== false;
     const fault = { reason, ...faultMembers(faultCauseOf(reading)) };
     if (fault.detail !== undefined) return fault;
@@ -184,7 +184,7 @@ export class RecordDecoder {
   }
 }
 
-/** Decodes with the filter's codec. A group without a filter has none, and neither has a filter on headers alone. */
+/** Creates a decoder with the filter's codec, or a default one if there is no filter or it reads only headers. */
 export function decoderOfMatches(
   compiler: ScanCompiler,
   filter: FilterTextSpec,
@@ -214,7 +214,7 @@ function hasHeader(found: Undecoded, names: readonly string[]): boolean {
   return headersOf(found.record).some(({ key }) => typeof key === 'string' && names.includes(key));
 }
 
-/** JSON keeps its own text, and so every digit. Returns undefined for anything else. */
+/** Returns valid JSON as its own text on one line, so numbers keep every digit. Undefined for anything else. */
 function jsonText(bytes: Uint8Array): string | undefined {
   // A schema's prefix begins with a lower byte than any JSON, and a parser that fails is slow.
   if ((bytes[0] ?? 0) < TAB || !isUtf8(bytes)) return undefined;

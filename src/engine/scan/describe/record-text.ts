@@ -3,7 +3,7 @@
  *
  * Invariant: decoded payloads and keys are put in as the JSON text that they are, so no number loses a digit.
  *
- * PERF: Node 20 takes microseconds to add a member to a copy, as in `{ ...members, more }`. So one object grows here.
+ * PERF: in Node 20, `{ ...members, more }` takes microseconds. So members are added to one object instead.
  */
 import type { WrittenMembers } from '../../../core/json/object-text.js';
 import { isUtf8 } from 'node:buffer';
@@ -16,7 +16,7 @@ import type { LogRecord, Readable, ReadableKey, Undecoded } from './record-decod
 /** The start of the year 10000, which RFC 3339 can't write. */
 export const TIME_END_US = 253_402_300_800_000_000;
 
-/** Returns what describes a record: its `members` as values, and its payload and decoded key as `written`. */
+/** Returns a record's output: `members` as plain values, and its payload and decoded key as JSON text in `written`. */
 export function describe(
   found: Undecoded,
   { json, names }: Readable,

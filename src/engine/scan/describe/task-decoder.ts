@@ -1,4 +1,4 @@
-/** The decoder for a task of a search. Making one compiles the filter again, which is too slow for every task. */
+/** Caches the record decoders of searches. Creating one compiles the filter, which is too slow to do for every task. */
 import { domainDigest } from '../../../core/digest.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import type { ScanCompiler } from '../compile/compile.js';
@@ -8,7 +8,7 @@ import { decoderOfMatches, type RecordDecoder } from './record-decoder.js';
 /** As many as there are scans at once in the whole service by default. */
 const DECODERS_MAX = 64;
 
-/** A decoder holds its filter and its last payload, which nothing weighs, so it may be collected at any time. */
+/** Weak references, because a decoder retains its filter and last payload, which no memory limit accounts for. */
 const caches = new WeakMap<ScanCompiler, RecentlyUsed<WeakRef<RecordDecoder>>>();
 
 /** Like programs, decoders are shared only by callers who see the same schemas. */

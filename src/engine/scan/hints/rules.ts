@@ -1,6 +1,7 @@
 /**
- * What all routes share when they try a filter on sample records: which conditions are watched, how a record is read
- * for them, and which hints are told (docs/contract/scan-protocol.md §2 "Hints").
+ * The rules for *hints*, such as "did you mean …?", which come from trying a filter on sample records
+ * (docs/contract/scan-protocol.md §2 "Hints"). All routes share them. A *suspect* is a condition that may be a mistake,
+ * and it is *cleared* once a sample record shows that it isn't.
  */
 import { dialectNamed } from '../../filter/dialect/dialects.js';
 import type { EvaluationLimits, LoweredFilter } from '../../filter/ir.js';
@@ -12,17 +13,17 @@ import type { HintLine, Hints, Suspect } from '../../filter/advice/hints.js';
 /** More hints would bury the first, which is the likeliest. */
 export const HINTS_MAX = 3;
 
-/** The most records in a sample of first records, and the most bytes that one scan reads for it. Decoding takes up to 0.3 s. */
+/** The most records in a sample, and the most bytes that one scan reads for it. Decoding them takes up to 0.3 s. */
 export const SAMPLE_RECORDS_MAX = 1_000;
 export const SAMPLE_BYTES_MAX = 1024 * 1024;
 
-/** Fewer records say too little. A scan gives no hint about them, and no sample ends with them unless all is cleared. */
+/** A smaller sample gives no hints. Sampling only ends below this size if all suspects are cleared. */
 export const SAMPLE_RECORDS_MIN = 16;
 
-/** A sample that casts no doubt on the filter ends at either bound. A field's second type may need that many records. */
+/** A sample that shows no mistake ends at either bound. A field with two types may need that many records to show. */
 const QUIET_SAMPLE = { recordsMax: 100, bytesMax: 64 * 1024 };
 
-/** True if the records so far, which had `bytes` bytes, cast no doubt on the filter, and the sample may end. */
+/** True if the records so far, which had `bytes` bytes, show no mistake in the filter, and sampling may end. */
 export function looksSound(hints: Hints, bytes: number): boolean {
   const { records } = hints.state;
   const isEnough = records >= QUIET_SAMPLE.recordsMax || bytes >= QUIET_SAMPLE.bytesMax;
@@ -38,7 +39,7 @@ export function suspectsOfFilter(dialect: string, filter: LoweredFilter, regex: 
   return hasHints(dialect) ? dialectNamed(dialect).suspectsOf!(filter, regex) : [];
 }
 
-/** Adds a record with all its headers, because a fix may name a header that the filter doesn't read. */
+/** Adds a record to the sample with all its headers, because a hint may suggest one that the filter doesn't read. */
 export function addToHints(
   hints: Hints,
   evaluator: Evaluator,

@@ -1,6 +1,7 @@
 /**
  * Tries the filters of a scan on its first records, and returns hints such as "did you mean `payload.payload.action`?"
- * (docs/contract/scan-protocol.md §2 "Hints"). It reads these records before the pass does, with the reference evaluator.
+ * (docs/contract/scan-protocol.md §2 "Hints"). It reads these records before the scan does, with the reference
+ * evaluator.
  *
  * Each worker caches its samples, so later scans with the same filter read no record twice. A sample goes on over
  * several scans until it is large enough, because a broker may send one record at a time.
@@ -44,7 +45,7 @@ import { isInChunks } from '../scan-loop.js';
 import type { FilterHints, ScanHint } from './scan-hint.js';
 import type { ScanCursorState } from '../task.js';
 
-/** A field that no record has, and that resembles no other field, may just be rare. That hint needs a larger sample, and a whole one. */
+/** A field that no sampled record has may just be rare. A hint about it needs a complete sample of this size. */
 const RARE_FIELD_RECORDS_MIN = 100;
 
 /** A hint is checked against new records after this time, because the producer may have been corrected. */
@@ -54,7 +55,7 @@ const HINT_LIFETIME_MS = 60_000;
 const SAMPLES_MAX = 16_384;
 const SAMPLES_CHARS_MAX = 4 * 1024 * 1024;
 
-/** One scan looks up this many of its filters. The next scan goes on with the following ones. */
+/** One scan checks at most this many of its filters for hints. The next scan continues with the following ones. */
 const LOOKUPS_MAX = 32;
 
 /**
@@ -97,7 +98,7 @@ const NO_MISTAKE: Sample = {
 /** A slice that has not read any record yet. */
 export interface SampledSlice {
   readonly scan: CompiledScan;
-  /** It has the bounds of a broker's chunk, which `scan.spec` lacks. */
+  /** Unlike `scan.spec`, this includes the offset bounds of the chunk that was fetched from the broker. */
   readonly spec: ScanSpec;
   readonly table: ProgressTable;
   readonly cursor: ScanCursorState;
@@ -151,7 +152,7 @@ export class HintSampler {
       const cached = this.#samples.get(key);
       let sample = cached !== undefined && nowMs < cached.expiresAtMs ? cached : undefined;
       const isComplete = sample !== undefined && sample.state === undefined;
-      // The first page had the hints. A reader that follows a log gets them when a sample is taken.
+      // Don't repeat cached hints in a continued scan. It only gets hints from a sample that is taken now.
       if (isComplete && startSpecOf(spec, filter).at === 'continue') continue;
       if (!isComplete) {
         // The next scan of a long list begins at this filter.
@@ -179,7 +180,7 @@ export class HintSampler {
       return sample === NO_MISTAKE || sample.state !== undefined ? sample : { ...sample, expiresAtMs };
     } catch (thrown) {
       if (isMemoryExhausted(thrown)) throw thrown;
-      // The pass will meet a refusal again, and report it.
+      // The scan itself will hit the same refusal, and report it.
       if (!(thrown instanceof Refusal)) deps.onFault(thrown);
       return { ...NO_MISTAKE, expiresAtMs };
     } finally {
@@ -204,20 +205,20 @@ export class HintSampler {
     const { hasReachedRecords, isAtEnd } = this.#read(slice, from, (record, offset) => {
       const outcome = evaluator.evaluate(record, limits);
       this.recordsSampled += 1;
-      // A later scan will have the schema.
+      // Stop sampling for now. A later scan will have the schema.
       if (reasonOf(outcome) === SCHEMA_PENDING) return false;
       addToHints(hints, evaluator, record, limits);
       records += 1;
       bytes += record.payload?.length ?? 0;
       hasSelected ||= verdictOf(outcome) === SELECTED;
-      // A broker may number each batch from 0, and a search reads its windows in any order.
+      // Inline batches may each be numbered from 0, and a search reads its offset ranges in any order.
       if (!isInline(spec) && spec.search === undefined) nextOffset = offset + 1;
       return !looksSound(hints, bytes) && records < SAMPLE_RECORDS_MAX && this.#runner.deps.clock.nowMs() < endsAtMs;
     });
     if (looksSound(hints, bytes)) return NO_MISTAKE;
     const examined = hints.state.records;
     const lines = examined < SAMPLE_RECORDS_MIN ? [] : hintsToTell(hints, examined, hasSelected);
-    // A broker's chunk may be followed by others. A search compares the sample with its own count at its end.
+    // More chunks may follow one from a broker. A search checks by itself, at its end, if the sample was complete.
     const isWhole = isAtEnd && (spec.search !== undefined || (before === undefined && !isInChunks(spec)));
     const told = lines.filter(({ mayBeRare }) => !mayBeRare || (isWhole && examined >= RARE_FIELD_RECORDS_MIN));
     const isEnough = told.length > 0 || records >= RARE_FIELD_RECORDS_MIN;
@@ -238,7 +239,7 @@ export class HintSampler {
     };
   }
 
-  /** Hands the visible records from offset `from` on to `take`. `hasReachedRecords` is false if too many lie before it. */
+  /** Passes the visible records from offset `from` on to `take`. `hasReachedRecords` is false after too many skips. */
   #read(
     { spec, cursor: { segment: first, mark, opened }, look }: SampledSlice,
     from: number,
@@ -273,7 +274,7 @@ export class HintSampler {
       if (!segment) continue;
       const goesOn = look(index, (source) => {
         cursor.readAheadBytes = READ_AHEAD_BYTES;
-        // With a copy of `segment`, a wrong checksum is reported only if the pass meets it too.
+        // Pass a copy of `segment`, so that a wrong checksum is only reported if the scan itself reaches it.
         openCursor(cursor, spec, index, source, { ...segment }, index === first ? { ...mark } : startMark(), from);
         return readToEnd();
       });
@@ -305,7 +306,7 @@ function isInline({ segments }: ScanSpec): boolean {
   return segments.every(({ place }) => 'inline' in place);
 }
 
-/** The start of the cache key: who asks, and about which records. All partitions that a caller sends share a sample. */
+/** The cache key's prefix: the caller and the source. All partitions that a caller sends inline share a sample. */
 function scopeOf({ spec, scan }: SampledSlice): string {
   const { hintsFor, stream, topic, generation, partitionId, segments, search } = spec;
   const files = segments.flatMap(({ place, isListed }) => ('inline' in place || isListed === true ? [] : place));
@@ -314,7 +315,7 @@ function scopeOf({ spec, scan }: SampledSlice): string {
   return JSON.stringify([hintsFor!.caller, stream, topic, generation, scan.schemas.key, stored]);
 }
 
-/** The next scan has other records, which may have the rare field. */
+/** Removes the hints about possibly rare fields before caching: the next scan's records may have the field. */
 function withoutRareFields(sample: Sample): Sample {
   const hints = sample.hints.filter(({ mayBeRare }) => !mayBeRare);
   return hints.length === sample.hints.length ? sample : hints.length === 0 ? NO_MISTAKE : { ...sample, hints };

@@ -86,7 +86,7 @@ export interface Ending {
   readonly torn_bytes?: number;
 }
 
-/** A pager does nothing with a record that its `Output` rejects after all, or can't rewrite until a schema is fetched. */
+/** `rejected`: the `Output` rejected the record after all. `pending`: it needs a schema. Neither changes the page. */
 export type Taken = 'taken' | 'rejected' | 'pending';
 
 export class FilterPager {
@@ -203,7 +203,7 @@ export class FilterPager {
     return new OpenPage(spec.reply, state, buffers, batches);
   }
 
-  /** A run counts toward the budgets of its page like one record. The last one may exceed them. */
+  /** For a match that was counted, not delivered. A batch of counts (*run*) uses the page's budgets like one record. */
   private noteCounted(stored: Frame, place: FramePlace): void {
     const { counter, counters, budgets } = this.context;
     this.classify(MATCHED, stored, place);
@@ -222,7 +222,7 @@ export class FilterPager {
     this.context.kept(runBytes(run) + OVERHEAD_PER_RECORD);
   }
 
-  /** What the open page has of the budget `count`. */
+  /** How much of the budget `count` the open page has used. */
   private get delivered(): number {
     if (this.context.counter === undefined) return this.table.pageDelivered(this.index);
     return this.page!.recordCount + this.page!.runs.length;

@@ -1,16 +1,16 @@
 /**
- * Gives a worker's pages their memory: a shared buffer (`core/page-memory.ts`) if the run may have one and one is free,
- * else ordinary memory, which is transferred.
+ * Provides the memory for a worker's reply pages: a shared buffer (`core/page-memory.ts`) if the scan may use one and
+ * one is free, and otherwise ordinary memory, which is transferred to the main thread.
  *
  * PERF: an ordinary page that grows by doubling leaves twice its size as garbage outside the heap, which triggers full
- * collections. So the worker keeps one such buffer as a spare.
+ * collections. So the worker keeps one such buffer for reuse.
  */
 import { copyBytes } from '../../../core/copy-bytes.js';
 import { SPARE_PAGE_BYTES_MAX } from '../../../core/limits/limits.js';
 import { PAGE_HEAD_BYTES, PAGE_TAIL_BYTES, SHARED_PAGE_BYTES_MIN } from '../../../core/limits/page-limits.js';
 import { isShared, type PageMemory } from '../../../core/page-memory.js';
 
-/** A page with records that are still only in the read buffer. */
+/** A page that has deferred copying some of its records out of the read buffer. `catchUp` does that copy. */
 interface LatePage {
   catchUp(): void;
 }
@@ -25,12 +25,12 @@ export class PageBuffers {
     this.shared = shared;
   }
 
-  /** Begins a slice. Without `holder` it gets no shared buffers. */
+  /** Begins a slice. `holder` identifies the scan as an owner of shared buffers; without it, none are used. */
   begin(holder: number | undefined): void {
     this.holder = holder;
   }
 
-  /** Ends a slice. Late pages are dropped: if the slice failed, their buffers may soon be another run's. */
+  /** Ends a slice. Deferred copies are dropped: if the slice failed, their buffers may soon belong to another scan. */
   end(): void {
     this.holder = undefined;
     this.late.length = 0;
@@ -50,7 +50,7 @@ export class PageBuffers {
     const shared = this.takeShared(wanted, PAGE_HEAD_BYTES + PAGE_TAIL_BYTES);
     if (shared !== null) return shared.subarray(PAGE_HEAD_BYTES, -PAGE_TAIL_BYTES);
     const { spare } = this;
-    // A page that could move to shared memory soon would stay in the spare instead.
+    // Don't give the large reusable buffer to a small page: it would never outgrow that and move to shared memory.
     if (this.holder !== undefined && wanted < SHARED_PAGE_BYTES_MIN) return null;
     if (spare === null || spare.length < wanted) return null;
     this.spare = null;

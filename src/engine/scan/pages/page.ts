@@ -23,18 +23,18 @@ import type { ReplyForm, ScanSpec } from '../plan/spec.js';
 import type { OpenPageState } from '../task.js';
 
 /**
- * The initial capacity of an open page's record list, at 16 bytes each. It grows fourfold when it is full. PERF: V8 keeps
- * a typed array of up to 64 bytes on the heap, which is far cheaper when hundreds of filters have one match each.
+ * The initial capacity of an open page's record list, at 16 bytes each; it grows fourfold. PERF: V8 keeps a typed array
+ * of up to 64 bytes on the heap, which is far cheaper when hundreds of filters have one match each.
  */
 const PAGE_RECORDS_FIRST = 4;
 
 /** Bytes that an `offsets` reply counts for each record. */
 const OFFSET_REPLY_BYTES = 8;
 
-/** Cells of a record in `places`. */
+/** Array elements per record in `places`. */
 const PLACE_CELLS = 2;
 
-/** Cells of a record in `faults`. */
+/** Array elements per record in `faults`. */
 const FAULT_CELLS = 2;
 
 /**
@@ -70,7 +70,7 @@ export class OpenPage {
   bytesUsed: number;
   /** Delivered records; 0 for `count`, which keeps none. */
   recordCount: number;
-  /** The matches that were counted in place of being kept. */
+  /** For a scan with `countBy`: the counts that the page carries in place of its matches. */
   readonly runs: CountedRun[];
   /** The records that were dropped as `too_large`, if any. */
   tooLargeOffsets: number[] | undefined;

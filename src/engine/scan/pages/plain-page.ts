@@ -69,9 +69,9 @@ export function timestampOf({ format, frame }: DeliveredRecord): number {
   return REPLY_FORMATS[format].timestampOf(frame);
 }
 
-/** The rows that lack a field's value for a reason that the user should hear of. */
+/** For a selected or counted field: how many records lack its value, by each reason that gets a warning. */
 export interface FieldMisses {
-  /** The path leads into an `Any` that stayed packed. */
+  /** The path leads into a Protobuf `Any` that couldn't be decoded. */
   packed: number;
   /** The path is like `headers.error.class`, and a header has those dots in its name. */
   dotted: number;
@@ -80,7 +80,7 @@ export interface FieldMisses {
 }
 
 export interface RowCounts {
-  /** A line with the `rowText` of each row. One text crosses threads faster than many. A row may come twice. */
+  /** One line per row (combination of values), as `rowText`; one string is faster to post. Rows may repeat. */
   readonly rows: string;
   /** The count of each of those lines. */
   readonly counts: Float64Array;
@@ -88,17 +88,17 @@ export interface RowCounts {
 
 /** Some matches, counted as a `RowSpec` says. */
 export interface CountedRows extends RowCounts {
-  /** For each of its `fields`. */
+  /** One for each of `RowSpec.fields`. */
   readonly misses: readonly FieldMisses[];
-  /** For each field of its `each`: the values, the matches that have one, and whether some values are left out. */
+  /** For each field of `RowSpec.each`: its values, the matches that have one, and whether some values are left out. */
   readonly each: readonly (RowCounts & { readonly present: number; readonly isPartial: boolean })[];
 }
 
 /**
- * What a scan that counts gives in place of its matches.
+ * The counts for a range of offsets, which a counting scan returns in place of its matches.
  *
  * Invariant: a run has all the matches from `from` to `to`, and no record in between is delivered. So a search treats
- * it like one match: it can hold it, drop it and read its offsets again, and still counts each record once.
+ * a run like one match: it can buffer it, or drop it and scan its offsets again, and still counts each record once.
  */
 export interface CountedRun extends CountedRows {
   /** A half-open range of offsets. */
