@@ -3,12 +3,12 @@
  * connections of its clients (docs/guides/kafka-listener.md "Fetching once"). The status and `winnow kafka check` show
  * it.
  *
- * Invariant: a note costs a lookup or two, because every fetch leaves one.
+ * Invariant: each `note…` method costs only a map lookup or two, because every fetch calls one.
  */
 import type { Clock } from '../../core/clock.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 
-/** Far more topics than one replica filters. The one that is forgotten counts from 0 again. */
+/** Far more topics than one replica filters. The counters of an evicted topic start from 0 again. */
 const TOPICS_MAX = 4096;
 
 /** Enough to show that a topic is read several times. With 300 bytes for a name, all take less than 20 MiB. */
@@ -22,7 +22,7 @@ const FORGOTTEN_AFTER_MS = 60_000;
 
 export interface BaseRead {
   readonly topic: string;
-  /** What the login has fetched. */
+  /** The bytes that Winnow's own login has fetched. */
   readonly bytesFetched: number;
   /** What the broker would have sent beyond that, if each reader had fetched for itself. */
   readonly bytesSpared: number;
@@ -48,7 +48,7 @@ export class BaseReads {
     this.#clock = clock;
   }
 
-  /** The login has fetched these bytes. */
+  /** Winnow's own login has fetched these bytes. */
   noteFetched(topic: string, bytes: number): void {
     this.#tallyOf(topic).bytesFetched += bytes;
   }

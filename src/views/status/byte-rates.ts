@@ -1,12 +1,13 @@
 /**
  * Counts what this replica has sent of each view that has a byte rate (docs/contract/kafka-progress.md "Byte rates").
  *
- * A reply is sent first, and paid for afterwards, so a batch of any size gets through. A connection has its next turn
- * once all is paid that the view had sent up to its last reply, or up to its arrival.
+ * It is a token bucket that allows debt. A reply is sent first and paid off afterwards, at the view's rate, so a batch
+ * of any size gets through. A connection's next *turn* to fetch comes once everything is paid that the view had sent up
+ * to that connection's last reply, or up to its first Fetch.
  *
  * Invariants:
- * - What others get meanwhile doesn't put a turn off, so no connection starves.
- * - Each connection has at most one reply that isn't paid for. The debt is the view's, and outlasts the connection.
+ * - Replies to other connections in the meantime don't delay a turn, so no connection starves.
+ * - Each connection has at most one unpaid reply. The debt is the view's, and outlasts the connection.
  */
 import type { Clock } from '../../core/clock.js';
 import { LISTENER_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
@@ -19,13 +20,13 @@ const THROTTLE_SHOWN_MS = 10_000;
 
 export class RateAccount {
   readonly #clock: Clock;
-  /** By connection: the paid bytes at which it has its turn. */
+  /** By connection: the value of `#paidBytes` at which it may fetch again. */
   readonly #turns = new Map<object, number>();
-  /** Those that have got records. Any other may lack the right to, and must not shrink their replies. */
+  /** The connections that have got records. Only these split the rate, since others may not even have Read access. */
   readonly #served = new Set<object>();
   #rate: number;
   #sentBytes = 0;
-  /** It runs ahead of what was sent by at most one second's bytes. */
+  /** The bytes that the rate has allowed so far. It exceeds `#sentBytes` by at most one second's worth. */
   #paidBytes = Infinity;
   #paidAtMs: number;
   #throttledAtMs = -Infinity;

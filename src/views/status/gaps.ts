@@ -1,11 +1,12 @@
 /**
- * Remembers the ranges in which a filter delivers nothing, so that nobody has to read them again
+ * Remembers *gaps*: offset ranges in which a filter delivers nothing, so that nobody has to read them again
  * (docs/contract/kafka-progress.md "Gaps"). For example, replies for 10 to 30 with a match at 14, and for 30 to 50
  * without one, leave the gap from 15 to 50.
  *
  * Invariants:
- * - A gap lies in one history of its partition. Two join at once only if their last batches have the same leader epoch,
- *   because the records up to such a batch are the same in every log that has it. Others need the leader's word.
+ * - A gap never mixes records from before and after a log truncation. Two gaps merge at once only if their last batches
+ *   have the same leader epoch, because the records up to such a batch are the same in every log that has it. Other
+ *   gaps merge only after the leader has confirmed them.
  * - Any gap may be forgotten at any time.
  */
 import type { Clock } from '../../core/clock.js';
@@ -54,7 +55,7 @@ export interface GapsOptions {
 /** Both isolation levels have the same list until a transaction is aborted. */
 type Lists = Record<'committed' | 'uncommitted', Gap[]>;
 
-/** Returns a text that changes with anything that can change a verdict. */
+/** Returns a hash of everything that can change which records a filter delivers. */
 export const versionOf = onceForEach(({ policy, definition, isPrivate }: ResolvedEntry) => {
   const { digest, options, beside } = definition ?? {};
   return domainDigest('winnow.lag', JSON.stringify([policy, digest, options, beside, isPrivate]));
@@ -69,7 +70,7 @@ export class Gaps {
     this.#options = options;
   }
 
-  /** They go on growing, and the log may have lost them. */
+  /** Returns a partition's gaps. They are live objects that keep growing, and aren't checked against truncation. */
   of(place: FilteredPartition, isCommitted: boolean): readonly Readonly<Gap>[] {
     return this.#listOf(place, isCommitted);
   }
@@ -93,8 +94,7 @@ export class Gaps {
   }
 
   /**
-   * Asks the leader about the gap at `offset` and those that follow on it. Joins those that hold, and drops one that
-   * doesn't.
+   * Verifies the gap at `offset` and the adjacent later ones with the leader. Merges valid ones, drops an invalid one.
    */
   async confirm(
     place: FilteredPartition,
@@ -125,8 +125,8 @@ export class Gaps {
   }
 
   /**
-   * For a Fetch by name: an id that the topic had before `sentAtMs`. If {@link confirm} finds it unchanged, the answer
-   * came from that topic. Without one, it asks for next time.
+   * For a Fetch by name: returns an id that the topic had before `sentAtMs`. If {@link confirm} finds it unchanged, the
+   * Fetch's answer came from that topic. If no id is cached, a lookup starts for the next call.
    */
   idBefore(topic: string, sentAtMs: number): string | undefined {
     const known = this.#ids.get(topic);
@@ -168,7 +168,7 @@ export class Gaps {
   }
 }
 
-/** A leader can't have cut what it has written itself. */
+/** True if no truncation has cut into the gap. A leader never truncates the records of its own epoch. */
 export function holdsIn(
   { leaderEpoch, epochEnd }: Pick<LeadersLog, 'leaderEpoch' | 'epochEnd'>,
   gap: Readonly<Gap>,
@@ -197,7 +197,7 @@ function remove(gaps: Gap[], isGone: (gap: Gap) => boolean): void {
   while (gaps.length > kept) gaps.pop();
 }
 
-/** PERF: each reply looks its partitions up twice, and a new text would have to be joined and hashed each time. */
+/** PERF: caches the keys. Each reply looks its partitions up twice, and a new string would be hashed each time. */
 const lastKeysOf = onceForEach((_entry: ResolvedEntry) => ({ id: '', byPartition: new Map<number, string>() }));
 
 function keyOf({ entry, id, partition }: FilteredPartition): string {

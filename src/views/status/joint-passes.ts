@@ -1,8 +1,8 @@
 /**
- * Lets small passes that are asked for together share a turn on a worker. Fifty views of 96 partitions have 4,800
- * passes in one measurement of the match lag, and a trip to a worker costs more than each of them.
+ * Batches small filter jobs (*passes*) into one worker task (a *turn*). Fifty views of 96 partitions have 4,800 passes
+ * in one measurement of the match lag, and a round trip to a worker costs more than each of them.
  *
- * Invariant: a pass fails only by its own fault. If a shared turn loses its worker, each of its passes runs alone.
+ * Invariant: one pass can't make another fail. If a shared task loses its worker, each of its passes is retried alone.
  */
 import { Refusal } from '../../core/error-codes.js';
 import { MATCH_PASSES_PER_TURN } from '../../core/limits/status-limits.js';
@@ -38,7 +38,7 @@ export class JointPasses {
     return new Promise((resolve, reject) => this.#asked.get(signal)!.push({ job, compileMs, resolve, reject }));
   }
 
-  /** A turn may end before its last passes. They go into the next one. */
+  /** A worker task may run out of time before its last passes. Those go into the next task. */
   async #runAll(left: AskedPass[], perTurn: number, signal: AbortSignal): Promise<void> {
     while (left.length > 0) {
       const some = left.splice(0, perTurn);

@@ -31,14 +31,14 @@ export interface KafkaLagOptions {
   readonly kafka: { readonly cluster: Cluster; readonly settings: ListenerSettings; readonly ages: OffsetAges };
   readonly starts: Pick<GroupStarts, 'ofGroups'>;
   readonly disconnected: AbortSignal;
-  /** Tells the groups that read views. By default the measurement asks for them itself. */
+  /** Looks up which groups read views. By default the measurement creates its own lookup. */
   readonly kafkaGroups?: KafkaOffsetLookup | undefined;
 }
 
 /** The figures of a Kafka group, with each partition of its topic in order. */
 type KafkaReader = Pick<ViewReader, 'group' | 'partitions'>;
 
-/** The cluster behind the Kafka listener. */
+/** What a measurement reads from the cluster behind the Kafka proxy. `keepsPlace` is the setting `kafka.keep_place`. */
 interface Listener {
   readonly lookup: KafkaOffsetLookup;
   readonly rangesOf: KnownRanges;
@@ -111,8 +111,8 @@ export class KafkaGroupLag implements KafkaLag {
 
   /**
    * Returns, for each Kafka group that has just been measured on `topic`, the offsets of each partition that it has not
-   * committed. Without a commit they begin at the log's start. A group is left out if it has no commit or floor at all,
-   * or if a partition is unknown.
+   * committed. Without a commit they begin at the log's start. A group is left out if a partition is unknown, or if it
+   * has neither a commit nor a floor (the offset at which it began reading) in any partition.
    */
   async unreadOf(
     stream: string,
@@ -170,7 +170,7 @@ export class KafkaGroupLag implements KafkaLag {
   }
 }
 
-/** A group commits on the view, at the offsets of the base. */
+/** Measures a group's lag on a view. The group commits under the view's name, with offsets of the source topic. */
 async function baseFigures(
   { rangesOf, keepsPlace }: Listener,
   view: StoredView,
@@ -189,7 +189,7 @@ async function baseFigures(
   };
 }
 
-/** Returns ranges that are no older than the group's commits and floors. */
+/** Returns the topic's offset ranges. Cached ones are refetched if a commit or floor of the group lies beyond them. */
 function rangesPast(rangesOf: KnownRanges, stream: string, topic: string, places: KnownPlaces): Promise<TopicRanges> {
   return rangesOf({ stream, topic, isCommitted: false }, new Map([...places.floors, ...places.commits]));
 }

@@ -1,6 +1,6 @@
 /**
  * Turns a Kafka group's commits and members, and the ranges of its topic, into its status (docs/contract/catalog.md
- * §8).
+ * §8). A *floor* is the offset at which a group began a partition in which it has no commit yet.
  */
 import type { StartNote } from '../../server/catalog/groups/start-note.js';
 import { Refusal } from '../../core/error-codes.js';
@@ -32,7 +32,9 @@ export function committedFigures(range: Range | Refusal | undefined, places: Kno
   return { ...known, problem: { code: 'source_changed', detail } };
 }
 
-/** A group's places on a topic, with what else is known of them, by partition. */
+/**
+ * By partition: a group's commits and floors, the proxy's notes on how it started, and its commits on a view's base.
+ */
 export interface KnownPlaces extends Pick<StoredGroupOffsets, 'commits' | 'floors'> {
   readonly notes?: ReadonlyMap<number, StartNote> | undefined;
   readonly baseCommits?: StoredGroupOffsets['commits'] | undefined;
@@ -55,7 +57,7 @@ export function placeFactsOf(
   });
 }
 
-/** A floor beyond the end is left from another log, and holds nobody back. */
+/** A floor beyond the log's end is left over from a truncated or recreated log, and is ignored. */
 function floorIn(range: Range | undefined, { floors }: KnownPlaces, partition: number): number | undefined {
   const floor = floors.get(partition);
   return floor !== undefined && floor <= (range?.end ?? Infinity) ? floor : undefined;
@@ -84,15 +86,15 @@ export function membershipOf(group: KafkaGroup | Refusal, topic: string): Member
     const host = clientHost.replace(/^\//, '');
     return { member_id: memberId, client_id: clientId, host, ...(partitions && { partitions }) };
   });
-  // Kafka calls a group dead that has only never connected.
+  // Kafka reports a group that has never connected as Dead, which would mislead.
   return { members: inOrder(members), ...(group.state !== 'Dead' && { kafka_state: group.state }) };
 }
 
 type Places = Pick<StoredGroupOffsets, 'commits' | 'floors'>;
 
 /**
- * Compares a group's places on a view and on its base, so that no advice deletes the newer ones. Names no side if they
- * are level, as after a copy in either direction, or if each leads somewhere.
+ * Says whether a group is further ahead on a view or on its source topic, so that no advice deletes the newer offsets.
+ * Names no side if they are level, as after a copy in either direction, or if each is ahead in some partition.
  */
 export function furtherSide(view: Places, base: Places): { readonly further_on?: 'view' | 'base' } {
   if (leads(view, base)) return { further_on: 'view' };

@@ -1,4 +1,7 @@
-/** The listener's start notes, as one measurement reads them: each group's once, and those of many groups together. */
+/**
+ * Caches *start notes* for one lag measurement: the proxy's records of how a group began reading a partition. Each
+ * group's notes are loaded from the catalog once, and those of many groups in one query.
+ */
 import { type GroupStarts, noteDigest, type StartNote } from '../../server/catalog/groups/start-note.js';
 
 export class KnownStarts {
@@ -13,7 +16,9 @@ export class KnownStarts {
     this.#stream = stream;
   }
 
-  /** If the catalog must be asked, it is also asked for the `others`, whose turn may come. */
+  /**
+   * Returns a group's notes by partition. On a cache miss it also loads `others`, the groups likely to be needed next.
+   */
   async of(
     group: string,
     topic: string,

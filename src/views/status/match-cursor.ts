@@ -15,11 +15,11 @@ import type { LogChunk } from '../../engine/source/log-chunk.js';
 import type { Range } from '../../connectors/remote/remote-log.js';
 import type { Gap } from './gaps.js';
 
-/** Nothing before `next` is delivered. With `isWaiting` the record there is, or stops its reader. */
+/** Nothing before `next` is delivered. `isWaiting` means that the record at `next` matches, or blocks its reader. */
 export interface FirstMatch {
   readonly next: number;
   readonly isWaiting: boolean;
-  /** True if the filter couldn't evaluate some of those before it. */
+  /** True if the filter couldn't evaluate some of the records before `next`. */
   readonly hasLeftOut: boolean;
 }
 
@@ -61,7 +61,7 @@ export class MatchCursor {
     return this.#next;
   }
 
-  /** What {@link check} must know about. */
+  /** The log identities (topic id and leader epoch) that the `LogState` given to {@link check} must cover. */
   get identities(): (string | undefined)[] {
     return [this.#identity, ...this.#gaps.map((gap) => identityOf(gap))];
   }
@@ -80,8 +80,8 @@ export class MatchCursor {
   }
 
   /**
-   * A search that has found nothing yet counts as 1. After a restart it may have days of rejected records ahead, and
-   * those must keep a consumer alive without starting a hundred.
+   * The offsets from the first match to the end. A search that has found nothing yet counts as 1: after a restart it
+   * may have days of rejected records ahead, and an autoscaler should then keep one consumer, not start a hundred.
    */
   get lag(): number {
     const left = Math.max(this.#unread.end - this.#next, 0);
@@ -94,17 +94,17 @@ export class MatchCursor {
   moveTo(unread: Range, nowMs: number): void {
     this.#unread = unread;
     if (unread.start < this.#from || unread.start > this.#next || unread.end < this.#next) this.#forget();
-    // A match can go without a commit: it is compacted away, its transaction is aborted, or a fault is skipped.
+    // A match can vanish without a commit: it is compacted away, its transaction is aborted, or a fault is skipped.
     if (this.#state === 'waiting' && nowMs - this.#foundAtMs >= MATCH_RECHECK_MS) this.#state = 'unread';
     if (this.#failure !== undefined && nowMs - this.#failure.atMs >= MATCH_RECHECK_MS) this.#failure = undefined;
   }
 
-  /** Takes the gaps that it may pass over in this measurement. */
+  /** Sets the gaps (ranges known to have no match) that the cursor may skip in this measurement. */
   follow(gaps: readonly Readonly<Gap>[]): void {
     this.#gaps = gaps.filter(({ next }) => next >= this.#next).sort((a, b) => a.from - b.from);
   }
 
-  /** Forgets what was judged if a new leader has cut it off, or the topic was created again. */
+  /** Forgets the progress if a new leader has truncated those offsets, or the topic was created again. */
   check(log: LogState): void {
     if (changeOf(log, { offset: this.#next - 1, log_identity: this.#identity ?? null }) !== undefined) this.#forget();
     this.#gaps = this.#gaps.filter((gap) => !changeOf(log, { offset: gap.next - 1, log_identity: identityOf(gap) }));

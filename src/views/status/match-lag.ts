@@ -1,9 +1,9 @@
 /**
  * Measures the lag of Kafka groups from their first waiting match on (docs/operating/monitoring.md). Some clients
- * commit only behind a match, so their plain lag never returns to 0.
+ * commit only after a match, so their plain lag never returns to 0.
  *
- * It reads the log from each commit to the first match, and remembers how far nothing matched. It passes over this
- * replica's gaps and adds to them, but needs no listener: it works without consumers, and knows all partitions.
+ * It reads the log from each commit to the first match, and remembers how far nothing matched. It skips the ranges
+ * known to have no match (gaps.ts), and adds to them. It works without running consumers, and covers all partitions.
  *
  * Invariants:
  * - A group has one figure for all its partitions, or none. A sum over some of them could be 0 while a match waits.
@@ -62,7 +62,7 @@ export interface FilteredTopic {
   readonly key: GroupKey;
   readonly view?: StoredView;
   readonly generation: string;
-  /** False if no record has ever stopped it. It has no skips then. */
+  /** False if no record has ever stopped the filter. There are then no skipped offsets to load. */
   readonly hasFaults: boolean;
   /** The topic that has the records. */
   readonly topic: string;
@@ -84,12 +84,14 @@ interface Reader {
 
 export class MatchLag {
   readonly #options: MatchLagOptions;
-  /** They outlast a measurement that lacks their group, so a broker's short absence doesn't undo hours of reading. */
+  /**
+   * These caches survive a measurement that lacks their group, so a short broker outage doesn't undo hours of reading.
+   */
   readonly #finders = new RecentlyUsed<MatchFinder>(2 * MATCH_GROUPS_MAX, Infinity);
   readonly #cursors = new RecentlyUsed<readonly MatchCursor[]>(2 * MATCH_GROUPS_MAX, 2 * MATCH_PARTITIONS_MAX);
   /** A view stays the same object until its policy changes. */
   readonly #entries = new WeakMap<StoredView, ResolvedEntry>();
-  /** Below 0 if the last fetches were larger than what was left. */
+  /** The remaining byte budget. Negative if the last fetches exceeded it. */
   #bytesLeft = 0;
   #fetches = 0;
   /** The groups of views whose search came to an end in the last measurement, by {@link readerKey}. */
@@ -160,7 +162,7 @@ export class MatchLag {
     });
   }
 
-  /** Returns the figure of {@link lastOf} for a status, or why there is none. */
+  /** Returns the status fields with the result of {@link lastOf}, or with the reason why there is none. */
   membersOf(
     view: StoredView,
     group: string,
@@ -174,8 +176,8 @@ export class MatchLag {
   }
 
   /**
-   * Returns the last figure of a group that now has `unread` ahead. Unlike a series, it is never a guess: there is none
-   * while the search goes on, or if the view has another filter or the group has gone back since.
+   * Returns the last measured match lag of a group whose uncommitted ranges are now `unread`. Unlike the metric, it is
+   * never a guess: it is undefined during the search, or if the filter changed or the group was rewound since.
    */
   lastOf(view: StoredView, group: string, unread: readonly Range[]): number | undefined {
     const last = this.#settled.get(readerKey(view, group));
@@ -185,7 +187,7 @@ export class MatchLag {
     return Math.min(last.lag, records);
   }
 
-  /** Moves the cursors to the commits of now. Another filter has other cursors, which begin at the commits. */
+  /** Moves the cursors to the current commits. A changed filter gets new cursors, which begin at the commits. */
   async #readersOf({ key, view, generation, topic, hasFaults, unread }: FilteredTopic): Promise<Reader[]> {
     if (unread.size === 0) return [];
     const { catalog, clock } = this.#options;

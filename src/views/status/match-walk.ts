@@ -1,10 +1,10 @@
 /**
- * Reads one partition for the cursors of all its groups, during one measurement. Cursors at the same offsets share a
- * fetch, so the views of a base that have no match cost one reading of it.
+ * Reads one partition to find each group's first uncommitted match, during one measurement of the match lag. Cursors at
+ * the same offsets share a fetch, so all views of a source topic that have no match cost one read of it.
  *
- * It reads committed records, so an aborted match doesn't wait for anybody. The cursors that reach an open transaction
- * go on in a second walk, which reads uncommitted ones. Otherwise a busy transactional topic would never be read to its
- * end.
+ * It uses read_committed, so a match in an aborted transaction doesn't count as lag. The cursors that reach an open
+ * transaction continue in a second walk, with read_uncommitted. Otherwise a busy transactional topic would never be
+ * read to its end.
  */
 import type { Clock } from '../../core/clock.js';
 import { Refusal } from '../../core/error-codes.js';
@@ -42,7 +42,7 @@ export class MatchWalk {
   #cursors: readonly MatchCursor[];
   #log: RemotePartition | undefined;
   #topicId: string | undefined;
-  /** The same in hex. */
+  /** `#topicId` in hex. */
   #id = '';
   #bytesMax = MATCH_FIRST_FETCH_BYTES;
 
@@ -75,7 +75,7 @@ export class MatchWalk {
     }
   }
 
-  /** Moves the cursors past what the listener has rejected by now. It may reach the end only during the search. */
+  /** Moves the cursors past the ranges that the proxy has rejected by now. Those can grow during the search. */
   catchUp(): void {
     if (this.#log !== undefined) for (const cursor of this.#cursors) cursor.catchUp(this.#topicId);
   }
@@ -115,7 +115,9 @@ export class MatchWalk {
     return undefined;
   }
 
-  /** Records that are left out make no gap here, because only a reader counts and reports them. */
+  /**
+   * Saves a range without matches as a gap. Not if it has faulty records, which a real reader must count and report.
+   */
   #noteGap(
     cursor: MatchCursor,
     { epochs = [], aborted, logStart }: LogChunk,
@@ -132,7 +134,9 @@ export class MatchWalk {
     return { entry, topic: this.#name.topic, id: this.#id, partition: this.#name.partition };
   }
 
-  /** Gives up the cursors at `end` or beyond, for which the broker has nothing at this isolation level. */
+  /**
+   * Removes the cursors at `end` or beyond, where this isolation level ends. Returns a read_uncommitted walk for them.
+   */
   async #handOver(end: number): Promise<MatchWalk | undefined> {
     const ended = this.#cursors.filter(({ next }) => next >= end);
     this.#cursors = this.#cursors.filter(({ next }) => next < end);

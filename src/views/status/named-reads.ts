@@ -1,13 +1,13 @@
 /**
  * Remembers which topics the clients in `kafka.clients` have read through this replica, by their saved filter. A new
- * revision reaches those clients at once, and nothing else says on which records to try it first.
+ * revision of a filter applies to those clients at once, so it is first tested on these topics.
  */
 import { RecentlyUsed } from '../../core/recently-used.js';
 
 /** The names come from the configuration, which has far fewer. */
 const FILTERS_MAX = 1024;
 
-/** A check takes a sample of each, within one request. */
+/** Topics per filter. The test of a revision samples each of them within one request. */
 const TOPICS_MAX = 8;
 
 export class NamedReads {

@@ -1,4 +1,4 @@
-/** What a fetch does with one record. With none of the three, it is rejected. */
+/** What a Fetch does with one record: deliver it, stop at it, or leave it out. With none of these, it is rejected. */
 import type { NamedFault } from '../../core/record/fault-advice.js';
 import type { ResolvedEntry } from '../../engine/scan/plan/plan-resolved.js';
 import type { LogChunk } from '../../engine/source/log-chunk.js';

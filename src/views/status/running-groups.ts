@@ -1,11 +1,13 @@
-/** Remembers which Kafka groups have had members lately, so that they get series of lag before abandoned ones. */
+/**
+ * Remembers which Kafka groups have had members lately, so that they get lag metrics in preference to abandoned ones.
+ */
 import type { Clock } from '../../core/clock.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import type { Absences } from '../../server/metrics/group-figures.js';
 
-/** A group that rebalances or has crashed has no members. It must keep its series for `WinnowLagGrows` to fire. */
+/** How long a group without members, as in a rebalance or crash, keeps its metrics. `WinnowLagGrows` needs them. */
 const MISSED_MS = 60 * 60_000;
-/** Far more than can have series. The length is that of all their names. */
+/** Far more groups than can have metrics. The length limit is for all their names together. */
 const [GROUPS_MAX, NAMES_LENGTH_MAX] = [16_384, 4 * 1024 * 1024];
 
 export class RunningGroups {

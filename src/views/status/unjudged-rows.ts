@@ -1,6 +1,7 @@
 /**
- * The problems of a table whose view has left out changes that it couldn't judge. The catalog keeps them, so they reach
- * every replica, and last until the view has another filter. A change of its options repairs no table.
+ * Reports that a view of a database table's change events has left out changes that its filter couldn't evaluate, so
+ * readers' copies of the table may be wrong. The catalog stores these problems, so they reach every replica. They last
+ * until the view has another filter, because changing only its options doesn't repair those copies.
  */
 import type { ViewProgress } from '../../server/catalog/catalog.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
@@ -8,7 +9,7 @@ import { faultAdvice, UNJUDGED_REASONS } from '../../core/record/fault-advice.js
 import type { ViewProblem } from '../../api/views.js';
 
 /**
- * A fetch only counts such rows. `driftedFields` are the columns in which the watch for schema drift found a change.
+ * `driftedFields` are the columns in which schema drift was detected. A Fetch counts such rows, but names no column.
  */
 export function unjudgedRowProblems(
   progress: ViewProgress | undefined,

@@ -13,7 +13,7 @@ const NAME_CHARS_MAX = 256;
 
 export class WaitingClients {
   readonly #clock: Clock;
-  /** When each last waited, by its JSON. */
+  /** When each client last waited. The key is its client id and topic, as JSON. */
   readonly #atMs = new RecentlyUsed<number>(READERS_MAX, Infinity);
 
   constructor(clock: Clock) {

@@ -8,7 +8,7 @@ import type { ComparedDefinition, CompareTask } from './compare/compare-task.js'
 /** Where `optionsOf` in `../../engine/scan/compile/bound-options.ts` puts the hashes of the listed schemas. */
 const SCHEMAS_PLACE = 4;
 
-/** Parsing a listed path and comparing it takes up to a fifth of this. */
+/** Time allowed for each path in `keep`, `hide` or `hash`. Parsing and comparing one takes up to a fifth of this. */
 const COMPARED_PATH_MS = 1;
 
 export function planCompare(before: SavedDefinition | undefined, after: SavedDefinition): CompareTask {

@@ -1,4 +1,7 @@
-/** Plans the trial of a view's lists on recent records (docs/contract/filter-check.md "Hidden fields"). */
+/**
+ * Plans a test of a view's `keep`, `hide` and `hash` lists on recent records (docs/contract/filter-check.md "Hidden
+ * fields").
+ */
 import type { RangeRequest } from '../../api/preview.js';
 import { type DefineRequest, planFilterText } from '../../engine/scan/plan/plan-filter.js';
 import { type ExplainPlan, planRange, type RangeInput } from '../../engine/scan/plan/plan-preview.js';
@@ -10,8 +13,8 @@ type TrialRequest = DefineRequest &
   Pick<TrialTask, 'latest' | 'ofKeys' | 'isPrivate'> & { readonly max_records?: number };
 
 /**
- * A record costs several times what it costs a preview, and a view may be refused if too few are read. With the 10 s of
- * the preview before it, this stays below the 30 s for which a client waits.
+ * The trial's deadline. A record costs several times as much as in a preview, and a view may be refused if too few are
+ * read. With the 10 s of the preview before it, this stays below the 30 s for which a client waits.
  */
 const TRIAL_MS = 15_000;
 

@@ -1,4 +1,4 @@
-/** Runs tasks of views from the main thread, each in one turn of the scan service's workers. */
+/** Sends tasks for views from the main thread to the scan service's workers. Each takes one *turn* on a worker. */
 import { Refusal } from '../../core/error-codes.js';
 import { FETCHED_PAYLOAD_BYTES } from '../../core/limits/limits.js';
 import type { Gain } from '../../api/view-gain.js';
@@ -9,9 +9,7 @@ import type { Runner } from '../../server/run/runner.js';
 import type { FetchJob, FetchPassReply, FetchTask, FetchTaskReply } from './fetch/fetch-task.js';
 import { compareCompileMs, planCompare } from './plan-compare.js';
 
-/**
- * Waits for a turn and filters fetched batches. The caller holds a scan's slot, and `signal` has the scan's deadline.
- */
+/** Filters fetched batches on a worker. The caller holds a scan's admission slot, and `signal` has its deadline. */
 export async function runFetchPass(
   runner: Runner,
   shard: string,
@@ -38,7 +36,7 @@ export async function runFetchPasses(
   return (await runner.onTurn<FetchTaskReply>(task, compileMs, shard, Infinity, signal)).ok;
 }
 
-/** Returns what a view's readers gain if `after` replaces `before`, which is undefined if it isn't known. */
+/** Returns what more a view's readers can see if `after` replaces `before`, which is undefined if it isn't known. */
 export async function runCompare(
   runner: Runner,
   before: SavedDefinition | undefined,

@@ -1,9 +1,9 @@
 /**
  * Notices a broker that may list ACLs without enforcing them (docs/contract/views.md, "Its ACLs").
  *
- * The sign is a login that may do everything, although the ACLs give it less. A super user shows the same sign. Apache
- * Kafka's settings tell the two apart. Elsewhere this is a check that couldn't be made, and an ordinary login settles
- * it.
+ * The sign is that Winnow's login may do everything, although the ACLs give it less. A super user shows the same sign.
+ * On Apache Kafka, the broker's settings tell the two apart. On other brokers Winnow reports that it couldn't check,
+ * and advises a login that is no super user.
  */
 import { isAuthorized, type Operation } from '../../connectors/kafka/protocol/operations.js';
 import { findingAt } from '../../api/findings.js';
@@ -24,7 +24,7 @@ export const NOT_ENFORCED: Warning = findingAt(
     'If the principal is a super user, give Winnow an ordinary one, so that it can tell.',
 );
 
-/** `acls` match a topic, and `operations` are the login's authorized ones on it. */
+/** True if Winnow's login has rights that no ACL gives. `acls` match a topic, and `operations` are its rights there. */
 export async function isAboveAcls(
   admin: TopicAdmin,
   own: OwnPrincipal,
@@ -39,13 +39,16 @@ export async function isAboveAcls(
   return isWithheld(aclsIn(await admin.clusterAcls()), own, 'ClusterAction');
 }
 
-/** A broker that names an authorizer asks it about every request. A super user may always read that setting. */
+/** True if all brokers have an authorizer, which checks every request. A super user may always read that setting. */
 export async function isKnownToEnforce(admin: TopicAdmin): Promise<boolean> {
   const authorizers = await admin.brokerSettings('authorizer.class.name');
   return authorizers.length > 0 && !authorizers.includes('');
 }
 
-/** False without ACLs, because such a resource may be open by default. The login may be in any group or role. */
+/**
+ * True if no ACL allows the login the operation, even through a group or role that it might be in. False without ACLs,
+ * because such a resource may be open by default.
+ */
 function isWithheld(acls: readonly ViewAcl[], own: OwnPrincipal, operation: Operation): boolean {
   const others = acls.map(({ principal }) => principal).filter((one) => !own.isKnown || !one.startsWith('User:'));
   return acls.length > 0 && [own.name, ...others].every((one) => allowing(acls, one, operation).length === 0);

@@ -1,7 +1,7 @@
 /**
  * Applies Kafka's rules to the ACLs that match one topic. They are those of its StandardAuthorizer: a denial wins, the
- * principal `User:*` stands for everyone, and the operation All for each. A super user is above all ACLs, and nothing
- * lists who is one.
+ * principal `User:*` stands for everyone, and the operation All for every operation. A super user is exempt from all
+ * ACLs, and no API lists the super users.
  */
 import { shellWord } from '../../core/shell-word.js';
 import { type Operation, OPERATIONS } from '../../connectors/kafka/protocol/operations.js';
@@ -38,8 +38,8 @@ export function aclsIn({ resources }: AclAnswer): ViewAcl[] {
 }
 
 /**
- * Returns the ACLs that let a principal do something, and that no denial overrides. Nobody knows from where it will
- * connect, so a denial for one host overrides only an ACL for that host. `User:*` asks about a user without own ACLs.
+ * Returns the ACLs that let a principal do something, and that no denial overrides. The principal's host isn't known,
+ * so a denial for one host overrides only an ACL for that host. Pass `User:*` for a user without ACLs of its own.
  */
 export function allowing(acls: readonly ViewAcl[], principal: string, operation: Operation): ViewAcl[] {
   const fitting = acls.filter(

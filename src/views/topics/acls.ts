@@ -1,4 +1,7 @@
-/** Finds the ACLs that decide who reads a private view, and words what they mean (docs/contract/views.md). */
+/**
+ * Finds the ACLs that decide who reads a private view, and turns them into warnings and advice
+ * (docs/contract/views.md).
+ */
 import { Refusal } from '../../core/error-codes.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
 import { isAuthorized } from '../../connectors/kafka/protocol/operations.js';
@@ -15,7 +18,7 @@ import { ownCaveat, type OwnPrincipal, ownPrincipal } from './own-principal.js';
 import { roleNotes } from './roles.js';
 import type { AclAnswer, TopicAdmin } from './topic-admin.js';
 
-/** What one request has asked about bases, by name. With it, a thousand views of one base ask about that once. */
+/** One request's cache of ACL lookups, by base (source topic). A thousand views of one base then need one lookup. */
 export type AskedBases = Map<string, Promise<BaseAnswer>>;
 
 type BaseAnswer = GuardedBase & Pick<AclAnswer, 'error'> & { isEnforced(): Promise<boolean> };
@@ -37,7 +40,7 @@ export async function accessOf(
     if (base !== undefined && !asked.has(base)) asked.set(base, askAboutBase(admin, base));
     const ofBase = base === undefined ? undefined : await asked.get(base);
     const own = ofBase?.own.isKnown ? ofBase.own : await ownPrincipal(admin.broker, [...acls, ...(ofBase?.acls ?? [])]);
-    // A base without ACLs may be open by default, so it shows nothing.
+    // A base without ACLs may be open by default, so rights on it prove nothing. Check the view's topic then.
     const isAbove =
       ofBase?.isAbove || (!ofBase?.acls.length && (await isAboveAcls(admin, own, acls, await admin.operations(name))));
     const isInDoubt = isAbove && !(await (ofBase?.isEnforced() ?? isKnownToEnforce(admin)));
@@ -75,7 +78,7 @@ function adviceOf(admin: TopicAdmin, own: OwnPrincipal, name: string): Pick<View
   return { ...(notes.length > 0 && { notes }), commands: grantCommands(admin, own, name, []) };
 }
 
-/** Only for a cluster that has ACLs. */
+/** The result if ACLs can't be listed: a warning with `why`, and advice. Only for a cluster that has ACLs. */
 export async function unlistedAccess(admin: TopicAdmin, name: string, why: string): Promise<ViewAccess> {
   return { warnings: [unlistedWarning(admin, name, why)], ...adviceOf(admin, await ownPrincipal(admin.broker), name) };
 }
@@ -120,9 +123,9 @@ function isWideRead(acl: ViewAcl, all: readonly ViewAcl[]): boolean {
 }
 
 /**
- * Leaves out what the `given` ACLs allow. The login's ACLs are commands of their own, so that they stay when someone
- * turns the reader's into `--remove`. It needs one on the group for the lag. On a cluster that is open by default, the
- * reader's ACLs end the rights that the login had on both.
+ * Returns the `kafka-acls` commands for the rights that the `given` ACLs lack. Winnow's own ACLs are separate commands,
+ * so that they stay when someone turns the reader's into `--remove`. Winnow needs Describe on the group to measure lag.
+ * On a cluster that is open by default, adding the reader's ACLs would lock Winnow out of the topic and the group.
  */
 function grantCommands(admin: TopicAdmin, own: OwnPrincipal, name: string, given: readonly ViewAcl[]): string[] {
   const lacked = VIEW_OPERATIONS.filter((operation) => !isGranted(given, own.name, operation));

@@ -1,10 +1,10 @@
 /**
- * Finds the readers of a private view who can read its base at the broker, so that the view hides nothing from them
- * (docs/contract/views.md, "Its ACLs").
+ * Finds the readers of a private view who can read its base (source topic) directly at the broker, so that the view
+ * hides nothing from them (docs/contract/views.md, "Its ACLs").
  *
  * Invariants:
- * - Only `open_base` is a likely mistake, and its advice always ends it. Someone who was given both topics by name may
- *   own the base, so that is a `wide_acl`, which every release takes for a note.
+ * - Only the warning `open_base` is a likely mistake, and following its advice always clears it. Someone with named
+ *   ACLs on both topics may own the base, so that gives `wide_acl`, which clients of every version show as a mere note.
  * - No command is printed for a base without ACLs. One for a single user would lock out all others on an open cluster,
  *   and one for everyone would open the base on any other.
  */
@@ -29,7 +29,7 @@ export interface GuardedBase extends GuardedTopic {
   readonly isAbove: boolean;
 }
 
-/** Tells these warnings from those about the view's name. */
+/** The `pointer` of these warnings. It distinguishes them from warnings about the view's own topic. */
 export const BASE_POINTER = '/topic';
 
 const DENY_READER = '--add --deny-principal User:READER --operation Read';
@@ -41,7 +41,7 @@ export function baseWarnings(admin: TopicAdmin, view: GuardedTopic, base: Guarde
 
 /**
  * No request tells whether a cluster is open by default. But a login that reads a topic without ACLs is either on such
- * a cluster, or above the ACLs. Confluent Cloud is never open, so there the login has a role.
+ * a cluster, or is exempt from ACLs. Confluent Cloud is never open, so there the login's right comes from a role.
  */
 function withoutAcls(admin: TopicAdmin, { name: base, isReadable, isAbove }: GuardedBase): Warning[] {
   if (admin.rightsKind === 'confluent' || !isReadable) return [];
@@ -63,7 +63,7 @@ function withoutAcls(admin: TopicAdmin, { name: base, isReadable, isAbove }: Gua
 function readersOfBoth(admin: TopicAdmin, view: GuardedTopic, base: GuardedBase): Warning[] {
   const byName: string[] = [];
   const asEveryone: string[] = [];
-  // The base may name every tenant. They matter only if the view lets everyone in.
+  // The base's ACLs may name every tenant. Those principals matter only if everyone may read the view.
   const isForAll = allowing(view.acls, EVERYONE, 'Read').length > 0;
   const readers = principalsIn(isForAll ? [...view.acls, ...base.acls] : view.acls).filter(
     (principal) => principal !== base.own.name && allowing(view.acls, principal, 'Read').length > 0,

@@ -2,8 +2,7 @@
  * Finds out which of Winnow's features work on a cluster, for `winnow kafka check`. A managed service may offer other
  * versions than its Kafka's number suggests, and has an authorizer of its own, so only its answers tell.
  *
- * Invariant: no question changes anything or fetches a record. Changes are sent as trials, which a broker only
- * validates.
+ * Invariant: no request changes anything or fetches a record. Changes are sent as *trials*, with validate-only set.
  */
 import type { BrokerSettings } from '../../config/broker-url.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
@@ -55,7 +54,7 @@ const TRIAL_TOPIC = 'winnow-check';
 /** No log is that long, so the broker answers with an error in place of records. */
 const BEYOND_ANY_END = 2n ** 62n;
 
-/** Each costs a few rows in two replies. Some may be gone, hidden, or the empty topics of views. */
+/** How many topics are considered for the tests. Some may be deleted, hidden, or the empty placeholders of views. */
 const CANDIDATES_MAX = 20;
 
 /** `bases` are the topics to test with, if the login sees one of them. Throws a `BrokerFault` if the cluster fails. */
@@ -100,7 +99,7 @@ async function listedNames(cluster: Cluster): Promise<string[]> {
   return names.filter((name) => !name.startsWith('_')).toSorted();
 }
 
-/** Prefers a topic that takes writes, because the login's rights on a view's topic differ from those on a base. */
+/** Picks the topic to test with. It avoids a view's write-locked topic, where the login has other rights. */
 async function sampleOf(cluster: Cluster, names: readonly string[]): Promise<Sample | undefined> {
   const some = [...new Set(names)].slice(0, CANDIDATES_MAX);
   const topics = await Promise.all(some.map(async (name) => ({ ...(await cluster.jointTopic(name)), name })));

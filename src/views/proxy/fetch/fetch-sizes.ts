@@ -2,8 +2,8 @@
  * Asks the broker for more than the client's limits where a filter keeps little, because every fetch has a fixed cost.
  * The client's reply keeps its limits, so what doesn't fit is fetched again.
  *
- * Invariant: a size comes from one read, and serves only the fetch that goes on from there. So after a seek, an error
- * or a fetch without records, the broker gets the client's own limits.
+ * Invariant: a larger size is computed from one read, and applies only to the Fetch that continues at its next offset.
+ * So after a seek, an error or a Fetch without records, the broker gets the client's own limits.
  */
 import { REQUEST_ITEMS_MAX } from '../../../core/limits/broker-limits.js';
 import { FILTERED_BYTES_MAX } from '../../../core/limits/fetch-limits.js';
@@ -17,38 +17,30 @@ type Limits = Pick<FetchRequest, 'bytesMax' | 'partitions'>;
 
 /** What the partitions of one fetch may grow to together. The fixed cost is then a few percent of the work. */
 const WIDE_BYTES_MAX = 8 * 1024 * 1024;
-/** A size is at most this many times the read before it, which bounds what a burst of matches has fetched twice. */
+/** A size is at most this many times the previous read. That bounds what a burst of matches makes us fetch twice. */
 const GROWTH = 4;
-/** The matches are meant to fill this much of their room, so that a few more still fit. */
+/** The matches should fill this share of the client's byte limit, so that a few more still fit. */
 const FILL = 3 / 4;
-/** Filtering is meant to take no longer, because all partitions wait for it. It is half of a client's default wait. */
+/** Target time for filtering one fetch, which all its partitions wait for. It is half of a client's default wait. */
 const FILTER_MS = 250;
-/**
- * Nor should fetching and filtering together, on a slow link. A short job loses the fetch that is under way when it
- * ends.
- */
+/** Target time for fetching plus filtering, for slow links. A short-lived consumer wastes its last fetch. */
 const STEP_MS = 1000;
-/**
- * The fetches that keep the client's limits after the broker has missed one. A larger one that fails costs as much as
- * one.
- */
+/** After `noteMissed`, this many fetches keep the client's limits. A failed large fetch costs as much as a good one. */
 const NARROW_FETCHES = 32;
 
-/** Those of one connection. */
+/** The enlarged fetch sizes of one client connection, by partition. */
 export class FetchSizes {
   readonly #sizes = new RecentlyUsed<{ readonly offset: number; readonly bytes: number }>(REQUEST_ITEMS_MAX, Infinity);
   #narrowFetches = 0;
 
-  /**
-   * The broker has sent nothing of a log that goes on. Its remote storage may have time only for the client's sizes.
-   */
+  /** The broker sent no records although the log has more. Its remote storage may be too slow for enlarged sizes. */
   noteMissed(): void {
     this.#narrowFetches = NARROW_FETCHES;
   }
 
   /**
-   * `room` is what the partition's matches were allowed, and `tookMs` the time for filtering the whole fetch. `stepMs`
-   * includes the broker's time.
+   * Computes a partition's next size. `room` is the byte limit that its matches had, `tookMs` the time for filtering
+   * the whole fetch, and `stepMs` that time plus the broker's.
    */
   note(
     key: string,
@@ -78,7 +70,7 @@ export class FetchSizes {
     const partitions = new Map<string, AskedPartition>();
     for (const [index, { sent }] of taken.entries()) {
       const key = keyOf(sent);
-      // A base and its views share an entry, and stay at one offset only while each has room for all its matches.
+      // A source topic and its views share one entry. They stay at the same offset only while all their matches fit.
       const shared = partitions.get(key)?.bytesMax ?? Infinity;
       partitions.set(key, { ...sent, bytesMax: Math.min(Math.max(sent.bytesMax, partOf(spare, index)), shared) });
     }

@@ -1,9 +1,10 @@
 /**
- * One connection's use of the replica's gaps (docs/contract/kafka-progress.md "Gaps"). A *jump* stands in for a pass
- * that has rejected everything up to a gap's end, so the client moves on as it always does (progress.ts).
+ * Lets one connection skip *gaps*: offset ranges in which this replica has already found no match for the filter
+ * (docs/contract/kafka-progress.md "Gaps"). A *jump* is a made-up filter result that rejects everything up to a gap's
+ * end, so the client advances as it does after any rejected records (progress.ts).
  *
- * Invariant: it comes after the broker has answered for the client's own offset and epoch, and after the checks of its
- * rights and its filter. The only error that it replaces is that of an offset below the log's start.
+ * Invariant: a jump is made only after the broker has answered for the client's own offset and epoch, and after the
+ * client's rights and filter were checked. The only error that it replaces is that of an offset below the log's start.
  */
 import { REQUEST_ITEMS_MAX } from '../../../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
@@ -26,7 +27,7 @@ import type { FilteredSelection, Selection } from './selections.js';
 export interface Chunk extends PartitionToServe {
   readonly route: OpenRoute;
   readonly fetched: FetchedPartition;
-  /** Both are undefined unless the answer is that of a view log. */
+  /** Both are undefined unless the answer comes from a view log, the shared cache of a view's filtered batches. */
   readonly leaderEpoch: number | undefined;
   readonly ready: ReadyRecords | undefined;
 }
@@ -41,24 +42,24 @@ export interface Jump {
   /** The log's offsets, without an error. */
   readonly fetched: FetchedPartition;
   readonly filtered: FilteredRecords;
-  /** That of the leader for which the gap holds. */
+  /** The leader epoch in which the gap is known to be valid. */
   readonly leaderEpoch: number;
 }
 
 export class GapReader {
   readonly #gaps: Gaps;
-  /** By partition: the offset that was last out of range. It stays so, because the client is already resetting. */
+  /** By partition: the last offset reported as out of range. It gets no later jump: the client is already resetting. */
   readonly #refused = new RecentlyUsed<bigint>(REQUEST_ITEMS_MAX, Infinity);
 
   constructor(gaps: Gaps) {
     this.#gaps = gaps;
   }
 
-  /** Remembers what a pass has rejected behind its last match. */
+  /** Records the offsets that the filter rejected after its last match as a gap. */
   note(step: FetchStep, chunk: Chunk, selection: FilteredSelection, filtered: FilteredRecords): void {
     const { lastKept, lastOffset, leaderEpoch: epoch } = filtered;
     const [place, leaderEpoch] = [this.#placeOf(step, chunk, selection), leaderEpochOf(chunk)];
-    // Files from another cluster may have epochs that no leader can vouch for.
+    // Segment files copied from another cluster may have epochs above the current leader's, which can't be verified.
     if (place === undefined || (leaderEpoch >= 0 && epoch > leaderEpoch)) return;
     const from = Math.max(Number(chunk.sent.offset), lastKept + 1);
     const hasAborted = chunk.ready ? from < chunk.ready.abortedEnd : chunk.fetched.aborted.length > 0;
@@ -67,7 +68,7 @@ export class GapReader {
     this.#gaps.note(place, gap, Number(chunk.fetched.logStart));
   }
 
-  /** For a chunk with records. PERF: it returns no promise unless a gap reaches beyond them. */
+  /** Returns a jump if a known gap extends past the chunk's records. PERF: otherwise no promise is allocated. */
   jumpAhead(step: FetchStep, chunk: Chunk, selection: Selection): Promise<Jump | undefined> | undefined {
     const { isCommitted } = step.request;
     const { sent, fetched, ready } = chunk;
@@ -113,7 +114,7 @@ export class GapReader {
   }
 }
 
-/** It goes no further than the reader may read, and only to an offset whose epoch is known. */
+/** Builds a jump. It ends no later than the client may read, and only at an offset whose leader epoch is known. */
 function jumpOver(
   gap: Readonly<Gap>,
   { call, request }: FetchStep,
@@ -128,7 +129,7 @@ function jumpOver(
   return { fetched, filtered, leaderEpoch };
 }
 
-/** The id of the topic that has answered. A view's base is checked after each Fetch by name. */
+/** The id of the topic that answered, if certain. After a Fetch by name, a view's source topic id is checked anyway. */
 function sureIdOf({ call }: FetchStep, { route }: Chunk): string | undefined {
   return viewOf(route)?.base_id ?? (call.version >= FETCH_TOPIC_IDS_FROM ? route.source : undefined);
 }

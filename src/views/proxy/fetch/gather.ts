@@ -1,11 +1,12 @@
 /**
- * Gets the answers for one Fetch from its two sources: view logs, and the client's connection for all else.
+ * Collects the partition data for one Fetch from two sources: view logs (shared caches of filtered batches), and for
+ * all other partitions the client's own connection to the broker.
  *
  * Invariants:
- * - The broker has answered on the client's connection before anything is returned. It closes one that hasn't logged
- *   in.
- * - The base of a private view is never asked for on the client's connection. Only a `ClientPartition` is, and the
- *   gate's way `shared only` makes none.
+ * - Nothing is returned before the broker has answered on the client's connection. That proves the client's login,
+ *   because a broker closes a connection that hasn't logged in.
+ * - The source topic of a private view is never requested on the client's connection. Only a `ClientPartition` is, and
+ *   none is created for a partition that gate.ts marks `shared only`.
  */
 import { PAUSE_MS } from '../../../core/limits/fetch-limits.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
@@ -36,7 +37,7 @@ export interface Sources {
   readonly read: ViewRead | undefined;
   /** The names of the views that `read` serves. */
   readonly sharedViews: ReadonlySet<string>;
-  /** True if some partition is open, but neither source can have it now. */
+  /** True if the client may read some partition, but neither source can supply it now. */
   readonly hasUnserved: boolean;
 }
 
@@ -48,12 +49,12 @@ export interface Gathered {
   readonly reply: FetchReply | undefined;
 }
 
-/** The broker doesn't wait for new records then, but its remote storage still has the client's whole wait. */
+/** With this, the broker doesn't wait for new records, but its remote storage still gets the client's whole wait. */
 const AT_ONCE = { bytesMin: 0 } as const;
 
 /**
- * Waits until a source has something, or the client's wait is over. `isFirst` is false for a Fetch that starts anew or
- * reads on.
+ * Waits until a source has data, or the client's wait is over. `isFirst` is false if the Fetch is being retried, or
+ * continues past rejected records (read-on.ts).
  */
 export async function gather(
   fetching: Fetching,
@@ -73,7 +74,7 @@ export async function gather(
   }
   const isWhole = taken.length + (read?.size ?? 0) === request.partitions.length;
   const waitMs = isWhole ? request.waitMs : Math.min(request.waitMs, PAUSE_MS);
-  // A broker doesn't wait for no bytes.
+  // As in a broker, a Fetch with a minimum of 0 bytes doesn't wait.
   const ownWaitMs = mayWait && request.bytesMin > 0 ? waitMs : 0;
   let answers: ClientAnswer[] = [];
   let reply: FetchReply | undefined;

@@ -1,9 +1,10 @@
 /**
- * Knows where one group is stuck under one policy, and which faults it may skip. The catalog has both, so they outlast
- * a restart and reach every replica. What the group waits for and leaves out is known only to this one.
+ * Tracks a group's *stops*: the records at which it is stuck because its filter can't evaluate them (faults). It also
+ * tracks which faults the group may skip. The catalog stores both, so they survive a restart and reach every replica.
+ * What the group waits for and which records it leaves out is known only to this replica.
  *
- * Other replicas don't know that a view's reader keeps trying a record here. So their readers further on can hide that
- * stop for about 2 s in each minute.
+ * Other replicas don't know that a view's reader keeps retrying a record here. So their readers at later offsets can
+ * clear that stop from the catalog for about 2 s in each minute.
  */
 import type { ListenerStops, NotedReader } from '../../../server/catalog/catalog.js';
 import type { Problem } from '../../../core/error-codes.js';
@@ -46,9 +47,11 @@ export function stopWait(partition_id: number, stop: Stop): PartitionWait {
 export class GroupStops {
   readonly reader: NotedReader;
   readonly #options: FilteringOptions;
-  /** By partition. Only a share group has them, because it can't just read a record again to see if it can go on. */
+  /**
+   * Pending schema lookups, by partition. Only for share groups, which can't reread a record to see if it works now.
+   */
   readonly #questions = new Map<number, SchemaQuestion>();
-  /** By partition: the faults that this replica has met, which the catalog may not have yet, and those that it has. */
+  /** By partition: the stops seen by this replica, which the catalog may lack so far. `#saved` has the catalog's. */
   readonly #met = new Map<number, Stop>();
   #saved = new Map<number, Stop>();
   /** By partition: until when a reader of a view counts as waiting at the fault in `#met`. */
@@ -61,7 +64,7 @@ export class GroupStops {
     this.#options = options;
   }
 
-  /** Reads the catalog if that is due, and throws its refusal. */
+  /** Reloads the stops and skips from the catalog if they are stale. Throws a `Refusal` if the catalog fails. */
   async refresh(): Promise<void> {
     const { clock, policies } = this.#options;
     const nowMs = clock.nowMs();
@@ -106,8 +109,8 @@ export class GroupStops {
   }
 
   /**
-   * Returns the question that holds a partition back, and has it asked again. Any answer ends a wait, but only the
-   * schema ends a stop.
+   * Returns the schema lookup that blocks a partition, and retries it. Any answer of the registry ends a mere wait, but
+   * a stop ends only when the schema is found.
    */
   openQuestionIn(partition: number): SchemaQuestion | undefined {
     const question = this.#questions.get(partition);
@@ -131,7 +134,7 @@ export class GroupStops {
     this.#options.groupMonitor.takeFault({ ...this.reader, fault: { partition_id, ...stop, byListener: true } });
   }
 
-  /** Ends a fault at or before `lastOffset`. For example, the group's offsets were reset in Kafka. */
+  /** Clears a stop at or before `lastOffset`: the group is past it, for example after an offset reset in Kafka. */
   noteProgress(partition_id: number, lastOffset: number, from = 0): void {
     if (this.#isHeldBefore(partition_id, from)) return;
     for (const stops of [this.#met, this.#saved]) {
@@ -142,7 +145,7 @@ export class GroupStops {
     }
   }
 
-  /** A view has many readers. What one meets further on says nothing about another that waits at a fault. */
+  /** True if another reader of the view still waits at a fault before `offset`. That stop must then be kept. */
   #isHeldBefore(partition: number, offset: number): boolean {
     const isHeld = this.#options.clock.nowMs() < (this.#heldUntilMs.get(partition) ?? -Infinity);
     return isHeld && (this.#met.get(partition)?.offset ?? Infinity) < offset;

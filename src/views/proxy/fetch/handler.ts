@@ -1,4 +1,4 @@
-/** Puts messages, policies and the fetch filter together into the one function that connections call for a fetch. */
+/** Creates the function that the proxy's connections call for each Fetch and ShareFetch request. */
 import type { FetchHandler } from '../exchange.js';
 import { Warnings } from './warnings.js';
 import type { FilteringOptions } from '../fetch-options.js';

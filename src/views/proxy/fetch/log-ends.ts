@@ -1,8 +1,8 @@
 /**
- * Finds out where a log ends, for a reader whose fetches don't tell. It asks with ListOffsets on a connection of the
- * service, so it gets an answer in most cases in which fetching fails.
+ * Looks up a partition's end offset, for a reader whose Fetch replies don't report it. It sends ListOffsets on one of
+ * Winnow's own connections, which usually works even when fetching fails.
  *
- * Invariant: no fetch waits for it.
+ * Invariant: no Fetch waits for a lookup.
  */
 import { Refusal } from '../../../core/error-codes.js';
 import { LOG_END_REPEAT_MS, LOG_ENDS_KEPT } from '../../../core/limits/fetch-limits.js';
@@ -10,7 +10,7 @@ import { RecentlyUsed } from '../../../core/recently-used.js';
 import type { TopicRanges } from '../../../connectors/remote/remote-log.js';
 import type { FilteringOptions } from '../fetch-options.js';
 
-/** A topic. `id` is that of a view's base. */
+/** A topic. `id` is set if it is the source topic of a view, and is then the topic id that the view expects. */
 export interface NamedLog {
   readonly topic: string;
   readonly id: string | undefined;

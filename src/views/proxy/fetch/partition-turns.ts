@@ -1,9 +1,11 @@
 /**
  * Keeps the partitions of one connection from starving each other. A broker fills a reply in the order of the request,
- * and only the first partition with records may exceed the limits, there and here. So the longest wait goes first.
+ * and only the first partition with records may exceed the byte limits. The proxy does the same. So the partition that
+ * was served longest ago goes first.
  *
- * A broker also answers only one entry for a partition, but a base and its views are several. Those at the same place
- * share one entry. The others wait for a later request, because a connection may hold only one reply of the broker.
+ * A broker also answers only one entry per partition, but a client may read a source topic and its views at once. Those
+ * at the same offset and epochs share one entry. The others are deferred to a later request, because a connection may
+ * hold only one reply of the broker.
  */
 import { REQUEST_ITEMS_MAX } from '../../../core/limits/broker-limits.js';
 import { type AskedPartition, keyOf } from '../fetch-messages.js';
@@ -16,12 +18,12 @@ export interface TurnEntry {
 }
 
 export class PartitionTurns {
-  /** Those that were served or paused, each with the number of its last turn. */
+  /** The partitions that were served or paused, each with the sequence number of its last turn. */
   readonly #turns = new Map<string, number>();
   #lastTurn = 0;
-  /** Those that the last request left out. The longest wait comes first. */
+  /** The partitions that the last request left out. The one that has waited longest comes first. */
   #deferred = new Set<string>();
-  /** How many requests have left some out since the broker last sent records. */
+  /** How many requests have deferred partitions since the broker last sent records. */
   #emptyTurns = 0;
 
   noteTurn(key: string): void {
@@ -44,8 +46,8 @@ export class PartitionTurns {
   }
 
   /**
-   * Call it once for each request to the broker. `taken` is in order. `mayWait` is false while one that is left out may
-   * have records. Once all have found none, the client must not spin.
+   * Chooses the entries of the next request to the broker, in order (`taken`). Call it once per request. `mayWait` is
+   * false while a deferred entry may have records. Once all came back empty it is true, so the client doesn't spin.
    */
   toAsk<One extends TurnEntry>(entries: readonly One[]): { taken: One[]; mayWait: boolean } {
     const places = new Map<string, Set<string>>();

@@ -1,17 +1,19 @@
 /**
- * Keeps a connection that polls without waiting from filling the main thread (docs/contract/kafka-progress.md).
+ * Slows down a client that polls in a tight loop, so it can't saturate the main thread
+ * (docs/contract/kafka-progress.md).
  *
  * Invariants:
- * - A reply with records or progress is never held.
- * - Only a Fetch at the end of its logs gets another wait. Remote storage needs the one that the client has given.
+ * - A reply that has records or advances the client's offset is never delayed.
+ * - The wait is changed only for a Fetch at the end of its logs. Remote storage needs the wait that the client set.
  */
 import type { FetchRequest } from '../fetch-messages.js';
 
-/** A Fetch with a shorter wait than the first gets these in turn. Other requests of its client may be behind it. */
+/** Successive empty Fetches that would wait under 10 ms get these waits. Short, as other requests may queue behind. */
 const WAITS_MS = [10, 20, 40, 80] as const;
 
 /**
- * The least time of a repeated reply that can't wait for records, as with an error. It costs about a hundredth of that.
+ * Minimum duration of a repeated *fruitless* Fetch: one that makes no progress and can't wait for records, as with an
+ * error. Its CPU cost is about a hundredth of this time.
  */
 export const FRUITLESS_MS = 20;
 
@@ -20,7 +22,7 @@ export class PollPace {
   #repliesAtEnd = 0;
   #wasFruitless = false;
 
-  /** Returns the request with a wait that the first record ends, if it needs one. */
+  /** Returns the request, with a long-poll wait added if it has almost none and the last reply was at the log's end. */
   withWait(request: FetchRequest): FetchRequest {
     if (this.#repliesAtEnd === 0 || (request.waitMs >= WAITS_MS[0] && request.bytesMin > 0)) return request;
     return { ...request, bytesMin: 1, waitMs: WAITS_MS[Math.min(this.#repliesAtEnd, WAITS_MS.length) - 1]! };

@@ -1,14 +1,15 @@
 /**
- * Decides whether a Fetch whose reply would have no match reads on (docs/contract/kafka-progress.md). Java's `poll`
- * returns without records for such a reply, and many programs take that for the end of the topic.
+ * Decides whether a Fetch that has found no match keeps reading instead of replying (docs/contract/kafka-progress.md).
+ * Java's `poll` returns no records for such a reply, and many programs take that for the end of the topic.
  *
- * The listener does what the client would do next: it keeps the markers, and answers the same Fetch from behind them.
- * For example, a Fetch at 0 finds nothing up to 400, then nothing up to 800, and then replies with the match at 900.
+ * A reply without matches has *markers*: batches that only move the client's offset past rejected records. The proxy
+ * does what the client would do next: it saves the markers, and runs the same Fetch from the offsets after them. For
+ * example, a Fetch at 0 finds nothing up to 400, then nothing up to 800, and then replies with the match at 900.
  *
  * Invariants:
  * - Each *step* is a whole Fetch, with its own checks of rights and filters.
- * - Only markers are kept. A step with a match, an unfiltered batch or an error is the last.
- * - It never spins: a step follows only one that has moved a partition, or has put off one that may be behind.
+ * - Only markers are saved. A step with a match, an unfiltered batch or an error is the last.
+ * - It never spins: a step follows only one that advanced a partition, or deferred a partition that may have more.
  */
 import { isBlank, readableEnd } from '../../../connectors/kafka/client/fetch-ends.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
@@ -19,7 +20,7 @@ import type { FilteredRecords } from '../passes/filter-request.js';
 /** How far a step has got in a partition without finding a match. */
 type Passed = Pick<FilteredRecords, 'lastOffset' | 'leaderEpoch'>;
 
-/** That of one Fetch. */
+/** The state of one client Fetch across its steps. */
 export class ReadOn {
   /** The request of this step. */
   request: FetchRequest;

@@ -7,7 +7,10 @@ import type { FilteringOptions } from '../fetch-options.js';
 import type { ReaderRange } from '../floors/floors.js';
 import { type KnownReader, Selections } from './selections.js';
 
-/** The test is true only if a confirmed gap has the whole range, at both isolation levels. It never rejects. */
+/**
+ * Returns a test that is true only if a verified gap (offsets known to have no match) covers the whole range, at both
+ * isolation levels. Its promise never rejects.
+ */
 export function rejectedRangeTest(
   options: FilteringOptions,
   clients: ReadonlyMap<string, string | null>,

@@ -1,8 +1,8 @@
 /**
- * Decides what a topic in a Fetch stands for. `gate.ts` then says who may read it.
+ * Resolves a topic in a Fetch to the topic to read and to whose filter applies. `gate.ts` then says who may read it.
  *
  * Invariants:
- * - A view is read from its base and under its own filter, whoever the reader is.
+ * - A view is read from its source topic and under its own filter, whoever the reader is.
  * - A reader whose group isn't known reads a topic only if no group has a filter there, so its group can't matter.
  */
 import type { KafkaTopics } from '../../../server/catalog/views/views.js';

@@ -1,8 +1,8 @@
 /**
  * Finds out which records of a topic a reader gets (docs/guides/kafka-listener.md "Which filter").
  *
- * Invariant: a reader gets everything only if it is named without a filter, or the catalog has just answered that its
- * group has none for the topic. A view never does. Any failure is a problem.
+ * Invariant: a reader gets unfiltered records only if `kafka.clients` lists it without a filter, or the catalog has
+ * just answered that its group has none for the topic. A view is always filtered. Any failure gives a `problem`.
  */
 import type { NotedReader } from '../../../server/catalog/catalog.js';
 import type { StoredView } from '../../../server/catalog/views/view.js';
@@ -25,7 +25,9 @@ export type KnownReader =
 
 export interface ReaderOfTopic {
   readonly reader: KnownReader;
-  /** The topic that has the records. For a view it is the base, so the base's readers share passes and schemas. */
+  /**
+   * The topic that has the records. For a view it is the source topic, whose readers share filter passes and schemas.
+   */
   readonly topic: string;
 }
 
@@ -61,8 +63,9 @@ export class Selections {
   }
 
   /**
-   * For topics of which the broker has sent records. The catalog learns that the group reads through the listener.
-   * With `graced` it isn't asked, so that the views which can go on don't wait for its timeout.
+   * For topics of which the broker has sent records. The catalog learns that the group reads through the proxy.
+   * `graced` has the views that may continue during a catalog outage. With it, the catalog isn't asked, to avoid its
+   * timeout.
    */
   async ofFetched(
     readings: readonly ReaderOfTopic[],
@@ -73,7 +76,7 @@ export class Selections {
     return new Map(readings.map((reading) => [reading, this.#withoutCatalog(reading, graced)]));
   }
 
-  /** A view goes on with the skips that this replica has read. */
+  /** During a catalog outage, a view continues with its last known filter and the skips that this replica has read. */
   #withoutCatalog({ reader, topic }: ReaderOfTopic, graced: GraceViews): Selection {
     if (reader.is === 'named' && reader.filter === null) return { is: 'everything' };
     const found = reader.is === 'view' ? graced.filterOf(reader.view) : undefined;

@@ -1,12 +1,12 @@
 /**
  * Answers ShareFetch requests (docs/contract/kafka-progress.md).
  *
- * Only the replica that met an unknown schema can go on by itself, and only until it restarts. Any other would have to
- * acquire the record to learn its schema's id, and could use up its deliveries.
+ * Only the replica that met an unknown schema can resume the partition by itself, and only until it restarts. Any other
+ * replica would have to acquire the record to learn its schema id, and could use up its delivery attempts.
  *
  * Invariants:
- * - An offset stays in the acquired ranges only if it was judged. The client acknowledges an acquired offset without a
- *   record as a gap, and the broker never delivers it again.
+ * - An offset stays in the acquired ranges only if the filter evaluated it. The client acknowledges an acquired offset
+ *   without a record as a gap, and the broker never delivers it again.
  * - A partition that can't be served is taken out of the broker's session. The broker counts every acquiring as a
  *   delivery, and gives a record up after a few.
  * - Acknowledgments and the session's epoch reach the broker unchanged.
@@ -64,7 +64,7 @@ interface Selected {
   readonly selection: Selection;
 }
 
-/** To find out which schema it is, the listener would have to acquire the record, which uses up a delivery. */
+/** Shown for a stop at an unknown schema that this replica didn't see. Finding its id would use up a delivery. */
 const UNWATCHED =
   'The share group got stuck before this replica started, or on another one. If it stays stuck once the schema is ' +
   'there, run "winnow group reset" with --partition and --to earliest, which leaves the offsets in Kafka alone.';
@@ -106,7 +106,7 @@ export class ShareFetches {
     const filled = reply.partitions.filter(({ acquired }) => acquired.length > 0);
     if (filled.length === 0 && onlyPolls(request)) await timed.idle(FRUITLESS_MS);
     const after = await this.#select(reading, 'ofFetched', filled);
-    // A ShareFetch gets all the room that it asks for, because acquired records that are cut off lose a delivery.
+    // Reserve the maximum reply memory, because acquired records that are cut from the reply lose a delivery attempt.
     if ([...after.values()].some(({ selection }) => selection.is === 'filtered')) await call.room(FILTERED_BYTES_MAX);
     const bytesMax = Math.floor(FILTERED_BYTES_MAX / filled.length);
     const partitions = new Map<string, Answered<AcquiredPartition>>();
@@ -140,9 +140,7 @@ export class ShareFetches {
     return [...partitions.values()];
   }
 
-  /**
-   * Returns the ids of views. The broker keeps a share group's state by the topic that it reads, so none can be served.
-   */
+  /** Returns the topic ids that are views. None can be served: the broker keeps share state by the topic it reads. */
   async #viewsIn(call: FetchCall, partitions: readonly FetchedPartitionName[]): Promise<Set<string>> {
     const { policies, settings } = this.#options;
     const topics = await policies.kafkaTopics(settings.stream).catch((thrown: unknown) => {
@@ -229,7 +227,10 @@ export class ShareFetches {
     return fetched;
   }
 
-  /** Goes on behind a fault. A share group keeps no order, and good records would lose a delivery for each bad one. */
+  /**
+   * Filters one partition, and continues past faults. A share group has no order to keep, and otherwise good records
+   * would lose a delivery attempt for each bad one.
+   */
   async #filter(
     reading: Reading,
     fetched: AcquiredPartition,
@@ -294,7 +295,7 @@ export class ShareFetches {
 
 /**
  * Lists every wanted partition and forgets every paused one, so it doesn't matter what the broker's session had before.
- * A paused partition with acknowledgments is in both lists. The broker takes those, and then forgets it.
+ * A paused partition with acknowledgments is in both lists. The broker applies them, and then forgets the partition.
  */
 function requestFor(
   request: ShareRequest,
@@ -344,7 +345,7 @@ class FilterChecks {
   }
 
   keep(request: FetchFilterRequest, problem: Problem): void {
-    // Otherwise every try would make a shared copy, and V8 is slow to collect those.
+    // Copy to shared memory once. Otherwise every retry would make such a copy, and V8 is slow to collect those.
     const records = new Uint8Array(sharedCopyOf(request.records));
     const check = { request: { ...request, records }, problem, dueAtMs: this.#options.clock.nowMs() + PAUSE_MS };
     this.#checks.set(checkKeyOf(request), check, records.length);

@@ -2,8 +2,8 @@
  * Keeps the Fetches of one connection to the byte rates of their views (docs/contract/kafka-progress.md "Byte rates").
  *
  * Invariants:
- * - A view waits before it is read. So a wait holds no memory, and makes no check of rights or filters staler.
- * - A Fetch waits no longer than its client allows. Then it is answered without the views whose turn hasn't come.
+ * - The wait comes before the view is read. So it holds no memory, and doesn't age the checks of rights and filters.
+ * - A Fetch waits no longer than its client allows. Then it is answered without the views that are still throttled.
  */
 import { PAUSE_MS } from '../../../core/limits/fetch-limits.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../../connectors/kafka/protocol/messages.js';
@@ -23,10 +23,10 @@ const CLIENT_WAITS_FROM = 8;
 export class Throttle {
   /** The topics that the present Fetch must leave out. */
   held: ReadonlySet<string> = new Set();
-  /** How long it has waited for a turn. */
+  /** How long the present Fetch has waited because of the rates. */
   waitedMs = 0;
   readonly #options: FilteringOptions;
-  /** Those of the present Fetch, by topic. */
+  /** The rate accounts of the present Fetch's views, by topic. */
   readonly #accounts = new Map<string, RateAccount>();
   readonly #entered = new Set<RateAccount>();
   #topicCount = 0;
@@ -59,7 +59,7 @@ export class Throttle {
     return this.#accounts.size > 0;
   }
 
-  /** Waits for a turn, and returns the request with limits that fit the rates. */
+  /** Waits until some view's rate allows a read, and returns the request with byte limits that fit the rates. */
   async admit(request: FetchRequest, timed: TimedCall): Promise<FetchRequest> {
     const dueInMs = new Map(Array.from(this.#accounts, ([name, account]) => [name, account.msUntilTurnOf(this)]));
     const mayWaitMs = timed.leftOf(Math.min(request.waitMs, PAUSE_MS));
@@ -84,12 +84,12 @@ export class Throttle {
     return version < CLIENT_WAITS_FROM ? this.waitedMs : Math.min(this.#soonestOf(dueInMs), PAUSE_MS);
   }
 
-  /** A wait stops the whole connection, so a topic without a rate allows none. */
+  /** The shortest of the waits. It is 0 if any topic has no rate, because a wait blocks the whole connection. */
   #soonestOf(dueInMs: readonly number[]): number {
     return dueInMs.length < this.#topicCount ? 0 : dueInMs.reduce((least, ms) => Math.min(least, ms));
   }
 
-  /** A Fetch has no limit for a topic. So beside other topics, a view's partitions split its share. */
+  /** Caps the request's bytes. A Fetch has no limit per topic, so with several topics each partition gets a cap. */
   #limited(request: FetchRequest): FetchRequest {
     if (this.#topicCount === 1) {
       const shareBytes = this.#accounts.values().next().value!.shareBytesOf(this);

@@ -1,4 +1,4 @@
-/** Counts and logs why a client gets no records. Kafka's replies have no room for the reason. */
+/** Counts and logs why a client gets no records. Kafka's replies have no field for the reason. */
 import type { Problem } from '../../../core/error-codes.js';
 import { PAUSE_NAME_CHARS_KEPT, PAUSES_KEPT, WARNING_REPEAT_MS } from '../../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
@@ -69,13 +69,15 @@ export class Warnings {
     );
   }
 
-  /** A wait with a known cause has been counted under that. */
+  /** Logs a long wait. It is counted only if its cause is unknown, because known causes have their own counters. */
   stalled(call: FetchCall, reader: KnownReader, topic: string, wait: PartitionWait): void {
     if (wait.reason === STALLED) this.#options.metrics.fetches.recordWithheld('stalled');
     this.#log(call, { ...nameOf(reader), topic }, 'a Kafka client waits long although there are records', wait);
   }
 
-  /** For a client without a group. A group's records are logged with its tally. */
+  /**
+   * Logs the undelivered records of a client without a group. Those of a group are logged with the group's counters.
+   */
   leftOut(call: FetchCall, reader: KnownReader, topic: string, left_out: Readonly<LeftOut>): void {
     if (Object.keys(left_out).length === 0) return;
     const advice = leftOutText(left_out).faults.map((fault) => faultAdvice(fault));

@@ -44,7 +44,7 @@ export interface Reading {
 export type CountedSocket = Pick<Socket, 'bytesRead' | 'bytesWritten' | 'destroyed'>;
 
 export class ConnectionLoad {
-  /** Only views of the catalog and topics that the broker has served are here, so a client can't make names up. */
+  /** By name. Only existing views and topics that the broker has served are added, so made-up names take no memory. */
   readonly readings = new Map<string, Reading>();
   readonly socket: CountedSocket;
   readonly identity: Pick<ClientIdentity, 'reader'>;
@@ -88,7 +88,7 @@ export class ConnectionLoad {
 
   /** Returns the requests of all kinds, and their bytes, since the last call. */
   takeTraffic(): Partial<Counts> {
-    // A TLS socket that has closed may no longer tell.
+    // A closed TLS socket may no longer report its byte counts.
     const { bytesRead = this.#bytesRead, bytesWritten = this.#bytesWritten } = this.socket;
     const traffic = {
       requests: this.#requests,
@@ -105,7 +105,7 @@ export class ConnectionLoad {
     if (reading === undefined) {
       const names = reader.is === 'view' ? { view: name } : { topic };
       reading = { names, counts: noCounts(), entry: undefined, activeAtMs: undefined };
-      // `noteFetch` has passed over a topic's first fetch.
+      // `noteFetch` didn't count a topic's first fetch, because this entry didn't exist yet.
       if (reader.is !== 'view') reading.counts.requests = 1;
       this.readings.set(name, reading);
     }

@@ -1,8 +1,8 @@
 /**
  * Adds up the load of the last minute by view, by principal and by reader (docs/operating/monitoring.md).
  *
- * Workers measure their time by filter. Readers with the same filter share that by the bytes examined for each, so no
- * time counts twice.
+ * Workers measure their time per filter. That time is split among the filter's readers in proportion to the bytes
+ * examined for each, so no time counts twice.
  */
 import type { Clock } from '../../../core/clock.js';
 import { LOAD_ROWS_MAX, type LoadList } from '../../../api/load-orders.js';
@@ -16,14 +16,14 @@ const WINDOW_MS = 60_000;
 const PERIOD_MS = 15_000;
 /** A report walks over all connections, and any tenant can ask for one. */
 const REPORT_KEPT_MS = 1_000;
-/** Closed connections stay until they are collected. So after this many new ones, that happens early. */
+/** Closed connections stay in memory until `#collect` runs. So it also runs after this many new connections. */
 const OPENED_MAX = 1_000;
 /** A client chooses its id, which can have 32 kB. */
 const CLIENT_ID_LENGTH_MAX = 128;
 
 type Names = Partial<Record<'view' | 'topic' | 'principal' | 'address' | 'client_id', string>>;
 
-/** The keys of its lists are the rows' names as JSON. */
+/** One step of the window. Each map's key is a row's `Names` as JSON. */
 interface Period extends Record<LoadList, Map<string, Counts>> {
   readonly fromMs: number;
   isComplete: boolean;

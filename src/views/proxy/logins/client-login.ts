@@ -44,7 +44,7 @@ export class ClientLogin {
     this.#clock = clock;
   }
 
-  /** What the handshake with the broker shows. It is never Winnow's own certificate by default. */
+  /** The client certificate for the TLS handshake with the broker. It never defaults to Winnow's own certificate. */
   get certificate(): SecureContextOptions {
     return this.#login.tls ?? NO_CERTIFICATE;
   }
@@ -106,20 +106,21 @@ function unlisted(subject: string, table: LoginTable): string {
 }
 
 /**
- * A broker that asks for no certificate takes everyone for ANONYMOUS, Winnow too. A TLS client learns the server's
- * signature algorithms only from that question, so it has none without it.
+ * Throws unless the broker asked for a client certificate. A broker that doesn't ask treats everyone as ANONYMOUS. A
+ * TLS client learns the server's signature algorithms only from the CertificateRequest, so an empty list means none
+ * came.
  */
 function checkCertificateUse({ socket }: MessageSocket): 0 {
   if ((socket as TLSSocket | ThreadSocket).getSharedSigalgs().length > 0) return 0;
   throw new BrokerFault("doesn't ask for a certificate. Set ssl.client.auth=required on its port");
 }
 
-/** Every broker since Kafka 2.2 speaks the newest versions of the questions of a login. */
+/** Returns a function that sends SASL requests. Every broker since Kafka 2.2 supports their newest versions. */
 function askerOf(broker: MessageSocket, next: Request): SendRequest {
   return async ({ api, write, read }) => {
     const question = requestAfter(next, api.name, api.newest, Buffer.from(write(api.newest)));
     await broker.write([question.header, question.body]);
-    // The caller may hold memory, so it mustn't wait for more.
+    // Don't wait for the memory budget: the caller may already hold some of it, which could deadlock.
     const reply = await broker.read(false);
     if (reply === undefined) throw new Silence();
     try {

@@ -23,7 +23,9 @@ export class SizeStops {
       this.#faults.set(keyOf(run), state.fault, 0);
   }
 
-  /** Stops a run that begins at such a record, unless it may skip it or doesn't want it. */
+  /**
+   * Stops a filter run that starts at such a record, unless the request skips that offset or doesn't read its batch.
+   */
   apply(run: FilterRun): void {
     const { request, unjudged } = run;
     if (this.#faults.size === 0 || !run.isRunning || request.acquired !== undefined) return;

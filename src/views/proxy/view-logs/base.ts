@@ -1,10 +1,11 @@
 /**
- * One base at one broker: its fetch caches, and whether Winnow's client may be used for it.
+ * One *base* (the source topic of views) at one broker: its fetch caches, and whether Winnow's own Kafka client may
+ * fetch it once for all readers.
  *
  * Invariants:
- * - A cache begins with an answer of the broker for its epoch, and ends with any error or a newer epoch.
- * - A failure of Winnow's client ends all caches. Ordinary views then fall back to their clients' connections. Private
- *   ones have no other way, so they try Winnow's client again sooner.
+ * - A cache is created from an answer of the broker for its leader epoch, and is closed by any error or a newer epoch.
+ * - A failure of Winnow's client closes all caches. Ordinary views then fall back to fetching on their clients'
+ *   connections. Private views can't, as their readers lack rights on the base, so they retry Winnow's client sooner.
  */
 import type { Clock } from '../../../core/clock.js';
 import { FetchedBatches } from '../../../connectors/kafka/client/fetched-batches.js';
@@ -56,7 +57,9 @@ export class Base {
     this.#usedAtMs = options.clock.nowMs();
   }
 
-  /** Returns false while such a view must do without Winnow's client. */
+  /**
+   * Marks the base as used. Returns false while a private or ordinary view (`isPrivate`) must avoid Winnow's client.
+   */
   use(nowMs: number, isPrivate = false): boolean {
     this.#usedAtMs = nowMs;
     return nowMs >= (isPrivate ? this.#retryAtMs : this.#fallbackUntilMs);
@@ -126,8 +129,8 @@ export class Base {
   }
 
   /**
-   * For an error that Winnow's client got, and that the readers might not. Without an error, the base's name has
-   * another id.
+   * Falls back after an error code that Winnow's client got, which the readers' own logins might not get. Error code 0
+   * means that the topic's name now has another id.
    */
   failWith(error: number): void {
     if (error === KAFKA_ERRORS.topicForbidden) this.fallBack(FORBIDDEN, true);
@@ -143,7 +146,8 @@ export class Base {
   }
 
   /**
-   * A broker that restarts fails once or twice, so only what lasts is reported. Without `detail` the readers report it.
+   * Closes the caches, and stops using Winnow's client for a while. Only lasting failures are reported, because a
+   * broker that restarts fails once or twice. Without `detail`, reporting is left to the readers.
    */
   fallBack(detail: string | undefined, isFinal: boolean): void {
     const nowMs = this.#options.clock.nowMs();

@@ -1,22 +1,21 @@
 /**
- * The memory for the batches that Winnow's client fetches: one ring of shared memory, which sockets write to and
- * workers read from. A new reply takes the place of the oldest ones, so nothing is left to the garbage collector. It is
- * half of `kafka.cache_max`. The other half is for results (../passes/result-memory.ts), and the messages of clients'
- * connections have a bound of their own (../message-memory.ts).
+ * The memory for the batches that Winnow's own Kafka client fetches: one ring buffer of shared memory, which sockets
+ * write to and workers read from. A new reply overwrites the oldest ones, so nothing is left to the garbage collector.
+ * It is half of `kafka.cache_max`. The other half is for results (../passes/result-memory.ts), and the messages of
+ * clients' connections have a bound of their own (../message-memory.ts).
  *
- * | A block is held by                                    | until                                 |
- * |-------------------------------------------------------|---------------------------------------|
- * | the round or backlog that fetched it                  | its fetched ranges have been filtered         |
- * | each pass over one of its fetched ranges (filling.ts)         | the pass is settled                   |
- * | a filter that waits to run alone (filling.ts)         | it has had its turn                   |
- * | a Fetch that needs a pass of its own (view-read.ts)   | its reply is made, or never will be   |
+ * Each reply is one reference-counted *block*, which is held by:
+ * - the round (a fetch at the log's end) or backlog (a fetch of older records) that got it, until it is filtered;
+ * - each filter pass over its batches, until the pass has ended (filling.ts);
+ * - a filter that waits to run alone, until it has run (filling.ts);
+ * - a Fetch that needs a pass of its own, until its reply is made or abandoned (view-read.ts).
  *
- * A fetch cache doesn't hold its fetched ranges. It loses them when their place is needed, or after `BATCHES_KEPT_MS`.
+ * A fetch cache holds no block. It loses its batches when they are overwritten, or after `BATCHES_KEPT_MS`.
  *
  * Invariants:
- * - A block that is held keeps its place.
- * - A reply that finds no place gets memory of its own, which is given up as soon as nobody holds it.
- * - No fetch starts while held blocks and fetches under way add up to the ring's size. Rounds may go further.
+ * - A block that is held is never overwritten.
+ * - A reply that doesn't fit in the ring gets memory of its own, which is freed as soon as nobody holds it.
+ * - No fetch starts while held blocks and fetches under way add up to the ring's size. Rounds may exceed that size.
  */
 import type { PoolFigures } from '../../../server/metrics/fetch-metrics.js';
 import { replyMemory } from '../../../connectors/remote/reply-memory.js';
@@ -40,7 +39,7 @@ export class BatchMemory {
   /** The size of all blocks. */
   bytes = 0;
   #ring: SharedArrayBuffer | undefined;
-  /** In the order in which they lie behind `#next`, round the ring. */
+  /** In ring order, starting at `#next`, the position at which the next block is written. */
   readonly #blocks = new Set<Block>();
   #next = 0;
   #busyBytes = 0;
@@ -106,8 +105,7 @@ export class BatchMemory {
   }
 
   /**
-   * Drops the blocks that are in the way, and steps over those that are held. Returns −1 after one round without a
-   * place.
+   * Returns a ring position with `size` free bytes, or −1 after a full lap. Evicts unheld blocks that are in the way.
    */
   #findPlace(size: number): number {
     if (size > this.bytesMax) return -1;
@@ -134,7 +132,7 @@ export class BatchMemory {
   #drop(block: Block): void {
     this.#blocks.delete(block);
     this.bytes -= block.size;
-    // An empty reply takes no place, and pages that are never needed cost nothing.
+    // Reuse the freed space at once. So empty replies don't advance the ring, and untouched pages use no RAM.
     if (this.#blocks.size === 0) this.#next = 0;
     else if (block.at >= 0 && block.at + block.size === this.#next) this.#next = block.at;
     block.onDrop?.();

@@ -1,8 +1,9 @@
 /**
- * Asks one broker with the principal in `kafka.broker`, and keeps its backlogs within their budget.
+ * Winnow's own Kafka client for one broker, which logs in as the principal in `kafka.broker`. It keeps *backlogs*
+ * (fetches for readers that are behind) within a budget, so that quota remains for *rounds* (fetches at the log's end).
  *
  * A broker mutes only the connection that it has throttled, and doesn't count the reply that it has held back. So each
- * connection obeys its own throttle time, and a round may well fit where a backlog didn't.
+ * connection obeys its own throttle time, and a round may well fit in the quota where a backlog didn't.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { addressText, type BrokerAddress } from '../../../config/broker-url.js';
@@ -48,7 +49,7 @@ export class BrokerClient {
   readonly #states = new Map<string, ConnectionState>();
   #throttledUntilMs = -Infinity;
   #quotaDueAtMs = -Infinity;
-  /** That of the backlog which came last. */
+  /** The last promise that `allowance` returned. The next call waits for it. */
   #lastAllowance = Promise.resolve(0);
   #holdsBacklogs = false;
   #namesReplicas = false;
@@ -161,7 +162,7 @@ export class BrokerClient {
     }
   }
 
-  /** If the broker doesn't tell, the budget learns from its throttling. */
+  /** Reads Winnow's quota from the broker. If that fails, the budget estimates the quota from throttled replies. */
   async #askForQuota(): Promise<void> {
     if (this.#clock.nowMs() < this.#quotaDueAtMs) return;
     this.#quotaDueAtMs = this.#clock.nowMs() + QUOTA_ASKED_MS;
@@ -178,8 +179,8 @@ export class BrokerClient {
 }
 
 /**
- * A broker sends nothing of a reply that would exceed the quota. So a Fetch that stays too large would never be
- * answered.
+ * Shrinks the fetch size after throttling, and doubles it after a reply with records. A broker sends nothing of a reply
+ * that would exceed the quota, so a Fetch that stayed too large would never be answered.
  */
 function resize(state: ConnectionState, { throttleMs, partitions }: FetchReply): void {
   if (throttleMs > 0) state.bytesMax = Math.max(state.bytesMax / 4, THROTTLED_BYTES_MIN);

@@ -1,4 +1,7 @@
-/** Decides who brings a reader its next records, among those who fetch from one broker for one isolation level. */
+/**
+ * Decides which loop fetches a reader's next records, for one broker and isolation level: `Rounds` at the log's end, or
+ * for older records a `Backlog`. Partitions that answer slowly, as from remote storage, have their own `Backlog`.
+ */
 import type { FilteringOptions } from '../fetch-options.js';
 import { Backlog } from './backlog.js';
 import type { Base } from './base.js';
@@ -29,7 +32,7 @@ export class BrokerLogs {
     this.#filling = filling;
   }
 
-  /** Sees to it that a cache gets its batches from `from` on. With `needsPass`, those that it has are filtered too. */
+  /** Schedules fetching the cache's batches from offset `from`. With `needsPass`, cached batches are filtered too. */
   want(base: Base, cache: FetchCache, from: number, needsPass: boolean, nowMs: number): void {
     const missing = cache.firstMissing(from);
     if (needsPass && missing !== from) this.#filling.note(cache, from >= (cache.tail?.from ?? Infinity));

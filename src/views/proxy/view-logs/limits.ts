@@ -1,4 +1,11 @@
-/** Limits on fetching a base once for all its views, each with its reason. Times are in ms. */
+/**
+ * Limits on fetching a *base* (a source topic) once for all its views, with Winnow's own Kafka client. Times are in ms.
+ * - A *round* is one Fetch at the ends of the logs, for the readers that are caught up. Its *rest* is the pause after
+ *   it.
+ * - A *backlog* fetches older records for readers that are behind, within a *budget*: a share of the broker's quota.
+ * - A *pass* runs filters over fetched batches. A *slice* is about 10 ms of a worker's time.
+ * - A *marker* is a batch that only moves a client's offset past rejected records.
+ */
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -11,8 +18,8 @@ export const OWN_FETCH_BYTES = 8 * MIB;
 export const OWN_FETCH_SHARE = 0.24;
 
 /**
- * Slow filters on a backlog can hold all the memory for batches, and one more reply, for seconds. Rounds may exceed it
- * by this share, so that they don't wait for them.
+ * Slow filters on a backlog can hold all the memory for batches, and one more reply, for seconds. Rounds may exceed
+ * that memory by this share, so that they don't wait for those filters.
  */
 export const LOOP_EXTRA_SHARE = 2 * OWN_FETCH_SHARE;
 
@@ -28,20 +35,18 @@ export const QUOTA_WINDOW_MS = 12_000;
 /** How often the broker is asked for the quota while there is a backlog. A refusal leaves lines in its audit log. */
 export const QUOTA_ASKED_MS = 60_000;
 
-/** So many views fit a line of the log. */
+/** The warning about the quota names at most this many views. */
 export const QUOTA_VIEWS_LOGGED = 5;
 
 /** The share of a quota that a budget begins with. The broker's window swings by a tenth, and rounds have peaks. */
 export const BUDGET_SHARE = 0.8;
 
-/**
- * A budget has doubled after this much waiting. It passes the quota at only 2 % a second, but is tenfold after 90 s.
- */
+/** A budget doubles after this much waiting. It grows only 2 % a second near the quota, but tenfold within 90 s. */
 export const BUDGET_DOUBLES_MS = 50_000;
 
 /**
- * A probe allows so many bytes a second, plus this multiple of the rate in the broker's window. That reaches 100 MB/s
- * within a minute. A faster one would pass the quota so steeply that rounds are throttled too.
+ * While the quota is unknown, the budget is this many bytes a second, plus this multiple of the recent rate. That
+ * reaches 100 MB/s within a minute. Faster growth would overshoot the quota so far that rounds are throttled too.
  */
 export const PROBE_RATE_MIN = 2_500_000;
 export const PROBE_GROWTH = 1.25;
@@ -55,25 +60,23 @@ export const BUDGET_THROTTLE_MS_MIN = 5;
 /** A backlog asks for this many seconds of the budget at once. Less would waste more on batches that are cut. */
 export const BUDGET_FETCH_S = 0.25;
 
-/** Backlogs make up for at most this many seconds of excess, so they go on soon after a peak of the rounds. */
+/** Backlogs pay back at most this many seconds of overspent budget, so they resume soon after a peak of the rounds. */
 export const BUDGET_DEBT_S = 3;
 
 /** How often a waiting backlog looks at the budget, which each round changes. */
 export const BUDGET_POLL_MS = 25;
 
 /**
- * Without budget, backlogs get a smallest fetch this often. After a large batch it takes longer, but counts as no
- * stall.
+ * Even with no budget left, a backlog gets a minimal fetch this often. After a large batch the interval grows, up to a
+ * maximum that isn't yet reported as a stall.
  */
 export const TRICKLE_MS = 1000;
 export const TRICKLE_MS_MAX = 4000;
 
-/** A view that has read less than the others comes first for at most so many fetches' bytes. It can't save up more. */
+/** A view that has read less than the others gets priority for at most this many fetches' worth of bytes. */
 export const LEAD_FETCHES_MAX = 2;
 
-/**
- * The first place in a fetch counts as at least this share of it, so that a view which gets nothing doesn't keep it.
- */
+/** A view listed first in a fetch is charged at least this share of it, so one that gets nothing doesn't stay first. */
 export const FIRST_PLACE_SHARE = 1 / 4;
 
 /**
@@ -83,27 +86,23 @@ export const FIRST_PLACE_SHARE = 1 / 4;
 export const OWN_PARTITION_BYTES = MIB;
 
 /**
- * The position checks of one step, for each version of Fetch and isolation level. Each Fetch can bring a batch, so a
- * check that comes later waits for few. Its partitions take the main thread about 3 ms.
+ * Limits on one step of position-checks.ts, for each version of Fetch and isolation level. Each Fetch can bring a
+ * batch, so few are allowed, or later checks would wait long. This many partitions take the main thread about 3 ms.
  */
 export const CHECK_FETCHES_MAX = 4;
 export const CHECK_PARTITIONS_MAX = 4096;
 
 /**
- * A reader that starts or seeks has this much fetched at once from each partition, and so many times more after each of
- * its moves. One that only looks at a record and seeks again then costs little, and any other is soon at full speed.
+ * After a start or seek, this much is prefetched per partition. It is multiplied each time the reader advances. So a
+ * reader that only looks at a record and seeks again costs little, and any other is soon at full speed.
  */
 export const FIRST_WINDOW_BYTES = 128 * KIB;
 export const WINDOW_GROWTH = 4;
 
-/**
- * A gap before batches in memory is asked for with this many times its guessed size, so that one fetch mostly fills it.
- */
+/** Missing offsets before cached batches are requested at this multiple of their estimated size, to need one fetch. */
 export const GAP_MARGIN = 2;
 
-/**
- * A reader that is behind has this many fetched ranges fetched beyond its results: one to filter, and one on its way.
- */
+/** How many fetched ranges are prefetched for a reader that is behind: one to filter, and one in flight. */
 export const FETCHED_RANGES_AHEAD = 2;
 
 /**
@@ -112,7 +111,7 @@ export const FETCHED_RANGES_AHEAD = 2;
  */
 export const CATCH_UP_FETCHES = 32;
 
-/** The readers that wait get the next fetch after this time. It is the clients' default `fetch.max.wait.ms`. */
+/** Readers that wait for such a reader still get a fetch after this time, the default of `fetch.max.wait.ms`. */
 export const CATCH_UP_TURN_MS = 500;
 
 /**
@@ -120,35 +119,26 @@ export const CATCH_UP_TURN_MS = 500;
  */
 export const PART_BYTES = 768 * KIB;
 
-/**
- * A task is planned with at least this, if there is as much. Even code that isn't optimised yet gets through it in a
- * turn.
- */
+/** Minimum input of a worker's task, if there is as much. Even before JIT optimisation, that fits one time slice. */
 export const TASK_BYTES_MIN = 64 * KIB;
 
-/** One task has no more passes. Those of a round have a few records each, so this is about a slice. */
+/** The most passes in one worker task. A round's passes have a few records each, so this is about a slice. */
 export const TASK_PASSES_MAX = 512;
 
 /** How long a round lets the broker wait for records. It is the clients' default. */
 export const ROUND_WAIT = { waitMs: 500, bytesMin: 1 } as const;
 
-/**
- * A reply costs the main thread about a third of this. So with many readers rounds get rarer, and replies don't fill
- * it.
- */
+/** Rounds rest this long per reply they cause, three times a reply's CPU time. So replies can't saturate the thread. */
 export const ROUND_MS_PER_REPLY = 0.4;
 
-/**
- * So many replies share a turn of the event loop, which then takes about 5 ms. At least some are for Fetches without
- * news.
- */
+/** Replies per turn of the event loop, which then takes about 5 ms. A few are reserved for Fetches without records. */
 export const REPLIES_PER_TURN = 32;
 export const EMPTY_REPLIES_PER_TURN_MIN = 4;
 
 /**
- * `kafka.tail_interval` is for a round whose Fetch and replies list up to this many partitions, which then cost about
- * as much as the rest of it. Beyond that, the rest grows with their square root, so that CPU time and delay share the
- * load.
+ * `kafka.tail_interval` is the rest after a round whose Fetch and replies list up to this many partitions. Those cost
+ * about as much as the round's fixed work. Beyond that, the rest grows with the square root of their number, as a
+ * compromise between CPU time and latency.
  */
 export const ROUND_PARTITIONS = 100;
 
@@ -168,12 +158,12 @@ export const AUTO_FULL_RATE = 250;
 export const ROUND_FULL_LOAD = 0.8;
 
 /**
- * The same for the rest that many readers need. Their replies queue up, so beyond this load more rounds only add
- * latency.
+ * Like `ROUND_FULL_LOAD`, for the rest that depends on the number of readers. Their replies queue up, so beyond this
+ * load more rounds only add latency.
  */
 export const READERS_FULL_LOAD = 0.4;
 
-/** That share is measured over at least this time, which holds several rounds. */
+/** The main thread's load is measured over at least this time, which spans several rounds. */
 export const LOAD_SAMPLE_MS = 250;
 
 /** A wait at the broker can't be cut short. So a partition that joins meanwhile gets a second connection. */
@@ -187,25 +177,27 @@ export const READER_ACTIVE_MS = 2000;
 /** How often the rounds ask whether a reader still waits for the end of a log. */
 export const TAIL_IDLE_MS = 1000;
 
-/** How long the broker's last word on a log holds, outside the rounds. The log may be cut or trimmed since. */
+/** How long a log's offsets from the broker are trusted outside the rounds. Truncation or retention may change them. */
 export const LOG_TRUSTED_MS = 1000;
 
 /** How long batches are kept, and a fetch cache that nobody reads. Readers that start together come within seconds. */
 export const BATCHES_KEPT_MS = 10_000;
 export const LOG_KEPT_MS = 30_000;
 
-/** The same for a base. It spans several tries after a fallback, so a reader's pause doesn't have that logged again. */
+/**
+ * How long an unread base is kept. It spans several retries, so a reader's pause doesn't get a failure logged again.
+ */
 export const BASE_KEPT_MS = 300_000;
 
-/** How often those are looked for. */
+/** How often expired batches, caches and bases are removed. */
 export const SWEEP_MS = 1000;
 
 /** A reply counts as at least this, which bounds the objects that go with the batches. */
 export const BLOCK_BYTES_MIN = 4 * KIB;
 
 /**
- * No more results are made for a reader whose own take this share of their memory, so that it can't crowd the others
- * out.
+ * Filtering for a reader pauses while its unsent results take this share of the result memory, to leave some for
+ * others.
  */
 export const READER_SHARE_MAX = 1 / 4;
 
@@ -226,34 +218,34 @@ export const CROWD_READERS_MIN = 256;
 export const ROUND_MS_PER_READER = 0.05;
 
 /**
- * A pass over a backlog gives each reader in a crowd only a few records. So they gather their matches, for as long as a
- * round with a reply for each would rest. With this many bytes, a reply's fixed cost is small enough.
+ * A pass over a backlog gives each reader in a crowd only a few records. So their replies are delayed to collect
+ * matches: as long as a round with a reply for each would rest, or until this many bytes justify a reply's fixed cost.
  */
 export const GATHER_BYTES = 128 * KIB;
 
 /** A marker costs as much as a match, so a reader in a crowd gets one only this often. Consumers commit every 5 s. */
 export const CROWD_MARKER_MS = 2000;
 
-/** How long a result is kept that no reader has come to. One whose position is checked again is back by then. */
+/**
+ * How long a filter result is kept that no reader has reached. A reader whose position is rechecked is back by then.
+ */
 export const UNCLAIMED_MS = 2000;
 
-/**
- * How long a Fetch waits for an answer that the broker owes, beyond the client's own wait. Clients allow 30 s or more.
- */
+/** How long a Fetch waits for an overdue answer of the broker, beyond the client's wait. Clients allow 30 s or more. */
 export const OWED_MS_MAX = 5000;
 
-/** A wait on the client's connection can't be cut short, so a Fetch that also needs it waits there in such steps. */
+/** A Fetch that waits on both the cache and the client's connection polls the broker in steps of this length. */
 export const MIXED_WAIT_MS = 25;
 
 /** The pause after an answer that brought nothing, although it should have. Without it we would spin. */
 export const EMPTY_PAUSE_MS = 50;
 
 /**
- * How long a base's views use the clients' connections after a failure. It doubles with each, and a refusal gets the
- * most.
+ * How long views fall back to the clients' connections after Winnow's client fails. It doubles with each failure. A
+ * permanent error, such as a missing ACL, gets the maximum.
  */
 export const FALLBACK_MS_MIN = 1000;
 export const FALLBACK_MS_MAX = 60_000;
 
-/** The readers of a private view wait meanwhile, so Winnow's client is tried again after this at the latest. */
+/** Readers of a private view can't fall back, so Winnow's client is retried for them after this time at the latest. */
 export const RETRY_MS_MAX = 2000;

@@ -1,17 +1,17 @@
 /**
- * Asks the broker about readers that start, seek or name another leader epoch. The question is the reader's own Fetch,
- * for one byte. So the reader gets the broker's own error, or else joins a fetch cache whose offsets are as new as its
- * request.
+ * Validates the offset of a reader that starts, seeks or names another leader epoch. Winnow's own client sends the
+ * reader's Fetch to the broker, with a limit of one byte. The reader then gets the broker's own error, or else joins a
+ * fetch cache whose offsets are as new as its request.
  *
- * A broker answers even that with a whole batch. So an offset that a fetch cache has is first asked about at the log's
- * end.
+ * A broker answers even one byte with a whole batch. So if the offset is within a fetch cache's known log range, the
+ * check first fetches at the log's end, which returns the current range without records.
  *
- * The checks at one broker go in *steps*: Metadata, and then a few Fetches for all that wait. For example, 200 bases
- * that start while a step is under way share one Fetch in the next.
+ * The checks at one broker go in *steps*: Metadata, and then a few Fetches for all that wait. For example, 200 source
+ * topics (bases) that start while a step is under way share one Fetch in the next.
  *
  * Invariants:
- * - A check takes no answer to a request that was sent before it began.
- * - A blank answer decides nothing. The check is repeated with a longer wait.
+ * - A check never uses the answer to a request that was sent before the check began.
+ * - A *blank* answer, without records or offsets, decides nothing. The check is repeated with a longer wait.
  */
 import type { Clock } from '../../../core/clock.js';
 import { isBlank } from '../../../connectors/kafka/client/fetch-ends.js';
@@ -28,10 +28,7 @@ import type { BrokerClient } from './broker-client.js';
 /** The tagged field with which a broker says that the reader has records that its log has lost. */
 const DIVERGING_EPOCH_TAG = 0;
 
-/**
- * A broker closes a connection for a broken tagged field, and all readers share Winnow's client's. So a reader's tags
- * stay out.
- */
+/** Readers' tagged fields are dropped: a malformed one would make the broker close the connection that all share. */
 const AS_CHECK = { bytesMax: 1, tags: [] };
 
 interface Check {
@@ -53,10 +50,10 @@ interface JointCheck {
 /** The bases that the broker has, with their ids unchanged. */
 type Outlines = ReadonlyMap<Base, TopicOutline>;
 
-/** For each login that has a step under way: its open checks, oldest first. */
+/** For each broker client that has a step under way: its unfinished checks, oldest first. */
 const OPEN_CHECKS = new WeakMap<BrokerClient, Set<Check>>();
 
-/** The positions have one base. Resolves when their checks have ended, and never rejects. */
+/** Checks positions that all have the same base. Resolves when the checks have ended, and never rejects. */
 export async function checkPositions(
   { brokerClient }: Base,
   positions: readonly FetchPosition[],
@@ -74,7 +71,7 @@ export async function checkPositions(
 
 async function runSteps(brokerClient: BrokerClient, open: Set<Check>, clock: Clock): Promise<void> {
   OPEN_CHECKS.set(brokerClient, open);
-  // The other bases of the same Fetch come first.
+  // Yield once, so that the other bases of the same client Fetch can add their checks to the first step.
   await undefined;
   while (open.size > 0) {
     const checks = [...open];
@@ -94,7 +91,7 @@ function isOpen({ position }: Check): boolean {
   return position.state.is === 'checking';
 }
 
-/** Ends the checks whose bases can't be used. */
+/** Fetches the metadata of the checks' bases, and ends the checks whose bases can't be used. */
 async function outlinesFor(checks: readonly Check[], clock: Clock): Promise<Outlines> {
   const outlines = new Map<Base, TopicOutline>();
   const askFor = async (base: Base): Promise<void> => {
@@ -106,7 +103,7 @@ async function outlinesFor(checks: readonly Check[], clock: Clock): Promise<Outl
   return outlines;
 }
 
-/** A check that finds no place is among the oldest of the next step. */
+/** Groups the checks into Fetches. A check that fits in none waits, and is among the oldest of the next step. */
 function joined(checks: readonly Check[]): JointCheck[] {
   const byKind = new Map<string, JointCheck[]>();
   for (const check of checks) {
@@ -140,7 +137,7 @@ function questionOf({ position: { base, asked }, version, needsOwnOffset }: Chec
   };
 }
 
-/** Ends the checks that the broker's answer decides. */
+/** Sends one Fetch, and ends the checks that the broker's answer decides. */
 async function ask(brokerClient: BrokerClient, joint: JointCheck, before: Outlines, clock: Clock): Promise<void> {
   const entries = [...joint.questions.values()];
   const all = entries.flatMap(({ checks }) => checks);
@@ -177,7 +174,7 @@ async function ask(brokerClient: BrokerClient, joint: JointCheck, before: Outlin
   }
 }
 
-/** A Fetch without an epoch is answered in any. So its epoch is known only if it was the same before and after. */
+/** Any leader answers a Fetch without an epoch. So the epoch is known only if Metadata had it before and after. */
 function epochOf({ base, asked }: FetchPosition, before: Outlines, after: Outlines): number | undefined {
   if (asked.leaderEpoch >= 0) return asked.leaderEpoch;
   const [first, second] = [before, after].map((outlines) => outlines.get(base)!.leaderEpochs?.[asked.index] ?? -1);

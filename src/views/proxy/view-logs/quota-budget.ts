@@ -1,5 +1,6 @@
 /**
- * Decides how much of Winnow's quota at one broker the backlogs may use. Rounds never wait here, but their bytes count.
+ * Decides how much of Winnow's quota at one broker the *backlogs* (fetches for readers that are behind) may use.
+ * *Rounds* (fetches for live readers, at the log's end) never wait here, but their bytes count.
  *
  * A broker adds up a principal's bytes of the last 10 to 12 s, and sends nothing of a reply that would exceed the quota
  * for that time. So a backlog can take ten seconds' worth at once, and the rounds are then throttled until that burst
@@ -8,8 +9,8 @@
  * For example, with a quota of 10 MB/s and rounds that take 1, backlogs get 7. That grows slowly at first and then ever
  * faster, until the broker throttles a Fetch. So they find a quota that was raised.
  *
- * A quota that the broker doesn't tell must be found by that throttling, and a burst would find it at the cost of the
- * rounds. So while those bring records, backlogs *probe*: they may go only a little faster than Winnow has gone before.
+ * A quota that the broker doesn't report must be found by being throttled, and a burst would get the rounds throttled
+ * too. So while rounds bring records, backlogs *probe*: they may go only a little faster than Winnow has before.
  *
  * Invariants:
  * - Nothing waits if there is known to be no quota, or if none is known and no live reader could suffer.
@@ -27,13 +28,13 @@ export class QuotaBudget {
   /** The bytes of all replies in the window, by the second on the clock. */
   readonly #samples = new Map<number, number>();
   #toldQuota: number | undefined;
-  /** The most that the window has had, in bytes a second. */
+  /** The highest average rate of any window so far, in bytes a second. */
   #peakRate = 0;
   #liveAtMs = -Infinity;
   /** The rate as it was last set, and how long backlogs have waited since. */
   #firstRate = Infinity;
   #waitedMs = 0;
-  /** Backlogs wait until the rate has paid for all that was fetched. */
+  /** When the bytes fetched so far are paid off at the allowed rate. Backlogs wait until then. */
   #paidAtMs = -Infinity;
   #trickleAtMs = -Infinity;
   #backlogAtMs = -Infinity;
@@ -105,7 +106,7 @@ export class QuotaBudget {
       this.#cut(throttleMs, nowMs);
   }
 
-  /** By the end of the throttle time, the window's bytes would just fit what other clients leave of the quota. */
+  /** Lowers the rate after throttling. It estimates the available quota as window bytes / (window + throttle time). */
   #cut(throttleMs: number, nowMs: number): void {
     const quota = this.#windowBytes() / (WINDOW_S + throttleMs / 1000);
     const rateInUse = this.isProbing ? this.#probeRate : this.#waitedMs > 0 ? this.#firstRate : 0;

@@ -1,4 +1,4 @@
-/** Tells the operator that Winnow's quota at one broker holds readers back, and whose backlogs use it. */
+/** Warns that Winnow's quota at a broker delays readers, and names the views whose backlogs (catch-up reads) use it. */
 import { WARNING_REPEAT_MS } from '../../../core/limits/fetch-limits.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import { QUOTA_VIEWS_LOGGED } from './limits.js';
@@ -12,10 +12,10 @@ const PROBING_ADVICE =
   'principal in kafka.broker, or to "none" if it has none. Winnow reads the quota itself if that principal has ' +
   'DescribeConfigs on the cluster, and uses PLAIN or SCRAM.';
 
-/** A shorter wait is over before anyone reads of it. */
+/** The warning about a slow start is logged only after this much waiting. A shorter wait isn't worth a warning. */
 const PROBING_TOLD_MS = 5000;
 
-/** Each line begins a new count, so this ends only a count that no line has needed. */
+/** Byte counts are reset after this time. Each warning also resets them, so this matters only without warnings. */
 const COUNTED_MS_MAX = 2 * WARNING_REPEAT_MS;
 
 export class QuotaReport {
@@ -48,7 +48,7 @@ export class QuotaReport {
     );
   }
 
-  /** `throttleMs` is 0 if Winnow waits of its own accord. */
+  /** Logs the warning. `throttleMs` is 0 if Winnow waits for its own budget, without being throttled by the broker. */
   warn(throttleMs: number): void {
     const { clock, log } = this.#options;
     if (clock.nowMs() < this.#dueAtMs) return;

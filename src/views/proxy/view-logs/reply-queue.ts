@@ -1,12 +1,12 @@
 /**
- * Lets the Fetches whose sleep has ended go on, a few in each turn of the event loop.
+ * Resumes long-polling Fetches whose wait has ended, a few in each turn of the event loop.
  *
- * One round can wake a thousand. All at once they would take each step in turn, so the first reply would leave with the
- * last, and none would find its objects in the processor's cache. Nothing else would get a turn meanwhile.
+ * One reply of the broker can wake a thousand Fetches. Resumed at once, they would interleave at every `await`, so the
+ * first reply would leave as late as the last, with cold CPU caches. Nothing else would run meanwhile.
  *
  * Invariants:
- * - Fetches with news go first, but each turn takes some whose wait has only run out.
- * - A long turn lets more go on in the next, so other work can't crowd the replies out.
+ * - Fetches with something to deliver (*news*) go first, but each turn also takes some whose wait has only run out.
+ * - After a long turn, more Fetches resume in the next, so other work can't starve the replies.
  */
 import type { Clock } from '../../../core/clock.js';
 import { EMPTY_REPLIES_PER_TURN_MIN, REPLIES_PER_TURN, ROUND_MS_PER_REPLY } from './limits.js';

@@ -1,6 +1,6 @@
 /**
- * Decides how long the rounds rest. Their size gives the longest rest, and a main thread with time to spare shortens
- * it.
+ * Decides how long to pause (*rest*) between *rounds*, the shared fetches at the end of the logs. A round's size sets
+ * the longest pause, and idle time on the main thread shortens it.
  *
  * For example, ten readers of 96 partitions rest 65 ms if the main thread is 80 % busy or more, and 33 ms at 40 %. A
  * shorter rest raises the load, so it settles where CPU time and latency share the gain of a faster machine.
@@ -21,9 +21,9 @@ import {
 export interface RoundSize {
   /** The connections that got matches. */
   readonly replies: number;
-  /** Those that Winnow's client's Fetch and these replies list, together. */
+  /** The partitions listed in the round's Fetch and in the replies to those connections, added up. */
   readonly partitions: number;
-  /** The readers in the crowds that have news. */
+  /** The readers of the partitions that got new records and have at least `CROWD_READERS_MIN` readers. */
   readonly crowdReaders: number;
 }
 
@@ -34,7 +34,7 @@ export class RoundRest {
   readonly #readTimes: () => LoopTimes;
   #times: LoopTimes;
   #load = ROUND_FULL_LOAD;
-  /** The records or replies since the last sample, and those in a second. */
+  /** Records or replies, whichever are more, since the last sample. `#rate` is the same per second. */
   #traffic = 0;
   #rate = 0;
 
@@ -65,7 +65,7 @@ export class RoundRest {
     return Math.min(this.#load / fullLoad, 1);
   }
 
-  /** A sample counts half. By the last one alone, a short rest and a long one would take turns for ever. */
+  /** Updates the moving averages. With only the last sample, short and long pauses would alternate for ever. */
   #sampleLoad(): void {
     const times = this.#readTimes();
     const activeMs = times.active - this.#times.active;

@@ -1,8 +1,9 @@
 /**
- * One partition of a view, as a short log of ready batches. It is for one filter, one compression and one fetch cache.
+ * Caches the filtered batches of one partition of a view, for one filter, one compression and one fetch cache. A *pass*
+ * is one run of the filter over fetched batches. It *judges* (evaluates) their offsets.
  *
- * For example, A reads at 40 and B at 90, and the filtered ranges cover 80 to 120. B takes bytes. A waits until a pass
- * has filled 40 to 80, and the filtered range from 80 to 90 stays only if A has come that far by then.
+ * For example, A reads at 40 and B at 90, and the filtered ranges cover 80 to 120. B is served at once. A waits until a
+ * pass has filled 40 to 80, and the filtered range from 80 to 90 stays only if A has come that far by then.
  *
  *   a pass is planned ──► filtering ──► ready ───► dropped, once no reader needs it or memory is short
  *                             ├───────► unusual ─► dropped
@@ -22,14 +23,14 @@ import { HOLDER_BYTES, FILTERED_RANGE_BYTES } from './limits.js';
 
 /** What a view log has to know of a reader. */
 export interface ViewLogReader {
-  /** The offset of its last Fetch, and the first one after that which isn't ready. */
+  /** `offset` is that of the reader's last Fetch. `reach` is the first offset from there on that isn't ready. */
   readonly offset: number;
   readonly reach: number;
   /** The first offset that it wants a pass for, if any. */
   readonly unjudged: number | undefined;
   /** Called when filtered ranges at its reach have become ready. */
   advance(): void;
-  /** Called when a filtered range before its reach is gone. */
+  /** Called when a filtered range before its reach has been dropped. */
   recount(): void;
 }
 
@@ -43,7 +44,7 @@ export class FilteredRange implements KeptResult {
   readonly content: FilteredRangeContent;
   readonly bytes: number;
   readonly keptAtMs: number;
-  /** The logs that it was made for, and how many of them have it. */
+  /** The view logs that this range was made for, and how many of them still hold it. */
   readonly #logs: readonly ViewLog[];
   #holders = 0;
 
@@ -82,7 +83,7 @@ export class ViewLog {
   readonly #readers = new Set<ViewLogReader>();
   readonly #filteredRanges: FilteredRange[] = [];
   readonly #memory: ResultMemory;
-  /** For the filtered ranges that are its own. */
+  /** The list of holders for the filtered ranges that this log shares with no other. */
   readonly #alone: readonly ViewLog[] = [this];
 
   constructor(filter: PlannedFilter, compression: Compression, memory: ResultMemory) {
@@ -107,8 +108,7 @@ export class ViewLog {
   }
 
   /**
-   * Returns the first offset from `offset` on that no pass has or will have judged. Undefined if an unusual one comes
-   * first.
+   * Returns the first offset from `offset` on outside all filtered ranges. Undefined if an `unusual` range comes first.
    */
   firstUnjudged(offset: number): number | undefined {
     let next = offset;
@@ -227,7 +227,7 @@ export class ViewLog {
   }
 
   /**
-   * Drops the filtered ranges from before `thanMs` that no reader has come to. Returns true if it is of no more use.
+   * Drops the ranges older than `thanMs` that no reader needs. Returns true if the log has no readers or ranges left.
    */
   sweep(thanMs: number): boolean {
     for (const filteredRange of this.#filteredRanges.filter((one) => one.keptAtMs < thanMs && !this.#isNeeded(one)))
@@ -248,7 +248,7 @@ export class ViewLog {
 
   #indexAfter(offset: number): number {
     const filteredRanges = this.#filteredRanges;
-    // PERF: most questions are about the end.
+    // PERF: most lookups are for the end of the log.
     if (filteredRanges.length === 0 || filteredRanges[filteredRanges.length - 1]!.from <= offset)
       return filteredRanges.length;
     let low = 0;

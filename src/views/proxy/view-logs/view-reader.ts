@@ -13,14 +13,14 @@ export class ViewReader implements PositionOwner {
   readonly viewName: string;
   readonly compression: Compression;
   readonly memory: ResultMemory;
-  /** Those of its broker, for uncommitted and for committed records. */
+  /** What fetches for this reader from its broker: [read_uncommitted, read_committed]. */
   readonly #sources: readonly [BrokerLogs, BrokerLogs];
   /** By partition. */
   readonly #positions = new Map<number, FetchPosition>();
   #filter: PlannedFilter | undefined;
   /** Its view as it was when the filter was last looked up. The catalog makes a new object for any change of it. */
   #view: StoredView | undefined;
-  /** The catalog's views, when they were last seen to have that object. */
+  /** The latest snapshot of the catalog that is known to contain `#view`. */
   #catalog: KafkaTopics | undefined;
   #waitingBytes = 0;
 
@@ -52,7 +52,7 @@ export class ViewReader implements PositionOwner {
     return this.#positions.get(partition);
   }
 
-  /** The caller must let the position that it replaces leave. */
+  /** The caller must call `leave` on the position that this one replaces. */
   setPosition(partition: number, position: FetchPosition): void {
     this.#positions.set(partition, position);
   }

@@ -1,8 +1,8 @@
 /**
- * Finds out from the broker whether views still have their bases.
+ * Checks with the broker that the *bases* (source topics) of views still exist, with the same topic ids.
  *
- * Invariant: Winnow's client is asked for the base of a private view only after the broker has described that view on
- * the client's own connection. The client never gets Winnow's client's error.
+ * Invariant: Winnow's own Kafka client looks up the base of a private view only after the broker has described that
+ * view on the user's connection, which proves the user's right. The user never sees an error that Winnow's client got.
  */
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
@@ -19,10 +19,10 @@ export interface ViewCall {
   readonly ask: AskTopics;
   readonly lostViews: FindsLostViews;
   readonly privateBases: PrivateBases;
-  /** The broker that this connection leads to. Call it only once that has answered. */
+  /** The broker that this connection leads to. Call it only after that broker has answered a request. */
   broker(): BrokerAddress;
   topicNamed(id: string): string | undefined;
-  /** Sends another body under the request's header. The reply before it is then no longer valid. */
+  /** Sends another body under the request's header. That invalidates the buffer of the previous reply. */
   forward(body: Uint8Array): Promise<Buffer>;
   warn(view: StoredView, reason: string): void;
 }
@@ -81,7 +81,7 @@ function ordinaryBase(call: ViewCall, view: StoredView, base: Described | undefi
 function privateBase(call: ViewCall, view: StoredView, base: Described | undefined): FoundBase {
   if (!call.privateBases.isListed(view.topic))
     return waiting(call, view, `kafka.private_bases lacks the base of the private view ${view.name}`);
-  // Winnow's client has reported its failure.
+  // Winnow's own client failed, and has already reported that.
   if (base === undefined) return { error: TRY_AGAIN };
   if (base.error === KAFKA_ERRORS.topicForbidden) return forbiddenBase(call, view);
   return base.error === KAFKA_ERRORS.none && base.id === view.base_id ? base : goneBase(call, view);

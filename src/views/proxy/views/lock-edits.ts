@@ -1,8 +1,9 @@
 /**
- * Refuses an edit of a view's settings that would let its empty topic accept writes. Tools don't see that lock, so one
- * that writes back what it has read would remove it. All other edits go to the broker.
+ * Refuses a config change that would let a view's empty placeholder topic accept writes. The setting `WRITE_LIMIT`
+ * locks that topic. Tools are shown the source topic's settings instead, so one that writes back what it has read would
+ * remove the lock. All other changes go to the broker.
  *
- * Invariant: the broker judges a trial of the edit first, so a client that may not make it learns nothing of the view.
+ * Invariant: the broker first checks the change as validate-only, so an unauthorized client learns nothing of the view.
  */
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import type { KafkaTopics } from '../../../server/catalog/views/views.js';
@@ -18,7 +19,7 @@ type Edit = ValueOf<typeof ALTER_CONFIGS.request>['resources'][number];
 /** Kafka's number for the operation that gives a setting a value. */
 const SET = 0;
 
-/** Returns undefined if every lock stays. That of a deleted view may go. */
+/** Returns undefined if the request removes no lock. The lock of a deleted view may be removed. */
 export async function refuseUnlocking(call: ViewCall, catalog: KafkaTopics): Promise<Refused | undefined> {
   const { name, version, body } = call.request;
   const replacesAll = name === 'AlterConfigs';

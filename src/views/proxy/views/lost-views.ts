@@ -1,10 +1,11 @@
 /**
- * Recognises the empty topic of a view that the catalog doesn't have, as after a start with another catalog or a
- * restore of an older one (docs/contract/kafka-progress.md "Lost views"). Its answers would send consumers to offset 0.
+ * Detects *lost views*: the empty placeholder topics of views that the catalog doesn't have, as after a start with
+ * another catalog or a restore of an older one (docs/contract/kafka-progress.md "Lost views"). Passing on the broker's
+ * answers for such an empty topic would reset consumers to offset 0.
  *
  * Invariants:
- * - It asks with Winnow's own login, because consumers may seldom read a topic's settings.
- * - A topic that Winnow's client can't check is an ordinary one. But a failure never undoes an earlier "lost".
+ * - It reads topic settings with Winnow's own login, because consumers seldom have the right to.
+ * - A topic that can't be checked counts as an ordinary one. But a failed check never undoes an earlier "lost".
  */
 import type { Clock } from '../../../core/clock.js';
 import { Refusal } from '../../../core/error-codes.js';
@@ -23,14 +24,14 @@ import { LOST_VIEW_LIMITS, TOPIC_NAME_CHARACTERS_MAX, TOPIC_NAMES_MAX } from '..
 
 const { trustedMs, deniedTrustedMs, shortWaitMs, longWaitMs } = LOST_VIEW_LIMITS;
 
-/** A broker gives these only if the client can't use the topic at all, so they move no position. */
+/** A broker returns these only if the client can't use the topic at all, so they can't reset a consumer's offset. */
 const HARMLESS_ERRORS: ReadonlySet<number> = new Set([
   KAFKA_ERRORS.topicForbidden,
   KAFKA_ERRORS.unknownTopic,
   KAFKA_ERRORS.unknownTopicId,
 ]);
 
-/** False if a partition's error shows that the answer can pass, whatever the topic is. */
+/** False if the partition's error makes the answer safe to pass on, even if the topic is a lost view. */
 export function mayMislead({ error }: { readonly error: number }): boolean {
   return !HARMLESS_ERRORS.has(error);
 }
@@ -52,23 +53,21 @@ interface Finding {
   isLost: boolean;
   trustedUntilMs: number;
   warningDueAtMs: number;
-  /** Set while the broker is asked. It never rejects. */
+  /** The check that is under way, if any. It never rejects. */
   asking?: Promise<void> | undefined;
 }
 
 export class LostViews {
   readonly #options: LostViewOptions;
   readonly #findings = new RecentlyUsed<Finding>(TOPIC_NAMES_MAX, TOPIC_NAME_CHARACTERS_MAX);
-  /**
-   * True since retries were in vain, as they always are if `kafka.broker` lacks the credentials that its broker wants.
-   */
+  /** True after a check failed despite retries, as when `kafka.broker` lacks credentials. Later checks wait less. */
   #isFailing = false;
 
   constructor(options: LostViewOptions) {
     this.#options = options;
   }
 
-  /** Returns those of the topics whose readers must wait, and says why. None of them may be a view of the catalog. */
+  /** Returns the lost views among `names`, and logs that their reader waits. `names` must not include known views. */
   async withheld(names: readonly string[], clientId: string): Promise<ReadonlySet<string>> {
     const lost = await this.among(names, this.#isFailing ? shortWaitMs : longWaitMs);
     for (const name of lost) this.#report(name, clientId);
@@ -132,7 +131,7 @@ export class LostViews {
     }
   }
 
-  /** A topic that refuses writes counts as empty while one of its leaders is down. Its other partitions do answer. */
+  /** Returns the write-locked topics that never had a record. A partition whose leader is down counts as empty. */
   async #neverWritten(locked: readonly string[]): Promise<ReadonlySet<string>> {
     const { cluster } = this.#options;
     if (locked.length === 0) return new Set();

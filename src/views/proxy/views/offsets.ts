@@ -1,8 +1,9 @@
 /**
- * Answers ListOffsets and OffsetForLeaderEpoch for views from their bases, and holds back those of lost views.
+ * Answers ListOffsets and OffsetForLeaderEpoch for views with the offsets of their bases (source topics). For a view
+ * that the catalog has lost (lost-views.ts), the client gets a retriable error.
  *
- * Invariant: no answer is from a topic that has replaced the base. The question for the base's id follows the one for
- * its offsets on the same connection, so the broker answers it later, but within the same round trip.
+ * Invariant: no answer comes from a new topic with the base's name. The Metadata request for the base's id is pipelined
+ * after the request for its offsets, so the broker answers it later, but within the same round trip.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { StoredView } from '../../../server/catalog/views/view.js';
@@ -27,7 +28,7 @@ import { findBases, forbiddenBase, type FoundBase, TRY_AGAIN, type ViewCall } fr
 import { mayMislead } from './lost-views.js';
 import type { DescribedBases, Purpose } from './private-bases.js';
 
-/** In place of a time, these ask for offsets that a broker knows without a search. So does OffsetForLeaderEpoch. */
+/** ListOffsets' special timestamps. A broker answers them without searching the log, like OffsetForLeaderEpoch. */
 export const [LOG_END, LOG_START] = [-1n, -2n];
 const KNOWN: ReadonlySet<bigint> = new Set([LOG_END, LOG_START]);
 
@@ -51,13 +52,13 @@ type OffsetRequest = ValueOf<typeof LIST_OFFSETS.request>;
 type Asked = OffsetRequest['topics'][number]['partitions'][number];
 type AskedTopics = readonly { readonly name: string; readonly partitions: readonly Asked[] }[];
 
-/** A view whose base is asked, for the partitions below this number. */
+/** A view for whose base offsets are requested. Only partitions with an index below `partitions` are. */
 interface AskedView {
   readonly view: StoredView;
   readonly partitions: number;
 }
 
-/** The answers by the partitions of some views, and those views' bases by view name. */
+/** The offset answers by view and partition, and those views' bases by view name. */
 interface Found {
   readonly answers: ReadonlyMap<string, object | undefined>;
   readonly bases: ReadonlyMap<string, FoundBase>;
@@ -67,9 +68,9 @@ interface Found {
 type AskOffsets = (topics: AskedTopics) => Promise<ValueOf<typeof LIST_OFFSETS.reply>['topics']>;
 
 /**
- * `body` is the broker's answer to the request as it came. Returns undefined if that names no view. Without `catalog`
- * any topic may be a new view, and its empty topic's answer would send a consumer to offset 0. Then only the views in
- * `graced` get answers.
+ * `body` is the broker's reply to the unchanged request. Returns a corrected reply, or undefined if it names no view.
+ * Without `catalog` (an outage), any topic may be a new view, whose empty placeholder topic would reset a consumer to
+ * offset 0. Then only the views in `graced`, which may continue during the outage, get answers.
  */
 export async function askBases(
   call: ViewCall,
@@ -117,7 +118,7 @@ export function isQuickLookup(request: Request): boolean {
   return request.header.length + request.body.length <= LOOKUP_BYTES_MAX && !isSearch(topicsOf(request));
 }
 
-/** A request that can't be read names none, and is left to the broker. */
+/** Returns no topics for a request that can't be parsed, which is then left to the broker. */
 function topicsOf(request: Request): OffsetRequest['topics'] {
   return ifReadable(() => messagesOf(request).request.read(request.body, request.version))?.topics ?? [];
 }
@@ -145,9 +146,9 @@ async function askOrdinary(call: ViewCall, request: OffsetRequest, views: readon
 }
 
 /**
- * All readers share the connection of Winnow's client, so it is asked only about partitions that exist, and only for a
- * reader that may describe the view. If the broker's first reply has shown that right, the request `isAdmitted`. That
- * only saves a check beforehand: what the reader gets still depends on Metadata.
+ * Gets the offsets of private views with Winnow's own client. All readers share its connection, so it requests only
+ * partitions that exist, and only for a reader that may describe the view. `isAdmitted` means that the broker's first
+ * reply has shown that right. That only saves a check beforehand: what the reader gets still depends on Metadata.
  */
 async function askPrivate(
   call: ViewCall,
@@ -202,8 +203,8 @@ async function allowedPrivate(call: ViewCall, views: readonly StoredView[]): Pro
 }
 
 /**
- * Asks as a consumer, because a replica learns of records that aren't committed. No tagged field of the client's goes
- * along.
+ * Sends the request with Winnow's login, without the client's tagged fields. It always uses a consumer's replica id,
+ * because a replica would be told offsets that aren't committed yet.
  */
 async function askAsWinnow(
   call: ViewCall,
@@ -237,7 +238,8 @@ async function answersFor(
       else answers.set(keyOf(name, one), { index, error: KAFKA_ERRORS.unknownTopic });
     }
   }
-  // A broker refuses a request that has a partition twice. So views of one base share equal questions, and take turns.
+  // A broker refuses a request that has a partition twice. So views of one base share an entry if their entries are
+  // equal, and otherwise go into successive requests.
   while (open.size > 0) {
     const round = new Map([...open.values()].map((entry) => [keyOf(entry.base, entry.one), entry]));
     const asked = new Map([...round.values()].map(({ base }) => [base, [] as Asked[]]));

@@ -1,17 +1,18 @@
-/** Gives views their bases' partitions, leaders and epochs, in replies to Metadata and DescribeTopicPartitions. */
+/**
+ * Gives each view its source topic's partitions, leaders and epochs, in Metadata and DescribeTopicPartitions replies.
+ */
 import type { KafkaTopics } from '../../../server/catalog/views/views.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import { DESCRIBE_TOPIC_PARTITIONS, METADATA, METADATA_IDS_FROM } from '../../../connectors/kafka/protocol/messages.js';
 import type { TopicMetadata } from '../topic-ids.js';
 import { findBases, TRY_AGAIN, type ViewCall } from './bases.js';
 
-/** Metadata doesn't tell which replicas could lead next, and Java can't read a null here. */
+/** Empty lists of eligible leader replicas: Metadata doesn't report them, and Java's client can't read a null here. */
 const NONE_ELIGIBLE = { eligible: [], lastEligible: [] };
 
 /**
- * Stands for a leader that the reply's list of brokers lacks, because it came up before the base was asked for. Given
- * its epoch without its address, librdkafka would never ask whether that leader has cut the log, and would skip
- * records.
+ * Replaces a leader that the reply's list of brokers lacks, because it started between the two Metadata requests. Given
+ * its epoch without its address, librdkafka would never check that leader for log truncation, and would skip records.
  */
 const NO_LEADER = { error: KAFKA_ERRORS.leaderNotAvailable, leaderId: -1, leaderEpoch: -1 };
 
@@ -38,7 +39,7 @@ export async function showBases(call: ViewCall, body: Buffer, catalog: KafkaTopi
     const base = bases.get(topic.name!);
     if (lost.has(topic.name!)) return withoutEpochs(topic);
     if (base === undefined) return topic;
-    // For an error, librdkafka would give up all its partitions, and with them the positions that it hasn't committed.
+    // On an error, librdkafka would drop the topic's partitions, and with them the positions that it hasn't committed.
     if (base.error === TRY_AGAIN && catalog.viewNamed(topic.name!)!.private) return withoutEpochs(topic);
     // Some clients fail a whole listing for one error, so a broker lists only topics that the client can use.
     if (base.error !== KAFKA_ERRORS.none) return isListing ? [] : { ...topic, ...withPartitions([], base.error) };
@@ -51,7 +52,7 @@ export async function showBases(call: ViewCall, body: Buffer, catalog: KafkaTopi
   return messages.reply.write({ ...reply, topics }, version);
 }
 
-/** Java keeps the highest epoch that it has seen. Once the view is back, it would ignore a base with a lower one. */
+/** Hides a topic's leader epochs. Java remembers the highest one, and would later ignore a base with a lower epoch. */
 function withoutEpochs(topic: TopicMetadata) {
   const partitions = topic.partitions.decode().map((one) => ({ ...one, leaderEpoch: -1 }));
   return { ...topic, ...withPartitions(partitions, topic.error) };

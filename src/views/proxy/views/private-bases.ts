@@ -1,10 +1,10 @@
 /**
- * Asks about the bases of private views with the principal in `kafka.broker` (docs/contract/views.md, "Private views").
- * `../view-logs/` fetches their records.
+ * Looks up metadata and offsets of the bases (source topics) of private views, with the principal in `kafka.broker`
+ * (docs/contract/views.md, "Private views"). `../view-logs/` fetches their records.
  *
  * Invariants:
- * - The caller has had the reader's right confirmed first.
- * - A failure of Winnow's client is an answer of undefined, so it never ends a reader's connection.
+ * - The caller has first confirmed that the reader has the right to use the view.
+ * - A failure of Winnow's own client returns undefined, so it never closes a reader's connection.
  */
 import { addressText, type BrokerAddress } from '../../../config/broker-url.js';
 import type { ListenerSettings } from '../../../config/listener-settings.js';
@@ -19,7 +19,7 @@ import type { TopicMetadata } from '../topic-ids.js';
 
 const { metadataMsMax, offsetsMsMax, restMs } = PRIVATE_BASE_LIMITS;
 
-/** Each has a connection of its own, because a search for a time can be slow. */
+/** The kind of a request. Each kind has its own connection, because a lookup by timestamp can be slow. */
 export type Purpose = 'metadata' | 'offsets' | 'time';
 
 export type DescribedBases = ReadonlyMap<string | null, TopicMetadata>;
@@ -29,10 +29,10 @@ export class PrivateBases {
   readonly #clock: Clock;
   readonly #onFailure: (reason: string) => void;
   readonly #cluster: Cluster;
-  /** By connection: until when it isn't tried. Readers retry many times a second, and each try would be a login. */
+  /** By connection: when the backoff after a failure ends. Readers retry many times a second, each causing a login. */
   readonly #restsUntilMs = new Map<string, number>();
   readonly #joint = new JointRequests<undefined, DescribedBases>(() => true);
-  /** By base, so the catalog bounds it. */
+  /** By base. Only bases of the catalog's views are added, which bounds its size. */
   readonly #partitionCounts = new Map<string, number>();
   #isClosed = false;
 
@@ -48,8 +48,8 @@ export class PrivateBases {
   }
 
   /**
-   * Returns the topics by name, each with Winnow's client's operations. Those that aren't listed or answered are
-   * missing. The broker answers after all that was asked for this `purpose` before. Equal calls share a request.
+   * Returns the topics by name, with Winnow's authorized operations. Topics outside `kafka.private_bases` or without an
+   * answer are missing. The broker answers after all earlier requests of this `purpose`. Equal calls share a request.
    */
   async describe(
     broker: BrokerAddress,

@@ -1,4 +1,6 @@
-/** Refuses what a view can't do, with errors that no client retries. None of these requests ever reaches a base. */
+/**
+ * Refuses what a view can't do, such as Produce, with errors that no client retries. The source topic never sees it.
+ */
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import type { KafkaTopics } from '../../../server/catalog/views/views.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
@@ -50,8 +52,9 @@ export function refuseProduce(
 }
 
 /**
- * The empty topic can't even take the marker that ends a transaction, which would then stay open on its other topics.
- * As in a broker, no partition is added if one can't be. After this error a producer can abort, and go on.
+ * Refuses AddPartitionsToTxn. A view's write-locked placeholder topic would reject the marker that ends a transaction,
+ * which would then stay open on its other topics. As in a broker, no partition is added if one can't be. After this
+ * error a producer can abort, and go on.
  */
 export function refuseTransaction({ request: { version, body } }: ViewCall, views: readonly StoredView[]): Refused {
   const names = new Set(views.map(({ name }) => name));
@@ -64,8 +67,9 @@ export function refuseTransaction({ request: { version, body } }: ViewCall, view
 }
 
 /**
- * DeleteRecords and DescribeProducers do no harm at the empty topic. But clients send them to the base's leader, and
- * would retry its "not the leader" until they time out. Returns undefined if the reply names no view.
+ * Replaces the broker's answers for views in DeleteRecords and DescribeProducers. Those do no harm at a view's empty
+ * placeholder topic. But clients send them to the source topic's leader, and would retry its "not the leader" until
+ * they time out. Returns undefined if the reply names no view.
  */
 export async function refuseAfter(call: ViewCall, body: Buffer, catalog: KafkaTopics): Promise<Uint8Array | undefined> {
   const { name, version } = call.request;

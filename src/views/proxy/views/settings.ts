@@ -1,6 +1,7 @@
 /**
- * Answers DescribeConfigs for views with their bases' settings. MirrorMaker gives those to its copy of a topic, and the
- * empty topic's own would make that refuse every record. It also tells Winnow's own client which names are views.
+ * Answers DescribeConfigs for views with the settings of their bases (source topics). A view's own placeholder topic
+ * has a *lock*, a setting that refuses all writes, and MirrorMaker would copy that to its target topic. A request for
+ * only `VIEW_MARK` tells Winnow's own client which topics are views.
  */
 import type { KafkaTopics } from '../../../server/catalog/views/views.js';
 import {
@@ -20,7 +21,9 @@ type Described = ValueOf<typeof DESCRIBE_MANY_CONFIGS.reply>['results'][number];
 
 const MARK = { name: VIEW_MARK, value: 'true', source: SET_ON_TOPIC };
 
-/** Returns undefined if the reply names no view. Where a base's settings can't be had, only the lock is left out. */
+/**
+ * Returns undefined if the reply names no view. If a base can't be described, its view shows its own, minus the lock.
+ */
 export async function showSettings(
   call: ViewCall,
   body: Buffer,
@@ -59,7 +62,10 @@ function asksForMarks({ request: { body, version } }: ViewCall): boolean {
   return resources.every(({ type, keys }) => type === TOPIC_RESOURCE && keys?.length === 1 && keys[0] === VIEW_MARK);
 }
 
-/** Few consumers may read settings, so the right to see the name is enough. A new topic of a view's name is no view. */
+/**
+ * Returns the views that the client may see in Metadata, which is enough because few consumers may read settings. An
+ * ordinary topic that reuses a deleted view's name is left out.
+ */
 async function visibleViews(call: ViewCall, asked: readonly Described[], catalog: KafkaTopics): Promise<Set<string>> {
   const views = asked.flatMap(({ name }) => catalog.viewNamed(name) ?? []);
   if (views.length === 0) return new Set();

@@ -1,12 +1,11 @@
 /**
- * Makes a view look like its base in all requests but fetches
- * (docs/contract/kafka-progress.md "Other requests for a view"). Most go to the broker as they are, and the views in
- * its reply are then corrected.
+ * Makes a view look like its base (source topic) in all requests but fetches (docs/contract/kafka-progress.md "Other
+ * requests for a view"). Most go to the broker unchanged, and the views in its reply are then corrected.
  *
  * Invariants:
  * - The catalog is asked only after a broker has answered on the connection, so never before a login.
- * - Offsets are given only once the catalog has confirmed which topics are views, or for the views that go on
- *   during `catalog.grace`. All else goes on with the last known.
+ * - Offsets are returned only once the catalog has confirmed which topics are views, or for the views that continue
+ *   during an outage (`catalog.grace`). All other requests can use the catalog's last known list of views.
  */
 import { indexTopics, type KafkaTopics } from '../../../server/catalog/views/views.js';
 import { Refusal } from '../../../core/error-codes.js';
@@ -21,7 +20,7 @@ import { type Refused, type refuseProduce, viewsWritten } from './refusals.js';
 
 export type TopicSource = Pick<Policies, 'confirmation' | 'kafkaTopics' | 'lastKafkaTopics'>;
 
-/** Stands in for a catalog that has never answered. Its views then count as lost ones. */
+/** Stands in for a catalog that has never answered. Its views are then treated as lost (lost-views.ts). */
 const NO_VIEWS = indexTopics({ views: [], filtered: new Set() });
 
 export class ViewRequests {
@@ -47,7 +46,7 @@ export class ViewRequests {
     return views.length === 0 ? undefined : refuse(call, views);
   }
 
-  /** The same for an edit of settings. It goes by the catalog's last answer. */
+  /** Returns undefined unless the request would make a view's topic writable. Uses the catalog's last answer. */
   refusalOfEdit(call: ViewCall): Promise<Refused | undefined> | undefined {
     const last = this.source.lastKafkaTopics(this.stream);
     return last?.views.length ? refuseUnlocking(call, last) : undefined;
@@ -58,7 +57,7 @@ export class ViewRequests {
     return correct(call, reply, (await this.recent()) ?? NO_VIEWS);
   }
 
-  /** The same for a request for offsets. */
+  /** Like `corrected`, for ListOffsets and OffsetForLeaderEpoch. */
   async offsetsOfBases(call: ViewCall, reply: Buffer): Promise<Uint8Array | undefined> {
     const confirmed = this.grace && this.source.confirmation();
     const graced = confirmed && (await this.grace?.standIn(confirmed));
@@ -70,7 +69,7 @@ export class ViewRequests {
     return this.source.lastKafkaTopics(this.stream)?.viewNamed(name)?.topic;
   }
 
-  /** Undefined if the catalog can't answer. It reports that itself. */
+  /** The current views, or undefined if the catalog is unavailable. The catalog logs that itself. */
   async confirmed(confirmed?: Confirmation): Promise<KafkaTopics | undefined> {
     try {
       return await this.source.kafkaTopics(this.stream, confirmed);

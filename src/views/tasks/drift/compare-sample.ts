@@ -1,4 +1,7 @@
-/** Runs a {@link DriftTask}: takes records from fetched batches into a sample, and judges each watched field in it. */
+/**
+ * Runs a {@link DriftTask}: adds records from fetched batches to a sample, and checks each watched field for schema
+ * drift. A `place` is a field's path in a record. A *window* is the run of records sampled from one fetched chunk.
+ */
 import { DRIFT_RECORD_BYTES_MAX, DRIFT_WINDOW_BYTES, DRIFT_WINDOW_RECORDS } from '../../../core/limits/drift-limits.js';
 import { onceForEach } from '../../../core/once-for-each.js';
 import { kafkaReader } from '../../../engine/segment/kafka/reader.js';
@@ -18,7 +21,9 @@ import { findTenants, judgeTenants, type TenantOf } from './tenant-verdicts.js';
 /** After this time a task leaves its other fields to the next, so that fetches get their turn. */
 const TASK_MS_MAX = 100;
 
-/** A hidden path is sought in so many records, this deep, and stands for so many places. */
+/**
+ * A hidden pattern like `**.email` is matched against this many records, to this depth, for at most this many paths.
+ */
 const [SEARCHED_RECORDS, SEARCHED_DEPTH, HIDDEN_PLACES_MAX] = [8, 8, 4];
 
 export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner, task: DriftTask): DriftReply {
@@ -51,7 +56,7 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
   };
   const tenantsAt = new Map<string, TenantOf>();
   const judge = (field: SoughtField, tenantAt: Place | undefined): FieldVerdicts => {
-    // Most looks find that the new records are like the old ones, and need not decode the rest.
+    // Usually the new records are like the old ones, and the rest of the sample needn't be decoded.
     const fresh = [...spread, ...added.map(decoded)];
     const isSteady = task.wasSteady && !mayHaveDrifted(fresh, field);
     if (isSteady) {
@@ -70,7 +75,7 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
   for (const [at, field] of watched.entries()) {
     if (clock.nowMs() > endsAtMs) break;
     const found = ('part' in field ? soughtAt(field) : [field]).flatMap((one) => judge(one, task.fields[at]!.tenantAt));
-    // A hidden path can stand for several places. The weightiest verdict comes last, and so replaces the others.
+    // A hidden pattern can match several paths. The most significant verdict sorts last, and replaces the others.
     const byTenant = new Map<string | undefined, FieldVerdicts[number]>();
     for (const one of found.sort((a, b) => weightOf(a.verdict) - weightOf(b.verdict)))
       byTenant.set(one.tenant, { ...one, verdict: withLeaksOf(byTenant.get(one.tenant)?.verdict, one.verdict) });
@@ -101,12 +106,12 @@ function isHiddenBy(path: RecordPath, [part, ...steps]: Place): boolean {
   return isAt(path, { part, steps: steps.filter((step) => typeof step === 'string') }, false);
 }
 
-/** Damage ends a window. Readers report it. */
+/** Samples the records of one chunk. It stops silently at corrupt data, which the view's readers report. */
 function windowOf(cursor: FrameCursor, { bytes, aborted, from, nextOffset }: DriftTask['chunks'][number]) {
   const { kernel, unpacked, batchBytesMax } = cursor;
   const options = { partitionId: 0, baseOffset: 0, sealed: true, verifyChecksums: true, aborted };
   const reader = kafkaReader({ ...options, kernel, unpacked, batchBytesMax });
-  // The ordinal says that the first batch may begin below `from`.
+  // An ordinal above 0 tells the cursor that the first batch may begin below `from`.
   const mark = { position: 0, ordinal: 1, previousOffset: from - 1 };
   cursor.open(inlineSource(bytes), reader, { lastOffset: Infinity, mayBeTorn: false, wantedFrom: from }, mark);
   const records: SampledRecord[] = [];

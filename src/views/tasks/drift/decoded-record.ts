@@ -1,4 +1,4 @@
-/** A sampled record as a filter reads it: what it has in each place. */
+/** A sampled record, decoded as a filter sees it. Values are looked up by `place`, a field's path in the record. */
 import { decodeJson } from '../../../engine/codec/json/decode.js';
 import { childOf, plainOf, unwrapped, type Value } from '../../../engine/codec/value.js';
 import { EMBEDDED_JSON_DEPTH_MAX } from '../../../core/limits/expression-limits.js';
@@ -15,7 +15,7 @@ const IN_TEXT = { maxPayloadBytes: PAYLOAD_BYTES_MAX, maxDepth: EMBEDDED_JSON_DE
 /** `OrderV2` is the same kind as `Order`. */
 const VERSION = /[._-]?v\d+/gi;
 
-/** A search in one record goes no further. That takes under a millisecond. */
+/** `below` lists at most this many paths of one record. That takes under a millisecond. */
 const PLACES_MAX = 1000;
 
 const DATE_FORMATS: readonly (readonly [RegExp, string])[] = [
@@ -52,7 +52,7 @@ export class DecodedRecord {
     ]);
   }
 
-  /** Returns undefined if it has nothing there. */
+  /** Returns the value at a path, or undefined if the record has none there. */
   at(place: Place, from: Value = this.#root): Value | undefined {
     return place.reduce<Value | undefined>(
       (value, step) => (step === null ? this.#jsonIn(plainOf(value)) : childOf(value, step)),
@@ -60,7 +60,7 @@ export class DecodedRecord {
     );
   }
 
-  /** The names of the members there, without their spelling. */
+  /** The member names of the object at a path, normalized by `bareName`. */
   bareNamesAt(place: Place): ReadonlySet<string> {
     const value = this.at(place);
     if (!this.#bareNames.has(value)) this.#bareNames.set(value, new Set(this.namesAt(place).map(bareName)));
@@ -72,7 +72,7 @@ export class DecodedRecord {
     return value instanceof Map ? Array.from(value.keys(), String) : [];
   }
 
-  /** Returns the places up to `depth` steps below `outer` with their values, level by level. */
+  /** Returns the paths up to `depth` steps below `outer` with their values, breadth first. */
   below(outer: Place, depth: number): { place: Place; value: Value | undefined }[] {
     const found = [{ place: outer, value: this.at(outer) }];
     for (const { place, value } of found) {
@@ -96,7 +96,7 @@ export class DecodedRecord {
   }
 }
 
-/** `orderId` and `order_id` are one name. */
+/** Normalizes a name, so that `orderId` and `order_id` are equal. */
 export function bareName(step: Place[number] | undefined): string {
   return String(step).toLowerCase().replaceAll(/[._-]/g, '');
 }
@@ -126,14 +126,14 @@ export function typeOf(value: Value | undefined): ValueType | undefined {
   return Array.isArray(shown) ? 'a list' : shown instanceof Uint8Array ? 'binary' : 'a time';
 }
 
-/** It is the same for 7 and "7", and for 1 and true. A list or an object has none. */
+/** A scalar as comparable text: the same for 7 and "7", and for 1 and true. Undefined for a list or an object. */
 export function textOf(value: Value | undefined): string | undefined {
   const shown = shownOf(value);
   if (typeof shown === 'boolean') return shown ? '1' : '0';
   return typeof shown === 'string' || typeof shown === 'number' || typeof shown === 'bigint' ? `${shown}` : undefined;
 }
 
-/** Only what looks like a time has a format. A count of any unit does from 2001 to 2096. */
+/** Describes the format of a value that looks like a time. A number does if, as epoch time, it is in 2001 to 2096. */
 export function formatOf(value: Value | undefined): string | undefined {
   const shown = shownOf(value);
   if (typeof shown === 'string') return DATE_FORMATS.find(([pattern]) => pattern.test(shown))?.[1];

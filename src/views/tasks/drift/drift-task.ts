@@ -2,7 +2,10 @@
 import type { LogChunk } from '../../../engine/source/log-chunk.js';
 import type { FilterTextSpec, SchemaSpec } from '../../../engine/scan/plan/spec.js';
 
-/** It begins with `payload`, `headers` or `key`. A null steps into the JSON that a text holds. */
+/**
+ * A field's path, such as `['payload', 'order', 'id']`. It begins with `payload`, `headers` or `key`. A null step
+ * parses a string as JSON and continues inside it.
+ */
 export type Place = readonly (string | number | null)[];
 
 export type ValueType = 'text' | 'a number' | 'a boolean' | 'a time' | 'binary' | 'a list' | 'an object';
@@ -10,7 +13,9 @@ export type ValueType = 'text' | 'a number' | 'a boolean' | 'a time' | 'binary' 
 /** A field that a filter tests. The first element of a list stands for all. */
 export interface TestedField {
   readonly place: Place;
-  /** The types that the filter can test there. Empty if any will do, and absent if its text doesn't tell. */
+  /**
+   * The types that the filter can test there. Empty if any type will do, and absent if the filter doesn't show which.
+   */
   readonly types?: readonly ValueType[] | undefined;
   /** True if the filter asks whether the field is there. */
   readonly isOptional: boolean;
@@ -19,7 +24,7 @@ export interface TestedField {
 }
 
 /**
- * `hidden` is a path of `hide` or `hash`. A field of a tenant's view has the place of the tenant's field in `tenantAt`.
+ * `hidden` is a path from a view's `hide` or `hash` list. In a tenant's view, `tenantAt` is the tenant field's path.
  */
 export type WatchedField = (TestedField | { readonly hidden: string }) & { readonly tenantAt?: Place | undefined };
 
@@ -50,7 +55,7 @@ export interface SampledRecord {
 export interface DriftTask extends OfFilter {
   readonly kind: 'drift';
   readonly fields: readonly WatchedField[];
-  /** The fields that tell kinds of events apart: those with `isKind`, of all filters on the base. */
+  /** The fields that tell kinds of events apart: those with `isKind`, of all filters on the source topic. */
   readonly kinds: readonly Place[];
   /** By ascending offset. */
   readonly sample: readonly SampledRecord[];
@@ -70,7 +75,7 @@ declare module '../../../engine/scan/task.js' {
 
 export interface DriftReply {
   readonly added: readonly SampledRecord[];
-  /** Where the reading of the last chunk has ended. */
+  /** The next offset to sample, after the last chunk. */
   readonly next: number | undefined;
   /** True if that chunk had only records that are too large for a sample. */
   readonly isBlind: boolean;
@@ -85,13 +90,13 @@ export interface DriftReply {
  */
 export type FieldVerdicts = readonly { readonly tenant?: string; readonly verdict: Verdict }[];
 
-/** `fits` if the newest records have the field as they should. */
+/** `fits` means no drift: the newest records have the field as expected. */
 export type Verdict = Drift | 'fits' | 'unsure';
 
 export interface Drift {
-  /** As CEL writes it. */
+  /** The field's path in CEL syntax. */
   readonly field: string;
-  /** It goes on from "the newest records", as in "lack `region`". */
+  /** Completes a sentence that starts with "the newest records", as in "lack `region`". */
   readonly change: string;
   /** Where the field seems to be now. `listed` is its path for `hide`. */
   readonly successor?: { readonly place: Place; readonly listed: string } | undefined;
@@ -99,7 +104,7 @@ export interface Drift {
   readonly either?: string | undefined;
   /** True if the fields around it have moved too. */
   readonly isMoved: boolean;
-  /** True if it can't be told from a definition whether it allows for the change. */
+  /** True if Winnow can't tell from a view's definition whether it has been adapted to this change. */
   readonly isOpenEnded: boolean;
   /** The change lies after `offsetBefore`. `offset` is its first sampled record, whose time is 0 if it has none. */
   readonly offsetBefore: number;

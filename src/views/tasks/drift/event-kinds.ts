@@ -1,5 +1,6 @@
 /**
- * Tells a changed producer from a run of another kind of event that has nearly the same members.
+ * Keeps schema drift (a changed producer) apart from a run of another kind of event with nearly the same members. Here
+ * a `place` is a field's path, and a *word* is a string value without digits, which may name a kind.
  *
  * The filters say what a kind is: `verb == "update"` makes each value of `verb` a kind. Where they don't, the records
  * can: if all records with the field have `type: "order"`, and all without it have `type: "refund"`, these are two
@@ -8,7 +9,7 @@
 import { type DecodedRecord, isFilled, textOf, withoutVersion } from './decoded-record.js';
 import type { Place } from './drift-task.js';
 
-/** A record that has the judged field, or has a `fault` in it. */
+/** A record, and what is wrong with the checked field in it. `fault` is undefined if the field is as expected. */
 interface Sided {
   readonly record: DecodedRecord;
   readonly fault: string | undefined;
@@ -17,10 +18,13 @@ interface Sided {
 /** A field whose values occur less often than this on average is an id, even if a filter compares it. */
 const REPEATS_MIN = 4;
 
-/** Words are sought down to Connect's `payload.source.table`, in at most so many places of a record. */
+/** Words are sought as deep as Kafka Connect's `payload.source.table`, and at most this many per record. */
 const [WORD_DEPTH, WORD_PLACES_MAX] = [4, 32];
 
-/** A word that no filter compares names a kind if chance is less likely than this to put it on one side only. */
+/**
+ * A word that no filter compares names a kind if it occurs only with, or only without, a fault, and the probability of
+ * that happening by chance is below this.
+ */
 const ONE_SIDED_CHANCE = 1e-3;
 
 /**
@@ -71,7 +75,8 @@ function isWord(text: string | undefined): boolean {
 }
 
 /**
- * If `region` has moved to `data.region`, `type` is now `data.type`. Returns undefined for a lost envelope's member.
+ * Maps a path after a move: if `region` has moved to `data.region`, `type` is now `data.type`. Returns undefined for a
+ * member of an envelope that was removed.
  */
 function placeAfterMove(place: Place, from: Place, to: Place | undefined): Place | undefined {
   if (to === undefined) return place;

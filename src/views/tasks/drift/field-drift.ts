@@ -1,10 +1,12 @@
 /**
  * Decides whether one field has drifted in a partition's sample (docs/operating/monitoring.md "Schema drift").
  *
- * Only records that are alike count (`likeness.ts`), and of one kind (`event-kinds.ts`). A run of them must have had
- * the field, and later ones must keep lacking it, too often for chance. "Lacking" includes another type or format, and
- * a payload that doesn't decode. A null, an empty text or the absence of a guarded field counts only beside a
- * successor.
+ * Only records of similar shape count (`likeness.ts`), and of one kind of event (`event-kinds.ts`). A run of them must
+ * have had the field, and later ones must keep lacking it, too often for chance. "Lacking" includes another type or
+ * format, and a payload that doesn't decode. A null, an empty string or the absence of a field that the filter guards
+ * with `has()` counts only if the record has a *successor*: a new field that may be the old one, renamed or moved.
+ *
+ * A `place` is a field's path. A `Sight` is what one record shows of the field.
  */
 import { plainOf, unwrapped } from '../../../engine/codec/value.js';
 import { shown } from '../../../engine/filter/dialect/filter-reader.js';
@@ -21,7 +23,7 @@ export interface SoughtField extends TestedField {
   readonly hiddenNames?: Place;
 }
 
-/** What a verdict needs besides the sights. */
+/** What `verdictOf` needs to know besides each record's `Sight`. */
 interface Terms extends Pick<SoughtField, 'place' | 'types' | 'isHidden' | 'hiddenNames'> {
   readonly kinds: readonly Place[];
   /** The records that can show that a name isn't new. */
@@ -30,7 +32,7 @@ interface Terms extends Pick<SoughtField, 'place' | 'types' | 'isHidden' | 'hidd
   readonly isOfTenant?: true;
 }
 
-/** What one record has of the field. `depth` counts the steps of its place that are there. */
+/** What one record has of the field. `depth` is how many steps of the field's path exist in the record. */
 export interface Sight {
   readonly record: DecodedRecord;
   readonly fault: 'unreadable' | 'missing' | 'type' | 'format' | undefined;
@@ -39,34 +41,37 @@ export interface Sight {
   readonly needsSuccessor?: boolean;
 }
 
-/** One or two odd records are a producer's slip. */
+/** The fewest records that must lack the field. One or two may be a producer's one-off mistake. */
 const LACKING_MIN = 3;
 
 /**
- * How likely it may be that chance put all lacking records last. With the old values in a new form, 3 records after 4
- * are enough. With any replacement, 5 after 64 are. A field that is only gone takes 8 after 64, or 17 after 17.
+ * Significance levels: the highest accepted probability that all lacking records came last by chance. If the old values
+ * recur in a new form (`proven`), 3 lacking records after 4 good ones are enough. With any replacement, 5 after 64 are.
+ * A field that has only disappeared takes 8 after 64, or 17 after 17.
  */
 const CHANCE_MAX = { proven: 0.05, replaced: 1e-6, gone: 1e-9 };
 
 /** A tenant has few records in a sample, so any replacement counts like a proven one. */
 const TENANT_CHANCE_MAX = { ...CHANCE_MAX, replaced: CHANCE_MAX.proven };
 
-/** How likely it may be that an optional field is just unset in all records that have a new field. */
+/** The highest accepted probability that an optional field is unset by chance in all records that have a new field. */
 const UNSET_CHANCE_MAX = 1e-4;
 
-/** A run of so many records that have the field ends a drift. A shorter one does if it is this unlikely. */
+/**
+ * This many good records in a row end a drift. Fewer do if such a run would otherwise have at most this probability.
+ */
 const [RUN_RECORDS, ENDED_CHANCE] = [32, 1e-3];
 
-/** Each lacking shape is compared with so many that have the field. */
+/** Each shape (set of member names) that lacks the field is compared with at most this many shapes that have it. */
 const SHAPES_MAX = 32;
 
-/** Of the names that a hidden field may have now, so many get a warning besides the likeliest. Each is stored. */
+/** Besides the likeliest new name of a hidden field, this many others get a warning. Each warning is stored. */
 const OTHER_NAMES_MAX = 7;
 
-/** The rows of a change event. A create has only one of them, and a delete the other. */
+/** The row images of a CDC event. A create has only `after`, and a delete only `before`. */
 const IMAGES: Place = ['before', 'after'];
 
-/** Leaves out the records that say nothing, such as tombstones and those with a null or an empty list on the way. */
+/** Leaves out records that show nothing about the field, such as tombstones, or a null or empty list along its path. */
 export function sightsOf(
   records: readonly DecodedRecord[],
   { place, types, isOptional, isHidden }: SoughtField,
@@ -169,7 +174,10 @@ export function verdictOf(all: readonly Sight[], field: Terms, alike = alikeAmon
   return { ...drift, otherLeaks };
 }
 
-/** Keeps each record that has a like one of its kind on the other side, and finds the field's successors. */
+/**
+ * Keeps the records that have a counterpart: one of similar shape and the same kind that has the field if they lack it,
+ * or the reverse. Also finds the field's successors.
+ */
 export function alikeAmong(all: readonly Sight[], { place, kinds, earlier, hiddenNames }: Terms) {
   const oldValues = new Set(all.flatMap(({ record, fault }) => (fault ? [] : (textOf(record.at(place)) ?? []))));
   const shapes = groupByShape(all, place);
@@ -180,7 +188,7 @@ export function alikeAmong(all: readonly Sight[], { place, kinds, earlier, hidde
     return { sights: keepSharedKinds(alike, place, kinds, movedTo), successors, oldValues, movedTo };
   };
   const first = compare(() => false);
-  // A name is taken if a record had it before the change, or has it beside the field.
+  // A path can't be a successor if a record had it before the change, or has it together with the field.
   const isTaken = (to: Place): boolean => {
     const has = (record: DecodedRecord): boolean => record.at(to) !== undefined;
     const changedAt = first.sights.findIndex(({ record, fault }) => fault && has(record));
@@ -200,7 +208,7 @@ export function alikeAmong(all: readonly Sight[], { place, kinds, earlier, hidde
   return { ...alike, sights: keepSharedKinds(rest, place, kinds, alike.movedTo) };
 }
 
-/** Groups the records by their members on the way to the field. Empty if none has a fault. */
+/** Groups the records by their member names at each level of the field's path. Empty if no record has a fault. */
 function groupByShape(all: readonly Sight[], place: Place): Sight[][] {
   const levels = place.map((_, at) => place.slice(0, at)).slice(1);
   if (place[0] !== 'payload') levels.push(['payload']);
@@ -215,7 +223,7 @@ function groupByShape(all: readonly Sight[], place: Place): Sight[][] {
   return [...shapes.values()];
 }
 
-/** Returns the successors for each record that has a like one on the other side. Each shape is compared only once. */
+/** Returns the successors for each record that has a counterpart (see `alikeAmong`). Each shape is compared once. */
 function compareShapes(
   shapes: readonly Sight[][],
   place: Place,
@@ -255,7 +263,7 @@ function absenceOf(
   const proven = found.filter(
     ({ place: to }) =>
       bareName(to.at(-1)) === bareName(place.at(-1)) ||
-      // Any two flags have the same values. But the rows of a table all have the same columns.
+      // Any two booleans have the same values, so that proves nothing. But a table's rows all have the same columns.
       (typeOf(record.at(to)) !== 'a boolean' && recursAt(to)) ||
       (found.length === 1 && IMAGES.includes(place.at(-2)!)),
   );

@@ -6,8 +6,8 @@ import { placeText } from './decoded-record.js';
 import type { FilterFields, FilterFieldsTask, Place, TestedField, ValueType } from './drift-task.js';
 
 /**
- * One mention of a field. `has` only asks whether it is there, and `type` which type it has. `isKind`: see {@link
- * TestedField}.
+ * One mention of a field in a filter: its path, and the types that the test expects. `has` means a test for presence,
+ * and `type` a test of its type. For `isKind`, see {@link TestedField}.
  */
 type Use = readonly [
   place: Place | undefined,
@@ -67,7 +67,7 @@ function usesIn(leaf: Leaf): Use[] {
   return [[place, leaf.literals.flatMap(({ kind }) => LITERAL_TYPES[kind]), EQUALITIES.includes(leaf.op)]];
 }
 
-/** `elements` has the place of each loop's variable, by its level. */
+/** `elements` has the field path that each loop's variable stands for, by the loop's nesting level. */
 function usesInTerm(leaf: ExpressionLeaf, term: Term, elements: readonly (Place | undefined)[]): Use[] {
   const below = (outer: Term, step: Place[number]): Place | undefined => {
     const place = placeOfTerm(outer);

@@ -1,8 +1,9 @@
 /**
  * Says whether a record that lacks a field is a new form of one that has it, or just another kind of event.
  *
- * Two records are alike if they have nearly the same members on the way to the field. The field
- * may have a new name, or lie in an envelope that has come or gone. A whole object that is gone means another kind.
+ * Two records are alike if they have nearly the same member names at each level of the field's path (`place`). The
+ * field may have been renamed, or moved into or out of an *envelope* (a wrapping object). If a whole object has
+ * disappeared, the record is another kind of event.
  */
 import { bareName, type DecodedRecord, textOf, typeOf } from './decoded-record.js';
 import type { Place } from './drift-task.js';
@@ -14,14 +15,15 @@ export interface Successor {
   readonly isMoved: boolean;
 }
 
-/** The share of an object's members that may differ. If the field's old values recur, more may. */
+/** The share of an object's members that may differ. The second applies if the new field has the old field's values. */
 const [DIFFERENT_SHARE, DIFFERENT_SHARE_IF_RECURRING] = [1 / 6, 1 / 3];
 
 /** As in `json(payload).data.order`. */
 const ENVELOPE_DEPTH_MAX = 3;
 
 /**
- * Returns the places at which a record has the end of `place`, after an envelope. It has only the first `depth` steps.
+ * Finds new envelopes. `now` has only the first `depth` steps of `place`. Returns the paths below those steps under
+ * which the remaining steps exist, such as `payload.data` if `payload.region` is now `payload.data.region`.
  */
 export function envelopesIn(now: DecodedRecord, place: Place, depth: number): Place[] {
   const rest = place.slice(depth);
@@ -32,9 +34,9 @@ export function envelopesIn(now: DecodedRecord, place: Place, depth: number): Pl
 }
 
 /**
- * `now` has only the first `depth` steps of the place. Returns undefined if the records aren't alike, and else the
- * field's successors, if it has any. `isTaken` is true for a place that can't be a successor.
- * The members in `renamable` may have been renamed too, without making the records less alike.
+ * Compares a record that has the field (`old`) with one that has only the first `depth` steps of its path (`now`).
+ * Returns undefined if they aren't alike, and else the field's successors, if any. `isTaken` is true for a path that
+ * can't be a successor. The members in `renamable` may have been renamed too, without making the records less alike.
  */
 export function successorsIn(
   [old, now]: readonly [DecodedRecord, DecodedRecord],

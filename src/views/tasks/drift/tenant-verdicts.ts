@@ -1,5 +1,5 @@
 /**
- * Judges a field of tenants' views for each tenant by itself, since each tenant may have a producer of its own.
+ * Checks a field for schema drift per tenant, since each tenant of a shared topic may have a producer of its own.
  *
  * Invariant: a tenant's drift has the offsets and the new name of that tenant's records. A drift for all tenants needs
  * a change in many tenants, or in records whose tenant can't be told.
@@ -9,15 +9,12 @@ import type { FieldVerdicts, Place } from './drift-task.js';
 import { keepSharedKinds } from './event-kinds.js';
 import { alikeAmong, type Sight, sightsOf, type SoughtField, verdictOf } from './field-drift.js';
 
-/**
- * If so many tenants change, they are taken to share a producer with all others, of whom a sample may have too few
- * records.
- */
+/** If this many tenants drift, all are assumed to share one producer, even those with too few records in the sample. */
 const TENANTS_FOR_ALL = 16;
 
 export type TenantOf = (record: DecodedRecord) => string | undefined;
 
-/** A record in which the tenant's field has been renamed or moved belongs to the tenant that the successor names. */
+/** Returns a function that gives a record's tenant. It follows the tenant field if that was renamed or moved. */
 export function findTenants(records: readonly DecodedRecord[], place: Place): TenantOf {
   const nameAt = (record: DecodedRecord, at: Place) => (isFilled(record.at(at)) ? textOf(record.at(at)) : undefined);
   const sights = sightsOf(records, { place, types: [], isOptional: false });

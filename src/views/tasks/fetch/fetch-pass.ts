@@ -1,7 +1,9 @@
 /**
- * One pass over the fetched Kafka batches of a partition, in a worker. It uses the program and the cursor of a slice.
+ * One *pass*: runs a set of filters over the fetched Kafka batches of a partition, in a worker, with the same compiled
+ * program and cursor as a scan. The *owner* is the filter whose reader waits for the pass, if any. The other filters
+ * are *sharers*, whose results are cached. A *turn* is one worker task, and pass-place.ts explains *marks*.
  *
- * Invariant: every checksum is verified, because the new batches get new ones and would hide the damage.
+ * Invariant: every checksum is verified, because the new batches get new checksums, which would hide corruption.
  */
 import type { SchemaName } from '../../../engine/codec/schema-source.js';
 import type { Clock } from '../../../core/clock.js';
@@ -32,11 +34,9 @@ import type { ViewPassResult } from './view-task.js';
 export interface PassTurn {
   readonly control: SliceControl;
   readonly clock: Clock;
-  /** True once it has worked so long that sharers are left behind even in the middle of a record. */
+  /** True once the turn has run so long that the remaining sharers are stopped, even in the middle of a record. */
   isOverdue(nowMs: number): boolean;
-  /**
-   * The time in which the turn didn't run, as under a limit on CPU time or in a frozen machine. No filter is to blame.
-   */
+  /** How long the thread was descheduled, as under a CPU limit or in a frozen VM. It isn't blamed on any filter. */
   idleMs(): number;
 }
 
@@ -45,7 +45,7 @@ const NONE_SLOW: FetchPassReply['slow'] = [];
 export class FetchPass {
   private readonly cursor: FrameCursor;
   private readonly place: PassPlace;
-  /** By the filter's number in the program. PERF: a filter gets one only when it first is a candidate. */
+  /** By the filter's number in the program. PERF: one is created only when a record first might match that filter. */
   private readonly batchers: (FilterBatcher | undefined)[] = [];
   private readonly owner: FilterBatcher | undefined;
   /** See `OwnerTerms.lastOffset`. */
@@ -120,7 +120,9 @@ export class FetchPass {
     return { hasEnded: this.end !== null, marks: this.place.marks, results, slow: this.slow };
   }
 
-  /** Adds to each filter's cell its own evaluations, and an equal part of the rest, such as decompression. */
+  /**
+   * Adds to each filter's entry in `spentMs` its own evaluations, and an equal part of the rest, like decompression.
+   */
   shareTime(passMs: number, spentMs: Float32Array, from: number): void {
     const { filters } = this.job;
     let restMs = passMs;
@@ -182,22 +184,27 @@ export class FetchPass {
     return this.control.check() === CHECK_GO_ON || this.finishesBatch();
   }
 
-  /** Readers can join a pass without an owner only between two batches, so it ends there unless it is overdue. */
+  /** True to go on past the time limit. A pass without an owner ends between batches, where readers can join it. */
   private finishesBatch(): boolean {
     const { turn, cursor } = this;
-    // Outside a run of batches, `leftInBatch` is infinite, and only the mark shows that a batch has ended.
+    // Outside a run of batches, `leftInBatch` is infinite, and only the last mark shows that a batch has ended.
     const isInBatch = cursor.leftInBatch > 0 && cursor.reachedOffset > this.place.lastOffset;
     return this.owner === undefined && isInBatch && !turn.isOverdue(turn.clock.nowMs());
   }
 
-  /** Adds what only the owner's end needs. The cursor is still at the record that ended it. */
+  /**
+   * Adds details for the owner's reader: the missing schemas, or the fault's. The cursor is still at the last record.
+   */
   private explained(end: FetchPassEnd): FetchPassEnd {
     if (end.wanted !== undefined) return { wanted: this.wantedByOwner() };
     if (end.fault === undefined || end.fault.detail !== undefined) return end;
     return { fault: { ...end.fault, ...faultMembers(this.owner!.output.describeFault()) } };
   }
 
-  /** Judges the record again, because sharers and shortcuts note names too, and the owner must not wait for those. */
+  /**
+   * Returns the schemas that the owner lacks. It evaluates the record again, because sharers and the prefilter also add
+   * names to the list, and the owner must not wait for those.
+   */
   private wantedByOwner(): SchemaName[] {
     const { schemaCache } = this.compiler;
     schemaCache.takeWanted();
@@ -219,7 +226,7 @@ export class FetchPass {
       batchBytesMax,
     };
     const reader = kafkaReader(aborted.length === 0 ? options : { ...options, aborted });
-    // The ordinal says that the first batch may begin below `from`.
+    // An ordinal above 0 tells the cursor that the first batch may begin below `from`.
     const mark = { position: 0, ordinal: 1, previousOffset: from - 1 };
     this.cursor.open(inlineSource(records), reader, { lastOffset: Infinity, mayBeTorn: false, wantedFrom: from }, mark);
     this.cursor.prefilter = this.program.prefilterFor(this.job.filters);
@@ -242,14 +249,17 @@ export class FetchPass {
     this.place.unvalidated += program.unvalidated;
   }
 
-  /** The time is checked after each record, so a worker that is killed has spent it on one. */
+  /**
+   * Like `examine`, after a worker was killed on these batches. It publishes the current offset and checks the time
+   * after each record, so another kill can be blamed on one record.
+   */
   private examineWith({ judging, givenUp }: Caution): void {
     const { offset } = this.cursor.frame;
     this.control.noteSkip();
     if (givenUp.includes(offset) && this.isWanted(offset)) {
       this.owner!.giveUp();
       this.place.examined += 1;
-      // The next record may cost the worker too, and this progress with it.
+      // Reply now: the next record may get the worker killed too, and this progress would be lost.
       return this.control.endSlice();
     }
     judging[0] = offset;
@@ -257,7 +267,7 @@ export class FetchPass {
     judging[0] = NO_RECORD;
   }
 
-  /** Gives the record to the program's candidates. A shared pass times each, to tell which filter is slow. */
+  /** Evaluates the filters that may match the record. A shared pass times each, to tell which filter is slow. */
   private evaluate(count: number, frameBytes: number): void {
     const { program, control, turn } = this;
     const { clock } = turn;

@@ -1,5 +1,7 @@
 /**
- * The task that filters fetched Kafka batches for one turn, and its reply. Both are plain data, as in `scan/task.ts`.
+ * The worker task that filters fetched Kafka batches, and its reply. Both are plain data, as in `scan/task.ts`. A
+ * *turn* is one such task, of limited time. A *pass* runs filters over one partition's batches. Its *owner* is the
+ * filter whose reader waits for it. A *cell* is an element of a numeric array.
  */
 import type { SchemaAnswers, SchemaName } from '../../../engine/codec/schema-source.js';
 import type { Problem } from '../../../core/error-codes.js';
@@ -40,9 +42,11 @@ export interface FetchJob {
   readonly filters: readonly number[];
   /** Present if the first filter's reader waits for this pass. The pass then ends where that filter stops. */
   readonly owner: OwnerTerms | undefined;
-  /** The pass ends once the sharers' batches have this many bytes. */
+  /** The pass ends once the batches of all filters but the owner have this many bytes. */
   readonly sharersRoom: number;
-  /** The job's own, because the jobs of a task can be of several topics, and a flood concerns only one. */
+  /**
+   * The schema registry's answers. Per job, so that a topic with a flood of schemas doesn't affect a task's other jobs.
+   */
   readonly answers: SchemaAnswers | undefined;
   /** The topic that has the records. For a view, that is its base. */
   readonly topic: string;
@@ -61,7 +65,7 @@ export interface OwnerTerms {
   readonly room: number;
   /** True if the owner's first record is kept even if it doesn't fit. */
   readonly isFirst: boolean;
-  /** The pass ends once it has reached this offset, because another has the owner's results from there on. */
+  /** The pass ends once it has reached this offset, because another pass has the owner's results from there on. */
   readonly lastOffset?: number;
   /** True if the owner goes on after any fault, whatever its policy. The reply then has each in `faults`. */
   readonly listsFaults?: true;
@@ -69,11 +73,11 @@ export interface OwnerTerms {
   readonly caution?: Caution | undefined;
 }
 
-/** See `views/proxy/passes/costly-records.ts`. */
+/** Finds the record on which a filter keeps getting its worker killed. See `views/proxy/passes/costly-records.ts`. */
 export interface Caution {
   /** One cell of shared memory, with the offset of the record that is being judged, or NO_RECORD. */
   readonly judging: Float64Array;
-  /** These records are faults without being judged. */
+  /** The offsets of the records that count as faults without being evaluated. */
   readonly givenUp: readonly number[];
 }
 
@@ -90,14 +94,14 @@ export const MARK_LEADER_EPOCH = 2;
 export const MARK_TIMESTAMP = 3;
 export const MARK_EXAMINED = 4;
 export const MARK_UNVALIDATED = 5;
-/** The fetched bytes that the judged offsets stand for. */
+/** The bytes of fetched batches that the evaluated offsets account for. */
 export const MARK_STORED_BYTES = 6;
 export const MARK_CELLS = 7;
 
 /**
- * A *step* is a mark of one filter, with more cells. A filter has one for each fetched batch in which it kept or left
- * out a record, and one where it ended. So a batch that it rejects costs it nothing. Batches whose matches are joined
- * have one step together.
+ * A *step* is a mark of one filter, followed by these cells. A filter has one step for each fetched batch in which it
+ * kept or left out a record, and one where it ended. So a batch that it rejects costs it nothing. Fetched batches whose
+ * matches are merged into one output batch share a step.
  */
 export const STEP_BYTES_END = 7;
 /** The offset of the last record that was kept so far, or −1. */
@@ -105,7 +109,7 @@ export const STEP_LAST_KEPT = 8;
 export const STEP_MATCHED = 9;
 export const STEP_UNEVALUATED = 10;
 export const STEP_DROPPED = 11;
-/** Where its pairs end in `FetchPassReply.leftOut`. */
+/** Where the step's (reason, count) pairs end in `FetchPassReply.leftOut`. */
 export const STEP_LEFT_OUT_END = 12;
 /**
  * The step's first offset. The records since the step before were rejected. Readers can't begin or end inside a step.
@@ -113,7 +117,7 @@ export const STEP_LEFT_OUT_END = 12;
 export const STEP_FROM = 13;
 export const STEP_CELLS = 14;
 
-/** Why a filter goes no further. Without a member, it has no batches or no room left. */
+/** Why a filter goes no further. An empty object means that the batches ran out, or that its byte limit was reached. */
 export interface FetchPassEnd {
   /** The record that stopped the filter. `reason` is one of `REASON_NAMES`, or OVERSIZED_BATCH. */
   readonly fault?: NamedFault & { readonly offset: number };
@@ -123,7 +127,9 @@ export interface FetchPassEnd {
   readonly damage?: string;
 }
 
-/** All filters share its arrays, because each one costs some microseconds between threads. */
+/**
+ * The result of a pass. All filters share its arrays, because each array takes microseconds to pass between threads.
+ */
 export interface FetchPassReply {
   /** The filters' batches. */
   readonly bytes: Uint8Array<ArrayBuffer>;
@@ -133,13 +139,13 @@ export interface FetchPassReply {
   readonly leftOut: readonly number[];
   /** Where each filter's steps begin in `cells`, and where the last ones end. */
   readonly starts: readonly number[];
-  /** Why the pass goes no further, or null if only its turn or the sharers' room was used up. */
+  /** Why the pass goes no further, or null if it only reached the turn's time limit or the sharers' byte limit. */
   readonly end: FetchPassEnd | null;
   /** See `SliceControl.work`. Absent in results that were made on the main thread. */
   readonly work?: number;
   /** See `OwnerTerms.listsFaults`. */
   readonly faults?: readonly RecordFault[] | undefined;
-  /** The filters that were slow (see SLOW_PASS_MS), by their places in the job. */
+  /** The filters that were slow (see SLOW_PASS_MS), by their indexes in the job. */
   readonly slow: readonly { readonly index: number; readonly tookMs: number }[];
 }
 

@@ -1,10 +1,10 @@
 /**
- * One turn of filtering fetched Kafka batches, in a worker. It has the bounds of a slice, and runs one pass after
- * another.
+ * One *turn*: a worker task that filters fetched Kafka batches, with the time limits of a scan's slice (about 10 ms).
+ * It runs one *pass* (a set of filters over one partition's batches) after another.
  *
  * Invariants:
- * - Nothing is carried to the next turn. That is a new job, which starts at the next offset.
- * - A pass's problem is its own. The others still run.
+ * - No state is carried to the next turn. That gets a new job, which starts at the next offset.
+ * - If one pass fails, the others still run.
  */
 import type { Clock } from '../../../core/clock.js';
 import type { Problem } from '../../../core/error-codes.js';
@@ -28,7 +28,7 @@ export function runFetchTask(runner: SliceRunner, task: FetchTask): FetchTaskRep
   return { passes, spentMs: turn.spentMs };
 }
 
-/** The same for the passes that fill view logs. */
+/** Like `runFetchTask`, for the passes that fill view logs, the caches of views' filtered batches. */
 export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply {
   const turn = new Turn(runner, task);
   const writer = new ViewReplyWriter();
@@ -57,7 +57,7 @@ export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply 
       };
       const pass = turn.run(job, write);
       if ('problem' in pass) writer.add(pass);
-      // The results behind a pass that was cut would lie beyond its readers' reach, and only fill the memory.
+      // Stop after an unfinished pass: readers couldn't reach the later results yet, which would only take memory.
       const isCut = 'hasEnded' in pass && !pass.hasEnded;
       if (isCut || writer.bytes >= task.room || turn.isOver()) return writer.reply(turn.spentMs);
     }
@@ -82,7 +82,7 @@ class Turn implements PassTurn {
     const { clock, isAwaited, cpuMs } = runner.deps;
     const mayGoOn = (): boolean => {
       if (isAwaited?.() !== false) return false;
-      // A turn that may go on isn't overdue. It still has the time of a slice to finish its batch.
+      // Nobody waits for this worker, so extend the turn. It keeps one slice's time to finish its batch.
       this.#workMsMax = Math.max(this.#workMsMax, clock.nowMs() - this.#startedAtMs + bounds.timeMaxMs);
       return true;
     };
@@ -123,7 +123,7 @@ class Turn implements PassTurn {
 
   isOverdue(nowMs: number): boolean {
     if (nowMs <= this.#overdueAtMs) return false;
-    // Each sharer that is left behind at a large record would decode it again.
+    // Allow extra time for large records: each filter that is stopped at one would later decode it again.
     const decodingMs = this.control.largeRecordBytes / SLOW_PASS_BYTES_PER_MS;
     this.#overdueAtMs = this.#startedAtMs + this.#workMsMax + decodingMs + this.idleMs();
     return nowMs > this.#overdueAtMs;

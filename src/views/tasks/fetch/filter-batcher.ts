@@ -1,6 +1,7 @@
 /**
- * Builds the Kafka batches of one filter in a fetch, as `FilterPager` builds the pages of a scan. It keeps what the
- * filter's `Output` delivers, stays within its room, and notes its steps.
+ * Builds the output Kafka batches of one filter in a fetch, as `FilterPager` builds the pages of a scan. It keeps what
+ * the filter's `Output` delivers, up to a byte limit. It also records *steps*: the filter's counters at a *mark*, which
+ * is a checkpoint at the end of a fetched batch (fetch-task.ts). A step has these states:
  *
  *   no step ──a record is kept or left out──► open ──a mark──► ended
  *                                              ▲ │ a mark, and its batch wants more
@@ -45,7 +46,7 @@ export class FilterBatcher implements FilterResults {
   readonly steps: number[] = [];
   readonly leftOut: number[] = [];
   private readonly place: PassPlace;
-  /** Undefined for a sharer. */
+  /** Undefined unless this filter is the pass's owner, whose reader waits for the result. */
   private readonly terms: OwnerTerms | undefined;
   /** Where the last step ended. */
   private lastOffset: number;
@@ -70,7 +71,7 @@ export class FilterBatcher implements FilterResults {
     return this.batches.bytes;
   }
 
-  /** True if it has said no to every record up to the last mark, without a reason that is counted. */
+  /** True if the filter has rejected every record up to the last mark, and none with a reason that must be counted. */
   get hasRejectedAll(): boolean {
     return this.end === null && this.steps.length === 0 && this.from === NONE;
   }
@@ -86,7 +87,7 @@ export class FilterBatcher implements FilterResults {
     if (fate === 'pass') return this.deliver();
     if (fate === 'reject') return;
     const { reason } = this.output;
-    // A skip doesn't apply yet, because the record may turn out to be a match.
+    // Stop even if the offset may be skipped: once its schema is known, the record may turn out to be a match.
     if (reason === SCHEMA_PENDING) return this.stop({ wanted: [] });
     if (this.terms?.listsFaults === true) {
       (this.faults ??= []).push({ offset: frame.offset, reason: REASON_NAMES[reason] });
@@ -98,7 +99,7 @@ export class FilterBatcher implements FilterResults {
     this.drop(reason, 1);
   }
 
-  /** Takes the current record for a fault, because judging it has cost workers. */
+  /** Treats the current record as a fault, because evaluating it has repeatedly got workers killed. */
   giveUp(): void {
     this.take(outcomeOf(FAULT, TOO_LARGE));
     const detail = 'the filter keeps losing its worker at this record';
@@ -106,7 +107,7 @@ export class FilterBatcher implements FilterResults {
   }
 
   /**
-   * Handles the batch that the cursor can't unpack within its limit, and returns the end of the pass. `drop` applies
+   * Handles a batch that is too large to decompress, and returns the end of the pass. The fault policy `drop` applies
    * only to a batch of one record, because any other may hold matches of an ordinary size.
    */
   takeOversized(): FetchPassEnd | null {
@@ -217,7 +218,7 @@ export class FilterBatcher implements FilterResults {
     this.end = {};
   }
 
-  /** Returns true if the current record fits. A batch that takes much of the room is compressed for that. */
+  /** Returns true if the current record fits in `room` bytes. If not, it first closes and compresses a large batch. */
   private makeRoom(frameBytes: number, room: number): boolean {
     const { batches } = this;
     if (batches.lengthWith(frameBytes) <= room) return true;

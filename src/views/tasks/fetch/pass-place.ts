@@ -1,11 +1,14 @@
-/** Where a pass is, and the marks behind it. All its filters share this, so a rejected record costs them nothing. */
+/**
+ * The progress of one pass (a run of filters over a partition's batches), and its *marks*: checkpoints of the offset
+ * and counters (see `MARK_LAST_OFFSET`). All its filters share this, so a rejected record costs them nothing.
+ */
 import { leaderEpochOf, storedBytesOf, timestampOf } from '../../../engine/segment/kafka/filtered-batches.js';
 import type { FrameCursor } from '../../../engine/source/frame-cursor.js';
 import { type FetchJob, MARK_CELLS, MARK_STORED_BYTES } from './fetch-task.js';
 
 export interface PassJob extends FetchJob {
   /**
-   * The offsets behind `from` at which readers join or leave, ascending. Each gets a mark before it, even inside a
+   * The offsets after `from` at which readers join or leave, ascending. Each gets a mark before it, even inside a
    * fetched batch, and no filtered batch spans it.
    */
   readonly cuts?: readonly number[] | undefined;
@@ -21,7 +24,7 @@ export class PassPlace {
   /** The records that were judged before the current one, and how many of them weren't validated. */
   examined = 0;
   unvalidated = 0;
-  /** Where the last mark is, and the last of the job's cuts that the pass has come to. */
+  /** The offset of the last mark, and the last of the job's `cuts` that the pass has reached. */
   lastOffset: number;
   lastCut = -1;
   private storedBytes = 0;
@@ -40,7 +43,10 @@ export class PassPlace {
     return this.sharersBytes >= this.job.sharersRoom;
   }
 
-  /** The record that fills the sharers' room may match for many, so they may take as much again before they stop. */
+  /**
+   * Counts output bytes of the filters whose results are cached. Returns false only at twice their limit, because the
+   * record that reaches the limit may match many filters.
+   */
   takeRoom(bytes: number): boolean {
     this.sharersBytes += bytes;
     return this.sharersBytes <= 2 * this.job.sharersRoom;
@@ -84,7 +90,7 @@ export class PassPlace {
     const { marks, fetched } = this;
     if (lastOffset === this.lastOffset) return this.copyMark(cells, marks.length - MARK_CELLS);
     const at = this.cursor.framePosition;
-    // A batch that takes several fetches must count once, or it would seem that filtering had saved its bytes.
+    // Count only the evaluated part of a batch. Otherwise one that takes several fetches would count several times.
     const storedBytes = this.storedBytes + storedBytesOf(fetched, at, this.lastOffset + 1, lastOffset);
     cells.push(lastOffset, at, leaderEpochOf(fetched, at), timestampOf(fetched, at));
     cells.push(examined, this.unvalidated, storedBytes);

@@ -1,7 +1,7 @@
-/** Packs what the filters of a pass have made into the few arrays of its reply. */
+/** Packs the output of all filters of a pass into the few arrays of a `FetchPassReply` (layout: fetch-task.ts). */
 import { type FetchPassReply, STEP_BYTES_END, STEP_CELLS, STEP_LEFT_OUT_END } from './fetch-task.js';
 
-/** One filter's batches and steps, and its pairs of left-out records. The steps count from the start of these. */
+/** One filter's batches, steps and (reason, count) pairs of left-out records. The steps index into these two arrays. */
 export interface FilterResults {
   readonly bytes: Uint8Array;
   readonly steps: ArrayLike<number>;
@@ -30,7 +30,7 @@ export function packResults(
   return { bytes, cells, leftOut, starts };
 }
 
-/** Makes steps point at batches and pairs that have moved by so much. */
+/** Shifts the steps' indexes after their batches have moved by `bytes`, and their pairs by `pairCells`. */
 export function moveSteps(steps: Float64Array | number[], bytes: number, pairCells: number): void {
   for (let step = 0; step < steps.length; step += STEP_CELLS) {
     steps[step + STEP_BYTES_END]! += bytes;

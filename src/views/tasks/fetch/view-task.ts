@@ -1,6 +1,7 @@
 /**
- * The task that fills view logs, and its reply. A round has dozens of passes with a few records each, and every object
- * or array costs some microseconds between threads. So partitions share a job, and all passes share one reply:
+ * The worker task that fills view logs (the caches of views' filtered batches), and its reply. One fetch yields dozens
+ * of passes with a few records each, and every object or array takes microseconds to pass between threads. So
+ * partitions share a job, and all passes share one reply. fetch-task.ts explains passes, marks, steps and pairs.
  *
  *   cells  = pass*
  *   pass   = has ended (0 or 1), cells of marks, results, mark*, result*
@@ -28,17 +29,17 @@ export interface ViewTask extends Omit<FetchTask, 'kind' | 'jobs'> {
   readonly room: number;
 }
 
-/** Passes without an owner, which run the same filters over several partitions of a topic. */
+/** Passes that run the same filters over several partitions of a topic. All results go to the cache. */
 export interface ViewJob extends Pick<FetchJob, 'scanKey' | 'spec' | 'filters' | 'topic' | 'compression'> {
   /** `aborted` and `cuts` are left out if they are empty. */
   readonly parts: (Pick<FetchJob, 'partition' | 'records' | 'from'> & Partial<Pick<PassJob, 'aborted' | 'cuts'>>)[];
 }
 
 export interface ViewPassResult extends Pick<FetchPassReply, 'slow'> {
-  /** False if only its turn or its room was used up. */
+  /** False if the pass only reached the task's time limit or byte limit. */
   readonly hasEnded: boolean;
   readonly marks: ArrayLike<number>;
-  /** By the filter's place in the job. */
+  /** By the filter's index in the job. */
   readonly results: readonly (FilterResults | undefined)[];
 }
 
@@ -51,7 +52,7 @@ export interface ViewTaskReply extends Pick<FetchTaskReply, 'spentMs'> {
   readonly small: Uint8Array<ArrayBuffer>;
   /** Those of each large one, in memory that is transferred. */
   readonly large: readonly Uint8Array<ArrayBuffer>[];
-  /** What is rare, by the number of the pass. */
+  /** The rare extras, by the index of the pass: its failure, or its slow filters. */
   readonly notes: ReadonlyMap<number, { readonly problem: Problem } | Pick<FetchPassReply, 'slow'>>;
 }
 
@@ -61,7 +62,7 @@ const FEW_CELLS = 256;
 const NO_CELLS: readonly never[] = [];
 const NO_BYTES = new Uint8Array(0);
 
-/** What a worker keeps of the memory that it writes a reply in. It is enough for a turn of tenants' backlog. */
+/** The largest reply buffer that a worker keeps for reuse. It is enough for one task of many views catching up. */
 const KEPT_BYTES_MAX = 8 * 1024 * 1024;
 
 /** A worker writes one reply at a time. */
