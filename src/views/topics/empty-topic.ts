@@ -1,5 +1,7 @@
 /**
- * Makes, adopts and deletes the empty topic that has a view's name (docs/contract/views.md).
+ * Creates, adopts and deletes the empty placeholder topic that has a view's name (docs/contract/views.md). It is
+ * *locked* by a setting that makes the broker refuse all writes, and has as many partitions as its *base* (source
+ * topic).
  *
  * Invariants:
  * - A topic that has ever held a record is neither adopted nor deleted.
@@ -16,8 +18,8 @@ import { hasAcls, type TopicOperation } from '../../connectors/kafka/rights-kind
 import { IN_DOUBT, type TopicAdmin, type TopicSize, type TopicAnswer } from './topic-admin.js';
 
 /**
- * How a view gets its topic: Winnow has `made` it, has `closed` one that accepted writes, has found it `locked`, or has
- * `raced` another request that made it just now.
+ * How a view got its topic. `made`: Winnow created it. `closed`: it existed, and Winnow locked it. `locked`: it was
+ * locked already. `raced`: a concurrent request has just created it.
  */
 export type Provision = 'made' | 'closed' | 'locked' | 'raced';
 
@@ -27,9 +29,9 @@ export interface Saving<Saved> {
   save(topics: ViewTopics, provision: Provision): Promise<Saved>;
   /** Runs before a topic is created, so that a second request doesn't take it for another Winnow's. */
   noteCreation(): Promise<void>;
-  /** Runs before a topic that accepts writes is locked, so that no crash loses the way to give it back. */
+  /** Saves the topic's former setting before Winnow locks it, so that it can be restored even after a crash. */
   noteTakeOver(topicId: string, takeOver: TakeOver): Promise<void>;
-  /** Gets the way back if the view isn't saved. Only the caller knows if another request has saved it meanwhile. */
+  /** Called if the view isn't saved. It decides whether to run `undo`, as another request may have saved the view. */
   abandon(topicId: string, undo: () => Promise<TopicAnswer>): Promise<void>;
 }
 
@@ -59,7 +61,7 @@ export async function provideTopic<Saved>(
   const provision = made ? 'made' : undo ? 'closed' : wasThere ? 'locked' : 'raced';
   let saved: Saved;
   try {
-    // A producer may have been faster than the limit.
+    // A producer may have written before the lock took effect.
     if (made === undefined) await checkEmpty(admin, name, OTHER_NAME);
     // Other replicas look for a view's topic as soon as it is saved, and must not find it missing.
     else await admin.spread(name, (one) => one.id === id);
@@ -77,8 +79,8 @@ export async function provideTopic<Saved>(
 }
 
 /**
- * Refuses what {@link provideTopic} would, as far as that shows without changing the broker. `isTakeOver` is true if it
- * would stop the writes to a topic that accepts them, and `isLocked` if it would adopt one that refuses them already.
+ * A dry run of {@link provideTopic}: throws what that would, as far as that shows without changing the broker.
+ * `isTakeOver` is true if it would lock a writable topic, and `isLocked` if it would adopt one that is locked already.
  * `stored` is the view of that name, if there is one.
  */
 export async function checkProvidable(
@@ -117,7 +119,7 @@ function usableBase(admin: TopicAdmin, topic: string, base: TopicOutline | undef
   return base;
 }
 
-/** Returns undefined if someone else was faster. */
+/** Returns undefined if someone else has just created the topic. */
 async function create(admin: TopicAdmin, size: TopicSize, replicas: number): Promise<Provided | undefined> {
   const { name, partitions } = size;
   const { id, ...verdict } = await admin.create(size, replicas);
@@ -128,7 +130,7 @@ async function create(admin: TopicAdmin, size: TopicSize, replicas: number): Pro
   return { id, undo: () => admin.delete(name, id) };
 }
 
-/** Kafka takes `orders_eu` and `orders.eu` for one name. */
+/** Kafka refuses to create `orders_eu` if `orders.eu` exists, and the reverse. */
 function checkNoCollision(name: string, verdict: TopicAnswer): void {
   if (verdict.error === KAFKA_ERRORS.invalidTopic)
     refuse('conflict', `${declined('create', name, verdict)} ${OTHER_NAME}`);

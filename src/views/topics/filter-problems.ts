@@ -11,7 +11,7 @@ import type { ViewProblem } from '../../api/views.js';
 export class FilterProblems {
   readonly #catalog: Pick<Catalog, 'policy'>;
   readonly #secret: string;
-  /** A view stays the same object until it or its policy changes, so most rounds ask nothing. */
+  /** Cached results. A view stays the same object until it or its policy changes, so most checks skip the catalog. */
   readonly #known = new WeakMap<StoredView, readonly ViewProblem[]>();
 
   /** `secret` is `views.hash_secret`, which may be empty. */

@@ -1,6 +1,6 @@
 /**
- * Finds the broker's ACLs that depend on a host, and words what goes wrong with them. The broker sees Winnow's address
- * for every client of the listener, so it can't tell one client's host from another's.
+ * Finds the broker's ACLs that depend on a host, and writes warnings about them. The broker sees Winnow's address for
+ * every client of the proxy, so it can't tell one client's host from another's.
  */
 import { addressText, type BrokerSettings } from '../../config/broker-url.js';
 import { shellWord } from '../../core/shell-word.js';
@@ -13,10 +13,10 @@ import { ALLOW, PREFIXED, someOf } from './acl-rules.js';
 import { ownPrincipal } from './own-principal.js';
 import type { AclAnswer } from './topic-admin.js';
 
-/** Kafka's number for "any" in each member of a search. */
+/** Kafka's code for ANY in each field of a DescribeAcls filter. */
 const ANY = 1;
 
-/** By Kafka's numbers. */
+/** The names of resource types, indexed by Kafka's codes. */
 const RESOURCES = ['resource', 'resource', 'topic', 'group', 'cluster', 'transactional id', 'delegation token', 'user'];
 
 /** A topic's longest name. Principals and groups can be far longer, and ten of them would drown the warning. */
@@ -31,7 +31,7 @@ export const ALL_ACLS: BrokerRequest<AclAnswer> = {
   otherwise: () => ({ error: KAFKA_ERRORS.unsupportedVersion, resources: [] }),
 };
 
-/** Returns what to say in place of a look at the ACLs, or undefined if the cluster has ACLs. */
+/** Returns the message that replaces the check on a cluster without ACLs, or undefined if the cluster has ACLs. */
 export function withoutAclsText(broker: BrokerSettings): string | undefined {
   const kind = rightsKindOf(broker);
   if (hasAcls(kind)) return undefined;

@@ -1,11 +1,11 @@
 /**
- * Writes the IAM policies that stand in place of `kafka-acls` on Amazon MSK (docs/reference/supported-systems.md).
+ * Writes the IAM policies that replace `kafka-acls` commands on Amazon MSK (docs/reference/supported-systems.md).
  *
  * Invariants:
  * - Each action comes with those that AWS lists as required for it. For ReadData that is AlterGroup, even for a login
  *   that joins no group.
- * - What Winnow can't know is a word in capitals, never a wildcard. A broker's host name has neither the account nor
- *   the cluster's UUID, and needn't spell the cluster's name as its ARN does.
+ * - What Winnow can't know is a placeholder, such as ACCOUNT, never a wildcard. A broker's host name has neither the
+ *   account nor the cluster's UUID, and needn't spell the cluster's name as its ARN does.
  */
 import { regionOfMskHost } from '../../config/aws-region.js';
 import type { BrokerSettings } from '../../config/broker-url.js';

@@ -1,6 +1,6 @@
 /**
- * Remembers what the ACLs of private views were last found to allow, for the metrics. A status asks the broker each
- * time. A scrape mustn't, because a broker goes through all its ACLs for each question, and logs each that it denies.
+ * Caches the ACL warnings of private views, for the metrics. A status request asks the broker each time. A metrics
+ * scrape must not, because a broker scans all its ACLs for each DescribeAcls, and logs each request that it denies.
  */
 import type { StoredView } from '../../server/catalog/views/view.js';
 import type { Clock } from '../../core/clock.js';
@@ -8,10 +8,10 @@ import type { ViewAccess } from '../../api/views.js';
 import { accessOf, type AskedBases } from './acls.js';
 import type { TopicAdmin } from './topic-admin.js';
 
-/** As long as a lock that is gone can stay unnoticed. */
+/** How long a result is cached. The reconciler checks the write locks of views' topics at the same interval. */
 const TRUSTED_MS = 60_000;
 
-/** The views of one turn share their questions, as those of a page of the list do. */
+/** This many views are checked at once, so that they share their requests to the broker. */
 const VIEWS_PER_TURN = 200;
 
 type Warned = Pick<ViewAccess, 'warnings'>;
@@ -31,12 +31,14 @@ export class KnownAccess {
     return view.private && this.#known.get(keyOf(view));
   }
 
-  /** `access` must cover the base too. */
+  /** Caches a view's warnings. `access` must include those about its source topic. */
   note(view: StoredView, access: Warned | undefined): void {
     this.#known.set(keyOf(view), { warnings: access?.warnings ?? [], atMs: this.#clock.nowMs() });
   }
 
-  /** Asks about those of `all` views that are new or due, and forgets any others. Callers share a refresh that runs. */
+  /**
+   * Rechecks the views in `all` that are new or expired, and forgets views not in it. Concurrent calls share one run.
+   */
   refresh(all: readonly StoredView[]): Promise<void> {
     return (this.#refreshing ??= this.#ask(all).finally(() => (this.#refreshing = undefined)));
   }

@@ -1,9 +1,10 @@
 /**
- * Checks the base of a view that is created on a locked topic which the catalog doesn't know
- * (docs/contract/filter-check.md). That is the topic of a lost view, and its groups' offsets count the records of the
- * base that it had.
+ * Checks the base (source topic) of a view that is created on a write-locked topic which the catalog doesn't know
+ * (docs/contract/filter-check.md). Such a topic is left from a view that the catalog has lost, and its groups'
+ * committed offsets refer to the base that this view had.
  *
- * The topic doesn't name that base. So a wrong one shows only if its partitions or its ends don't fit.
+ * The topic doesn't name that base. So a wrong base is noticed only if its number of partitions differs, or if a
+ * committed offset lies beyond its end.
  */
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import type { KafkaOffsetLookup } from '../../connectors/kafka/client/offset-lookup.js';
@@ -30,7 +31,7 @@ export async function wrongBaseWarnings(
   return [warning('base_differs', hint)];
 }
 
-/** Says what doesn't fit. Refuses if that can't be told. */
+/** Describes the mismatch, if there is one. Throws a `Refusal` if the check can't be made. */
 async function misfitOf(
   admin: TopicAdmin,
   name: string,
@@ -40,7 +41,7 @@ async function misfitOf(
   const [has, needs] = (await admin.topics([name, base])).map(({ leaders }) => leaders.length);
   if (has !== needs) return `their numbers of partitions are ${has} and ${needs}`;
   const readers = await lookup.readers();
-  // The ends are asked for second, so that no commit is newer than they are.
+  // The end offsets are requested second, so that no commit is newer than they are.
   const { partitions } = await lookup.ranges({ topic: base, isCommitted: false });
   let { refusal } = readers;
   for (const [group, read] of [...(readers.commits.get(name) ?? []), ...(readers.floors.get(name) ?? [])]) {

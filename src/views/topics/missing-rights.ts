@@ -2,8 +2,8 @@
  * Names all ACLs that Winnow's principal lacks for a new private view, so that one request to Kafka's administrator is
  * enough (docs/operating/kafka-rights.md).
  *
- * Invariant: a command is only for a resource on which the broker has refused something. That resource has ACLs or is
- * closed, so the command locks nobody out of a cluster that is open by default.
+ * Invariant: a `kafka-acls` command is suggested only for a resource on which the broker has refused something. That
+ * resource already has ACLs or is closed by default, so adding an ACL locks nobody else out.
  */
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
 import { isAuthorized } from '../../connectors/kafka/protocol/operations.js';
@@ -23,7 +23,9 @@ interface Lack {
 export const VIEW_OPERATIONS: readonly TopicOperation[] = ['Describe', 'DescribeConfigs', 'Alter', 'Create'];
 const BASE_OPERATIONS: readonly TopicOperation[] = ['Read', 'DescribeConfigs'];
 
-/** Returns undefined unless a missing right stops the view. The checks and the status report the others. */
+/**
+ * Returns undefined unless a missing right blocks creating the view. Checks and the status report other missing ones.
+ */
 export async function missingRights(admin: TopicAdmin, view: string, base: string): Promise<string | undefined> {
   const [onBase, onView] = await Promise.all([
     lacking(admin, base, BASE_OPERATIONS),
@@ -48,7 +50,7 @@ export async function missingRights(admin: TopicAdmin, view: string, base: strin
   return hasAcls(admin.rightsKind) ? `${fact} ${await grantAdvice(admin, lacks)}` : fact;
 }
 
-/** The broker tells no operations on a topic that the login can't describe. There, the ACLs show what is given. */
+/** Returns the `needed` operations that the login lacks. If it can't describe the topic, the ACLs show what it has. */
 async function lacking(admin: TopicAdmin, topic: string, needed: readonly TopicOperation[]): Promise<TopicOperation[]> {
   const operations = await admin.operations(topic);
   const refused = needed.filter((one) => isAuthorized(operations, one) === false);
@@ -60,7 +62,10 @@ async function lacking(admin: TopicAdmin, topic: string, needed: readonly TopicO
   return refused.filter((one) => !isGiven(one));
 }
 
-/** With DescribeConfigs, the login can adopt a topic that an administrator makes, and the creation advises that. */
+/**
+ * Names the step of creating the view's topic that would be refused. Lacking only Create doesn't count: with
+ * DescribeConfigs, the login can adopt a topic that an administrator creates, and a later message advises that.
+ */
 async function refusedStep(
   admin: TopicAdmin,
   name: string,
@@ -68,7 +73,7 @@ async function refusedStep(
 ): Promise<string | undefined> {
   if (lacked.includes('Describe')) return `describe the topic ${name}`;
   if (!lacked.includes('Create') || !lacked.includes('DescribeConfigs')) return undefined;
-  // Create on the cluster would do too, and only a trial shows that.
+  // Create on the cluster would be enough too, and only a validate-only request shows whether the login has it.
   const { error } = await admin.create({ name, partitions: 1 }, 1, true);
   return error === KAFKA_ERRORS.topicForbidden ? `create the topic ${name}` : undefined;
 }

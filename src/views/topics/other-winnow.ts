@@ -1,8 +1,9 @@
 /**
- * Warns before a change to a topic that may be the view of another Winnow (docs/contract/filter-check.md).
+ * Warns before a change to a topic that may belong to a view of another Winnow deployment
+ * (docs/contract/filter-check.md).
  *
- * A topic doesn't say whose view it is: Kafka takes no settings of our own. So only a catalog knows which topics it has
- * made, and the view of another catalog looks just like one that this catalog has lost. That is why these are warnings.
+ * A topic can't record its owner, as Kafka accepts no custom topic settings. Only a catalog knows which topics it has
+ * made, and another catalog's view looks just like one that this catalog has lost. That is why these are only warnings.
  */
 import type { TopicNotes, TopicOrigin } from '../../server/catalog/views/view.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
@@ -29,7 +30,7 @@ export async function adoptionWarning(
   { name, id, isKnown }: LockedTopic,
   lookup: KafkaOffsetLookup = admin.offsetLookup(),
 ): Promise<Warning | undefined> {
-  // A request notes the origin before it drops its note of the creation. So in this order, one of them is seen.
+  // A request saves the topic's origin before it clears "being created". So reading in this order sees one of them.
   if (await notes.isBeingCreated(name)) return undefined;
   const origin = await notes.originOf(id);
   if (origin === 'made' || (isKnown && origin === undefined)) return undefined;
@@ -49,7 +50,7 @@ async function isPrepared(admin: TopicAdmin, notes: TopicNotes, name: string, id
   return (await admin.create({ name, partitions: 1 }, 1, true)).error === KAFKA_ERRORS.topicForbidden;
 }
 
-/** Returns undefined if nothing suggests that deleting the view's topic, or giving it back, would harm another. */
+/** Returns undefined if nothing suggests that deleting or unlocking the view's topic would harm another deployment. */
 export function deletionWarning(
   name: string,
   origin: TopicOrigin | undefined,

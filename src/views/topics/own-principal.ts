@@ -1,8 +1,9 @@
 /**
- * Finds the name that ACLs have for Winnow's own login. No request tells it. A password's user is that name. For a
- * certificate or a token it depends on the broker's settings, so the ACLs choose among the usual names.
+ * Finds the principal name that ACLs use for Winnow's own login. No Kafka API returns it. With a password, it is the
+ * user name. With a certificate or a token it depends on the broker's settings, so this looks for the usual candidates
+ * in the ACLs.
  *
- * Invariant: this only words warnings and commands. It decides nobody's rights.
+ * Invariant: the result is used only in the text of warnings and commands. It decides nobody's rights.
  */
 import { X509Certificate } from 'node:crypto';
 import type { BrokerSettings, TokenLogin } from '../../config/broker-url.js';
@@ -15,7 +16,7 @@ import { aclsIn } from './acl-rules.js';
 import type { TopicAdmin } from './topic-admin.js';
 
 export interface OwnPrincipal {
-  /** For commands. If only the broker knows it, it is a word for the user to replace. */
+  /** For commands. If only the broker knows the name, this is a placeholder for the user to replace. */
   readonly name: string;
   /** False if another principal in the ACLs may be the login. */
   readonly isKnown: boolean;
@@ -23,7 +24,7 @@ export interface OwnPrincipal {
 
 const UNKNOWN_PRINCIPAL = 'User:WINNOW_USER';
 
-/** Kafka's default, and then the claims that brokers are often set to use. */
+/** The JWT claims that may hold the name: Kafka's default, and then those that brokers are often set to use. */
 const NAME_CLAIMS = ['sub', 'preferred_username', 'client_id', 'azp'];
 
 /** `acls` are those of resources that the login uses. So if there are any, one of them should name it. */
@@ -37,7 +38,7 @@ export async function ownPrincipal(
   return { name: known ?? presumed ?? UNKNOWN_PRINCIPAL, isKnown: known !== undefined };
 }
 
-/** For advice about a resource on which the login has no right yet. If it may list ACLs, the cluster's name it. */
+/** Like `ownPrincipal`, but looks in the cluster's ACLs. For advice on a resource where the login has no ACL yet. */
 export async function askOwnPrincipal(admin: TopicAdmin): Promise<OwnPrincipal> {
   const own = await ownPrincipal(admin.broker);
   return own.isKnown || !hasAcls(admin.rightsKind)
@@ -45,7 +46,7 @@ export async function askOwnPrincipal(admin: TopicAdmin): Promise<OwnPrincipal> 
     : ownPrincipal(admin.broker, aclsIn(await admin.clusterAcls()));
 }
 
-/** Follows the names of some readers, so that nobody denies Winnow its own rights. */
+/** A sentence to append to a list of readers, so that nobody denies Winnow its own rights by mistake. */
 export function ownCaveat({ isKnown }: OwnPrincipal): string {
   return isKnown ? '' : " One may be Winnow's own principal, which must keep its permissions.";
 }
@@ -53,7 +54,7 @@ export function ownCaveat({ isKnown }: OwnPrincipal): string {
 /** Returns the names that a broker may take from a certificate or a token. Kafka's default comes first. */
 async function usualNames(broker: BrokerSettings): Promise<string[]> {
   const { login, tls } = broker;
-  // There a principal is an account or an identity pool.
+  // On Confluent Cloud, a principal is an account or an identity pool.
   if (rightsKindOf(broker) === 'confluent') return [];
   if (login !== undefined) return login.mechanism === 'oauthbearer' ? namesInToken(login) : [];
   if (tls?.cert === undefined) return [];

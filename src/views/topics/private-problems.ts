@@ -9,8 +9,8 @@ import { askOwnPrincipal } from './own-principal.js';
 import type { TopicAdmin } from './topic-admin.js';
 
 /**
- * A broker needs a restart to lose its authorizer or a version. And it writes each refused question for ACLs to its
- * audit log.
+ * How long a passed check of the cluster is cached. A broker needs a restart to lose its authorizer or an API version,
+ * and it writes each refused DescribeAcls to its audit log.
  */
 const CLUSTER_TRUSTED_MS = 60_000;
 
@@ -32,7 +32,9 @@ export class PrivateProblems {
     this.#patterns = patterns;
   }
 
-  /** Returns the problems of private views, by their base. With `isRoutine`, a recent look at the cluster counts. */
+  /**
+   * Returns the problems of private views, by source topic. With `isRoutine`, a cached check of the cluster will do.
+   */
   async of(bases: readonly string[], isRoutine = false): Promise<ReadonlyMap<string, readonly ViewProblem[]>> {
     if (bases.length === 0) return new Map();
     const readable = await this.#admin.readable(bases);

@@ -59,12 +59,12 @@ function principalOf(tls: TlsSettings): string {
     const subject = subjectOf(new X509Certificate(followedTls('kafka.broker', tls).value.cert as Buffer));
     return subject === undefined ? unnamed : `User:${subject}`;
   } catch {
-    // The file may be in the middle of its renewal. What loads it reports a fault that lasts.
+    // The file may be in the middle of its renewal. If the error lasts, the code that loads it for TLS reports that.
     return unnamed;
   }
 }
 
-/** Logs whose rights clients get at once, and the ACLs by host when the broker has answered. Don't wait for it. */
+/** Logs at once whose rights clients get, and later any ACLs that depend on a host. Callers should not await it. */
 export async function logProxyRights(
   settings: Settings,
   { cluster, stopped }: { readonly cluster: Cluster; readonly stopped: AbortSignal },

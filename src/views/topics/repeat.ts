@@ -3,8 +3,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Refusal } from '../../core/error-codes.js';
 
 /**
- * Rests, runs a round, and so on until `stopped` aborts. A refusal only ends its round, and
- * `onFault` gets anything else that is thrown.
+ * Sleeps for `restMs()` and then runs `round`, in a loop until `stopped` aborts. A thrown `Refusal` (an expected error)
+ * is ignored, and `onFault` gets anything else that is thrown.
  */
 export async function repeat(
   stopped: AbortSignal,

@@ -40,7 +40,7 @@ const METADATA_WITH_CLUSTER_OPERATIONS = speak(METADATA, 8, 10);
 /** The controller's time for a change: less than ADMIN_ANSWER_MS_MAX, so that its refusal still arrives. */
 const timeoutMs = 10_000;
 
-/** A sound broker tells its versions in milliseconds. A frozen one must not hold up every status. */
+/** A healthy broker answers ApiVersions in milliseconds. A frozen one must not hold up every status. */
 const VERSIONS_MS_MAX = 2000;
 
 /**
@@ -58,7 +58,7 @@ const BROKER_RESOURCE = 4;
 /** Kafka's number for a pattern that is a prefix. */
 const PREFIXED = 4;
 
-/** In place of Kafka's error for a topic that one broker lacks, while another has it or doesn't answer. */
+/** Our own error code for a topic that one broker lacks, while another has it or doesn't answer. */
 export const IN_DOUBT = -2;
 
 type Tool = 'topics' | 'configs' | 'consumer-groups' | 'acls';
@@ -155,7 +155,9 @@ export class TopicAdmin {
     return topics.map((topic, at) => (doubted.has(at) ? { error: IN_DOUBT, id: '', replicas: 0, leaders: [] } : topic));
   }
 
-  /** Says why the login can't fetch from some broker that answers. Its fetch caches name their topics by id. */
+  /**
+   * Says why Winnow's login can't fetch by topic id, as its fetch caches must. Undefined if all live brokers allow it.
+   */
   async whyNoFetching(): Promise<string | undefined> {
     const { nodes } = await this.#send(OUTLINE);
     const asked = Array.from(nodes.values(), (node) =>
@@ -179,7 +181,7 @@ export class TopicAdmin {
     return (await this.#change(CREATE.createRequest({ topics, timeoutMs, isTrial }, ({ results }) => results)))[0]!;
   }
 
-  /** Returns the failures by name. A topic that another replica has just grown is none. */
+  /** Adds partitions, and returns the failures by name. It is no failure if another replica has just added them. */
   async grow(topics: readonly TopicSize[], isTrial = false): Promise<ReadonlyMap<string, TopicAnswer>> {
     if (topics.length === 0) return new Map();
     const verdicts = await this.#change(GROW.createRequest({ topics, timeoutMs, isTrial }, ({ results }) => results));
@@ -246,7 +248,9 @@ export class TopicAdmin {
     return this.#send({ ...ACLS.createRequest(asked, (reply): AclAnswer => reply), otherwise });
   }
 
-  /** True if the broker lets everyone do everything. One that doesn't use ACLs may answer as if it did. */
+  /**
+   * True if the broker lets everyone do everything. Never for a cluster with IAM or roles, which may answer the same.
+   */
   async lacksAuthorizer(): Promise<boolean> {
     return hasAcls(this.rightsKind) && (await this.clusterAcls()).error === KAFKA_ERRORS.securityDisabled;
   }
@@ -298,7 +302,7 @@ export class TopicAdmin {
     return answersOf(asked);
   }
 
-  /** Returns a new lookup, which knows nothing yet. */
+  /** Returns a new lookup, with empty caches. */
   offsetLookup(): KafkaOffsetLookup {
     return new KafkaOffsetLookup(this.#cluster, this.#signal);
   }

@@ -5,7 +5,7 @@ import type { Commits } from '../../connectors/kafka/client/requests.js';
 /** A message names this many groups, and counts the others. */
 const GROUPS_NAMED_MAX = 5;
 
-/** Returns the groups that have a commit or a floor above 0 on the topic, with those offsets. */
+/** Returns the groups that have a commit or a floor (start offset) above 0 on the topic, with those offsets. */
 export function groupsPastZeroIn({ commits, floors }: TopicReaders, name: string): Map<string, Commits> {
   const groups = new Map<string, Commits>();
   for (const [group, read] of commits.get(name) ?? []) {

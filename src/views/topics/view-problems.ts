@@ -1,4 +1,4 @@
-/** Words what is wrong with a view's topics, each problem with the way out (docs/contract/views.md). */
+/** Describes what is wrong with a view's topics, each problem with its remedy (docs/contract/views.md). */
 import type { StoredView } from '../../server/catalog/views/view.js';
 import { type Remedy, viewDeletion } from '../../core/remedy.js';
 import type { TopicOutline } from '../../connectors/kafka/client/requests.js';
@@ -7,7 +7,7 @@ import type { ViewProblem } from '../../api/views.js';
 import { declined, growAdvice, lockAdvice } from './empty-topic.js';
 import { isGone, type TopicAdmin, type TopicAnswer } from './topic-admin.js';
 
-/** A view with the topics that now have its name and that of its base. */
+/** A view with the current metadata of its own empty placeholder topic (`own`) and of its source topic (`base`). */
 export interface Sighting {
   readonly view: StoredView;
   readonly own: TopicOutline;

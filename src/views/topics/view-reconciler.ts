@@ -1,7 +1,8 @@
 /**
  * Compares the views with their topics on the broker, every few seconds and for each status (docs/contract/views.md).
- * It grows an empty topic whose base has gained partitions, forgets a deleted view whose topic is gone, and reports
- * what it can't fix. Every replica does this; the broker and the catalog let only one of them succeed.
+ * It adds partitions to a view's empty placeholder topic when its base (source topic) has gained some, forgets a
+ * deleted view whose topic is gone, and reports what it can't fix. Every replica does this; the broker and the catalog
+ * let only one of them succeed.
  *
  * Invariants:
  * - A view that couldn't be compared has the problem `unknown`.
@@ -25,12 +26,12 @@ import { lockProblem, mismatchesOf, recordsProblem, type Sighting } from './view
 const ROUND_MS = 3000;
 
 /**
- * About a minute. Locks seldom go, records come only after that, and a broker logs each question about settings that it
- * denies.
+ * How often to check that the topics still refuse writes (are *locked*) and are empty: about once a minute. A lock is
+ * seldom removed, records can arrive only after that, and a broker logs each DescribeConfigs that it denies.
  */
 const ROUNDS_PER_LOCK_CHECK = 20;
 
-/** Half of the time after which our client gives a request up. */
+/** Half of the request timeout of Winnow's Kafka client. */
 const STATUS_MS_MAX = 15_000;
 
 export interface ReconcilerOptions {
@@ -54,7 +55,7 @@ export class ViewReconciler {
   #logged: ReadonlySet<string> = new Set();
   /** The names of the views in which the last round found no lock. */
   #unlocked: ReadonlySet<string> = new Set();
-  /** The ids of the empty topics in which the last look found records. */
+  /** The ids of the placeholder topics in which the last check found records. */
   readonly #written = new Set<string>();
   #rounds = 0;
 
@@ -72,10 +73,7 @@ export class ViewReconciler {
     );
   }
 
-  /**
-   * Mostly costs one question to the broker while all is well, two if some views are private, and none if there are no
-   * views.
-   */
+  /** Usually costs one request to the broker, two if some views are private, and none if there are no views. */
   async round(): Promise<void> {
     const views = await this.#options.views();
     const problems = await this.#problemsOf(views, false);
@@ -86,7 +84,7 @@ export class ViewReconciler {
     this.#logged = new Set(codes.keys());
   }
 
-  /** Returns the problems of each view as they are now. Most rounds don't look for locks and records. */
+  /** Checks the views now, for a status. Unlike most background rounds, it also checks for locks and records. */
   problemsOf(views: readonly StoredView[]): Promise<ViewProblem[][]> {
     const late = views.map(() => [unknown("The broker doesn't answer in time.")]);
     return Promise.race([this.#problemsOf(views, true), pause(STATUS_MS_MAX, late, { ref: false })]);
@@ -101,7 +99,7 @@ export class ViewReconciler {
     await this.#options.catalog.apply({ ...operation, mutation, if_changed_at: [changed_at] }, () => {}, log);
   }
 
-  /** Most rounds ask only whether the locks that were missing are back. */
+  /** Returns the views whose topics accept writes. Most rounds recheck only those that did last time. */
   async #unlockedAmong(all: readonly Sighting[], isForStatus: boolean, isDue: boolean): Promise<ReadonlySet<string>> {
     const { admin } = this.#options;
     const names = all.flatMap(({ view, own }) =>
@@ -118,7 +116,7 @@ export class ViewReconciler {
     try {
       const topics = await admin.topics(
         views.flatMap(({ name, topic }) => [name, topic]),
-        // Nothing is said about the base of a deleted view.
+        // No id for a deleted view's base: no problem is reported for it, so its absence needn't be confirmed.
         views.flatMap(({ state, topic_id, base_id }) => [topic_id, state === 'deleted' ? undefined : base_id]),
       );
       const all = views.map((view, at) => ({ view, own: topics[2 * at]!, base: topics[2 * at + 1]! }));
