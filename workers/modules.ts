@@ -15,7 +15,7 @@ import { loadRegexModule } from './regex-module.js';
 export function loadModules(choice: EngineChoice): WorkerModules {
   let regex: WebAssembly.Module | undefined;
   return {
-    // Few commands have a pattern. Starting a worker reads this too, so the service compiles it at its start.
+    // Lazy, as few CLI commands use a regex. Starting a worker reads this getter, so the service compiles at start-up.
     get regex() {
       return (regex ??= loadRegexModule());
     },

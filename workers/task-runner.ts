@@ -1,6 +1,6 @@
 /**
- * Runs tasks, in a worker or on a command's own thread. All state of that thread lives here: the kernel instance, the
- * stores, and the runner with its read buffer and caches.
+ * Runs tasks, in a worker or on a CLI command's own thread. All state of that thread lives here: the WebAssembly
+ * kernel's instance, the stores, and the runner with its read buffer and caches.
  */
 import { PROCESS_CLOCK } from '../src/core/clock.js';
 import { Kernel } from '../src/core/kernel.js';
@@ -29,7 +29,10 @@ import { runBodyTask } from '../src/engine/body/body.js';
 
 const LISTENERS_TASKS: readonly WorkerTask['kind'][] = ['fetch', 'views', 'compare', 'drift', 'filter_fields'];
 
-/** Returns what runs one task. That logs a bug of ours and answers it as `backend`, and throws only if memory runs out. */
+/**
+ * Returns the function that runs one task. It logs an unexpected exception and answers with the error code `backend`.
+ * It throws only if memory runs out.
+ */
 export function newTaskRunner(
   setup: WorkerSetup,
   columns?: SliceDeps['columns'],
@@ -136,7 +139,7 @@ function yieldCore(): void {
   Atomics.wait(NEVER_NOTIFIED, 0, 0, 0.001);
 }
 
-/** Node tells a thread's own time from 22.19 on. */
+/** This thread's CPU time. Before Node 22.19, only that of the whole process is available. */
 function cpuMs(): number {
   const { user, system } = (process as { threadCpuUsage?(): NodeJS.CpuUsage }).threadCpuUsage?.() ?? process.cpuUsage();
   return (user + system) / 1000;

@@ -1,9 +1,10 @@
 /**
- * Finds the rows of the frame table that the host would read exactly like a row that it has just read.
+ * Finds the records (rows of the frame table, `frames.ts`) that the host, the calling TypeScript code, would decode
+ * exactly like a record that it has just decoded.
  *
- * The host trusts the answers of `row-filters.ts` only after it has applied its rules for reading a record: content type,
- * schema, encryption and size. For a valid JSON object, those rules depend only on the record's marks, its size and the
- * headers that name a codec or a schema. So the host applies them to one row, the *model*, and this file compares the
+ * The host trusts the answers of `row-filters.ts` only after it has checked a record's content type, schema, encryption
+ * and size. For a valid JSON object, those checks depend only on the record's flags (marks), its size and its *names*:
+ * the headers that name a codec or a schema. So the host checks one row, the *model*, and this file compares the
  * following rows with the model.
  */
 import { copySpan } from './byte-spans';

@@ -54,7 +54,7 @@ export function multiply(product: usize, a: usize, b: usize): void {
   trim(product, rows + length);
 }
 
-/** Returns a number with the sign of a × 2^(32 × `places`) − b. */
+/** Returns a number with the sign of a × 2^(32 × `places`) − b. So `places` shifts `a` left by whole limbs. */
 export function compareShifted(a: usize, places: i32, b: usize): i32 {
   const length = load<i32>(b);
   const longer = load<i32>(a) + places - length;

@@ -2,9 +2,9 @@
  * Computes CRC-32C. WebAssembly has no CRC instruction and tables are slow, so a long span is first folded into a short
  * one with the same CRC. Folding needs only XOR.
  *
- * A CRC is a remainder, so subtracting multiples of its polynomial doesn't change it. One such multiple is
- * x^209 + x^144 + x^54 + x^39 + x^14 + 1, and it remains one if x represents a byte. So the first byte can be dropped if
- * it is added to the bytes 65, 155, 170, 195 and 209 places later. This repeats until about 209 bytes are left.
+ * A CRC is a remainder, so subtracting multiples of its polynomial doesn't change it. One such multiple is x^209 +
+ * x^144 + x^54 + x^39 + x^14 + 1, and it remains one if x represents a byte. So the first byte can be dropped if it is
+ * added to the bytes 65, 155, 170, 195 and 209 places later. This repeats until about 209 bytes are left.
  *
  * Up to 15 bytes past the span may be loaded, but they never affect the result.
  */
@@ -54,7 +54,7 @@ export function crc32c(from: usize, end: usize): u32 {
 function addDropped(to: usize, from: usize, bytes: usize): void {
   let earlier = v128.load(BLOCK_AT - 80);
   for (let at: usize = 0; at < bytes; at += 16) {
-    // PERF: a load from 65 places back would span two stores that are still under way, and wait for both.
+    // PERF: a load from 65 bytes back would span two stores that are still under way, and wait for both.
     const later = v128.load(at, BLOCK_AT - 64);
     const nearest = i8x16.shuffle(earlier, later, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30);
     const first = v128.xor(v128.load(from + at), v128.load(at, BLOCK_AT - 209));

@@ -1,6 +1,7 @@
 /**
- * Reads the frames of an `iggy` segment into the frame table, for as long as they are clearly valid
- * (docs/contract/formats.md §1). `src/engine/segment/iggy/frames.ts` documents the frame layout.
+ * Reads the *frames* (stored records) of an `iggy` segment into the frame table, for as long as they are clearly valid
+ * (docs/contract/formats.md §1). `src/engine/segment/iggy/frames.ts` documents the frame layout. The *host* is the
+ * calling TypeScript code. A *reason* is an error code, and *marks* are a record's flags.
  *
  * It never reports errors. It stops before a frame that is truncated or too long, has a forbidden field, has a
  * non-increasing offset or fails its checksum, and the host's reader diagnoses that frame. The table has these columns,
@@ -19,6 +20,7 @@ const HEADER_BYTES: u64 = 64;
 const OFFSET_MAX: u64 = (1 << 53) - 1;
 
 const CHECK_ALL: u32 = 2;
+/** Verify a checksum only where a crash may have torn a write: if `followsOn` is false. */
 const CHECK_SEAMS: u32 = 3;
 const RESTART_MICROS_MIN: u64 = 50_000;
 
@@ -35,8 +37,8 @@ export const MARKS_AT: usize = HEADER_REASON_AT + ROWS;
 
 /**
  * Reads up to `most` frames (at most FRAME_ROWS) from `at`…`end` of the read buffer, and returns how many it read.
- * `marks` are the marks that a frame may have (see `src/engine/segment/plain-frame.ts`), or 0 for frames from a file. `checks`
- * is a `ChecksumRule` of `src/engine/segment/frame.ts`.
+ * `marks` are the marks that a frame may have (see `src/engine/segment/plain-frame.ts`), or 0 for frames from a file.
+ * `checks` is a `ChecksumRule` of `src/engine/segment/frame.ts`.
  */
 export function readFrames(at: i32, end: i32, most: i32, marks: u32, checks: u32): i32 {
   let row: i32 = 0;
@@ -73,7 +75,10 @@ export function readFrames(at: i32, end: i32, most: i32, marks: u32, checks: u32
   return row;
 }
 
-/** As `followsOn` in `src/engine/segment/iggy/crash.ts`. The read buffer has `held` bytes from `frame` on. */
+/**
+ * True if the next frame has the next offset, and came too soon for a server restart in between. The read buffer has
+ * `held` bytes from `frame` on. `src/engine/segment/iggy/crash.ts` has the same function.
+ */
 function followsOn(frame: usize, frameBytes: u64, held: u64): bool {
   const next = frame + <usize>frameBytes;
   if (frameBytes + HEADER_BYTES > held || load<u64>(next, 24) != load<u64>(frame, 24) + 1) return false;

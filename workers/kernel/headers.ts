@@ -1,8 +1,9 @@
 /**
- * Reads the header blocks of a batch of frames into slots (docs/contract/formats.md §3). `src/engine/segment/header-walker.ts`
- * documents the block layout and applies exactly the same rules.
+ * Reads the headers of a batch of records into *slots*, which hold the values that a filter reads
+ * (docs/contract/formats.md §3). `src/engine/segment/header-walker.ts` documents the layout of a record's header block,
+ * and applies exactly the same rules.
  *
- * The header image, which the host writes, says which keys are wanted:
+ * The *image*, a table that the host (the calling TypeScript code) writes, says which keys the filter wants:
  *
  *     keys u32 | mask u32 | cells u32 | key rows at u32 | heads u32, mask + 1 of them | key rows, slot by slot
  *     key row: head u64 | tail u64 | length u32 | next u32 | rest at u32 | unused u32

@@ -1,6 +1,7 @@
 /**
- * Reads a run of ordinary Kafka batches in one call: it verifies their checksums, unpacks them, and writes their
- * records to the read buffer as plain frames. `src/engine/segment/kafka/layout.ts` documents a batch's header.
+ * Reads a *run* of consecutive ordinary Kafka batches in one call: it verifies their checksums, decompresses them, and
+ * writes their records to the read buffer as *plain frames*, Winnow's internal record layout.
+ * `src/engine/segment/kafka/layout.ts` documents a batch's header. The *host* is the calling TypeScript code.
  *
  * A batch is ordinary if it has magic 2, is packed with LZ4, Snappy or not at all, and has a visible record for each
  * offset, from the one after the batch before. So the last frame of a run ends a batch, and each frame's offset says
@@ -33,8 +34,8 @@ const SNAPPY: u32 = 2;
 const LZ4: u32 = 3;
 
 /**
- * A larger batch gains nothing from a run. A slice often ends inside it, and only the host keeps what it has unpacked
- * for the next slice. Producers fill 16 KiB by default.
+ * Larger batches are left to the host. A worker's time slice often ends inside such a batch, and only the host keeps
+ * the decompressed bytes for the next slice. Producers fill 16 KiB by default.
  */
 const BATCH_BYTES_MAX: usize = 32 * 1024;
 

@@ -1,10 +1,10 @@
 /**
- * Converts the records of an uncompressed Kafka batch (magic 2) into plain frames in the read buffer. The output is the
- * same as that of `src/engine/segment/kafka/stored-record.ts`. The two layouts are documented in
- * `src/engine/segment/kafka/batch-records.ts` and `src/engine/segment/plain-frame.ts`.
+ * Converts the records of an uncompressed Kafka batch (magic 2) into *plain frames*, Winnow's internal record layout,
+ * in the read buffer. The output is the same as that of `src/engine/segment/kafka/stored-record.ts`. The two layouts
+ * are documented in `src/engine/segment/kafka/batch-records.ts` and `src/engine/segment/plain-frame.ts`.
  *
  * It never reports errors. It stops before a record that is invalid, has a timestamp out of range or may not fit, and
- * the host handles that record. Host and kernel share their progress in these f64 fields:
+ * the host (the calling TypeScript code) handles that record. Both share their progress in these f64 fields:
  *
  *     next record, and the end of the last, from the start of the memory | records left | offset before the next |
  *     lowest and highest offset of the batch | lowest wanted offset | base timestamp | timestamp of all records, or −1
@@ -21,7 +21,7 @@ import { isText } from './texts';
 const HEADER_BYTES: usize = 64;
 export const TIMESTAMP_MAX: i64 = (1 << 53) - 1;
 
-// Marks: `src/core/record/record-marks.ts`.
+// A record's flags (*marks*), as in `src/core/record/record-marks.ts`.
 const MARK_NULL_PAYLOAD: u64 = 1;
 const MARK_ODD_HEADERS: u64 = 2;
 const MARK_KEY_LAST: u64 = 4;
@@ -60,7 +60,9 @@ const KEY_HEADER: usize = memory.data<u8>([
 ]);
 const KEY_HEADER_BYTES: usize = 14;
 
-/** `agdx.sid`, and `agdx.ct` with a zero behind it. */
+/**
+ * The header keys for a schema id and a content type, as little-endian words: `agdx.sid`, and `agdx.ct` plus a zero.
+ */
 const SCHEMA_ID: u64 = ((<u64>0x6469732e) << 32) | 0x78646761;
 const CONTENT_TYPE: u64 = ((<u64>0x0074632e) << 32) | 0x78646761;
 

@@ -1,8 +1,10 @@
 /**
- * The kernel's memory map. All regions are fixed, so nothing is allocated, the memory never grows, and the host's views
- * stay valid. The host reads the addresses from the module's exported globals.
+ * The memory map of the WebAssembly kernel. All regions are fixed, so nothing is allocated, the memory never grows, and
+ * the typed arrays of the *host* (the calling TypeScript code) stay valid. The host reads the addresses from the
+ * exported globals. An *image* is a set of tables that the host compiles from filters (a *program*) for a parser
+ * (*walker*). A *slot* receives one value that a filter reads. A *frame* is one record.
  *
- * A program whose tables don't fit these regions runs on the adapter (`src/engine/codec/adapter.ts`).
+ * A program whose tables don't fit these regions runs in TypeScript instead (`src/engine/codec/adapter.ts`).
  *
  * Invariants: regions don't overlap. At least 64 bytes of memory follow the read buffer and every table that is read in
  * whole blocks.
@@ -36,8 +38,8 @@ export const PATH_SLOTS_BYTES: usize = 1536 * KIB;
 
 /**
  * The filters of `row-filters.ts`, the bounds of their conditions, and the answers, sized for
- * `src/engine/filter/compiled/row-limits.ts`. A condition takes at least 32 bytes of the image and 16 of the bounds. A filter
- * group takes 256 bytes of the answers.
+ * `src/engine/filter/compiled/row-limits.ts`. A condition takes at least 32 bytes of the image and 16 of the bounds. A
+ * filter group takes 256 bytes of the answers.
  */
 export const ROW_IMAGE_AT: usize = PATH_SLOTS_AT + PATH_SLOTS_BYTES;
 export const ROW_IMAGE_BYTES: usize = 16 * KIB;
@@ -70,7 +72,7 @@ export const CBOR_SLOTS_BYTES: usize = 512 * KIB;
 /** Cells for the keys of maps, a table for each level of nesting: see `workers/kernel/cbor/cbor-keys.ts`. */
 export const CBOR_CELLS_AT: usize = CBOR_SLOTS_AT + CBOR_SLOTS_BYTES;
 export const CBOR_CELLS_BYTES: usize = 256 * KIB;
-/** Room for the largest plan, which has 16 MiB, and for its types. */
+/** Sized for the largest compiled Avro schema (*plan*), which has 16 MiB, and for its types. */
 export const AVRO_IMAGE_AT: usize = CBOR_CELLS_AT + CBOR_CELLS_BYTES;
 export const AVRO_IMAGE_BYTES: usize = 20 * 1024 * KIB;
 export const AVRO_SLOTS_AT: usize = AVRO_IMAGE_AT + AVRO_IMAGE_BYTES;
@@ -95,7 +97,10 @@ const PROTOBUF_LINKS_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 export const PROTOBUF_HASHES_AT: usize = PROTOBUF_LINKS_AT + PROTOBUF_LINKS_BYTES;
 const PROTOBUF_HASHES_BYTES: usize = 2 * PAYLOAD_BYTES + 4 * KIB;
 
-/** What the prefilter looks for (see `prefilter/prefilter.ts`), sized for `src/engine/filter/compiled/prefilter/limits.ts`. */
+/**
+ * What the prefilter looks for (see `prefilter/prefilter.ts`), sized for
+ * `src/engine/filter/compiled/prefilter/limits.ts`.
+ */
 export const PREFILTER_AT: usize = PROTOBUF_HASHES_AT + PROTOBUF_HASHES_BYTES;
 export const PREFILTER_BYTES: usize = 320 * KIB;
 /** The headers of one record that name a codec or a schema, and room to write past them. */
@@ -103,8 +108,8 @@ export const NAMES_AT: usize = PREFILTER_AT + PREFILTER_BYTES;
 export const NAMES_BYTES: usize = 320;
 
 /**
- * The value tape, with columns in the order of `src/core/record/value-tape.ts`. The column length is deliberately not a
- * power of two; otherwise all fields of a cell would map to the same cache set.
+ * The *tape* holds a decoded object or array, one cell per value, with columns as in `src/core/record/value-tape.ts`.
+ * The column length is deliberately not a power of two; otherwise all fields of a cell would map to the same cache set.
  */
 export const TAPE_CELLS: i32 = 64 * 1024 - 360;
 export const TAPE_AT: usize = NAMES_AT + 4 * KIB;
@@ -126,9 +131,9 @@ export const CBOR_WIDE_CELLS_AT: usize = CBOR_WIDE_KEYS_AT + CBOR_WIDE_KEYS_BYTE
 export const CBOR_WIDE_CELLS_BYTES: usize = 2 * PAYLOAD_BYTES;
 
 /**
- * Holds the stored bytes of segments whose batches must be unpacked into the read buffer, one at a time. It has room
- * for as many records as UNPACKED, with their batch's header. It has no more, because a worker keeps each page that it
- * has used. Ordinary batches use only its start (`src/engine/source/batch-feed.ts`).
+ * Holds the stored bytes of segments whose batches must be decompressed into the read buffer, one at a time. It fits as
+ * many bytes of records as UNPACKED, plus their batch's header. It is no larger, because a worker keeps each page that
+ * it has used. Ordinary batches use only its start (`src/engine/source/batch-feed.ts`).
  */
 export const PACKED_AT: usize = CBOR_WIDE_CELLS_AT + CBOR_WIDE_CELLS_BYTES;
 export const PACKED_BYTES: usize = 8256 * KIB;
@@ -144,7 +149,7 @@ export const READ_BUFFER_BYTES: usize = 65 * 1024 * KIB;
 export const UNPACKED_AT: usize = READ_BUFFER_AT + READ_BUFFER_BYTES + 64;
 export const UNPACKED_BYTES: usize = 8192 * KIB;
 
-/** The same for a batch in a run (`kafka-batches.ts`). The host keeps the content of UNPACKED for the next slice. */
+/** Like UNPACKED, for `kafka-batches.ts`. It is separate because the host keeps UNPACKED's content between tasks. */
 export const RUN_AT: usize = UNPACKED_AT + UNPACKED_BYTES + 64;
 export const RUN_BYTES: usize = 512 * KIB;
 

@@ -1,8 +1,9 @@
 /**
- * Reads the lines of an `ndjson` segment into the frame table (docs/contract/formats.md §4).
+ * Reads the lines of an `ndjson` segment into the table of records that `frames.ts` describes (docs/contract/formats.md
+ * §4).
  *
  * It takes only the usual case: a line with text that ends in a line feed. It stops before an unfinished line or a long
- * run of white space, and the host's reader (`src/engine/segment/ndjson/lines.ts`) goes on from there.
+ * run of white space, and the TypeScript reader (`src/engine/segment/ndjson/lines.ts`) goes on from there.
  *
  * Invariant: up to 63 bytes after `end` are loaded, but they never change the result.
  */
@@ -14,7 +15,9 @@ const LINE_FEED: u8 = 0x0a;
 const CARRIAGE_RETURN: u8 = 0x0d;
 const BYTE_ORDER_MARK_START: u8 = 0xef;
 
-/** Most white space before a line's text, blank lines included. The host checks the clock while it skips more. */
+/**
+ * Most white space before a line's text, blank lines included. TypeScript skips longer runs, and checks its deadline.
+ */
 const SPACE_BYTES_MAX: i32 = 256;
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Decompresses LZ4 frames, with the same results as `src/engine/segment/kafka/lz4.ts`. That file documents the format and
- * which frames are accepted.
+ * Decompresses LZ4 frames, with the same results as `src/engine/segment/kafka/lz4.ts`. That file documents the format
+ * and which frames are accepted.
  *
  * At least 64 bytes of memory must follow both input and output. They may be loaded or overwritten.
  */

@@ -1,10 +1,10 @@
 /**
- * Reads the wanted JSON paths at `PATH_IMAGE_AT`: a tree of keys and indexes, with the slot for each value. The host
- * builds it in `src/engine/codec/kernel-paths.ts`.
+ * Reads the JSON paths that a filter needs (*wanted* paths) from the *image*, a table at `PATH_IMAGE_AT`. It is a tree
+ * of keys and indexes, with the *slot* that receives each value. `src/engine/codec/kernel-paths.ts` builds it.
  *
  * The header has 32-bit words for the payload size limit, the depth limit, the slots per record, the rows of slots, the
- * positions in the image of the key table and the key bytes, and whether JSON is lenient. The nodes follow, and node 0 is
- * the root. The paths are sorted, so the slots below a node form one range.
+ * positions in the image of the key table and the key bytes, and whether JSON is lenient. The nodes follow, and node 0
+ * is the root. The paths are sorted, so the slots below a node form one range.
  */
 import { PATH_IMAGE_AT, PATH_SLOTS_AT } from './layout';
 import { openRow } from './slots';
@@ -15,7 +15,7 @@ export const NONE: i32 = -1;
 /** Bytes of the header, and of a node. */
 const HEADER_BYTES: usize = 32;
 const NODE_BYTES: usize = 56;
-/** Hashes the last two bytes of a key to one of 64 marks. Must match `src/engine/codec/kernel-paths.ts`. */
+/** Hashes a key's last two bytes to one of 64 bits (*marks*). Must match `src/engine/codec/kernel-paths.ts`. */
 const MARK_FACTOR: u32 = 40503;
 
 export function payloadBytesMax(): usize {
@@ -59,7 +59,7 @@ export function nextIndexOf(node: usize): i32 {
 export function indexOf(node: usize): u32 {
   return load<u32>(node, 20);
 }
-/** Returns a 64-bit set of the endings of a node's keys, or 0 if it has no keys. */
+/** Returns a 64-bit Bloom filter of the last two bytes of a node's keys, or 0 if it has no keys. */
 export function keyMarksOf(node: usize): u64 {
   return load<u64>(node, 24);
 }
@@ -85,7 +85,9 @@ export function childByKey(node: usize, key: usize, length: usize): i32 {
   return NONE;
 }
 
-/** Hashes a key four bytes at a time. Must match `src/engine/codec/path-trie.ts`. May read up to 4 bytes past the key. */
+/**
+ * Hashes a key four bytes at a time. Must match `src/engine/codec/path-trie.ts`. May read up to 4 bytes past the key.
+ */
 function hashOf(key: usize, length: usize): u32 {
   let hash: u32 = 0;
   let at: usize = 0;

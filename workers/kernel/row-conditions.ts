@@ -1,5 +1,7 @@
 /**
- * Tests one condition on the rows of slots that `walkJson` filled last. A set of rows is a word with one bit per row.
+ * Tests one condition of a filter on up to 32 JSON records (*rows*) at once. It reads their *slots*, the values that
+ * `walkJson` extracted last. A set of rows is a word with one bit per row. What it can't decide is left to the *host*,
+ * the calling TypeScript code.
  *
  * `src/engine/filter/compiled/row-conditions.ts` writes a condition as these words:
  *
@@ -25,14 +27,12 @@ const TEST_EQUALS = 1;
 const TEST_SUFFIX = 3;
 const TEST_CONTAINS = 4;
 
-// Bits of the orders that match. A text test is negated unless they are exactly EQUAL.
+// The comparison results (*orders*) that count as a match, as bits. A text test is negated unless they are just EQUAL.
 const BELOW = 1;
 const EQUAL = 2;
 const ABOVE = 4;
 
-/**
- * Longer texts and arrays are not searched but left undecided, because the host can't check its clock during a batch.
- */
+/** Longer texts and arrays are left undecided, because the host can't check its deadline during a call. */
 const SEARCHED_BYTES_MAX: usize = 256;
 
 /** A cache of slots by their number modulo 16. An entry has a byte per row for the kind, then one for the length. */

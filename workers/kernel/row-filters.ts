@@ -1,8 +1,9 @@
 /**
- * Judges many filters on up to 32 rows at once: tests each distinct condition, then combines them by bit operations.
+ * Evaluates many filters on up to 32 records (*rows*) at once: it tests each distinct condition, then combines the
+ * results by bit operations.
  *
- * The kernel can't test everything, so it computes *bounds* on a truth, in the order no match < unknown < match. They
- * are four sets of rows in one vector:
+ * Some conditions can be tested only by the *host*, the calling TypeScript code. So this computes lower and upper
+ * *bounds* on each result, in the order no match < unknown < match. They are four sets of rows in one vector:
  *
  *     is a match | may be a match | is at least unknown | may be at least unknown
  *
@@ -22,19 +23,19 @@ const NODE_CONDITION = 0;
 const NODE_ALL = 1;
 const NODE_ANY = 2;
 const NODE_NOT = 3;
-/** A leaf that only the host can test, and that may be a fault. Kind 4 is such a leaf that can't. */
+/** A condition that only the host can test, and whose evaluation may fail (a fault). Kind 4 is one that can't fail. */
 const NODE_MAY_FAULT = 5;
 
 let next: usize = 0;
-/** The rows on which the current filter may get to a leaf that may be a fault. */
+/** The rows on which the current filter may reach a condition whose evaluation may fail. */
 let faultRows: u32 = 0;
-/** The rows on which it may get to a leaf that only the host can test. No other leaf is ever a mismatch. */
+/** The rows on which it may reach a condition that only the host can test. Only those can report a type mismatch. */
 let hostRows: u32 = 0;
 
 /**
- * Judges the rows of the last `walkJson(first, count)`, whose table has `slots` slots in a row and `cells` in all. For
- * each filter group, ROW_ANSWERS gets 32 words with the filters that don't plainly say no to each row, and 32 with
- * those that select it. They are undefined for a row whose slots weren't filled.
+ * Evaluates the rows of the last `walkJson(first, count)`, whose table has `slots` slots in a row and `cells` in all.
+ * For each group of 32 filters, ROW_ANSWERS gets a word per row with the filters that don't certainly reject it, and
+ * then a word per row with those that certainly match it. The words are undefined for a row that isn't valid JSON.
  */
 export function judgeRows(first: usize, count: usize, slots: usize, cells: usize): void {
   let valid: u32 = 0;

@@ -1,4 +1,6 @@
-/** SipHash-1-3, a keyed hash for tables that hold untrusted text. Without the key, nobody can choose texts that collide. */
+/**
+ * SipHash-1-3, a keyed hash for tables that hold untrusted text. Without the key, nobody can choose texts that collide.
+ */
 
 /** Hashes the `length` bytes at `start` under the 16-byte key at `key`. May load 8 bytes past them. */
 export function sipHash(key: usize, start: usize, length: u32): u64 {

@@ -1,6 +1,6 @@
 /**
- * Writes to the current row of slots, for all of the kernel's walkers. `src/core/record/slots.ts` defines what slots
- * mean and the order of their columns.
+ * Writes *slots*, for all of the kernel's parsers (*walkers*). A slot holds one value that a filter reads, and each
+ * record has a row of them. `src/core/record/slots.ts` defines what slots mean and the order of their columns.
  *
  * A walker must call `openRow` before each payload.
  */
@@ -74,11 +74,11 @@ export function putRange(slot: i32, start: usize, end: usize): void {
 export function putEnd(slot: i32, end: usize): void {
   store<u32>(endsAt + ((<usize>slot) << 2), <u32>end);
 }
-/** Gives the value that is already in the slot a meaning. */
+/** Tags the value that is already in the slot with the code of a logical type (its *meaning*), such as a UUID. */
 export function putMeaning(slot: i32, meaning: i32): void {
   const kind = load<u8>(kindsAt + <usize>slot);
   putKind(slot, kind | SLOT_TYPED);
-  // A text needs its end.
+  // The code is stored in the column of ends. A string needs that column, so its code goes into `high` instead.
   store<i32>((kind == SLOT_STRING || kind == SLOT_STRING_ESCAPED ? highAt : endsAt) + ((<usize>slot) << 2), meaning);
 }
 export function putNumber(slot: i32, value: f64): void {

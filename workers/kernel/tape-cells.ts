@@ -1,9 +1,11 @@
 /**
- * Writes the columns that a tape has beside those of its slots (see `src/core/record/value-tape.ts`).
+ * Writes the *tape*: a flat array with one cell per value of a decoded object or array
+ * (`src/core/record/value-tape.ts`). A cell has the columns of `slots.ts`, and those written here: its key, and `past`,
+ * the first cell after its children.
  *
  * Cells go either straight to the kernel's tape or, if that is too short, to one *part* after another, which the host
- * copies to a larger tape (`src/engine/codec/tape-parts.ts`). PART_ENDS then holds a count, followed by the cell and the `past`
- * of each container of an earlier part that ends in this one.
+ * (the calling TypeScript code) copies to a larger tape (`src/engine/codec/tape-parts.ts`). PART_ENDS then holds a
+ * count, followed by the cell and the `past` of each container of an earlier part that ends in this one.
  */
 import { PART_AT, PART_CELLS, PART_ENDS_AT, TAPE_AT, TAPE_CELLS } from './layout';
 import { openCells } from './slots';

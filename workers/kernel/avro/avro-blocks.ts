@@ -1,7 +1,7 @@
-/** Reads the head of a block of an Avro array or map. */
+/** Reads the header of a block of an Avro array or map: its item count, and its optional size in bytes. */
 import { long, readLong } from './avro-scalars';
 
-// Reasons: `src/core/record/verdict.ts`.
+// Error codes (*reasons*), as in `src/core/record/verdict.ts`.
 export const NO_REASON: i32 = 0;
 export const MALFORMED: i32 = 6;
 export const TOO_LARGE: i32 = 7;
@@ -12,7 +12,7 @@ export let blockItems: i32 = 0;
 export let itemsAt: usize = 0;
 export let blockEnd: usize = 0;
 
-/** Reads a block head. `left` is the remaining value budget. Returns a reason or NO_REASON. */
+/** Reads a block's header. `left` is how many more values the datum may have. Returns an error code or NO_REASON. */
 export function readBlock(from: usize, end: usize, left: i32): i32 {
   blockEnd = 0;
   itemsAt = readLong(from, end);

@@ -1,6 +1,7 @@
 /**
- * Reads an Avro walker's image at `AVRO_IMAGE_AT`: the plan's program, its type table and the wanted map keys. The
- * host builds it in `src/engine/codec/avro/kernel-image.ts`.
+ * Reads the *image* at `AVRO_IMAGE_AT`: the tables that the host (the calling TypeScript code) compiles from a filter
+ * and its schemas, in `src/engine/codec/avro/kernel-image.ts`. It has the bytecode that `avro.ts` runs, a table of
+ * types, and the map keys that the filter reads. A *slot* receives one value that the filter reads.
  *
  * It consists of 32-bit words. Each "at" is a byte position from the start of the image:
  *

@@ -1,7 +1,7 @@
 /**
- * Steps over a field that the reader schema hides, while its record is written to the tape.
+ * Skips an Avro field that the reader schema omits, while `avro-tape.ts` decodes its record.
  *
- * Invariant: the walk has validated the bytes, so its depth limit bounds the recursion and its budget bounds the work.
+ * Invariant: `avro.ts` has validated the bytes, so its limits on depth and values bound the recursion and the work.
  */
 import {
   ARRAY,

@@ -1,9 +1,10 @@
 /**
- * Writes an Avro record, array, map or byte string to the tape, one cell per value (docs/contract/codecs.md §2). It
- * follows the image's type table, which `src/engine/codec/avro/type-table.ts` describes.
+ * Writes an Avro record, array, map or byte string to the *tape*: a flat array with one cell per value, from which the
+ * host (the calling TypeScript code) reads nested values (docs/contract/codecs.md §2). It follows the type table that
+ * `src/engine/codec/avro/type-table.ts` describes. A value that is too large for the tape is written in *parts*.
  *
- * Invariants: the walk has validated the bytes with the same image, so lengths, counts and indexes are trusted. There
- * is one cell for each value of the walk's budget, and one for each byte of a `bytes` or `fixed`.
+ * Invariants: `avro.ts` has validated the bytes with the same tables, so lengths, counts and indexes are trusted. There
+ * is one cell for each value that it counted, and one for each byte of a `bytes` or `fixed`.
  */
 import {
   ARRAY,
@@ -67,7 +68,7 @@ const LEVEL_TYPE: usize = 4;
 /** The container's cell on the tape. */
 const LEVEL_CELL: usize = 8;
 const LEVEL_BYTES: usize = 12;
-/** Values have 128 depths. */
+/** The stack of open containers. Values nest at most 128 levels deep. */
 const LEVELS: usize = memory.data(128 * <i32>LEVEL_BYTES, 4);
 /** An entry like those of the type table, for a slot with RAW_BYTES. */
 const RAW_TYPE: usize = memory.data<i32>([FIXED, 0]);
@@ -86,7 +87,7 @@ export function writeAvroTape(start: usize, end: usize, type: i32, first: i32): 
   return next < cells ? next : 0;
 }
 
-/** Chooses a value for `writeAvroTapePart`, by the range and the low word of its slot. */
+/** Starts a value for `writeAvroTapePart`. The arguments are the byte range and type that `openSlot` has stored. */
 export function beginAvroValue(start: usize, end: usize, type: i32): void {
   p = READ_BUFFER_AT + start;
   top = LEVELS;

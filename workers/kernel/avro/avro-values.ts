@@ -1,6 +1,7 @@
 /**
- * Stores validated Avro values in slots and tape cells (docs/contract/codecs.md §2). The slot of an array or object
- * keeps its entry of the type table in its low word, so that it can be written to the tape later.
+ * Stores validated Avro values in *slots*, which hold the values that a filter reads, and in cells of the tape
+ * (docs/contract/codecs.md §2). The slot of an array or object stores only its byte range and, in its low word, its
+ * entry in the type table. With those, `avro-tape.ts` can decode its contents later.
  */
 import { BOOLEAN, CONSTANT_CODE, CONSTANT_VALUE, FLOAT, LONG, NAME_END, nameAt, STRING } from './avro-image';
 import { long, readLong } from './avro-scalars';

@@ -1,6 +1,7 @@
 /**
- * Executes a walk plan on an Avro datum. It validates every value and fills the slots of the wanted paths
- * (docs/contract/codecs.md §2). `src/engine/codec/avro/instructions.ts` lists the instructions.
+ * Validates an Avro datum, and copies the values that a filter reads into *slots* (docs/contract/codecs.md §2). It
+ * interprets bytecode that was compiled from the schema and the filter's paths (the *image*, `avro-image.ts`).
+ * `src/engine/codec/avro/instructions.ts` lists the instructions.
  *
  * Invariants: bytes outside the payload never affect the result. Open arrays, maps and record calls are kept on a
  * fixed-size stack, bounded by the depth limit. Every value is counted before the next loop or call, so the payload's
@@ -74,7 +75,7 @@ const CALL_BYTES: usize = 8;
 const STACK_LEVELS: i32 = 130;
 const STACK_AT: usize = memory.data(STACK_LEVELS * 24, 16);
 
-/** Enough for a boolean in three nested records. */
+/** The prefilter's limit on values per byte. It is enough for a boolean in three nested records. */
 const USUAL_VALUES_PER_BYTE_MAX: i32 = 4;
 
 /** The most values that the current datum may have. */
@@ -92,8 +93,8 @@ export function walkAvro(start: i32, end: i32, schema: i32): i32 {
 }
 
 /**
- * Validates the datum at the addresses `start`…`end` for the prefilter, and spoils the slots. Values can take no bytes,
- * and the host can't check its clock meanwhile, so a datum with very many for its size gives false too.
+ * True if the datum at the addresses `start`…`end` is certainly valid. For the prefilter; it overwrites the slots. A
+ * datum with very many values for its size, such as nulls, gives false: the caller can't check its deadline meanwhile.
  */
 export function isClearlyAvro(start: usize, end: usize, schema: i32): bool {
   const bytes = <i32>(end - start);

@@ -1,6 +1,6 @@
 /**
- * Reads CBOR strings that come in chunks (RFC 8949 §3.2.3), and integer keys. Their text isn't in the payload as one
- * span, so it counts as escaped text, whose range starts at the item's head.
+ * Reads CBOR strings that come in chunks (RFC 8949 §3.2.3), and integer map keys. Their text isn't one span of the
+ * payload. So they are treated like JSON strings with escapes: the item's range is stored, and decoded on demand.
  */
 import { argumentAt, BREAK, BYTES, contentAt, INDEFINITE, pastOdd, TEXT } from './cbor-heads';
 import { pastHead, spellInteger } from './cbor-tags';
@@ -21,7 +21,7 @@ export function isPlainKey(p: usize): bool {
   return <u32>load<u8>(p) - TEXT < INDEFINITE;
 }
 
-/** Returns the end of the integer or chunked text at `p`, or 0 if it is malformed or anything else. */
+/** Returns the end of the integer or chunked text at `p` (an *odd* key), or 0 if it is malformed or anything else. */
 export function pastOddKey(p: usize, end: usize): usize {
   const head = <u32>load<u8>(p);
   if (head < BYTES) return pastHead(p, end);

@@ -16,7 +16,7 @@ export const MAP: u32 = 0xa0;
 export const TAG: u32 = 0xc0;
 export const SIMPLE: u32 = 0xe0;
 
-/** The information of a string or container that has no length, and the byte that ends it. */
+/** The "additional information" bits of an indefinite-length item, and the byte that ends such an item. */
 export const INDEFINITE: u32 = 31;
 export const BREAK: u32 = 0xff;
 
@@ -26,7 +26,7 @@ const HALF: u32 = 0xf9;
 const SINGLE: u32 = 0xfa;
 const DOUBLE: u32 = 0xfb;
 
-/** Information below this is the argument itself; 24…27: it follows in 1, 2, 4, 8 bytes. */
+/** Additional information below this is the argument itself; with 24…27 the argument follows in 1, 2, 4 or 8 bytes. */
 export const INLINE_ARGUMENTS: u32 = 24;
 const INFO: u32 = 31;
 /** Short text has at most this many bytes. */
@@ -82,7 +82,7 @@ export function plainSize(head: u32): usize {
   return load<u32>(rowOf(head), 16);
 }
 
-/** True if the plain item at `p` may be invalid, in which case `pastOdd` decides. */
+/** True if the plain item at `p` may be invalid, as with non-ASCII text or a NaN. `pastOdd` then decides. */
 export function isDoubtful(p: usize, head: u32): bool {
   const row = rowOf(head);
   const isOdd = v128.any_true(v128.and(v128.load(p, 1), v128.load(row)));

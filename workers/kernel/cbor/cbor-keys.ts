@@ -1,8 +1,8 @@
 /**
- * Detects duplicate keys in the small CBOR maps that are open during a walk (docs/contract/codecs.md §2).
+ * Detects duplicate keys in the small CBOR maps that are open while `cbor.ts` parses (docs/contract/codecs.md §2).
  *
- * Each nesting level has a hash table with linear probing. A cell holds a key's address and the stamp of its map.
- * Stamps are unique, even across walks, so the table doesn't need clearing between maps.
+ * Each nesting level has a hash table with linear probing. A cell holds a key's address and the *stamp* of its map, a
+ * serial number. Stamps are unique, even across payloads, so the table doesn't need clearing between maps.
  *
  * Invariant: a map has at most SMALL_MAP_KEYS keys, so a table is at most a quarter full. A secret factor picks the
  * cell, so only keys with the same 64-bit hash can be crafted to collide. Those are long, and average 32 comparisons.
@@ -13,14 +13,14 @@ import { CBOR_CELLS_AT, CBOR_CELLS_BYTES } from '../layout';
 
 /** Maps with more keys than this are checked by `cbor-wide-keys.ts`. */
 export const SMALL_MAP_KEYS: i32 = 64;
-/** Cells of a level: 256 of eight bytes. */
+/** The size of one level's table, as a power of two: 256 cells of eight bytes. */
 export const LEVEL_BYTES_LOG: usize = 11;
 const CELL_OFFSETS: usize = 0x7f8;
 const STAMPS_MAX: u32 = 0x40000000;
 
 let lastStamp: u32 = 0;
 
-/** Must be called before each walk. */
+/** Must be called before each payload. */
 export function beginMaps(): void {
   // No payload has enough maps to take the stamp from here to 2^32.
   if (lastStamp < STAMPS_MAX) return;

@@ -1,7 +1,7 @@
 /**
- * The kernel's walker for CBOR as encoders write it (docs/contract/codecs.md "Lenient CBOR"). It is apart from the
- * strict one in `cbor.ts`, which is built around known counts and the search for repeated keys. Both use the same image
- * and slots.
+ * The lenient CBOR parser, which also accepts indefinite lengths, tags and repeated keys (docs/contract/codecs.md
+ * "Lenient CBOR"). It is separate from the strict one in `cbor.ts`, which relies on known counts and rejects repeated
+ * keys. Both read the filter's paths from `cbor-tree.ts`, and copy the values at those paths into *slots*.
  *
  * Invariants: bytes past the payload may be loaded but never affect the result. The depth limit bounds recursion. Each
  * function returns the end of what it read, or 0 at the first error.
@@ -77,7 +77,9 @@ function readItem(p: usize, end: usize, node: usize, room: i32): usize {
   return past;
 }
 
-/** Reads an item that is not plain, or is doubtful. */
+/**
+ * Reads an item that the fast path in `readItem` can't: a container, a long string, a tag or a possibly invalid value.
+ */
 function readOther(p: usize, end: usize, node: usize, room: i32): usize {
   if (p >= end) return 0;
   const head = <u32>load<u8>(p);
@@ -98,7 +100,7 @@ function readOther(p: usize, end: usize, node: usize, room: i32): usize {
 function readTagged(tags: usize, item: usize, end: usize, node: usize, room: i32): usize {
   const past = readItem(item, end, node, room);
   if (past == 0 || node == NO_NODE || slotOf(node) < 0 || !isUuid(tags, item)) return past;
-  // The tape is written from the slot's start, and needs the tag too.
+  // Include the tag in the slot's range, because `cbor-tape.ts` later decodes the value from there.
   putSpan(node, SLOT_ARRAY, tags, past);
   putType(slotOf(node), MEANS_UUID);
   return past;

@@ -1,8 +1,8 @@
 /**
  * Reads CBOR tags, and the numbers that only lenient reading allows (docs/contract/codecs.md "Lenient CBOR").
  *
- * A bignum or decimal is spelled as a JSON number and then parsed as one, so both codecs round alike. That is done only
- * for numbers that a filter reads.
+ * A bignum or decimal is printed (*spelled*) as a JSON number and then parsed as one, so both codecs round alike. That
+ * is done only for numbers that a filter reads.
  */
 import {
   argumentAt,
@@ -28,7 +28,7 @@ const UUID: u64 = 37;
 /** As `CBOR_BIGNUM_BYTES_MAX` in `src/core/limits/limits.ts`. */
 const BIGNUM_BYTES_MAX: usize = 128;
 
-/** The largest bignum has 309 digits, and a limb holds nine. */
+/** Scratch space for a number in base 10^9. The largest bignum has 309 digits, and each limb holds nine. */
 const LIMBS: usize = memory.data(36 * 4, 4);
 const LIMB_BASE: u64 = 1_000_000_000;
 /** Room for a mantissa, an exponent, and the eight bytes that the parser reads at once. */
@@ -66,7 +66,10 @@ export function isUuid(tags: usize, item: usize): bool {
   return argumentAt(last) == UUID;
 }
 
-/** As in `src/engine/codec/cbor/decode.ts`. */
+/**
+ * True for tags that refer to other items, which aren't supported. The list is in `src/engine/codec/cbor/decode.ts`
+ * too.
+ */
 function isReference(tag: u64): bool {
   return (
     tag == 6 || tag == 25 || tag == 29 || tag == 51 || tag == 105 || tag == 113 || (tag >= 0xdff9 && tag <= 0xe0ff)

@@ -1,7 +1,9 @@
 /**
- * Writes a CBOR array, map or byte string to the tape, one cell per value (docs/contract/codecs.md §2).
+ * Writes a CBOR array, map or byte string to the *tape*: a flat array with one cell per value, from which the host (the
+ * calling TypeScript code) reads nested values (docs/contract/codecs.md §2). A large value is written in *parts*.
  *
- * Invariants: the walk has validated the bytes, so lengths and counts are trusted. There is at most one cell per byte.
+ * Invariants: the parser has validated the bytes, so lengths and counts are trusted. There is at most one cell per
+ * byte.
  */
 import { isPlainKey, pastChunks, pastOddKey } from './cbor-chunks';
 import {
@@ -33,8 +35,8 @@ import {
 import { endCell, endContainer, onTape, openPart, openTape, putMemberKey } from '../tape-cells';
 
 /**
- * A level has a container's remaining entries, major type, additional information and cell. One is outside the value,
- * and 128 can be inside.
+ * The stack of open containers, each with its remaining entries, major type, additional information and cell. It has
+ * one entry for the root value, and up to 128 for nesting.
  */
 const LEVELS: usize = memory.data(129 * 12, 4);
 const LEVEL_BYTES: usize = 12;

@@ -1,6 +1,6 @@
 /**
- * Reads the wanted paths at `CBOR_IMAGE_AT`: a tree of keys and indexes whose nodes are identified by address. The host
- * builds it in `src/engine/codec/cbor/kernel-tree.ts`.
+ * Reads the paths that a filter needs (*wanted* paths) at `CBOR_IMAGE_AT`: a tree of keys and indexes whose nodes are
+ * identified by address. A node's *slot* receives its value. `src/engine/codec/cbor/kernel-tree.ts` builds the tree.
  *
  * The header has 32-bit words for the payload size limit, the depth limit, the slots per record, and whether values
  * are typed. Random bytes for the duplicate checks follow, and then the root node. A node's keyed children are in a
@@ -30,7 +30,7 @@ export function depthMax(): usize {
 export function slotCount(): usize {
   return load<u32>(CBOR_IMAGE_AT, 8);
 }
-/** True if bytes, floats and UUIDs get their meanings. */
+/** True if byte strings, floats and UUIDs are to be tagged with their type (see `putType`). */
 export function isTyped(): bool {
   return load<u32>(CBOR_IMAGE_AT, 12) != 0;
 }
@@ -57,7 +57,7 @@ export function nextIndexOf(node: usize): usize {
 export function indexOf(node: usize): u32 {
   return load<u32>(node, 12);
 }
-/** Returns a 64-bit set of the hashes of a node's keys, or 0 if it has no keys. */
+/** Returns a 64-bit Bloom filter of a node's keys (its *marks*), or 0 if it has no keys. */
 export function keyMarksOf(node: usize): u64 {
   return load<u64>(node, 16);
 }

@@ -1,6 +1,6 @@
 /**
- * Stores validated CBOR items in slots (docs/contract/codecs.md §2). Integers are exact to 64 bits, all floats
- * become doubles, and byte strings become arrays.
+ * Stores validated CBOR items in *slots*, which hold the values that a filter reads (docs/contract/codecs.md §2).
+ * Integers are exact to 64 bits, all floats become doubles, and byte strings become arrays.
  */
 import { argumentAt, ARRAY, BYTES, contentAt, MAP, NEGATIVE, SIMPLE, TEXT } from './cbor-heads';
 import { firstIndexOf, indexOf, isTyped, NO_NODE, nextIndexOf, slotOf } from './cbor-tree';
@@ -29,12 +29,12 @@ const SAFE_MAX: u64 = 0x1fffffffffffff;
 /** As in `src/engine/codec/cbor/decode.ts`. */
 const TYPED_FLOAT_BELOW: f32 = 1e6;
 
-// The numbers of the meanings: `src/engine/codec/cbor/kernel-walker.ts`.
+// Codes of logical types (*meanings*), as in `src/engine/codec/cbor/kernel-walker.ts`.
 export const MEANS_BYTES: i32 = 1;
 const MEANS_FLOAT: i32 = 2;
 export const MEANS_UUID: i32 = 3;
 
-/** Gives the value in a slot or tape cell a meaning, if values are typed. */
+/** Tags the value in a slot or tape cell with a logical type, if the filter uses typed values. */
 export function putType(slot: i32, meaning: i32): void {
   if (isTyped()) putMeaning(slot, meaning);
 }

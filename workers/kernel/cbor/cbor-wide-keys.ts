@@ -1,7 +1,7 @@
 /**
  * Detects duplicate keys in wide CBOR maps, which have too many keys for the tables of `cbor-keys.ts`.
  *
- * The walk only pushes their keys' addresses on a stack, with a zero below each map's first key. When a map ends, its
+ * The parser only pushes their keys' addresses on a stack, with a zero below each map's first key. When a map ends, its
  * keys are popped and checked in one hash table. Time and memory therefore follow the keys that were read, not the
  * counts that maps claim. The hash has a secret seed, so a payload can't make its keys collide.
  *
@@ -30,7 +30,7 @@ const FETCHED: usize = memory.data(4, 4);
 
 let top: usize = 0;
 
-/** Must be called before each walk. */
+/** Must be called before each payload. */
 export function beginWideMaps(): void {
   top = CBOR_WIDE_KEYS_AT;
 }

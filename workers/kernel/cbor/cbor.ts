@@ -1,6 +1,6 @@
 /**
- * The kernel's CBOR walker. It reads a payload once, validates all of it, and fills the slots of the wanted paths
- * (docs/contract/codecs.md §2).
+ * The strict CBOR parser (*walker*). It reads a payload once, validates all of it, and copies the values that a filter
+ * reads (*wanted* paths, `cbor-tree.ts`) into *slots* (docs/contract/codecs.md §2).
  *
  * Invariants: bytes past the payload may be loaded but never affect the result. The walk is a single loop with one
  * stack entry per nesting level. It reports the first error in reading order: a duplicate key comes before its value,
@@ -43,7 +43,7 @@ import { CBOR_CELLS_AT, CBOR_SLOTS_AT, READ_BUFFER_AT } from '../layout';
 import { openRow, putEnd, putKind, putRange, SLOT_ARRAY, SLOT_OBJECT } from '../slots';
 import { isText } from '../texts';
 
-// Reasons: `src/core/record/verdict.ts`.
+// Error codes (*reasons*), as in `src/core/record/verdict.ts`.
 const NO_REASON: i32 = 0;
 const MALFORMED: i32 = 6;
 const TOO_LARGE: i32 = 7;
@@ -57,7 +57,9 @@ const LEVELS: usize = memory.data(128 * 32, 16);
 const LEVEL_BYTES: usize = 32;
 const LEVEL_BYTES_BITS: usize = 5;
 
-/** The value of `cells` inside an array and inside a wide map, which have no key table. */
+/**
+ * The value of `cells` inside an array, and inside a *wide* map (over SMALL_MAP_KEYS keys). Neither has a key table.
+ */
 const IN_ARRAY: usize = 0;
 const IN_WIDE_MAP: usize = 1;
 

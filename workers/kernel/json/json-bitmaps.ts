@@ -223,7 +223,7 @@ export function mapPayload(start: usize, end: usize, maxDepth: i32, isLenientJso
     const closes = brackets ^ opens;
     const scalars = outside & ~(brackets | colons | commas | spaces);
 
-    // Plain numbers are checked with bitmaps here. `explainOdds` checks the other scalars later.
+    // Plain numbers are checked with bitmaps here. `explainOdds` checks the other scalars (*odd* bytes) later.
     let starts: u64 = 0;
     let pastScalars: u64 = 0;
     // PERF: many blocks contain no scalar. Unless one continues from the previous block, all these carries are zero.

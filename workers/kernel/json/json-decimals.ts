@@ -118,7 +118,7 @@ function readDigits(text: usize): i32 {
   return count;
 }
 
-/** Returns the address of big × 5^power. It spoils `big`. */
+/** Returns the address of big × 5^power. It overwrites `big`. */
 function timesFives(big: usize, power: i32): usize {
   multiplyAdd(big, smallFive(power % FIVES_STEP), 0);
   multiply(PRODUCT, big, FIVES + <usize>(power / FIVES_STEP) * BIG_BYTES);

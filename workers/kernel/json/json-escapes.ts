@@ -1,5 +1,6 @@
 /**
- * Validates the JSON escapes that bitmaps can't: `\u` must have four hex digits, and strict JSON must pair its surrogates.
+ * Validates the JSON escapes that bitmaps can't: `\u` must have four hex digits, and strict JSON must pair its
+ * surrogates.
  *
  * It doesn't check for the end of the payload. A truncated escape leaves its string open, which is a fault anyway.
  */

@@ -1,6 +1,7 @@
 /**
- * Parses a valid JSON number into a slot (docs/contract/laser-filter.md §3). A number in −2^63 … 2^64−1 without a
- * fraction or exponent becomes an exact integer. Any other number, and `-0`, becomes the nearest double.
+ * Parses a valid JSON number into a *slot*, which holds a value that a filter reads (docs/contract/laser-filter.md §3).
+ * A number in −2^63 … 2^64−1 without a fraction or exponent becomes an exact integer. Any other number, and `-0`,
+ * becomes the nearest double.
  *
  * Plain numbers are read eight digits at a time, so those of different lengths mostly take the same branches.
  */
@@ -111,7 +112,9 @@ export function readDouble(first: usize): f64 {
   return nearestDouble(first, digits, power, count > LEADING_DIGITS);
 }
 
-/** True if the twenty digits at `first` are below 2^64. If they start with 1 and wrap around, little is left. */
+/**
+ * True if the twenty digits at `first` are below 2^64. A number that starts with 1 and overflows wraps to below 2^63.
+ */
 function fitsTwentyDigits(first: usize, wrapped: u64): bool {
   return load<u8>(first) == 0x31 && wrapped >> 63 == 1;
 }

@@ -1,7 +1,8 @@
 /**
- * Validates the parts of scalars that bitmaps can't: words such as `true` and `NaN`, and exponents. Their bytes are
- * called *odd*. Stage one records the blocks that contain them, and they are checked here once the rest is known to be
- * valid. It also records blocks that are all digits, because a number can't overflow without one of those or an exponent.
+ * Validates the parts of JSON scalars that the bitmaps of `json-bitmaps.ts` can't: words such as `true` and `NaN`, and
+ * exponents. Their bytes are called *odd*. That file records the 64-byte blocks that contain them, and they are checked
+ * here once the rest is known to be valid. It also records blocks that are all digits, because a number can't overflow
+ * without one of those or an exponent.
  *
  * It doesn't check for the end of the payload. The root is a closed container, so a byte follows every scalar.
  */

@@ -1,8 +1,9 @@
 /**
- * Steps over the values and members that the host keeps or cuts out whole (`src/engine/rewrite/json/tokens.ts`). Positions are
- * those of the read buffer.
+ * Skips JSON values and members that a rewrite for hidden fields keeps or removes whole
+ * (`src/engine/rewrite/json/tokens.ts`). Positions are relative to the read buffer.
  *
- * Invariant: they lie in the JSON that `mapJson` has accepted last, and no other payload was mapped since.
+ * Invariant: the positions lie in the JSON that `mapJson` accepted last, and no other payload's bitmaps were built
+ * since.
  */
 import { BITMAPS_AT, PAYLOAD_BYTES, READ_BUFFER_AT } from '../layout';
 import { BRACKETS, COMMAS, isSpace, mapPayload, OPENS, origin, ROW_BYTES } from './json-bitmaps';
@@ -20,8 +21,8 @@ export function skipJsonValue(start: usize): usize {
 }
 
 /**
- * Steps over the members from `start` on, up to one whose name has an escape or a bit in `names`. Returns the end of the
- * last one's value, or `start` if there is none. `FieldRule.nameBits` says which bit a name has.
+ * Steps over the members from `start` on, up to one whose name has an escape or a bit in `names`. Returns the end of
+ * the last one's value, or `start` if there is none. `FieldRule.nameBits` says which bit a name has.
  */
 export function skipJsonMembers(start: usize, names: u32): usize {
   let end = READ_BUFFER_AT + start;
@@ -36,7 +37,10 @@ export function skipJsonMembers(start: usize, names: u32): usize {
   return end - READ_BUFFER_AT;
 }
 
-/** Only the part before the first dot counts, because a path may match the parts of a name one by one. */
+/**
+ * True if a member's name may be in the Bloom filter `names`. Only the part before the first dot is hashed, because a
+ * path may match the parts of a name one by one.
+ */
 function mayBeNamed(name: usize, names: u32): bool {
   let end = name;
   let stops = 0;

@@ -1,8 +1,9 @@
 /**
- * Writes a JSON object or array to the tape, one cell per value in document order (see
- * `src/core/record/value-tape.ts`).
+ * Writes a JSON object or array to the *tape*: a flat array with one cell per value in document order, from which the
+ * host (the calling TypeScript code) reads nested values (see `src/core/record/value-tape.ts`). A cell's `past` is the
+ * index of the first cell after that value and its children.
  *
- * The walk has already validated the bytes, so this only finds where values start and end. It goes token by token and
+ * `json.ts` has already validated the bytes, so this only finds where values start and end. It goes token by token and
  * reads strings 16 bytes at a time. That is twice as fast as building bitmaps first, because each token tells what can
  * follow.
  *

@@ -1,5 +1,6 @@
 /**
- * Stage two of the JSON kernel. It uses the bitmaps of a valid payload to fill the slots of the wanted paths.
+ * Stage two of the JSON parser. It uses the bitmaps of a valid payload (`json-bitmaps.ts`) to copy the values that a
+ * filter reads (*wanted* paths, `paths.ts`) into *slots*.
  *
  * In an object, it jumps from one key's closing quote to the next, including the keys of nested objects. The last two
  * bytes of a key rule out nearly all of them, and the depth is computed only for the rest. To find the end of a wanted

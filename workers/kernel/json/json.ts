@@ -1,7 +1,7 @@
 /**
- * The entry point of the JSON kernel (docs/contract/codecs.md §2). For each payload in a batch, it validates the
- * bytes (`json-bitmaps.ts`) and fills the slots (`json-values.ts`). The shape cache (`shapes/shapes.ts`) is asked
- * first, and does both for most valid payloads.
+ * The entry point of the JSON parser (docs/contract/codecs.md §2). For each payload in a batch, it validates the bytes
+ * (`json-bitmaps.ts`) and copies the values that a filter reads into *slots* (`json-values.ts`). A fast path for
+ * payloads with a known structure, the shape cache (`shapes/shapes.ts`), is tried first, and does both for most.
  *
  * Traps:
  * - A string's backslash can be in the next 64-byte block.
@@ -19,7 +19,7 @@ import { isLenientJson, depthMax, openPathRow, payloadBytesMax, slotCount } from
 import { fillSlotsByShape } from './shapes/fill-slots';
 import { hasKnownShape } from './shapes/shapes';
 
-// Reasons: `src/core/record/verdict.ts`.
+// Error codes (*reasons*), as in `src/core/record/verdict.ts`.
 const NO_REASON: u8 = 0;
 const MALFORMED: u8 = 6;
 const TOO_LARGE: u8 = 7;

@@ -1,13 +1,14 @@
 /**
- * Searches bytes for the probes of one clause. `src/engine/filter/compiled/prefilter/probes.ts` says what a probe is, and has
- * the obvious search. This one may answer "yes" more often than that one, but never less often.
+ * Searches a record's bytes for the *probes* of one *clause*: byte strings of which a matching record must contain at
+ * least one. `src/engine/filter/compiled/prefilter/probes.ts` defines them, and has a simple reference search. This one
+ * may answer "yes" more often than that one, but never less often. A *hider* is an encoding that can disguise a probe.
  *
- * One probe is found by two of its bytes, at 64 places at a time. Several are found by three bytes each (the Teddy
- * algorithm): tables indexed by the halves of a byte give the buckets of probes that may have it there.
- * `src/engine/filter/compiled/prefilter/image.ts` writes a clause as:
+ * A single probe is found by two of its bytes, at 64 positions at a time. Several are found by three bytes each (the
+ * Teddy algorithm): tables indexed by the halves of a byte give the buckets of probes that may have it there.
+ * `src/engine/filter/compiled/prefilter/image.ts` writes a clause as follows, where a "place" is an offset in a probe:
  *
- *     clause    probes u32 | hiders u32 | the places of the two bytes u32 u32, equal if Teddy is used | Teddy's six tables |
- *            for each `\u` escape, whether it may hide a probe u8 × 256 | probes
+ *     clause probes u32 | hiders u32 | the places of the two bytes u32 u32, equal if Teddy is used |
+ *            Teddy's six tables | for each `\u` escape, whether it may hide a probe u8 × 256 | probes
  *     probe  text × 32 | mask × 32 | length u32 | check u32 | the place of Teddy's bytes u32 | bytes before u8 × 4 |
  *            lowest f64 | highest f64 | the end of the key × 16 | its mask × 16
  *
@@ -26,7 +27,7 @@ const AFTER_KEY: u32 = 1;
 const BEFORE_NUMBER: u32 = 2;
 const AFTER_LENGTH: u32 = 3;
 
-// What can hide a text, as bits.
+// The hiders, as bits: encodings in which a probe's text may be present without its plain bytes.
 const JSON_ESCAPE: u32 = 1;
 const TEXT_CHUNKS: u32 = 2;
 const BYTE_CHUNKS: u32 = 4;
@@ -36,10 +37,10 @@ const COLON: u8 = 0x3a;
 
 /** How many more hits may fail their check. After that the record is a candidate, so no input makes the search slow. */
 let triesLeft: i32 = 0;
-/** Teddy's buckets for 32 places. */
+/** Teddy's buckets for 32 positions. */
 const FOUND: usize = memory.data(32, 16);
 
-/** True if `start`…`end` may show a probe of the clause. If not, `mayHide` has the last word. */
+/** True if `start`…`end` may contain a probe of the clause. If false, the caller must still check `mayHide`. */
 export function mayShow(clause: usize, start: usize, end: usize): bool {
   triesLeft = 64 + <i32>((end - start) >> 4);
   return load<u32>(clause, 8) == load<u32>(clause, 12) ? findAny(clause, start, end) : findOne(clause, start, end);
@@ -95,7 +96,7 @@ function findAny(clause: usize, start: usize, end: usize): bool {
   return false;
 }
 
-/** For each of 16 places, the buckets of the probes whose three bytes may begin there. */
+/** For each of 16 positions, the buckets of the probes whose three bytes may begin there. */
 function bucketsAt(clause: usize, at: usize): v128 {
   const first = inline.always(bucketsOf(v128.load(at), clause + TABLES));
   const second = inline.always(bucketsOf(v128.load(at, 1), clause + TABLES + 32));
@@ -131,8 +132,8 @@ function isAfterKey(probe: usize, at: usize, start: usize): bool {
 }
 
 /**
- * Reads only the integer part of the value. A value of another type counts, because it may be a mismatch. So does a
- * number with an exponent, or with more digits than a double holds exactly.
+ * True if the JSON value after a key may be in the probe's range, going by its integer part. A value of another type
+ * counts, as the filter may report a type mismatch. So does a number with an exponent, or with over 15 digits.
  */
 function isBeforeNumber(probe: usize, at: usize, end: usize): bool {
   while (at < end && isSpace(load<u8>(at))) at++;
@@ -162,8 +163,8 @@ function isDigit(at: usize): bool {
 }
 
 /**
- * True if the bytes have one of the clause's hiders: in JSON a `\u` escape for a character of a probe, and in CBOR a text
- * or bytes in chunks, or a UUID with its tag.
+ * True if the bytes have one of the clause's hiders: in JSON a `\u` escape for a character of a probe, and in CBOR a
+ * text or bytes in chunks, or a UUID with its tag.
  */
 export function mayHide(clause: usize, start: usize, end: usize): bool {
   const hiders = load<u32>(clause, 4);
@@ -175,7 +176,10 @@ export function mayHide(clause: usize, start: usize, end: usize): bool {
   );
 }
 
-/** True if `byte` is followed by one that is `second` in the bits of `mask`. An escape must also be a probe's. */
+/**
+ * True if `byte` is followed by a byte that equals `second` under `mask`. A `\u` escape must be for a probe's
+ * character.
+ */
 function hasPair(clause: usize, start: usize, end: usize, byte: i8, second: i8, mask: i8): bool {
   const isJson = byte == 0x5c;
   const first = i8x16.splat(byte);

@@ -5,13 +5,13 @@
 
 const PREFIX_BYTES: usize = 5;
 
-/** Takes addresses. */
+/** `payload` and `end` are memory addresses. */
 export function mayBeCompressed(payload: usize, end: usize): bool {
   if (load<u8>(payload) == 0) return isMarked(payload + PREFIX_BYTES + <usize>(load<u8>(payload, PREFIX_BYTES) == 0));
   return isMarked(payload) || isSnappyBlock(payload, end);
 }
 
-/** Two bytes of each mark tell enough. */
+/** True if the two bytes at `at` begin the magic number of a compression format. */
 function isMarked(at: usize): bool {
   const head = i16x8.splat(load<i16>(at));
   // gzip, zstd, lz4, snappy-java, Snappy's stream, lz4-java, xz and zip; then bzip2, AWS Glue and the levels of zlib.

@@ -1,4 +1,4 @@
-/** Stores single Protobuf values in slots or tape cells. The walk has already validated their bytes. */
+/** Stores one validated Protobuf value in a *slot* (a value that a filter reads) or a cell of `protobuf-tape.ts`. */
 import { READ_BUFFER_AT } from '../layout';
 import { ImageField } from './protobuf-image';
 import { afterVarint, lengthAt, varintAt } from './protobuf-wire';

@@ -6,7 +6,7 @@
  * the occurrences of one field of one merged message, and is known by its first and last. Occurrences are at least two
  * bytes apart, so a table with a link for every two bytes has room for the chains of any payload.
  *
- * Invariant: an occurrence has only one possible successor, so linking a message again spoils no chain.
+ * Invariant: an occurrence has only one possible successor, so linking a message again can't corrupt a chain.
  */
 import { PROTOBUF_GROUPS_AT, PROTOBUF_LINKS_AT } from '../layout';
 import { MESSAGE } from './protobuf-capture';
@@ -24,7 +24,7 @@ export class Group {
   field: ImageField;
   first: usize;
   last: usize;
-  /** For the user of the group. `gather` sets it to 0. */
+  /** Free for the caller's use, as in `protobuf-tape.ts`. `gather` sets it to 0. */
   step: u32;
 }
 export const GROUP_BYTES: usize = offsetof<Group>();

@@ -1,9 +1,10 @@
 /**
- * The records of a Protobuf walker's image, which `src/engine/codec/protobuf/kernel-image.ts` builds.
+ * The structs of the Protobuf parser's *image*: the tables that the host (the calling TypeScript code) compiles from a
+ * filter and its schemas, in `src/engine/codec/protobuf/kernel-image.ts`.
  *
- * The image has an `ImageMessage` for each message type. A message on a wanted path has one of its own, in which the
- * wanted fields are `ImagePlace`s. The host writes the members that are `readonly`; the others start as zero unless it
- * says so.
+ * The image has an `ImageMessage` for each message type. A message on a path that the filter reads (a *wanted* path)
+ * has one of its own, in which each wanted field is an `ImagePlace`. The host writes the members that are `readonly`;
+ * the others start as zero unless their comment says otherwise.
  */
 import { PROTOBUF_IMAGE_AT } from '../layout';
 
@@ -60,7 +61,7 @@ export class Defaults {
   /** The start and end of an array of `ImageField`s. */
   readonly start: usize;
   readonly end: usize;
-  /** The cell of the object with these defaults, which is valid in that turn of the tape. */
+  /** `cell` is where `protobuf-tape.ts` wrote these defaults. It is valid while the tape's generation equals `turn`. */
   turn: f64;
   cell: i32;
 }
@@ -81,21 +82,21 @@ export class ImageField {
   readonly nameEnd: i32;
   /** A word in which `gather` keeps the field's group. The members of a oneof share one. */
   readonly groupAt: usize;
-  /** The host's number for the meaning of each value, or 0. */
+  /** The host's code for the logical type of each value, or 0. */
   readonly meaning: i32;
 }
 
 /** A step of a wanted path: a field, an element, a byte, or the value of a map key. */
 @unmanaged
 export class ImagePlace extends ImageField {
-  /** −1 if no path ends here. */
+  /** The index of the slot that receives the value, or −1 if no path ends here. */
   readonly slot: i32;
   readonly parent: ImagePlace;
   readonly child: ImagePlace | null;
   readonly sibling: ImagePlace | null;
   /** The index of an element or byte. Siblings are in ascending order. */
   readonly index: u32;
-  /** What the place holds if its field isn't written: 0 for nothing, HAS_DEFAULT or IS_NULLABLE. */
+  /** What the node holds if its field isn't written: 0 for nothing, HAS_DEFAULT or IS_NULLABLE. */
   readonly whenUnset: u32;
   /** For a member of a oneof: a word that holds the member that was set last. */
   readonly chosenAt: usize;
@@ -103,13 +104,15 @@ export class ImagePlace extends ImageField {
   readonly keys: usize;
   readonly keyCount: u32;
   readonly otherValues: ImageMessage;
-  /** The chain of the occurrences that count. */
+  /**
+   * The addresses of the first and last occurrence of the field that are merged into its value (`protobuf-chains.ts`).
+   */
   first: usize;
   last: usize;
   /** For a repeated field: the number of elements so far, and the next one that is wanted. */
   count: u32;
   awaited: ImagePlace | null;
-  /** When the chain began: see `protobuf-places.ts`. */
+  /** The logical time at which the value began: see `protobuf-places.ts`. */
   born: u64;
 }
 

@@ -1,18 +1,21 @@
-/** Reads the entries of Protobuf maps, and compares, hashes and prints their keys. A key is given as an occurrence. */
+/**
+ * Reads the entries of Protobuf maps, and compares, hashes and prints their keys. A key is given as an *occurrence*:
+ * the address of its value, or 0 if it isn't written (`protobuf-chains.ts`).
+ */
 import { PROTOBUF_KEY_AT } from '../layout';
 import { BOOL, integerAt, isUnsigned, STRING } from './protobuf-capture';
 import { link } from './protobuf-chains';
 import { header, ImageMessage, ImagePlace, shortCode, WantedKey } from './protobuf-image';
 import { afterVarint, lengthAt, skipUnknown, skipVarint, varintAt } from './protobuf-wire';
 
-/** What `readEntry` found: the last key, and the chain of the value. */
+/** What `readEntry` found: the entry's last key, and the first and last occurrence of its value. */
 export let entryKey: usize = 0;
 export let valueFirst: usize = 0;
 export let valueLast: usize = 0;
 
 /**
- * Reads the entry at the occurrence `from`. Only its length must have been validated: the walk needs the key first, and
- * the key may follow the value. Reading stops at a fault, which the walk then finds.
+ * Reads the entry at the occurrence `from`. Only its length must have been validated: the parser needs the key first,
+ * and the key may follow the value. Reading stops at malformed bytes, which the parser then reports.
  */
 export function readEntry(entry: ImageMessage, from: usize): void {
   entryKey = 0;
@@ -44,7 +47,7 @@ function keyNumber(type: i32, key: usize): u64 {
   return type == STRING ? varintAt(key) : integerAt(type, key);
 }
 
-/** Returns the place of the value under `key`, if it is wanted. Keys are sorted by number, then by their bytes. */
+/** Returns the path node for `key`, if the filter reads that key. Keys are sorted by number, then by their bytes. */
 export function placeOfKey(map: ImagePlace, key: usize): ImagePlace | null {
   const type = map.message.key.type;
   const number = keyNumber(type, key);

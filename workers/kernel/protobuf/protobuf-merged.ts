@@ -1,9 +1,10 @@
 /**
- * Judges what can only be judged once a Protobuf payload has been merged: that no required field is missing, and that
- * all floats that were not replaced are valid.
+ * Checks what can be checked only once the repeated parts of a Protobuf payload are merged: that no required field is
+ * missing, and that all floats that were not replaced are valid. Such a value is *sound*. `protobuf-chains.ts` explains
+ * occurrences, chains and groups.
  *
- * The walk asks for this only if it has a doubt, which ordinary payloads don't raise. The time is linear in the
- * payload, and the depth limit bounds the recursion.
+ * The parser calls this only if it saw a missing field or an invalid float, which ordinary payloads don't have. The
+ * time is linear in the payload, and the depth limit bounds the recursion.
  */
 import { PROTOBUF_HASHES_AT } from '../layout';
 import { MESSAGE } from './protobuf-capture';

@@ -1,9 +1,10 @@
 /**
- * Notes where the wanted values are during a Protobuf walk, and fills the slots once it has succeeded.
+ * Notes where the values that a filter reads are while a Protobuf payload is parsed, and copies them into *slots* once
+ * that has succeeded. A `place` is a node in the tree of the filter's paths. An *occurrence* is a value's address.
  *
- * A later field may replace a whole message, through a oneof or a map key. Nothing is cleared then. Each place is
- * stamped when its value begins, and is set only if it is younger than its parent. So a field costs the same however
- * many paths lead through it, and a new stamp on the root forgets the last payload.
+ * A later field may replace a whole message, through a oneof or a map key. Nothing is cleared then. Each node gets a
+ * logical timestamp when its value begins, and counts as set only if it is younger than its parent. So a field costs
+ * the same however many paths lead through it, and a new timestamp on the root forgets the last payload.
  */
 import { BYTES, capture, elementEnd } from './protobuf-capture';
 import { link, PACKED } from './protobuf-chains';
@@ -12,10 +13,10 @@ import { entryKey, placeOfKey, readEntry, valueFirst, valueLast } from './protob
 import { afterVarint, lengthAt } from './protobuf-wire';
 import { putKind, SLOT_ARRAY, SLOT_OBJECT, SLOT_UNSET } from '../slots';
 
-/** The last stamp. 64 bits last for centuries. */
+/** The last logical timestamp. 64 bits last for centuries. */
 let clock: u64 = 0;
 
-/** Gives a place a new value, which replaces the old one and all that was in it. */
+/** Gives a node a new value, which replaces the old one and all that was in it. */
 export function begin(place: ImagePlace, occurrence: usize): void {
   place.born = ++clock;
   place.first = occurrence;
@@ -41,7 +42,7 @@ function choose(member: ImagePlace): void {
   store<ImagePlace>(member.chosenAt, member);
 }
 
-/** Counts an element of a repeated field. Returns its place if it is wanted. */
+/** Counts an element of a repeated field. Returns its node if the filter reads it. */
 function noteElement(list: ImagePlace, from: usize): ImagePlace | null {
   const element = list.awaited;
   if (element == null || element.index != list.count++) return null;
@@ -86,7 +87,7 @@ function noteEntry(map: ImagePlace, from: usize): void {
   value.last = valueLast;
 }
 
-/** Fills the slots below a place that is set. */
+/** Fills the slots below a node that is set. */
 export function fillBelow(parent: ImagePlace): void {
   let place = parent.child;
   while (place != null) {

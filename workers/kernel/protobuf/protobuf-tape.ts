@@ -1,6 +1,7 @@
 /**
- * Writes a value of the Protobuf payload that was walked last to a tape (see `src/core/record/value-tape.ts`). It names
- * the fields, merges split messages, collects repeated fields and adds defaults.
+ * Writes a value of the Protobuf payload that was parsed last to a *tape*: a flat array with one cell per value, which
+ * the host (the calling TypeScript code) reads (see `src/core/record/value-tape.ts`). It names the fields, merges split
+ * messages, collects repeated fields and adds defaults. `protobuf-chains.ts` explains groups and chains.
  *
  * The work that is left is a stack of groups, so writing can stop when the cells run out and go on in another part.
  * Defaults are written once per message type and shared.
@@ -38,9 +39,9 @@ let cell: i32 = 0;
 let full: i32 = 0;
 
 /**
- * Writes the value at `place` to the kernel's tape, from cell `first`. Returns the next free cell, or its complement if
- * `writeProtobufTapePart` must write the rest. `tapeTurn` must be a new positive number whenever earlier cells are
- * gone.
+ * Writes the value of the path node at `place` to the tape, from cell `first`. Returns the next free cell, or its
+ * complement if `writeProtobufTapePart` must write the rest. `tapeTurn` is the tape's generation: it must be a new
+ * positive number whenever earlier cells were discarded.
  */
 export function writeProtobufTape(place: usize, tapeTurn: f64, first: i32): i32 {
   beginProtobufValue(place, tapeTurn);

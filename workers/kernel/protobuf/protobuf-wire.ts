@@ -111,7 +111,7 @@ export function areValid(op: u32, from: usize, end: usize): bool {
   return true;
 }
 
-/** NaN and the infinities are valid only for a typed walker. */
+/** NaN and the infinities are valid only if the filter uses typed values (`isTyped`). */
 export function isValid64(at: usize): bool {
   return (load<u32>(at, 4) & DOUBLE_EXPONENT) != DOUBLE_EXPONENT || header().isTyped != 0;
 }

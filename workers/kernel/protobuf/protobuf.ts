@@ -1,12 +1,12 @@
 /**
- * The kernel's Protobuf walker. It reads a message once, validates all of it, and fills the slots of the wanted paths
- * (docs/contract/codecs.md §2).
+ * The Protobuf parser (*walker*). It reads a message once, validates all of it, and copies the values that a filter
+ * reads (*wanted* paths) into *slots* (docs/contract/codecs.md §2).
  *
  * A value is skipped first and checked against the limit at the next field. Fewer than 64 bytes past the payload may
  * therefore be loaded, but the payload is then reported as malformed whatever they contain.
  *
- * Invariants: it reports the first fault in reading order, and those of the merged payload last.
- * The depth limit bounds the stack.
+ * Invariants: it reports the first error in reading order. Errors that show only after merging, such as a missing
+ * required field, come last. The depth limit bounds the stack.
  */
 import { PROTOBUF_SLOTS_AT, READ_BUFFER_AT } from '../layout';
 import { capture } from './protobuf-capture';
@@ -46,7 +46,7 @@ import {
 import { openRow } from '../slots';
 import { isText } from '../texts';
 
-// Reasons: `src/core/record/verdict.ts`.
+// Error codes (*reasons*), as in `src/core/record/verdict.ts`.
 const NO_REASON: i32 = 0;
 const MALFORMED: i32 = 6;
 const TOO_LARGE: i32 = 7;
@@ -56,7 +56,7 @@ const TOO_DEEP: i32 = 8;
 const LEVEL_BYTES: usize = 12;
 const STACK_AT: usize = memory.data(<i32>LEVEL_BYTES * 128);
 
-/** True if a part of a message lacked a required field, or a float was not valid. Other bytes may fix either. */
+/** True if a part of a message lacked a required field, or a float was invalid. A later occurrence may fix either. */
 let hasDoubt: bool = false;
 
 /**
@@ -74,7 +74,7 @@ export function walkProtobuf(start: i32, end: i32, schema: i32): i32 {
   return NO_REASON;
 }
 
-/** Validates the message at the addresses `start`…`end` for the prefilter. It gives false in doubt. */
+/** True if the message at the addresses `start`…`end` is valid without checks after merging. For the prefilter. */
 export function isClearlyProtobuf(start: usize, end: usize, schema: i32): bool {
   return walkFields(rootOf(schema), start, end) == NO_REASON && !hasDoubt;
 }

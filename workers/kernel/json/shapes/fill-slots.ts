@@ -1,8 +1,9 @@
 /**
- * Fills the slots of a payload that the shape cache has found valid, exactly as `json-values.ts` would.
+ * Copies the values that a filter reads (*wanted* values) into *slots*, for a payload that the shape cache has found
+ * valid, exactly as `json-values.ts` would. A *step* is the text between two scalars (`steps.ts`).
  *
- * A step knows which wanted values begin or end in its text: these are its **actions**. While a payload is validated, the
- * steps that have actions are logged as **visits**. The actions run afterwards, because they rely on valid JSON.
+ * A step knows which wanted values begin or end in its text: these are its **actions**. While a payload is validated,
+ * the steps that have actions are logged as **visits**. The actions run afterwards, because they rely on valid JSON.
  *
  * Invariant: a value first clears the slots below it, so the last of several duplicate keys wins.
  */

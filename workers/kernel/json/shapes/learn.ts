@@ -1,6 +1,6 @@
 /**
- * Parses the text between two scalars, and adds it to the shape cache as a step (see `steps.ts`). This is the only place
- * where the shape cache checks JSON's grammar and the depth limit.
+ * Parses the JSON text between two scalars, and adds it to the shape cache as a *step* (see `steps.ts`). Only this file
+ * of the shape cache checks JSON's grammar and the depth limit.
  *
  *     step = (space close)* space "," entry (space open entry)* space [`"` | open space close]   between two values
  *          | (space close)+                                                                      up to the root's end
@@ -38,7 +38,9 @@ const TEXT_BYTES_MAX: usize = 512;
 /** The steps of a path are tried one by one. A full list starts again, so that old shapes make room for new ones. */
 const STEPS_PER_PATH_MAX: u32 = 32;
 
-/** The actions of the step that is being parsed. It can close 127 containers, open as many, and reach one scalar. */
+/**
+ * The actions (`fill-slots.ts`) of the current step. It can close 127 containers, open as many, and reach one scalar.
+ */
 const NEW_ACTIONS: usize = memory.data(260 * <i32>ACTION_BYTES, 16);
 let newActionsEnd: usize = 0;
 
@@ -48,8 +50,8 @@ let cursor: usize = 0;
 let limit: usize = 0;
 
 /**
- * Learns the step at `start`, which follows a value at `path`, or begins the payload if `path` is the root. Returns 0 if
- * the text is invalid, too deep or too long, or has a key with an escape.
+ * Learns the step at `start`, which follows a value at `path`, or begins the payload if `path` is the root. Returns 0
+ * if the text is invalid, too deep or too long, or has a key with an escape.
  */
 export function learnStep(path: usize, start: usize, end: usize, depthMax: i32): usize {
   textStart = cursor = start;
@@ -82,7 +84,9 @@ function parseAfterValue(path: usize, depthMax: i32): usize {
   return finishStep(LAST, path);
 }
 
-/** Opens containers until a scalar or an empty container comes. `path` is that of the next value, or 0 after a fault. */
+/**
+ * Opens containers until a scalar or an empty container comes. `path` is that of the next value, or 0 after a fault.
+ */
 function parseToValue(path: usize, depthMax: i32): usize {
   while (path != 0) {
     const byte = peek();

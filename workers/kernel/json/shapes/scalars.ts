@@ -1,6 +1,6 @@
 /**
- * Validates strings and numbers for the shape cache. The short functions serve the usual forms without a loop over bytes.
- * The two long ones serve the rest.
+ * Validates JSON strings and numbers for the shape cache (`shapes.ts`). The usual forms need no loop over bytes.
+ * `pastNumber` and `pastString` handle the rest.
  *
  * A result of 0 means "not valid, or can't tell". The functions may read past the payload and return an address there,
  * so the caller must compare the result with the payload's end.
@@ -24,10 +24,12 @@ export const DIGIT_SHIFT: usize = VECTORS + 48;
 export const DIGIT_BOUND: usize = VECTORS + 64;
 const POINTS: usize = VECTORS + 80;
 
-/** With at most so many characters before an exponent of two digits, a number is below 10^300, and so a finite double. */
+/**
+ * With at most so many characters before an exponent of two digits, a number is below 10^300, and so a finite double.
+ */
 const MANTISSA_BYTES_MAX: usize = 200;
 
-/** Whether `pastString` has met a backslash, and how many turns its loop took, since `resetStrings`. */
+/** Whether `pastString` has met a backslash, and how many iterations its loop took, since `resetStrings`. */
 export let hasEscape: bool = false;
 export let stringTurns: u32 = 0;
 
@@ -37,15 +39,17 @@ export function resetStrings(): void {
 }
 
 /**
- * Returns a bit for each of the 16 bytes at `at` that is a quote, a backslash, a control character or not ASCII. Flipping
- * bit 1 swaps the quote with the space, so one signed comparison finds all of them but the backslash.
+ * Returns a bit for each of the 16 bytes at `at` that is a quote, a backslash, a control character or not ASCII.
+ * Flipping bit 1 swaps the quote with the space, so one signed comparison finds all of them but the backslash.
  */
 export function specialBytes(at: usize, twos: v128, plainMin: v128, backslashes: v128): u32 {
   const bytes = v128.load(at);
   return i8x16.bitmask(v128.or(i8x16.gt_s(plainMin, v128.xor(bytes, twos)), i8x16.eq(bytes, backslashes)));
 }
 
-/** Returns a bit for each of the 16 bytes at `at` that is a digit. The shift makes digits the ten lowest signed bytes. */
+/**
+ * Returns a bit for each of the 16 bytes at `at` that is a digit. The shift makes digits the ten lowest signed bytes.
+ */
 export function digitBytes(at: usize, shift: v128, bound: v128): u32 {
   return i8x16.bitmask(i8x16.gt_s(bound, i8x16.add(v128.load(at), shift)));
 }

@@ -2,11 +2,12 @@
  * The shape cache: a fast path that validates a JSON payload by comparing it with earlier payloads
  * (docs/internals/architecture.md, "JSON shapes"). `steps.ts` defines its terms.
  *
- * It answers "valid" or "can't tell". The caller then asks `json-bitmaps.ts`, so every fault comes from there.
+ * It answers "valid" or "can't tell". On "can't tell" the caller runs the full parser, `json-bitmaps.ts` ("the
+ * bitmaps"), so every error comes from there. A *step* is the text between two scalars, such as `,"name":`.
  *
- * Each user of the cache, which is a program's walker or prefilter, has a **state**. The host swaps it in before the user
- * runs (`src/core/shape-states.ts`). A state of zeros has learnt nothing. The wanted paths and the depth limit are built
- * into the steps, so they must be the same in every call with one state.
+ * Each user of the cache, which is a compiled filter's parser or prefilter, has a **state**. The calling TypeScript
+ * code swaps it in first (`src/core/shape-states.ts`). A state of zeros has learnt nothing. The paths that the filter
+ * reads and the depth limit are built into the steps, so they must be the same in every call with one state.
  */
 import { isSpace } from '../json-bitmaps';
 import { nodeAt } from '../../paths';
@@ -57,7 +58,7 @@ const GENERATION: usize = 0;
 const START: usize = 8;
 /** How much more the recent payloads have cost than they would have with the bitmaps. */
 const LOSS: usize = 12;
-/** How many bytes of payloads are still left to the bitmaps. */
+/** While the cache is paused for being too slow: how many more bytes of payloads go straight to the bitmaps. */
 const PAUSE_BYTES: usize = 16;
 /** How many payloads were found valid, modulo 2^32. */
 const HITS: usize = 20;
@@ -79,7 +80,7 @@ const LOSS_MAX: i32 = 256 * 1024;
 /** A pause is this many times as long as the loss before it, so data without a shape loses about 1/64 of its time. */
 const PAUSE_FACTOR: u64 = 64;
 
-/** A step and its scalar take at least 2 bytes. This keeps the visits within their region, and costs within 31 bits. */
+/** A step and its scalar take at least 2 bytes. This bounds the log of `fill-slots.ts`, and keeps costs in 31 bits. */
 const PAYLOAD_BYTES_MAX: u32 = 1024 * 1024;
 
 // Why `followSteps` has returned.
@@ -129,7 +130,7 @@ function startAfresh(state: usize, wantsSlots: bool): void {
   store<u64>(state, generation, GENERATION);
 }
 
-/** Lets `followSteps` run, and helps it wherever it stops. */
+/** Runs `followSteps`, and handles what that stops at: it learns an unknown step, or parses an unusual scalar. */
 function validate(step: usize, at: usize, end: usize, depthMax: i32): bool {
   const costMax = <u32>LOSS_MAX + 2 * <u32>(end - at);
   cost = 0;

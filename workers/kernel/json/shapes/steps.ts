@@ -1,12 +1,12 @@
 /**
  * The data structure of the shape cache (docs/internals/architecture.md, "JSON shapes"), and the memory that holds it.
  *
- * A **step** is all the text between two scalars of a payload. `{"id":7,"user":{"name":"Ann"}}` has three steps: `{"id":`,
- * `,"user":{"name":"` and `}}`. A string's opening quote belongs to the step before the string.
+ * A **step** is all the text between two scalars of a payload. `{"id":7,"user":{"name":"Ann"}}` has three steps:
+ * `{"id":`, `,"user":{"name":"` and `}}`. A string's opening quote belongs to the step before the string.
  *
- * A **path** is a place in a document, such as `user.name`. Its chain of parents says which containers are open, so a path
- * is the whole state of a JSON parser between two values. Each path lists the steps that have followed a value there. The
- * root's list has the steps with which payloads have begun.
+ * A **path** is a position in a document, such as `user.name`. Its chain of parents says which containers are open, so
+ * a path is the whole state of a JSON parser between two values. Each path lists the steps that have followed a value
+ * there. The root's list has the steps with which payloads have begun.
  *
  * Invariant: a step's text is valid JSON after a value at the path that lists the step, and leads to the step's TARGET.
  * Everything else here is only a prediction, which can change the time but never a result.
@@ -49,7 +49,7 @@ export const LAST: u32 = 32;
 export const PARENT: usize = 0;
 /** The number of enclosing containers. */
 export const DEPTH: usize = 4;
-/** The address of the node in `paths.ts`, or 0 if nothing is wanted at this path or below. */
+/** The address of the node in `paths.ts`, or 0 if the filter reads nothing at this path or below. */
 export const NODE: usize = 8;
 /** An element's index, or MEMBER, or ANY_INDEX. */
 export const INDEX: usize = 12;
@@ -144,7 +144,9 @@ export function findPath(parent: usize, node: usize, index: i32, keyHash: u32): 
   return path;
 }
 
-/** True if the bytes at `at` begin with the step's text. May read past the payload, by at most the text's length + 16. */
+/**
+ * True if the bytes at `at` begin with the step's text. May read past the payload, by at most the text's length + 16.
+ */
 export function hasText(step: usize, at: usize): bool {
   const equal = i8x16.bitmask(i8x16.eq(v128.load(at), v128.load(step, TEXT)));
   if ((equal | load<i32>(step, PADDING)) != 0xffff) return false;
@@ -155,7 +157,9 @@ export function hasText(step: usize, at: usize): bool {
   return true;
 }
 
-/** False if the value that starts with `byte` needs a step of another kind. For example, `,"a":` also begins `,"a":[`. */
+/**
+ * False if the value that starts with `byte` needs a step of another kind. For example, `,"a":` also begins `,"a":[`.
+ */
 export function suitsValue(kind: u32, byte: u32): bool {
   if (kind & (BEFORE_DIGITS | BEFORE_NUMBER)) return byte - 0x30 <= 9 || byte == 0x2d;
   return kind != BEFORE_WORD || byte == 0x74 || byte == 0x66 || byte == 0x6e;
