@@ -18,7 +18,7 @@ import {
 
 export class MutationLimiter {
   readonly #clock: Clock;
-  /** A caller takes the place of a shard, so callers take turns. */
+  /** The semaphore is fair among shards. Each caller is given as a shard, so callers take turns. */
   readonly #turns = new FairSemaphore({
     units: RUNNING_MUTATIONS_MAX,
     holdersPerShard: RUNNING_MUTATIONS_PER_CALLER_MAX,

@@ -30,7 +30,7 @@ export async function openCatalog(settings: CatalogPlace & CatalogSettings): Pro
   try {
     await migrate(database);
     const catalog = sqlCatalog(database, settings);
-    // The first question begins an epoch if one is needed.
+    // The first read starts a new epoch if one is needed, as after a restore of the database (see epochs.ts).
     await catalog.position();
     return catalog;
   } catch (thrown) {

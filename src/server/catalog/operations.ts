@@ -83,7 +83,10 @@ export class OutcomeCache {
     return this.#outcomes?.get(asked.operationId) !== undefined;
   }
 
-  /** As {@link findOutcome}. Ignores an outcome from before the current `epoch`, because its change may be lost. */
+  /**
+   * Like {@link findOutcome}. `epoch` is the catalog position at which the current epoch began (epochs.ts). Older
+   * outcomes are ignored, because the database may have lost their changes.
+   */
   find(asked: OperationRequest, epoch: number): OperationOutcome | undefined {
     const known = this.#outcomes?.get(asked.operationId);
     if (known === undefined || known.outcome.catalog_position < epoch) return undefined;

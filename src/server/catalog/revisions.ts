@@ -14,6 +14,7 @@ import { selectionOf } from './selection.js';
 /** A definition prepared for storage. */
 export interface Encoded {
   readonly definition: Definition;
+  /** `definition.beside` as JSON: the options that accompany the filter's text, such as `codec`. */
   readonly beside: string;
   /** The size that counts towards the `revision_bytes` limit. */
   readonly bytes: number;

@@ -56,7 +56,7 @@ export interface GroupRow {
   readonly group: GroupObject;
   /** The row's primary key. */
   readonly identity: number;
-  /** The selection that this identity uses or has used, if any. */
+  /** The selection (the hash of `selection.ts`) and digest of the filter that the group uses or last used, if any. */
   readonly ran?: { readonly selection: string; readonly digest: string };
   /** The number of partitions with a stored offset. */
   readonly partitions: number;

@@ -16,7 +16,8 @@ export function selectionOf({ dialect, digest, options }: Definition): string {
 
 /** True if `after` is the filter `before` with more schema ids, with none, or with the codec `auto`. */
 export function allowsMoreSchemas(before: Definition, after: Definition): boolean {
-  // A language that keeps the codec inside the filter keeps the ids there too, so they are part of its digest.
+  // `beside` holds the options outside the filter's text. A dialect that has the codec inside the text has the schema
+  // ids there too, so they are part of its digest.
   const codec = before.beside['codec'] as CodecName | undefined;
   if (codec === undefined || !takesSchemas(codec)) return false;
   if (after.beside['codec'] !== codec && after.beside['codec'] !== 'auto') return false;
@@ -25,7 +26,7 @@ export function allowsMoreSchemas(before: Definition, after: Definition): boolea
   return to.listed.size === 0 || (from.listed.size > 0 && [...from.listed].every((schema) => to.listed.has(schema)));
 }
 
-/** Returns what a filter with these `options` does if `validate` is asked of it. A `pass` policy implies `all`. */
+/** Returns the effective value of the option `validate`. It is always `all` if one of the policies is `pass`. */
 export function validationOf(options: Definition['options'], validate: unknown): 'all' | 'candidates' {
   return validate === 'candidates' && passPolicyOf(options) === undefined ? validate : 'all';
 }
@@ -36,12 +37,12 @@ export function passPolicyOf(options: Definition['options']): string | undefined
   return Object.entries({ fault_policy, foreign_policy, mismatch_policy }).find(([, policy]) => policy === 'pass')?.[0];
 }
 
-/** Returns the revision as a view runs it. */
+/** Returns the revision with the default of views, `validate: 'candidates'`, filled in. */
 export function inView<Saved extends Definition>(revision: Saved): Saved {
   return { ...revision, beside: { validate: 'candidates', ...revision.beside } };
 }
 
-/** As `optionsOf` in `scan/compile/bound-options.ts` writes them. */
+/** The JSON array in `Definition.options`, as `optionsOf` in `scan/compile/bound-options.ts` writes it. */
 type Options = [
   codec: string,
   fault: string,
@@ -51,7 +52,7 @@ type Options = [
   ...unknown[],
 ];
 
-/** `listed` has each id with its schema's hash. `rest` is all else but the codec. */
+/** Splits a definition: `listed` has each schema id with its hash, and `rest` has everything else except the codec. */
 function partsOf({ dialect, digest, options }: Definition): { listed: Set<string>; rest: string } {
   const [, fault, foreign, mismatch, hashes, ...own] = JSON.parse(options) as Options;
   const reader = hashes.find(([id]) => id === 'reader');

@@ -18,7 +18,7 @@ export interface CatalogSettings {
   readonly limits: CatalogLimits;
   /** Outcomes kept in memory; 0 keeps none. */
   readonly outcomes_cached: number;
-  /** Called when this process begins an epoch. */
+  /** Called when this process starts a new epoch, because the database may have lost changes (see epochs.ts). */
   readonly warn?: (message: string) => void;
 }
 

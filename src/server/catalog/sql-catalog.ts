@@ -140,7 +140,7 @@ class SqlCatalog implements Catalog {
   }
 
   outcome(operationId: string, caller: string): Promise<OperationOutcome> {
-    // A read could see an outcome whose commit no standby has confirmed. A write waits for that.
+    // Use a write transaction: a read could see an outcome whose commit no standby has confirmed yet.
     return this.#write((sql) => readOutcome(sql, operationId, caller));
   }
 

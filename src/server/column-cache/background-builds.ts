@@ -1,11 +1,12 @@
 /**
- * Builds the blocks that scans have missed: with workers that have nothing else to do, or else in a small share of the
- * workers' time. A busy service needs columns most.
+ * Builds the blocks of the column cache that scans needed but didn't find. A block holds the extracted field values of
+ * part of a segment. Builds use idle workers, or else a small share of the workers' time, since a busy service needs
+ * the cache most. A *turn* is a permit to use a worker, and a *slice* is one worker task of a scan.
  *
  * Invariants:
  * - One block is built at a time, and it takes its turn like a slice. So a slice waits for one block at most.
  * - The gap between two slices or pages of a scan doesn't count as idle.
- * - A build that lacks schemas fetches them without a turn, and runs once more. If it can't, no block is kept.
+ * - A build that lacks schemas gives up its turn, fetches them, and runs once more. If that fails, no block is kept.
  * - Shutdown doesn't wait for a build.
  */
 import type { WantedBlock } from '../../engine/scan/columns/exchange.js';
@@ -30,7 +31,7 @@ export interface BackgroundBuildDeps extends Pick<ScanDeps, 'pool' | 'turns' | '
   readonly stopped: AbortSignal;
 }
 
-/** No request can name this shard. */
+/** The admission shard of background builds. No request can use this name. */
 const SHARD = '(columns)';
 
 export class BackgroundBuilds {
@@ -38,7 +39,7 @@ export class BackgroundBuilds {
   private queue = new BuildQueue();
   /** When scans last needed every worker. */
   private crowdedAtMs = -Infinity;
-  /** From when on a build may wait for a turn. The builds so far are then within their share. */
+  /** From this time on, a build may queue for a turn: the builds so far are then within BUILD_SHARE. */
   private dueAtMs = -Infinity;
   /** Set from the moment that work is planned until it pauses. */
   private timer: NodeJS.Timeout | undefined;
@@ -93,7 +94,7 @@ export class BackgroundBuilds {
     this.plan();
   }
 
-  /** Returns what gives the turn back, or undefined if the service stops, or no worker is spare and it may not wait. */
+  /** Acquires a turn and returns its release function. Returns undefined at shutdown, or if busy and not `mayWait`. */
   private async turn(mayWait: boolean): Promise<(() => void) | undefined> {
     const { turns, clock, stopped } = this.deps;
     const ask = { shard: SHARD, units: 1, deadlineAtMs: mayWait ? Infinity : -Infinity };

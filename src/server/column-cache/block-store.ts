@@ -1,4 +1,4 @@
-/** What the column cache needs of a place for blocks: shared memory or a folder. Only the main thread writes to it. */
+/** The storage interface of the column cache: shared memory or a folder. Only the main thread writes to it. */
 import type { BlockName } from '../../engine/scan/columns/exchange.js';
 import type { SegmentOrigin } from './origin.js';
 

@@ -1,8 +1,8 @@
 /**
- * Counts the reads that found no block, and queues the builds that are worth it.
+ * Counts the misses of the column cache ("cold reads") for each block, and queues a build once a block has enough.
  *
- * Each build of a block doubles the reads that its next one needs. That bounds the waste whatever made the build
- * useless: a failing disk, a block that is displaced before its use, or filters that push out each other's columns.
+ * Each build of a block doubles the misses that its next build needs. That bounds the waste whatever made the build
+ * useless: a failing disk, a block that is evicted before its use, or filters that evict each other's columns.
  */
 import type { BlockName } from '../../engine/scan/columns/exchange.js';
 import { domainDigest } from '../../core/digest.js';
@@ -19,7 +19,7 @@ export interface BuildRequest {
 }
 
 export interface QueuedBuild extends BuildRequest {
-  /** The read before the one that queued it. */
+  /** When the block was last read before the read that queued this build. */
   readonly readBeforeAt: Moment;
 }
 

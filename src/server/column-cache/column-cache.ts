@@ -1,10 +1,12 @@
 /**
- * Keeps the blocks of columns for a service, on the main thread (docs/operating/performance.md "Columns").
+ * The column cache: blocks of extracted field values, which let a scan skip parsing the records. It is managed on the
+ * main thread (docs/operating/performance.md "Columns").
  *
  * Invariants:
  * - No result depends on it. A block that is missing, late or lost only means that the records are read.
  * - The blocks never take more than the store's limit.
- * - Blocks hold values of payloads, so they go when their file is gone or changed, or their topic is forbidden.
+ * - Blocks hold values of payloads, so they are deleted when their segment file is deleted or changed, or their topic
+ *   is listed in `columns.forbidden_topics`.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { BlockName, ColumnReport, MadeBlock } from '../../engine/scan/columns/exchange.js';
@@ -40,7 +42,7 @@ export class ColumnCache {
   private hasWarned = false;
   private isClosed = false;
 
-  /** Takes over the blocks in the folder, if there is one. It blocks on the disk meanwhile. */
+  /** Loads the blocks that an earlier process left in the folder, if one is configured. Uses synchronous I/O. */
   constructor(options: ColumnCacheOptions) {
     this.options = options;
     const { enabled, forbidden_topics: forbidden } = options.config.columns;
@@ -72,7 +74,7 @@ export class ColumnCache {
     await Promise.race([this.store.settle(), delay(LAST_WRITES_MS_MAX, undefined, { ref: false })]);
   }
 
-  /** Takes note of what a slice did. */
+  /** Marks the blocks that a scan's task used as recently used, and removes those that it found to be stale. */
   note(spec: ScanSpec, { used, stale }: ColumnReport): void {
     for (const name of used) this.lru.touch(name);
     if (stale.length === 0) return;
@@ -93,7 +95,7 @@ export class ColumnCache {
     return this.store.isReady && lru.displacedBy(name, space, unusedSince) !== undefined;
   }
 
-  /** Stores a block if it fits in place of those `unusedSince`. Resolves with its space, or with why it wasn't kept. */
+  /** Stores a block, evicting only blocks unused since `unusedSince`. Resolves with its size, or why it wasn't kept. */
   async keep(
     made: MadeBlock,
     file: NamedFile,

@@ -1,6 +1,6 @@
 /**
- * What the service does with columns: it follows the slices of scans, and answers `/v1/index`
- * (docs/operating/performance.md "Columns").
+ * Connects the column cache to the service: it observes the slices (worker tasks) of scans to queue background builds,
+ * and implements `/v1/index` (docs/operating/performance.md "Columns").
  */
 import type { ColumnReport } from '../../engine/scan/columns/exchange.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
@@ -42,8 +42,8 @@ export class ColumnIndex {
   }
 
   /**
-   * Builds the blocks that a scan would use, taking turns as its slices would. It begins at the segment `fromPath`. If
-   * there is none, retention has deleted it and all before it, so it begins at the first.
+   * Builds the blocks that a scan would use, queuing for workers as the scan would. Begins at the segment `fromPath`.
+   * If that segment is missing, retention has deleted it and all before it, so the build begins at the first segment.
    */
   async build({ planned }: PreparedScan, fromPath: string | undefined, disconnected: AbortSignal): Promise<IndexBuilt> {
     const { deps } = this;

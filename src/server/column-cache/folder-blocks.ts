@@ -1,6 +1,6 @@
 /**
- * Blocks as files, in a private folder inside the configured one. The configured folder's own permissions and files are
- * left alone.
+ * Stores the column cache's blocks as files, in a private folder inside `columns.folder`. The configured folder's own
+ * permissions and files are left alone.
  *
  * Invariants:
  * - A file appears whole or not at all: it is written under another name, then renamed.
@@ -71,7 +71,7 @@ export class FolderBlocks implements BlockStore {
     return found.sort((a, b) => a.writtenAtMs - b.writtenAtMs);
   }
 
-  /** Files that couldn't be deleted still take their space, so nothing is added to them. */
+  /** False while too many bytes wait to be written, or while files that couldn't be deleted still take up space. */
   get isReady(): boolean {
     return this.unwrittenBytes < UNWRITTEN_BYTES_MAX && this.undeleted.size === 0;
   }

@@ -18,7 +18,7 @@ export const DISK_UNIT_BYTES = 4 * KIB;
 /** Bytes that may wait for the disk, about 1,000 usual blocks. A slow disk must not fill the memory. */
 export const UNWRITTEN_BYTES_MAX = 16 * MIB;
 
-/** How long a shutdown waits for those bytes. A lost block is only built again. */
+/** How long a shutdown waits for pending block writes. A lost block is only built again. */
 export const LAST_WRITES_MS_MAX = 1_000;
 
 /** How often segments are checked for being gone or changed. It takes one `stat` for each. */
@@ -30,14 +30,16 @@ export const COLD_READS_MIN = 2;
 /** Each further build of a block needs twice as many reads, up to this. Builds that never help then cost about 2 %. */
 export const COLD_READS_MAX = 64;
 
-/** Blocks whose cold reads are counted: 64 GiB of logs, in about 10 MiB. */
+/** Blocks whose cache misses are counted: 64 GiB of logs, in about 10 MiB. */
 export const COLD_BLOCKS_MAX = 32 * KIB;
 
-/** Builds that wait (16 GiB of logs), and the size of their scans' plans. Others are queued at their next read. */
+/**
+ * Queued builds (16 GiB of logs), and the total size of their scans' plans. A build over the limit waits for a miss.
+ */
 export const BUILDS_QUEUED_MAX = 8 * KIB;
 export const BUILD_PLANS_BYTES_MAX = 8 * MIB;
 
-/** How long a worker must have been spare before it builds. A consumer asks for its next page sooner than that. */
+/** How long a worker must have been idle before it builds. A consumer asks for its next page sooner than that. */
 export const BUILD_IDLE_MS = 25;
 
 /** The most that builds take of the workers' time while scans need all of it. A build costs about one read. */

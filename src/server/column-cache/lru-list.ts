@@ -1,8 +1,8 @@
 /**
- * The list of the blocks that are kept, in the order of their last use. It decides which must go for a new one.
+ * The column cache's blocks in the order of their last use. Decides which blocks to evict for a new one.
  *
- * A newcomer only displaces blocks that have been unused since a given moment, such as its own previous read. If it
- * always displaced the oldest, repeated scans of a log that doesn't fit would lose every block just before its next use.
+ * A new block only evicts blocks that have been unused since a given moment, such as its own previous read. With plain
+ * LRU, repeated scans of a log that doesn't fit would evict every block just before its next use.
  */
 import type { BlockName } from '../../engine/scan/columns/exchange.js';
 import { BLOCKS_KEPT_MAX } from './limits.js';
@@ -54,7 +54,7 @@ export class LruList {
     this.byUse.add(block);
   }
 
-  /** Returns the blocks that must go so that `name` can take `space`, or undefined if too few are unused. */
+  /** Returns the blocks to evict so that the block `name` gets `space` bytes, or undefined if too few are unused. */
   displacedBy(name: BlockName, space: number, unusedSince: Moment): KeptBlock[] | undefined {
     const earlier = this.find(name);
     const blocksOver = this.count + (earlier === undefined ? 1 : 0) - BLOCKS_KEPT_MAX;

@@ -15,7 +15,7 @@ import type { BlockName } from '../../engine/scan/columns/exchange.js';
 import { BLOCK_CHUNK_BYTES } from './limits.js';
 import type { BlockPlace, BlockStore } from './block-store.js';
 
-/** The first block of the bucket that has this chunk's number. */
+/** The cells of a chunk. In chunk N, this cell is the head of hash bucket N: the first chunk of its first block. */
 const BUCKET = 0;
 /** The next chunk of the block, or of the free list. */
 const NEXT_CHUNK = 1;
@@ -54,14 +54,14 @@ export class MemoryReader {
       bytes.set(this.bytesOf(chunk, bytes.length - at), at);
       chunk = this.load(chunk, NEXT_CHUNK);
     }
-    // Adding 0 is a write, so the processor must finish the copy first. A load wouldn't make it.
+    // Atomics.add of 0 is a write, so the CPU must finish the copy before it. Atomics.load wouldn't guarantee that.
     return Atomics.add(this.cells, cellOf(first, STAMP), 0) === stamp ? bytes : undefined;
   }
 
   /** Returns a block's first chunk, and the cell that points to it. */
   protected find(words: readonly number[]): { readonly first: number; readonly link: number } | undefined {
     let link = this.bucketOf(words);
-    // The bound is for a reader that the writer leads in a circle.
+    // Bound the steps: a concurrent write can make a reader follow the links in a cycle.
     for (let step = 0; step < this.count; step++) {
       const first = Atomics.load(this.cells, link);
       if (first === NONE) break;

@@ -1,8 +1,8 @@
 /**
- * Where a segment with columns comes from, and which topics it may belong to.
+ * Which file a cached segment comes from, and which topics that file may belong to (for `columns.forbidden_topics`).
  *
- * A request that gives a file's path can call its topic anything. So the folders above the file count too, read in
- * each of the layouts of `src/engine/source/files/partition-folder.ts`.
+ * A request that gives a file's path can claim any topic name. So topic names are also derived from the file's parent
+ * folders, in each of the layouts of `src/engine/source/files/partition-folder.ts`.
  */
 import { realpathSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
@@ -40,7 +40,7 @@ export function topicsOf(file: NamedFile, stores: StoreRoots): TopicName[] {
   return root === undefined ? [file] : [file, ...topicsAt(join(root.folder, file.path), [root.stream ?? file.store])];
 }
 
-/** True if a pattern covers one of the file's topics, or the file can't be found. It follows links, and so blocks. */
+/** True if a pattern matches one of the file's topics, or the file is missing. Resolves links with synchronous I/O. */
 export function isForbidden(patterns: readonly GrantPattern[], file: NamedFile, stores: StoreRoots): boolean {
   if (patterns.length === 0) return false;
   const root = stores[file.store];

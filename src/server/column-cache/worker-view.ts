@@ -8,10 +8,10 @@ import type { BlockPlace } from './block-store.js';
 import { MemoryReader } from './memory-blocks.js';
 import { isForbidden, namedFileOf, type StoreRoots } from './origin.js';
 
-/** What a worker is told when it starts. */
+/** The settings that a worker gets when it starts. */
 export interface ColumnSetup {
   readonly place: BlockPlace;
-  /** One cell in shared memory: `BlockReader.epoch`. */
+  /** One counter in shared memory (`BlockReader.epoch`). When it changes, workers discard the blocks that they hold. */
   readonly epoch: Int32Array;
   readonly forbidden: readonly GrantPattern[];
 }

@@ -15,7 +15,7 @@ export const PROBLEM_TYPE = 'application/problem+json';
 /** `curl --json` accepts only JSON, unless it is given this header. */
 export const CURL_ADVICE = `With curl, add -H 'accept: ${NDJSON_TYPE}'.`;
 
-/** The types of a single object. The routes that never answer 406 have the lenient ones. */
+/** The media types of a single-object reply. Routes that never answer 406 offer only LENIENT_TYPES. */
 export const OBJECT_TYPES = [JSON_TYPE, MSGPACK_TYPE, CBOR_TYPE] as const;
 export const LENIENT_TYPES = [JSON_TYPE, CBOR_TYPE] as const;
 export type ObjectType = (typeof OBJECT_TYPES)[number];
@@ -99,7 +99,7 @@ export function scanReplyForm(accept: Accept, isSinglePage: boolean): ScanReplyF
   return type === undefined ? undefined : { type, framed, encoding: encodingOf(type) };
 }
 
-/** The same for the route that always streams. */
+/** Like {@link scanReplyForm}, for the route that always streams. */
 export function scanStreamForm(accept: Accept): ScanReplyForm | undefined {
   const type = streamType(accept, FRAME_TYPES);
   return type === undefined ? undefined : { type, framed: true, encoding: encodingOf(type) };
@@ -113,8 +113,8 @@ export function acceptsAnyScanReply(accept: Accept, formOf: FormChoice = scanRep
 }
 
 /**
- * Chooses the type of a route that has only streams. Of such a route's types, Java's generated client for OkHttp names
- * just that of its errors, because it looks for JSON. That gets the first of `types`.
+ * Chooses the media type for a route that only streams. Java's generated OkHttp client picks the only JSON type that
+ * such a route declares, and so accepts just `application/problem+json`. That request gets the first of `types`.
  */
 export function streamType(accept: Accept, types: readonly string[]): string | undefined {
   return accept.namesOnly(PROBLEM_TYPE) ? types[0] : accept.best(types);

@@ -33,7 +33,7 @@ export interface RouteConfig {
   /** The value of `route` in metrics and logs. Routes may share one. */
   readonly label: string;
   readonly access: Access;
-  /** If true, the route also answers a provider's token whose groups give nothing. */
+  /** If true, the route also accepts a single sign-on token whose groups grant no rights. */
   readonly needsNoRights?: true;
   /** If true, an empty body counts as `{}`, whatever its content type. */
   readonly mayLackBody?: true;
@@ -62,7 +62,7 @@ export interface KafkaSide {
   readonly settings: ListenerSettings;
   /** The broker behind the listener, with Winnow's own login. */
   readonly cluster: Cluster;
-  /** Returns the `HOST:PORT` that clients are told. */
+  /** Returns the `HOST:PORT` that the listener advertises to clients. */
   address(): string;
   topics(): Promise<KafkaTopics>;
   /** The latest answer of `topics`, which may be out of date. */
@@ -71,7 +71,7 @@ export interface KafkaSide {
   readonly grace: CatalogGrace | undefined;
   /** True if `kafka.private_bases` lists the topic. */
   isPrivateBase(topic: string): boolean;
-  /** Returns the Kafka half of one lag measurement. */
+  /** Returns the object that reads Kafka's commits and log ends for one lag measurement. */
   createLag(disconnected: AbortSignal): KafkaLag;
   /** Reloads the stored schema drifts from the catalog. */
   refreshDrifts(): Promise<unknown>;
@@ -81,7 +81,7 @@ export interface KafkaSide {
   openView(view: StoredView, reader: ViewReader): Promise<RemoteView>;
 }
 
-/** What routes ask of `app/group-gauges.ts`. */
+/** The functions of `app/group-gauges.ts` that routes call to refresh the gauges of groups. */
 export interface GaugeRounds {
   refresh(): Promise<void>;
   refreshMatchLags(isLaterPage: boolean): Promise<void>;
@@ -115,7 +115,7 @@ export interface AppOptions {
   readonly catalog?: Catalog;
   /** Present with a catalog. */
   readonly groupMonitor: GroupMonitor | undefined;
-  /** Present with a catalog. Asks it, and takes 2 s at most. */
+  /** Present with a catalog. Queries the catalog, and takes 2 s at most. */
   readonly isCatalogUp?: (() => Promise<boolean>) | undefined;
   /** Present with a Kafka listener. */
   readonly kafka: KafkaSide | undefined;
@@ -126,6 +126,6 @@ export interface AppOptions {
   readonly whyNotReady: () => Promise<string | undefined>;
   /** True once `http.drain_time` has begun. */
   readonly isDraining: () => boolean;
-  /** Returns undefined while no Kafka listener is open. */
+  /** Returns the listener's side of HAProxy's health checks. Undefined while no Kafka listener is open. */
   readonly handover?: () => Balanced | undefined;
 }

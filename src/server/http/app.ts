@@ -84,7 +84,7 @@ export async function buildApp(
   connections.watch(app.server, options.tls);
   app.addHook('preClose', async () => connections.closeWhenIdle());
   app.decorate('identityProvider', provider);
-  // The service doesn't wait for this check. It puts a wrong issuer into the log before anybody signs in.
+  // Don't wait for this check. It only logs a wrong issuer early, before anybody signs in.
   app.addHook('onReady', async () => void provider?.check());
   app.addHook('preClose', async () => provider?.close());
   // Delay "100 Continue" until `readBody` needs the body, so that a client never uploads a scan that we refuse.
@@ -108,7 +108,7 @@ export async function buildApp(
   app.addHook('onRoute', (route) => void routes.push({ ...route }));
   app.addHook('onRequest', async (request, reply) => {
     request.trace = traceOf(request, reply.raw);
-    // The caller's next request then comes with a new handshake, or goes to another replica.
+    // Close the connection, so that the next request makes a new TLS handshake or goes to another replica.
     if (options.isDraining() || options.tls?.isStale(request.socket)) reply.raw.setHeader('connection', 'close');
     refuseUntrusted(request, options.tls);
     refuseBroken(request);

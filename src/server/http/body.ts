@@ -6,8 +6,8 @@
  * - A shutdown must be able to interrupt an upload.
  * - Inline segments should be copied only once on their way to the workers.
  *
- * Invariant: on every route, more than a small body is read only while the request holds a slot, and a
- * share of `admission.inline_bytes_max`.
+ * Invariant: on every route, a body over SMALL_BODY_BYTES_MAX is read only while the request holds an admission slot
+ * and a share of `admission.inline_bytes_max`.
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { IncomingMessage } from 'node:http';
@@ -29,7 +29,7 @@ import { bytesIn } from '../../engine/body/segment-room.js';
 /** Smaller chunks are cheaper to leave to the garbage collector. */
 const FREED_CHUNK_BYTES_MIN = 8 * 1024;
 
-/** A request waits for its body's memory for this share of `http.request_timeout`. The rest is left for the upload. */
+/** The share of `http.request_timeout` for which a request may wait for body memory. The rest is for the upload. */
 const MEMORY_WAIT_SHARE = 1 / 2;
 
 /** Registers readers for JSON and MessagePack and removes all others. `begin` is called just before a body is read. */
@@ -57,7 +57,7 @@ export function addBodyReaders(
       begin(request);
       try {
         let allowedBytes = Math.min(limit, Math.max(announced, SMALL_BODY_BYTES_MAX));
-        // A chunked body shows only now that it is large.
+        // A chunked body has no Content-Length, so it is admitted in steps as it grows.
         while (!(await readBody(body, bytes, allowedBytes, stopped))) {
           if (bytes.length > limit) throw new Refusal(tooLarge(limit, bytes.length));
           allowedBytes = Math.min(limit, 2 * bytes.length);
@@ -105,7 +105,7 @@ function isEncoded(headers: FastifyRequest['headers']): boolean {
 }
 
 /**
- * Collects a body in one piece of memory. A list of chunks would cost a hundred times its bytes if they came one by one.
+ * Collects a body in one buffer. A list of chunks would cost a hundred times the body's size if each had one byte.
  *
  * The memory is allocated when the first chunk arrives, and the system maps its pages only as they are written. A
  * client that announces a large body and sends nothing therefore uses no memory.
@@ -155,7 +155,7 @@ function readBody(body: Readable, bytes: BodyBytes, limit: number, stopped: Abor
     };
     const onData = (chunk: Buffer): void => {
       bytes.add(chunk);
-      // PERF: the next chunk then gets the same memory, and no collection becomes due.
+      // PERF: freeing the chunk now lets the next chunk reuse its memory, and avoids garbage collections.
       if (chunk.length >= FREED_CHUNK_BYTES_MIN && ownsChunks(body)) freeBytes(chunk);
       if (bytes.length > limit) settle(false);
     };
@@ -176,8 +176,9 @@ function readBody(body: Readable, bytes: BodyBytes, limit: number, stopped: Abor
 }
 
 /**
- * Node's parser copies each chunk out of the socket's buffer, so no other request shares it. But an injected request
- * passes on its caller's buffers, and another listener, such as a tracing agent, may keep what it sees.
+ * True if the body's chunks may be freed. Node's parser copies each chunk out of the socket's buffer, so no other
+ * request shares it. But Fastify's `inject` passes on its caller's buffers, and another `data` listener, such as a
+ * tracing agent, may keep the chunks.
  */
 function ownsChunks(body: Readable): boolean {
   return body instanceof IncomingMessage && body.listenerCount('data') === 1;

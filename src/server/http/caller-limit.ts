@@ -1,9 +1,10 @@
 /**
- * Counts a request for `admission.scans_per_caller` (docs/contract/scan-protocol.md §4).
+ * Enforces the limit on each caller's concurrent requests, `admission.scans_per_caller` (docs/contract/scan-protocol.md
+ * §4).
  *
  * Invariants:
- * - A route is counted unless it is known to hold nothing, so a new route is bounded from the start.
- * - A request has its place before it waits in any shared queue, and gives it back when its reply closes for any reason.
+ * - A route is counted unless it is known to hold no resources, so a new route is limited by default.
+ * - A request is counted before it waits in any shared queue, and until its reply closes for any reason.
  */
 import type { FastifyRequest } from 'fastify';
 import type { CallerCount } from '../admission/callers.js';
@@ -15,20 +16,20 @@ import type { RouteConfig } from './app-options.js';
 
 export interface CountedRoute extends RouteConfig {
   /**
-   * How it counts for its caller. `scan` is for a request that may stay open for long. `nothing` is for one that must
-   * not wait behind the caller's others, and holds only while its body needs no upload slot.
+   * How the route counts towards its caller's limit. `scan`: a request that may stay open for long. `nothing`: not
+   * counted, because it must not queue behind the caller's other requests. With a large body it is counted anyway.
    */
   readonly countsAs?: 'scan' | 'nothing';
 }
 
-/** Throws `capacity_exhausted` if the caller has no place for the request. */
+/** Waits until the caller is within its limit, and counts the request. Throws `capacity_exhausted` otherwise. */
 export async function enterCaller(route: CountedRoute, request: FastifyRequest, limits: CallerLimits): Promise<void> {
   const count = countOf(route, request);
   if (count === undefined) return;
   const { trace, socket } = request;
   trace.callerId = trace.caller?.identity ?? `address:${socket.remoteAddress}`;
   const leave = await limits.enter(count, trace.callerId, trace.arrivedAtMs + DEADLINE_MS_DEFAULT, trace.disconnected);
-  // The reply may have closed just after the place was granted. Nothing else would give it back then.
+  // The reply may have closed just after the request was admitted. Nothing else would release the count then.
   if (trace.disconnected.aborted) leave?.();
   if (leave === null || trace.disconnected.aborted) refuseClientGone();
   trace.whenClosed(leave);

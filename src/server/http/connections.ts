@@ -24,8 +24,8 @@ const LATE_CHECK_MS_MAX = 1_000;
 const DROP_LOG_MS = 10_000;
 
 /**
- * How long a shutdown leaves a connection open that has no request at work. That is time enough to read a refusal, or
- * to end the headers and get one.
+ * How long a shutdown keeps a connection without an open request: enough to read a 503, or to finish the headers and
+ * get one.
  */
 const CLOSING_IDLE_MS = 250;
 
@@ -63,7 +63,8 @@ export class Connections {
 
   /** Applies the connection limit and starts tracking connections. With `tls`, that includes their handshakes. */
   watch(server: Server, tls: TlsPort | undefined): void {
-    // Node's own listener would read a handshake as HTTP, so it gets each connection from us.
+    // Node's own `connection` listener would parse a TLS handshake as HTTP. So remove it, and call it once we are
+    // ready.
     const readers = server.listeners('connection');
     // `server.maxConnections` would miss the connections that `listen.ts` hands over from other addresses.
     server.removeAllListeners('connection').on('connection', (socket) => {
@@ -87,8 +88,8 @@ export class Connections {
   }
 
   /**
-   * For a shutdown: closes each connection once it has no request at work. Node closes only those that are between two
-   * requests, and waits for one that has sent nothing, half of its headers, or half of a body that was refused.
+   * For a shutdown: closes each connection once it has no open request. Node closes only connections between two
+   * requests, and would wait for one that has sent nothing, half of its headers, or half of a refused body.
    */
   closeWhenIdle(): void {
     const check = setInterval(() => {
@@ -132,7 +133,8 @@ export class Connections {
     const close = socket.destroySoon.bind(socket);
     // Node calls this after the last reply of a connection.
     socket.destroySoon = (): void => {
-      // If the connection closes only because of HAProxy, send no early FIN. A client may take it for a failure.
+      // If only this method closes the connection, send no FIN before the body is in: a client may take it for a
+      // failure.
       // A client that does wait for "100 Continue" never sends the body, so only the FIN ends its connection.
       if (wasClosing || expectsContinue) socket.end();
       finished(request, close);

@@ -55,7 +55,7 @@ export function registerConsolePage(app: FastifyInstance): void {
   }
 }
 
-/** The page may also call `origins`. Trusted types forbid every way of turning text into markup. */
+/** Builds the Content-Security-Policy. The page may also fetch from `origins`. Trusted Types forbid injecting HTML. */
 function policyWith(origins: readonly string[]): string {
   const callable = ["'self'", ...origins].join(' ');
   return (
@@ -64,7 +64,7 @@ function policyWith(origins: readonly string[]): string {
   );
 }
 
-/** The page asks the provider whether it is up, for tokens, and to revoke them. Going to its pages needs no rule. */
+/** The provider's origins that the page fetches from (health, tokens, revocation). Redirects to it need no CSP rule. */
 async function originsOf(provider: IdentityProvider | undefined): Promise<string[]> {
   if (provider?.settings.clientId === undefined) return [];
   const metadata = await provider.metadata();
@@ -72,7 +72,7 @@ async function originsOf(provider: IdentityProvider | undefined): Promise<string
   return [...new Set(urls.flatMap((url) => (url === undefined ? [] : new URL(url).origin)))];
 }
 
-/** An interrupted build lacks it. So does one after `npm ci --omit=optional`, which leaves out the bundler. */
+/** Returns a message if the console wasn't built, as after an interrupted build or `npm ci --omit=optional`. */
 export function whyNoConsole(): string | undefined {
   return existsSync(new URL('index.html.gz', FOLDER)) ? undefined : UNBUILT;
 }

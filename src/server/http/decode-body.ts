@@ -1,7 +1,8 @@
 /**
- * Decodes a body that has arrived: on the main thread if that is cheap, and otherwise in a worker, on its shard's turn.
+ * Decodes a received request body: on the main thread if that is cheap, and otherwise in a worker, queued under the
+ * request's shard. Inline segments are decoded into a pooled buffer that is allocated in advance (`room`).
  *
- * Invariant: afterwards a request has borrowed at most one piece of memory, which has all its inline segments.
+ * Invariant: afterwards a request holds at most one pooled buffer, which has all its inline segments.
  */
 import { Refusal, refuse } from '../../core/error-codes.js';
 import {
@@ -21,13 +22,15 @@ import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
 import type { KnownFilters } from './known-filters.js';
 import type { RequestTrace } from './trace.js';
 
-/** A frame has up to 60 bytes more than its record in a list. So this fits records of 240 bytes or more. */
+/**
+ * Buffer bytes for each body byte. Encoding a listed record adds up to 60 bytes, so this fits records of 240 or more.
+ */
 const ROOM_PER_LIST_BYTE = 1.25;
 const ROOM_PER_BASE64_BYTE = 0.75;
 
 const BYTES_NAME = Buffer.from('"bytes"');
 
-/** The name is also a form of reply, and a generated client sends an empty list beside `bytes`. */
+/** Look for `"records": [{`, since "records" is also a value of `reply`, and generated clients send an empty list. */
 const LIST_NAME = Buffer.from('"records"');
 const LIST_START = /^"records"\s*:\s*\[\s*\{/;
 const LIST_GUESSES_MAX = 4;
@@ -37,7 +40,7 @@ const JSON_START = /^\s*\{\s*["}]/;
 const MSGPACK_START = /^(?:[\x81-\x8f]|\xde..|\xdf....)[\xa1-\xbf]/s;
 const START_BYTES = 64;
 
-/** With `knownFilters`, a list of filters that the caller has sent before is skipped, and counts towards no size here. */
+/** With `knownFilters`, a list of filters that the caller has sent before isn't parsed, or counted in the size. */
 export async function decodeBody(
   bytes: Buffer,
   isMsgpack: boolean,
@@ -69,7 +72,7 @@ export async function decodeBody(
     gatherSegments(body, room, bodyMemory);
     return body;
   } catch (thrown) {
-    // After any other failure no memory goes back: a worker that is being killed may still write to it.
+    // After any other failure, don't return the memory to the pool: a worker being killed may still write to it.
     if (thrown instanceof Refusal && ['invalid_request', 'too_large'].includes(thrown.code)) bodyMemory.release();
     throw thrown;
   }
@@ -95,7 +98,7 @@ function mayHaveBase64(bytes: Buffer): boolean {
   return bytes.length >= WORKER_BODY_BYTES_MIN || bytes.includes(BYTES_NAME);
 }
 
-/** A wrong guess costs only time. The search is as short as the bodies that the main thread would otherwise parse. */
+/** Guesses from its start whether a JSON body has a list of records. A wrong guess costs only time. */
 function seemsJsonList(bytes: Buffer): boolean {
   const start = bytes.subarray(0, WORKER_BODY_BYTES_MIN);
   for (let guess = 0, at = -1; guess < LIST_GUESSES_MAX; guess += 1) {
@@ -115,7 +118,10 @@ function readJsonIfCheap({ bytes, room, filtersHint }: BodyTask, unknownBytes: n
   return new SegmentRoom(room).takeSegments(readJsonBody(bytes));
 }
 
-/** Exchanges a room that was too small for one that fits. One without segments goes back, since nothing would count it. */
+/**
+ * If the buffer `room` was too small, moves all segments into one that fits. Without segments, releases the buffer,
+ * since no budget would count it.
+ */
 function gatherSegments(body: unknown, room: Buffer | undefined, memory: BodyMemory): void {
   const segments = bytesIn(body);
   if (segments.length === 0) return memory.release();

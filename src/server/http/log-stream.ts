@@ -6,8 +6,8 @@
  *
  * Invariants:
  * - Lines are written in order and never block the event loop.
- * - At most `LOG_BYTES_MAX` characters wait, and `AUDIT_BYTES_MAX` of the audit's. Further lines are dropped.
- * - A failed write loses its lines. The audit hears of each that was its own.
+ * - At most `LOG_BYTES_MAX` characters are queued, plus `AUDIT_BYTES_MAX` of audit lines. Further lines are dropped.
+ * - A failed write loses its lines. For each lost audit line, its `onLost` is called.
  */
 import { write } from 'node:fs';
 import { AUDIT_BYTES_MAX, lineEndsIn } from '../audit/line-text.js';
@@ -40,7 +40,7 @@ export class LogStream {
     this.queue({ text });
   }
 
-  /** The same for a line of the audit. These have their own room, so other lines can't crowd them out. */
+  /** Queues an audit line. Audit lines have their own size limit, so other lines can't crowd them out. */
   writeAudit(text: string, onLost: () => void): void {
     if (this.auditLength + text.length > AUDIT_BYTES_MAX) return onLost();
     this.auditLength += text.length;
@@ -76,7 +76,7 @@ export class LogStream {
     this.writeBytes(Buffer.from(lines.map(({ text }) => text).join('')), lines);
   }
 
-  /** `bytes` is the end of `lines`. */
+  /** `bytes` is the part of `lines` that is still unwritten. */
   private writeBytes(bytes: Uint8Array, lines: readonly Line[]): void {
     write(this.fd, bytes, 0, bytes.length, null, (fault, written) => {
       if (fault?.code === 'EAGAIN') return void setTimeout(() => this.writeBytes(bytes, lines), RETRY_MS);

@@ -10,7 +10,10 @@ import type { Config } from '../../config/load.js';
 import { safeJson } from '../../core/safe-text.js';
 import { LogStream } from './log-stream.js';
 
-/** Log individual fields, never a whole request. Payloads and header values, other than the shard and the trace id, must not reach the log. */
+/**
+ * Log individual fields, never a whole request. Payloads and header values, other than the shard and the trace id, must
+ * not reach the log.
+ */
 export interface Logger {
   debug(fields: object, message: string): void;
   info(fields: object, message: string): void;

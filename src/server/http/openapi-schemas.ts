@@ -2,8 +2,8 @@
  * Writes the schemas of `src/api/` for `/openapi.json`, in the forms from which generators make working clients
  * (docs/reference/http.md "Generate a client").
  *
- * Invariant: the result allows every reply in JSON, but for a tombstone's null (see `api/page.ts`). Of a request it may
- * show only the plainest form.
+ * Invariant: the result allows every JSON reply, except a tombstone's null payload (see `api/page.ts`). Where a request
+ * has several accepted forms, the result may show only the simplest.
  */
 import type { FastifyInstance } from 'fastify';
 import type { Schema } from '../../api/check.js';
@@ -31,7 +31,7 @@ const FORMATS = new Map([
   ['number', 'double'],
 ]);
 
-/** A schema with an `$id` is added to `app`, and appears once, under `components.schemas`. Any other stays in place. */
+/** Converts a schema. One with an `$id` is added to `components.schemas` and referenced. Any other is inlined. */
 export function published(app: FastifyInstance, schema: Schema): Keywords {
   const { $id, ...rest } = schema as Keywords;
   if ($id === undefined) return inPlace(app, rest);
@@ -53,7 +53,7 @@ function inPlace(app: FastifyInstance, schema: Keywords): Keywords {
     if (Array.isArray(inner)) result[keyword] = inner.map((one: Schema) => published(app, one));
     else if (typeof inner === 'object') result[keyword] = published(app, inner as Schema);
   }
-  // A map's one pattern allows every name.
+  // A map is declared as one `patternProperties` entry that matches every name. Publish it as `additionalProperties`.
   const [value] = Object.values(patternProperties ?? {});
   if (value !== undefined) return { type: 'object', additionalProperties: published(app, value), ...said };
   return properties === undefined ? result : { ...result, properties: membersOf(app, schema) };
@@ -75,7 +75,10 @@ function membersOf(app: FastifyInstance, { properties = {}, required = [], addit
   );
 }
 
-/** Only a text stays a constant. It becomes an enum, and Java's enum of `true` doesn't compile. */
+/**
+ * Converts a `const`. Only a string stays one, since generators make it an enum, and Java's enum of `true` doesn't
+ * compile.
+ */
 function constantOf(value: unknown): Keywords {
   if (typeof value === 'number') return { type: 'integer', format: 'int64', minimum: value, maximum: value };
   return typeof value === 'string' ? { type: 'string', const: value } : { type: 'boolean' };

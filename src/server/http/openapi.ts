@@ -98,7 +98,7 @@ export function describeRoute(app: FastifyInstance, route: Route, tag: string, i
   };
 }
 
-/** Only a parameter that must be given has an example, so that the example request runs. */
+/** Returns the required query parameters. By convention they are those with an example, so the example request runs. */
 function requiredOf(query: Readonly<Record<string, Schema>>): string[] {
   return Object.keys(query).filter((name) => 'example' in query[name]!);
 }
@@ -136,7 +136,7 @@ function contentOf(app: FastifyInstance, { reply }: Route): object {
   );
 }
 
-/** A generated client hands over the bytes of such a body. If it were a frame, the client would read only the first. */
+/** Declares a stream as binary. If its schema were that of a frame, a generated client would read only the first. */
 function streamOf(type: string, frame: Schema): Schema {
   return { type: 'string', format: 'binary', contentMediaType: type, contentSchema: { type: 'array', items: frame } };
 }

@@ -1,8 +1,8 @@
 /**
  * Decides whether a load balancer should send clients to this replica (docs/operating/deploy.md "Health checks").
  *
- * A catalog that is only down doesn't count. All replicas may share the outage, and they can still serve what needs no
- * catalog. But `catalog.grace` says how long a replica may do without it, so it counts from then on.
+ * A catalog outage doesn't make a replica unready: all replicas may share the outage, and they can still serve what
+ * needs no catalog. But if `catalog.grace` is set, the replica becomes unready once the outage has lasted that long.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Catalog } from '../catalog/catalog.js';
@@ -12,14 +12,14 @@ import { OUTLINE } from '../../connectors/kafka/client/requests.js';
 import type { KafkaSide } from './app-options.js';
 
 /**
- * How long an answer is used again, in ms. Anyone may ask, so this bounds what the broker and the catalog are asked.
+ * How long a check's result is cached, in ms. `/readyz` needs no key, so this bounds the load on broker and catalog.
  */
 const ANSWER_AGE_MS_MAX = 1_000;
 
-/** How long a request waits for a new answer before it takes the last one, in ms. Kubernetes waits for 1 s. */
+/** How long a request waits for a new result before it uses the last one, in ms. Kubernetes waits for 1 s. */
 const WAIT_MS_MAX = 500;
 
-/** A question that is open for this long has failed, in ms. A distant broker with TLS and a login takes under 1 s. */
+/** A check that is pending for this long has failed, in ms. A distant broker with TLS and a login takes under 1 s. */
 const SILENCE_MS_MAX = 3_000;
 
 type BrokerSide = Pick<KafkaSide, 'cluster' | 'settings' | 'grace'>;
@@ -27,7 +27,7 @@ type BrokerSide = Pick<KafkaSide, 'cluster' | 'settings' | 'grace'>;
 /** Returns why the replica isn't ready, or undefined if it is. */
 type ReadinessCheck = () => Promise<string | undefined>;
 
-/** `isRunning` is true if the workers are up and have run a slice, and the service isn't shutting down. */
+/** `isRunning` is true if the workers are up and have run a task, and the service isn't shutting down. */
 export function readinessOf(
   isRunning: () => boolean,
   catalog: Pick<Catalog, 'position'> | undefined,
@@ -47,7 +47,7 @@ export function readinessOf(
   };
 }
 
-/** Lets all requests share one question at a time. `silence` is the result while there is no answer. */
+/** Caches a check, and lets concurrent requests share one run of it. `silence` is the result if it doesn't answer. */
 function shared(clock: Clock, ask: ReadinessCheck, silence?: string): ReadinessCheck {
   let last = { fault: silence, atMs: -Infinity };
   let open: { readonly answered: Promise<void>; readonly sinceMs: number } | undefined;
@@ -62,12 +62,12 @@ function shared(clock: Clock, ask: ReadinessCheck, silence?: string): ReadinessC
   };
 }
 
-/** Only a catalog that a later release has taken over refuses for good. */
+/** Returns a message only for a permanent catalog error, which means that a later release has migrated the catalog. */
 function lastingFault(thrown: unknown): string | undefined {
   return thrown instanceof Refusal && thrown.problem.retryable === false ? thrown.problem.detail : undefined;
 }
 
-/** One broker is enough. The question has its own line, so it never waits behind a slow one. */
+/** One broker is enough. The request has its own connection, so it never waits behind a slow request. */
 async function brokerFault({ cluster }: BrokerSide): Promise<string | undefined> {
   try {
     await cluster.send(undefined, OUTLINE, 'readiness');

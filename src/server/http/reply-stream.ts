@@ -11,8 +11,8 @@ import { beginFrame, encodeReplyFrame, endFrame, errorFrame, ProgressReport } fr
 
 /**
  * Calls `onCut` and closes the connection if the client hasn't read a finished reply within `timeoutMs`. The scan has
- * already released its slot, so nothing else limits how long the reply stays in memory. An unfinished reply is cut
- * only if it waits for the client. Returns a function that starts the time anew.
+ * already released its slot, so nothing else limits how long the reply stays in memory. An unfinished reply is closed
+ * only if it is blocked on the client. Returns a function that restarts the timeout.
  */
 export function cutWhenNotTaken(reply: ServerResponse, timeoutMs: number, onCut: () => void): () => void {
   if (reply.closed) return () => undefined;
@@ -124,8 +124,8 @@ export class SinglePageSink implements EncodedSink {
 }
 
 /**
- * The borrowed pages that each connection has yet to write. They are given back when it closes, because Node drops the
- * callbacks of some writes then, for example those of a pipelined reply that still waits for its turn.
+ * For each connection, the release functions of the pooled page buffers that it has yet to write. They are called when
+ * it closes, because Node then drops some write callbacks, such as those of a queued pipelined reply.
  */
 const borrowed = new WeakMap<Socket, Set<() => void>>();
 

@@ -1,6 +1,6 @@
 /**
- * Sums up the pages of one `POST /v1/scan`, for its line in the log and for the alerts on a broker's readers
- * (docs/operating/monitoring.md). Those readers have no group in the catalog, so nothing else watches them.
+ * Sums up the pages of one `POST /v1/scan`, for the request log and for the metrics behind the alerts on readers
+ * without a group (docs/operating/monitoring.md). Such readers aren't in the catalog, so nothing else monitors them.
  *
  * Invariant: it holds names and counts, and nothing of a record or a filter.
  */
@@ -11,7 +11,7 @@ import type { PageOut, SparseSlice } from '../run/sink.js';
 import type { PageFault } from '../../api/page.js';
 import type { ScanRequest } from '../../api/scan-request.js';
 
-/** The members that a scan adds to its request's line. */
+/** The fields that a scan adds to its request's log line. */
 interface LoggedScan {
   readonly stream: string;
   readonly topic: string;
@@ -20,7 +20,7 @@ interface LoggedScan {
   delivered?: number;
   left_out?: Record<string, number>;
   refused_filters?: number;
-  /** That of the last page, unless a reader got stuck before. */
+  /** Why the last page stopped, unless an earlier page stopped because its reader was stuck. */
   stop?: StopName;
   /** Without the detail, which may quote the record. */
   fault?: Omit<PageFault, 'detail' | 'cause'>;
@@ -30,7 +30,7 @@ export class ScanSummary implements ScanObserver {
   readonly logged: LoggedScan;
   readonly #metrics: Metrics;
   readonly #shard: string;
-  /** By the index of the filter. Groups have their own alerts. */
+  /** By filter index: true if the filter is a group's. Groups have their own alerts, so these metrics skip them. */
   readonly #isOfGroup: readonly boolean[];
 
   /** Keeps no reference to the request's body. */
@@ -49,7 +49,7 @@ export class ScanSummary implements ScanObserver {
     this.#note(page);
   }
 
-  /** The filters that have ended without a page count as one page. */
+  /** In a sparse reply, all the filters that ended without a page are counted together as one page. */
   #noteSparse({ refused = [], others }: SparseSlice): void {
     if (refused.length > 0) {
       this.logged.refused_filters = refused.length;

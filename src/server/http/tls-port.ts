@@ -5,8 +5,8 @@
  * caller is told why, and health checks get through: a kubelet has no certificate.
  *
  * Invariants:
- * - Only a connection that this file has judged can be trusted.
- * - Every connection shows its certificate, because no session is resumed or renegotiated.
+ * - A connection is trusted only if this file has recorded a `Verdict` for it.
+ * - Every connection presents its certificate, because no session is resumed or renegotiated.
  */
 import { constants, X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -47,7 +47,7 @@ const FAULT_LOG_INTERVAL_MS = 10_000;
 /** OpenSSL has a few dozen reasons that a client can cause. */
 const FAULT_REASONS_MAX = 64;
 
-/** What a handshake has shown. */
+/** The result of a handshake. */
 interface Verdict {
   readonly refusal?: Problem;
   /** When the client's certificate expires. */
@@ -71,7 +71,7 @@ export class TlsPort {
     use(this.#files.value);
   }
 
-  /** Calls `onReady` with the socket that carries HTTP. Closes a connection that isn't that far within `timeoutMs`. */
+  /** Runs the TLS handshake, if any, then calls `onReady` with the socket for HTTP. Closes it after `timeoutMs`. */
   greet(socket: Socket, timeoutMs: number, onReady: (carrier: Socket) => void): void {
     // A connection that has sent nothing isn't logged, because browsers and balancers open such connections in advance.
     let abort: (cause: string) => void = () => socket.destroy();
@@ -95,7 +95,9 @@ export class TlsPort {
     });
   }
 
-  /** Takes a URL with an IP address. If the certificate doesn't list that, returns it with the certificate's first name. */
+  /**
+   * Takes a URL with an IP address. If the certificate doesn't list the IP, puts in the certificate's first DNS name.
+   */
   certified(address: string): string {
     const certificate = new X509Certificate(this.#files.value.cert as Buffer);
     const name = /(?:^|, )DNS:([\w.-]+)(?:,|$)/.exec(certificate.subjectAltName ?? '')?.[1];
@@ -110,7 +112,7 @@ export class TlsPort {
     return verdict === undefined ? NOT_TLS : verdict.refusal;
   }
 
-  /** True unless a new handshake is sure to be trusted: the certificate may have expired, or its CA been removed. */
+  /** True if the connection should be closed: it is untrusted, its certificate has expired, or the CAs have changed. */
   isStale(socket: Socket): boolean {
     const { ca, endsAtMs = Infinity } = this.#verdicts.get(socket) ?? {};
     return this.refusalOf(socket) !== undefined || ca !== this.#files.value.ca || WALL_CLOCK.unixMs() > endsAtMs;

@@ -75,7 +75,7 @@ export class RequestTrace implements RequestAtWork {
   /** The caller and its grants when the request arrived. `undefined` if authentication is off. */
   caller: Caller | undefined;
   rights: Rights | undefined;
-  /** Whose `admission.scans_per_caller` the request counts for. */
+  /** The caller under whose `admission.scans_per_caller` limit the request is counted. */
   callerId: string | undefined;
   /** `ok`, or the code of the problem in the reply. */
   outcome = 'ok';
@@ -100,11 +100,11 @@ export class RequestTrace implements RequestAtWork {
   /** Throws `forbidden` unless the caller has the permission right now. Call it again before every slice. */
   readonly permit: PermissionCheck;
 
-  /** A message that suggests a topic would tell a caller with grants the names of other people's. */
+  /** True if errors may suggest similar topic names. With authentication, that would leak other people's topics. */
   readonly mayList = (): boolean => this.caller === undefined;
   readonly baseOfView: NonNullable<RequestContext['baseOfView']>;
 
-  /** The name of the broker that only the Kafka listener's settings name. */
+  /** The broker name of the listener's cluster (`kafka.stream`), unless a `[brokers]` entry has that name. */
   readonly listenersBroker: string | undefined;
 
   /** Returns the caller with its current grants, or `undefined` once its key is revoked. */
@@ -155,7 +155,7 @@ export class RequestTrace implements RequestAtWork {
       metrics.recordRequest(route, outcome, ms);
       if (outcome === 'capacity_exhausted') metrics.recordShardRefusal(this.shard);
       const bytes = takeNewBytes(socket);
-      // A caller without credentials must not take the shards' series away from the others.
+      // Skip 401s: the number of shard labels is limited, and unauthenticated callers must not use them up.
       if (route === 'scan' && status !== 401) {
         const result = outcome === 'ok' ? 'ok' : INVALID_STATUSES.has(status) ? 'invalid' : 'failed';
         metrics.recordScan(this.shard, result, bytes.read, bytes.written);
@@ -191,7 +191,7 @@ export class RequestTrace implements RequestAtWork {
     this.isCut = true;
   }
 
-  /** Node never closes a pipelined reply that still waits for its turn when the connection ends. */
+  /** Closes a queued pipelined reply when its connection has ended, which Node never does. */
   closeIfQueued(): void {
     if (this.reply.socket === null) this.reply.destroy().emit('close');
   }
@@ -205,7 +205,7 @@ export class RequestTrace implements RequestAtWork {
     this.reply.once('close', then);
   }
 
-  /** Returns the members that only some requests have in their line. */
+  /** Returns the optional fields of the request's log line. */
   private logged(): object {
     const { caller, reason, field, shard, scan } = this;
     const { headers } = this.reply.req;

@@ -1,6 +1,6 @@
 /**
- * Counts the fetches through the Kafka listener, in all and by group or view. Those that examined the most bytes get
- * series.
+ * Counts the fetches through the Kafka listener, in total and by group or view. Only the groups and views that examined
+ * the most bytes get their own Prometheus series.
  */
 import { LISTENER_GROUP_LABELS_MAX, LISTENER_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
 import { PARTITION_LABELS_MAX } from '../../core/limits/status-limits.js';
@@ -13,7 +13,7 @@ type Recorder = (name: MetricName, labels: Record<string, string>, amount: numbe
 type GroupName = Readonly<Record<'stream' | 'topic' | 'group', string>>;
 type Counts = Record<(typeof FETCH_COUNTS)[number], number>;
 
-/** What became of one partition of a fetch; the fetch filter's result has this shape. */
+/** The result of filtering one partition of a Fetch. */
 interface FetchFilterFigures {
   readonly records: Uint8Array;
   readonly lastOffset: number;
@@ -24,9 +24,9 @@ interface FetchFilterFigures {
 }
 
 export interface PoolFigures {
-  /** With the bytes that are only cached. */
+  /** Includes bytes that are only cached. */
   readonly usedBytes: number;
-  /** What new work has to wait for. It includes room that is reserved for bytes to come. */
+  /** The bytes that can't be evicted, so that new work has to wait for them. Includes reservations. */
   readonly heldBytes: number;
   readonly bytesMax: number;
 }
@@ -49,7 +49,7 @@ export class FetchMetrics {
   readonly #add: Recorder;
   readonly #observe: Recorder;
   readonly #totals = noCounts();
-  /** In order of use. */
+  /** Least recently used first. */
   readonly #groups = new Map<string, Tally>();
   #connections: ConnectionFigures | undefined;
   #latest: Tally | undefined;
@@ -60,7 +60,7 @@ export class FetchMetrics {
     this.#observe = observe;
   }
 
-  /** Its figures are read at each scrape. */
+  /** Registers a memory pool, whose figures are read at each scrape. */
   watchPool(name: MemoryPool, pool: { readonly figures: PoolFigures }): void {
     this.#pools.set(name, pool);
   }
@@ -82,11 +82,12 @@ export class FetchMetrics {
     this.#add('kafka_fetches_throttled_total', {}, 1);
   }
 
+  /** Counts that a group may lose the offset at which it would resume (its "place"). */
   recordLostPlace(reason: LostPlaceReason): void {
     this.#add('kafka_place_lost_total', { reason }, 1);
   }
 
-  /** Counts the record bytes of a broker's reply, by whose connection it came. */
+  /** Counts the record bytes of a broker's reply, by whether it came on Winnow's own connection or a client's. */
   recordFetched(login: 'own' | 'client', bytes: number): void {
     this.#add('kafka_bytes_fetched_total', { login }, bytes);
   }
@@ -163,6 +164,6 @@ function addTo(sums: Counts, { records, counts }: FetchFilterFigures): void {
   sums.records_matched += counts.matched;
   sums.bytes_examined += counts.bytesExamined;
   sums.bytes_returned += records.length;
-  // A reply can be larger than the batches that it stands for. A counter can't fall, so later savings pay that off first.
+  // A reply can be larger than the batches it was filtered from. A counter can't fall, so later savings offset that.
   sums.bytes_avoided = Math.max(sums.bytes_avoided, sums.bytes_examined - sums.bytes_returned);
 }

@@ -1,6 +1,6 @@
 /**
- * Collects the status of all groups and views into a bounded set of series (docs/contract/catalog.md §8). Stuck partitions are
- * kept first, then those of running groups, and among equals those with the most lag.
+ * Collects the status of all groups and views into a bounded set of Prometheus series (docs/contract/catalog.md §8). If
+ * there are too many partitions, stuck ones are kept first, then those of running groups, each by highest lag.
  */
 import { PARTITION_LABELS_MAX } from '../../core/limits/status-limits.js';
 import {
@@ -67,7 +67,7 @@ type Labels = Readonly<Record<string, string>>;
 export type GaugeSeries = Partial<Record<MetricName, readonly (readonly [Labels, number | undefined])[]>>;
 
 type GroupName = Pick<OneGroup, 'stream' | 'topic' | 'group'>;
-/** A view, with what is known of its health without a measurement. */
+/** A view, with what is known of its health without measuring its lag. */
 export type KnownView = Readonly<Record<'stream' | 'name', string>> & HealthFacts;
 type Partition = PartitionFigures & { readonly labels: Labels; readonly absence?: Absence | undefined };
 type Absence = 'stopped' | 'abandoned';
@@ -77,7 +77,10 @@ export type Absences = ReadonlyMap<string, Absence>;
 const GROUP_STATES = ['ok', 'stuck', 'drifted', 'unmeasured'] as const;
 const VIEW_STATES = ['ok', 'stuck', 'paused', 'broken', 'drifted', 'unmeasured'] as const;
 
-/** Nobody is assigned these partitions. If they counted, each abandoned group would alert until its offsets expire. */
+/**
+ * Reasons of `may_miss` for unassigned partitions. If they counted, an abandoned group would alert until its offsets
+ * expire.
+ */
 const UNASSIGNED: ReadonlySet<string> = new Set(['no_commit_unassigned', 'start_unproven_unassigned']);
 
 export class GroupFigures {
@@ -123,7 +126,9 @@ export class GroupFigures {
     }
   }
 
-  /** Adds what has happened since a group or view was measured. With `stall`, the wait makes it stuck. */
+  /**
+   * Adds a wait at a record that began after the last measurement. With `stall`, it has lasted long enough to be stuck.
+   */
   addWait(group: GroupName, wait: Wait, stall: Wait | undefined): void {
     const [names, states] = [namesOf(group), isViewKey(group) ? this.#views : this.#groups];
     const state = states.get(keyOf(names));
@@ -154,8 +159,8 @@ export class GroupFigures {
   }
 
   /**
-   * Returns what is left of these figures once they are out of date, for the `views` that there are now. Nothing is `ok`,
-   * and there are no offsets or waits. A fault or drift stays until it is known to be over, so its alert doesn't end.
+   * Returns the figures to publish when these are out of date, for the current `views`. No state is `ok`, and there are
+   * no offsets or waits. A fault or drift is kept until it is known to be over, so that its alert doesn't resolve.
    */
   unmeasured(views: readonly KnownView[]): GroupFigures {
     const left = new GroupFigures();
@@ -175,7 +180,7 @@ export class GroupFigures {
     return left;
   }
 
-  /** The view keeps a worse state that it has already. */
+  /** Records a view's conditions. If the view already has a worse state, it keeps that state. */
   #addConditions(names: Labels, conditions: readonly Condition[], drift?: Drift): void {
     const key = keyOf(names);
     this.#views.set(key, healthStateOf([{ state: this.#views.get(key) ?? 'ok' }, ...conditions]));
@@ -261,14 +266,16 @@ function keyOf({ stream, topic, view, group }: Labels): string {
   return JSON.stringify([stream, topic, view, group]);
 }
 
-/** The same as comparing their `keyOf`, which is too slow to search with when thousands of views wait. */
+/** Equivalent to comparing the `keyOf` of both, which is too slow for a search when thousands of views wait. */
 function areOfOne(a: Labels, b: Labels): boolean {
   return (
     a['view'] === b['view'] && a['group'] === b['group'] && a['topic'] === b['topic'] && a['stream'] === b['stream']
   );
 }
 
-/** A Kafka group without a commit is no reason for an alert, and neither is one that another replica measures. */
+/**
+ * True if a Kafka group counts as measured. That includes one without a commit, or one that another replica measures.
+ */
 function isAnswered(figures: Figures): boolean {
   return isMeasuredHere(figures) || figures.problem?.code === 'unsupported';
 }

@@ -2,12 +2,13 @@
  * Stores the schema drifts of views and filtered groups (docs/contract/catalog.md §9). The catalog doesn't interpret
  * them: each view or group has one text, which `drift/stored-drift.ts` defines.
  *
- * A note is a row of `taken_topics` whose key is no topic's id, like the notes of `../views/topic-notes.ts`. So it needs
- * no new schema, and earlier releases never read it. Unlike `view_commits`, that table is in every release's backups.
+ * Each text (a "note") is stored as a row of the table `taken_topics`, under a key that can't be a topic id, as in
+ * `../views/topic-notes.ts`. So notes need no new table, and earlier releases never read them. Unlike `view_commits`,
+ * `taken_topics` is in every release's backups.
  *
  * Invariants:
- * - A note belongs to an identity, so a later view or group of the same name doesn't inherit it.
- * - Notes are no changes: they have no operation id, and don't move the catalog's position.
+ * - A note is keyed by the group's identity (its row id), so a later view or group of the same name doesn't inherit it.
+ * - Writing a note is not a catalog mutation: it has no operation id, and doesn't advance `catalog_position`.
  */
 import type { DriftEdit, DriftNotes } from '../catalog.js';
 import { GROUP_COLUMNS } from '../db/columns.js';

@@ -1,16 +1,17 @@
 /**
  * Tells whether a replica of 0.6.0 or earlier may still serve this catalog (docs/operating/upgrade.md).
  *
- * Those replicas don't announce themselves. But every two seconds, each closes the faults that groups have passed. So
- * the *probe* is such a fault, of a group that doesn't exist, and later releases leave it open. If it stays open, no
- * earlier replica runs. That works on both databases, behind a pooler, and after a rollback.
+ * Those replicas don't announce themselves. But every two seconds, each closes the rows of `group_faults` whose group
+ * has moved past the faulty record. So we insert such a row for a dummy group (the *probe*), which later releases leave
+ * open. If the probe stays open, no earlier replica runs. That works on both databases, behind a connection pooler, and
+ * after a rollback.
  */
 import { EARLIER_REPLICAS_PROBE_MS, EARLIER_REPLICAS_QUIET_MS } from '../../../core/limits/start-limits.js';
 import type { Database } from '../db/database.js';
 import { integerOf } from '../rows.js';
 import type { EarlierReplicas } from './start-note.js';
 
-/** Those of real groups begin at 1. */
+/** The row id of the dummy group. The ids of real groups begin at 1. */
 export const PROBE_IDENTITY = 0;
 
 const SELECT_PROBE = `SELECT f.is_open, f.fault_offset, f.at_micros FROM catalog_upgrades u
@@ -22,11 +23,14 @@ const OPEN_PROBE = `INSERT INTO group_faults (identity, partition_id, fault_offs
     revision, is_open, is_reset)
   VALUES (${PROBE_IDENTITY}, 0, 0, 'upgrade_probe', ?, 0, 0, 1, 1)
   ON CONFLICT (identity, partition_id) DO UPDATE SET is_open = 1, at_micros = excluded.at_micros, fault_offset = 0`;
-/** `fault_offset` counts the quiet time in ms. Only writes add to it, because no replica can show itself in an outage. */
+/**
+ * The probe's `fault_offset` counts the ms for which it has stayed open. The count grows only by successful writes,
+ * because during a database outage an earlier replica couldn't close the probe.
+ */
 const ADD_QUIET_TIME = `UPDATE group_faults SET fault_offset = fault_offset + ?, at_micros = ?
   WHERE identity = ${PROBE_IDENTITY} AND at_micros = ?`;
 
-/** Call it regularly, because it also opens the probe again. */
+/** Call this regularly, because it also reopens a probe that was closed. */
 export async function probeEarlierReplicas(
   database: Pick<Database, 'read' | 'write'>,
   nowMs: number,

@@ -2,10 +2,13 @@
  * The mutations that decide a group's filter: bind, unbind, configure, release and delete
  * (docs/contract/catalog.md §2).
  *
+ * A group's *binding* is the filter revision that it uses. A *selection* is the hash of everything that decides which
+ * records match (../selection.ts). `beside` holds a definition's options, such as `codec` and `validate`.
+ *
  * Invariants:
- * - A group identity changes its selection only with `replace`, so no stored offset covers two filters by accident.
- *   Without it, the selection may only come to allow more schemas.
- * - Every change of the binding increases the policy generation, except one of `validate`, which selects the same records.
+ * - A group changes its selection only with `replace`, so no stored offset covers two filters by accident. Without
+ *   `replace`, the only change allowed is to accept more schema ids.
+ * - Every change of the binding increases the policy generation, unless only the option `validate` changes.
  * - A filter that a group or a view owns is never bound to another.
  */
 import { refuse } from '../../../core/error-codes.js';
@@ -69,8 +72,8 @@ export async function configureGroup(change: Change, asked: Asked<'configure_gro
 }
 
 /**
- * Returns the revision to bind, or undefined if the binding stays. `row` is missing for an identity that is yet to
- * begin. A new definition is saved in the key's own filter, so this must be the last step that can refuse.
+ * Returns the revision to bind, or undefined if the binding stays. `row` is undefined if the group has yet to be
+ * created. A new definition is saved in the filter that the group owns, so no later step may refuse the mutation.
  *
  * A binding with the same selection stays, even to another revision, unless its `validate` differs. `replace` binds
  * exactly what is asked for.
@@ -108,7 +111,7 @@ export async function chooseFilter(
         : (await ownFilter(sql, key))?.id === bound.filter_id;
     if (isAsked || !replace) return undefined;
   }
-  // Going back to an earlier filter must not bring back its pause.
+  // If the group returns to an earlier definition whose revision is paused, `replace` saves a new revision instead.
   if (!('filterId' in wanted))
     return saveOwn(change, key, wanted, (saved) => fits(saved) && (saved.enabled || !replace));
   refuseHidden(await readFilter(sql, wanted.filterId), key);
@@ -165,7 +168,10 @@ async function dropOwn(change: Change, row: GroupRow, own: FilterObject | undefi
   return last;
 }
 
-/** A definition that only adds `schema_stream` keeps the bound text. Its options still have its own schemas' hashes. */
+/**
+ * If the definition only adds `schema_stream` to the bound filter's text, keeps the bound text and digest. The result's
+ * `options` still hold the schema hashes of the new definition.
+ */
 function asBound(definition: Definition, bound: Definition | undefined): Definition {
   const { dialect, filter_text } = definition;
   if (bound?.dialect !== dialect || bound.filter_text !== withoutSchemaStream(filter_text)) return definition;
@@ -236,7 +242,7 @@ async function refuseOtherSelection(
   if (ran === undefined || ran.selection === selection) return;
   const { digest } = definition;
   if (ran.digest === digest) {
-    // The group's row has only a hash. A revision with that hash tells the schemas.
+    // The group's row has only the selection's hash. Find a revision with that hash, to learn its schema ids.
     const filterId = group.binding?.filter_id ?? (await ownFilter(sql, group))?.id ?? 0;
     const [before] = await sql.rows(
       `SELECT ${REVISION_COLUMNS} FROM filter_revisions WHERE filter_id = ? AND selection = ? LIMIT 1`,
@@ -297,7 +303,7 @@ export async function setBinding(
     changedAt,
     identity,
   );
-  // A fault names its revision, so it would otherwise count again if the group came back to that.
+  // Clear the group's faults. Each names its revision, and would apply again if the group returned to that revision.
   if (ran?.selection !== to.selection || isOfValidate)
     await change.sql.run('UPDATE group_faults SET is_reset = 1 WHERE identity = ?', identity);
   return {

@@ -1,9 +1,11 @@
 /**
- * Keeps where each group reads and what last stopped it, so that every replica knows (docs/contract/catalog.md §8).
+ * Stores which log each group reads (its `place`) and the last fault that stopped it, so that every replica knows
+ * (docs/contract/catalog.md §8). A fault is a record that the filter can't evaluate. It is *passed* once the group has
+ * moved beyond that record.
  *
  * Invariants:
  * - Whether a fault is passed follows from the stored offset and the binding, so acknowledgments do no extra work.
- *   The Kafka listener stores no offsets, so it says when one of its faults is passed.
+ * The Kafka listener stores no offsets in the catalog, so it reports explicitly when one of its faults is passed.
  * - A fault is opened once and closed once. Only the replica whose transaction did it gets the event.
  */
 import { LIST_PAGE_MAX } from '../../../core/limits/catalog-limits.js';
@@ -50,7 +52,10 @@ const SELECT_RUNNING = `SELECT ${GROUP_COLUMNS}, r.dialect, r.filter_text, r.opt
   LEFT JOIN filters f ON f.id = g.filter_id AND f.owner_stream IS NULL`;
 const SAVE_PLACE = `INSERT INTO group_places (identity, place) VALUES (?, ?)
   ON CONFLICT (identity) DO UPDATE SET place = excluded.place WHERE group_places.place <> excluded.place`;
-/** Like the notes of `../views/topic-notes.ts`, with a row for each reason that has the filter's digest. */
+/**
+ * Why a view left records unevaluated. Stored in `view_commits` under a key that can't be a topic id (as in
+ * `../views/topic-notes.ts`): one row for each reason, with the filter's digest in the column `offsets`.
+ */
 const UNJUDGED_KEY = `'unjudged ' || v.topic_id`;
 const WITH_VIEW = 'group_identities g JOIN views v ON v.stream = g.stream AND v.name = g.topic';
 const SAVE_UNJUDGED = `INSERT INTO view_commits (topic_id, kafka_group, offsets)
@@ -203,7 +208,7 @@ async function readProgress(sql: Sql, { group, identity }: GroupRow): Promise<Pr
   };
 }
 
-/** Returns the rows by the name of their view. `select` must call "group_identities" "g", and have its topic. */
+/** Returns the rows by view name. `select` must alias `group_identities` as `g`, and select `g.topic`. */
 async function rowsOfViews(
   sql: Sql,
   select: string,
@@ -272,7 +277,7 @@ async function openFault(
 ): Promise<FaultEvent[]> {
   const next = ((await readOffset(sql, group, met.partition_id))?.offset ?? -1) + 1;
   const { partition_id, offset = next, reason, byListener = false } = met;
-  // Someone reads again what the group is done with.
+  // Ignore a fault at a record that the group has already skipped or acknowledged: a client is only rereading it.
   if (byListener ? await isSkipped(sql, identity, { partition_id, offset }) : offset < next) return [];
   const [row] = await sql.rows(SELECT_FAULT, identity, partition_id);
   if (row === undefined) {

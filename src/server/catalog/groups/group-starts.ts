@@ -1,9 +1,10 @@
 /**
- * Keeps the notes of `start-rules.ts`, so that one replica can answer for an assignment that passed another.
+ * Stores start notes: where a Kafka group began in a partition without a commit (see `start-rules.ts`). They are in the
+ * catalog because a group's assignment and its later requests may go through different replicas.
  *
  * Invariants:
- * - Notes are no changes. They have no operation id, and don't move the catalog's position.
- * - Changes take effect in the order of their calls. All that wait share one transaction, across topics and groups.
+ * - Writing a note is not a catalog mutation: it has no operation id, and doesn't advance `catalog_position`.
+ * - Writes take effect in the order of their calls. All queued writes share one transaction, across topics and groups.
  */
 import { BatchQueue } from '../../../core/batch-queue.js';
 import { NOTE_STEPS_AT_ONCE, START_NOTES_COUNTED_MS, START_NOTES_MAX } from '../../../core/limits/start-limits.js';
@@ -35,7 +36,7 @@ export class SqlGroupStarts implements GroupStarts {
   readonly #nowMs: () => number;
   readonly #notesMax: number;
   readonly #changes = new BatchQueue((steps: readonly Step[]) => this.#run(steps), NOTE_STEPS_AT_ONCE);
-  /** These go on while the catalog takes no writes. */
+  /** Reads have their own queue, so that they continue while the catalog accepts no writes. */
   readonly #reads = new BatchQueue((steps: readonly Step[]) => this.#run(steps), NOTE_STEPS_AT_ONCE);
   #countedAtMs = -Infinity;
 
@@ -56,7 +57,7 @@ export class SqlGroupStarts implements GroupStarts {
       ],
       (table) => {
         const before = table.ofOwner(owner, topic).filter(({ partition }) => assigned.has(partition));
-        // A try that timed out may still have been written.
+        // An earlier attempt that timed out may still have been written.
         if (withdrawn?.aborted || before.some((note) => note.id === id)) return { notes: before, isShared: false };
         const open = table.openOf(assignee, topic);
         const isOthers = (note: StartNote): boolean => note.owner !== owner && isResuming(note, table.nowMs);
@@ -130,7 +131,7 @@ export class SqlGroupStarts implements GroupStarts {
     return this.#reads.ask({ wanted, run }) as Promise<Result>;
   }
 
-  /** Most steps change nothing, as those of lag tools and of readers with commits. So a read comes first. */
+  /** Runs the steps on a read-only snapshot first, because most change nothing (lag tools, consumers with commits). */
   async #run(steps: readonly Step[]): Promise<unknown[]> {
     const wanted = steps.flatMap((step) => step.wanted);
     const load = (sql: Sql): Promise<NoteTable> => NoteTable.load(sql, wanted, this.#nowMs());
@@ -157,7 +158,7 @@ function openOf({ client }: NotedClient, topics: readonly string[]): WantedNotes
   return topics.map((topic) => ({ client, topic }));
 }
 
-/** `notes` are the client's open ones for the partition. */
+/** Applies a client's first Fetch of a partition to `notes`, the client's open notes for that partition. */
 function meet(table: NoteTable, start: Start, notes: readonly StartNote[], found: MetNotes): void {
   const { nowMs } = table;
   if (notes.length > 0 && notes.every((note) => goesBack(note, start, nowMs))) {

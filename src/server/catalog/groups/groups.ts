@@ -1,5 +1,6 @@
 /**
- * Creates, recreates and finds groups (docs/contract/catalog.md §1).
+ * Creates, recreates and finds groups (docs/contract/catalog.md §1). An *identity* is one incarnation of a group: a row
+ * of `group_identities`. Recreating the group gives it a new identity.
  *
  * Invariants:
  * - A group has one current identity.
@@ -50,7 +51,7 @@ export async function createGroup(
   return (await beginIdentity(change, key, source_generation, current, given)).group;
 }
 
-/** Throws unless one more group or view fits. No topic has both, because a view ignores the filters of groups. */
+/** Throws if the limit on groups and views is reached, or if the topic would be both a view and a topic with groups. */
 export async function checkRoom(change: Change, { stream, topic, group }: GroupKey): Promise<void> {
   const isView = isViewKey({ group });
   const [other] = await change.sql.rows(
@@ -68,7 +69,9 @@ export async function checkRoom(change: Change, { stream, topic, group }: GroupK
   change.limit('group_identities', change.counters.group_identities + 1, 'groups and views');
 }
 
-/** Gives a key a new identity in place of `current`. It refuses nothing, so it may follow other writes. */
+/**
+ * Creates a new identity for the group, replacing `current`. It never throws a refusal, so it may follow other writes.
+ */
 export async function beginIdentity(
   change: Change,
   key: GroupKey,

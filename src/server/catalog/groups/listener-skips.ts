@@ -1,7 +1,7 @@
 /**
- * Keeps the skips of groups that read through the Kafka listener
- * (docs/contract/kafka-progress.md "Faults and large records"). Kafka has their offsets, so a skip can't move one. It
- * is a permission instead: to drop that record if it stops the filter.
+ * Stores the records that an operator has skipped for groups that read through the Kafka listener
+ * (docs/contract/kafka-progress.md "Faults and large records"). Kafka stores these groups' offsets, so a skip can't
+ * advance an offset. Instead, it permits the listener to drop that record if the filter can't evaluate it.
  */
 import { refuse } from '../../../core/error-codes.js';
 import { SKIPS_PER_GROUP_MAX } from '../../../core/limits/fetch-limits.js';
@@ -62,7 +62,7 @@ export async function addSkip(sql: Sql, identity: number, record: RecordPlace): 
   await passFault(sql, identity, record);
 }
 
-/** Marks the listener's fault at this record as passed. */
+/** Marks the listener's fault at this record as resolved, so that the group no longer counts as stuck there. */
 export async function passFault(sql: Sql, identity: number, { partition_id, offset }: RecordPlace): Promise<void> {
   await sql.run(
     'UPDATE group_faults SET is_reset = 1 WHERE identity = ? AND partition_id = ? AND fault_offset = ? AND by_listener = 1',

@@ -26,7 +26,7 @@ import { integerOf, textOf } from '../rows.js';
 
 interface Holder {
   readonly member: string;
-  /** In the order in which it got them. */
+  /** The member's partitions, in the order in which it got them. */
   readonly held: readonly number[];
 }
 
@@ -122,8 +122,9 @@ export class Leases {
 }
 
 /**
- * Returns what a member should read: its oldest partitions, then free ones, up to an even share. The members that hold
- * most get the remainder, so that few partitions move. `lost` ones aren't free for it until it has dropped them.
+ * Returns the partitions that a member should read: those it has held longest, then free ones, up to an even share. The
+ * members that hold most get the remainder, so that few partitions move. `lost` are partitions that the member still
+ * claims but no longer holds. It can't get them back until it stops claiming them.
  *
  * After a lease ran out, the member takes all free partitions and passes the surplus on later. They have been idle for
  * a whole lease, and the members that should get them may be dead too.

@@ -1,6 +1,6 @@
 /**
- * The start notes that one transaction works on. It loads them in one round trip and saves them in another, however
- * many groups they belong to. The work in between runs in memory.
+ * An in-memory copy of the start notes (`start-rules.ts`) that one transaction works on. They are loaded in one round
+ * trip and saved in another, however many groups they belong to.
  */
 import { NOTES_PER_STATEMENT } from '../../../core/limits/start-limits.js';
 import type { Sql, SqlRow, SqlValue } from '../db/database.js';
@@ -19,7 +19,7 @@ const OR_REPLACE = `ON CONFLICT (owner, topic, partition_id)
   DO UPDATE SET ${COLUMNS.map((name) => `${name} = excluded.${name}`).join(', ')}`;
 const REMOVE = 'DELETE FROM group_starts WHERE owner = ? AND topic = ? AND partition_id = ?';
 
-/** All notes of a group on a topic, or the open ones of a client. */
+/** Selects all notes of a group (`owner`) on a topic, or a client's open notes: those that a Fetch can still change. */
 export type WantedNotes = Pick<StartNote, 'topic'> & (Pick<StartNote, 'owner'> | Pick<StartNote, 'client'>);
 
 export class NoteTable {
@@ -52,7 +52,7 @@ export class NoteTable {
     return [...this.#on(topic).values()].filter((note) => note.owner === owner);
   }
 
-  /** By partition. */
+  /** Returns the client's open notes, by partition. */
   openOf({ client, software }: NotedClient, topic: string): Map<number, StartNote[]> {
     const open = new Map<number, StartNote[]>();
     for (const note of this.#on(topic).values()) {
@@ -108,9 +108,12 @@ function rowOf(note: StartNote): SqlValue[] {
   return [owner, topic, partition, id, client, software, state, floor, end, ...timing, facts];
 }
 
-/** Release 0.6.0 writes no `facts`, and leaves ours as they are. Where it has changed a note, the state must tell. */
+/**
+ * Release 0.6.0 doesn't update the column `facts`. If such a replica has changed the note since, `facts.noted` no
+ * longer matches, and `evidence` is inferred from the state.
+ */
 function noteOf(row: SqlRow): StartNote {
-  // A refusal would hold up all notes behind this one.
+  // Don't throw for an unknown state: that would block all the notes queued behind this one.
   const state = START_STATES.find((known) => known === row['state']) ?? 'new';
   const { noted, ...facts } = JSON.parse(String(row['facts'] ?? '{}')) as Partial<StartNote> & { noted?: string };
   const isOurs = noted === `${row['id']} ${state}` || facts.evidence === 'by time';

@@ -42,7 +42,8 @@ export async function readPolicy(sql: Sql, key: GroupKey, sourceGeneration: stri
   }
   if (!isViewKey(key)) return { ...about, mode: 'filtered', revision };
   const followed = followedIn(revision);
-  // A table judges records by the age of its filter, which a change of its options doesn't renew.
+  // A table view's result depends on when its filter was created. Use the first revision with this digest, so that a
+  // change of options doesn't reset that time.
   const aged = { ...revision, created_at_micros: integerOf(row, 'since') };
   if (followed === undefined) return { ...about, mode: 'filtered', revision: inView(aged) };
   await checkFollowing(sql, { stream: key.stream, name: key.topic }, followed);

@@ -1,19 +1,25 @@
-/** What the catalog notes of where Kafka groups start. `start-rules.ts` explains the states. */
+/**
+ * The types of start notes. A note records where a Kafka group began in a partition without a commit. The group's
+ * *floor* is the offset at which it began. A *resume offset* is that floor, returned by ListOffsets instead of the
+ * log's end, so that a restarted consumer misses nothing. `start-rules.ts` explains the states.
+ */
 import { createHash } from 'node:crypto';
 
 export const START_STATES = ['new', 'due', 'running', 'at end', 'below', 'earlier', 'overtaken', 'committed'] as const;
 
-/** Where the member's client was seen to start. Programs may share a client id, so a later entry wins over an earlier. */
+/**
+ * Where the client was seen to start. Programs may share a client id, so later values in this list override earlier.
+ */
 export const EVIDENCE = ['none', 'end', 'log start', 'by time'] as const;
 
 /**
- * How a client gets to the log's start once retention has passed its commit. With `reset`, a resume offset reaches it
- * after `OFFSET_OUT_OF_RANGE`. With `raise`, its assignment raises the commit.
+ * How a client gets to the log's start once retention has deleted its committed offset. `reset`: it gets a resume
+ * offset after `OFFSET_OUT_OF_RANGE`. `raise`: the proxy raises the commit when the partition is assigned.
  */
 export type Recovery = 'reset' | 'raise' | 'unknown';
 
 export interface StartNote {
-  /** A digest of the group. For `overtaken`, it stands for the connection whose Fetch was out of range. */
+  /** A digest of the group id. In the state `overtaken`, it identifies the connection whose Fetch was out of range. */
   readonly owner: string;
   readonly topic: string;
   readonly partition: number;
@@ -24,57 +30,57 @@ export interface StartNote {
   /** The client's library. Empty if the connection hasn't named it. */
   readonly software: string;
   readonly state: (typeof START_STATES)[number];
-  /** Where the group should go on. */
+  /** The offset at which the group should resume. */
   readonly floor: number;
   /** Where the log ended at the assignment. */
   readonly end: number;
-  /** True if the client is told `floor` in place of the end, up to `untilMs`. */
+  /** True if ListOffsets gives the client `floor` instead of the log's end, until `untilMs`. */
   readonly resumes: boolean;
-  /** False until the member has asked for its commit here. Before that it applies no reset policy, so nothing counts. */
+  /** False until the member's OffsetFetch for this partition. Before that, its requests can't show its reset policy. */
   readonly isAsked: boolean;
-  /** By the wall clock. */
+  /** When the resume offset expires, in Unix milliseconds. */
   readonly untilMs: number;
   readonly evidence: (typeof EVIDENCE)[number];
-  /** Where the log began at the assignment. Like the rest, it is absent from the notes of 0.6.0. */
+  /** Where the log began at the assignment. This and the following members are absent from notes written by 0.6.0. */
   readonly start?: number;
   readonly recovery?: Recovery;
-  /** Whether its library asks for the end before or after it asks for its commits. */
+  /** Whether the client library sends ListOffsets for the log's end before (`first`) or after its OffsetFetch. */
   readonly asksForEnd?: 'first' | 'second' | 'unknown';
-  /** The group has switched from the base, where it had yet to read these offsets. */
+  /** Present if the group has switched from the source topic to the view: the offsets that it had not read by then. */
   readonly unread?: { readonly from: number; readonly to: number; readonly isReached: boolean } | undefined;
 }
 
-/** A floor, and the offset of the commit in which Kafka keeps it. */
+/** A floor as stored in Kafka: `floor` is in a commit's metadata, and `offset` is that commit's offset. */
 export interface StoredFloor {
   readonly floor: number;
   readonly offset: number;
 }
 
-/** A partition that is assigned without a commit. `floor` is undefined if this assignment gives it its first. */
+/** A partition that is assigned without a commit. `floor` is undefined if the group had no floor there before. */
 export interface Uncommitted {
   readonly partition: number;
   readonly floor: number | undefined;
   readonly start: number;
   readonly end: number;
-  /** Only with the first floor on a view: the group's commit or floor on the base. */
+  /** Only if the partition is a view's and had no floor: the group's commit or floor on the view's source topic. */
   readonly baseCommit?: number | undefined;
-  /** Only with an earlier floor on a topic that is no view. */
+  /** Only if the partition already had a floor, and the topic is not a view. */
   readonly stored?: StoredFloor | undefined;
 }
 
-/** A connection's first Fetch of a partition, or its first after it was told a floor. */
+/** A connection's first Fetch of a partition, or its first Fetch after it got a resume offset. */
 export interface Start {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
-  /** True if the connection was told this very offset in place of the end, at its only question. */
+  /** True if the connection asked for the log's end only once, and got this very offset as its resume offset. */
   readonly isLed: boolean;
   /** When the connection last asked for the end, by the wall clock. */
   readonly askedAtMs?: number | undefined;
   /**
-   * Present if the client may have got here by a reset to the end. It is `seen` if the connection
-   * was just told this end, and `likely` if its library asks on another. It is only `possible` if the client has
-   * several groups, or has been sent back once.
+   * Present if the client may have got here by a reset to the log's end. `seen`: this connection was just given that
+   * end offset. `likely`: its library sends ListOffsets on another connection. `possible`: the client has several
+   * groups, or has already been sent back once (see `MetNotes.sentBack`).
    */
   readonly jump?: 'seen' | 'likely' | 'possible' | undefined;
 }
@@ -93,9 +99,12 @@ export interface NotedAssignment {
 export interface MetNotes {
   /** The notes of the assignments that a client's starts may belong to. */
   readonly met: StartNote[];
-  /** Those whose groups have skipped records. */
+  /** The notes among `met` whose groups have skipped records. */
   readonly skipped: StartNote[];
-  /** The starts that would pass what a group hadn't read on the base. The client's next reset leads there. */
+  /**
+   * The starts that would skip records which the group hadn't read on the source topic. The client's next offset reset
+   * sends it back to those records.
+   */
   readonly sentBack: Start[];
 }
 
@@ -122,7 +131,7 @@ export interface GroupStarts {
   earlierReplicas(): Promise<EarlierReplicas>;
 }
 
-/** Clients choose these texts, which can be longer than a database's keys. */
+/** Hashes group ids and client ids, because clients choose them and they can be too long for a database key. */
 export function noteDigest(stream: string, ...texts: readonly string[]): string {
   const hash = createHash('sha256').update(JSON.stringify([stream, ...texts]));
   return hash.digest('base64url').slice(0, 22);

@@ -1,9 +1,11 @@
 /**
- * Learns whether a Kafka group starts at the end of a partition without a commit (docs/contract/kafka-progress.md).
- * Only such a group may be told its floor in place of the end: another would ask for the end to know where to stop.
+ * Learns whether a Kafka group starts at the end of a partition without a commit (docs/contract/kafka-progress.md). The
+ * group's *floor* is the offset at which it first began. After a restart, ListOffsets gives such a group its floor
+ * instead of the log's end (a *resume offset*), so that it misses nothing. Other groups must get the real end, because
+ * they ask for it to know where to stop.
  *
- * An assignment makes a *note* for each such partition, which opens when the member asks for its commit. A Fetch names no
- * group, so a client's first Fetch counts for all of that client's open notes.
+ * An assignment creates a *note* for each partition without a commit. The note *opens* at the member's OffsetFetch. A
+ * Fetch names no group, so a client's first Fetch (its *start*) counts for all of that client's open notes.
  *
  * | State     | Since the assignment                                            | The next assignment gives |
  * |-----------|-----------------------------------------------------------------|---------------------------|
@@ -16,10 +18,10 @@
  *
  * `at end` wins over `below`, because two groups may share a client id, and a wrong resume offset loses no record.
  *
- * A note's `evidence` is for the status, and changes no resume offset. A partition with a commit has a note, `committed`,
- * only if the status may have to warn of it.
+ * A note's `evidence` is only shown in the status, and changes no resume offset. A partition with a commit gets a note
+ * (state `committed`) only if the status may have to warn about that partition.
  *
- * On a view, a floor without a note gets a resume offset. On a topic it gets no note, and becomes a plain commit.
+ * A floor without a note gets a resume offset on a view. On an ordinary topic it is treated as a plain commit.
  */
 import { RESUME_AFTER_START_MS, RESUME_MS_MAX } from '../../../core/limits/start-limits.js';
 import {
@@ -32,9 +34,9 @@ import {
 } from './start-note.js';
 
 /**
- * `before` has the group's notes on the topic, by partition. A view's floor without a note gets its resume offset,
- * because the catalog may have been away at the group's first run. A floor that the log's start has reached needs no
- * resume offset: every policy leads there.
+ * Creates the notes for an assignment. `before` has the group's existing notes on the topic, by partition. A view's
+ * floor without a note gets a resume offset, because the catalog may have been down at the group's first run. A floor
+ * at or below the log's start needs no resume offset: `earliest` leads there too.
  */
 export function notesOf(
   { assignee, uncommitted: all, committed, isNewcomer }: NotedAssignment,
@@ -50,7 +52,7 @@ export function notesOf(
     if (known === 'new') return 'new';
     return isNewcomer ? 'due' : 'running';
   };
-  // A reset policy holds for all partitions, though an empty one can't show it.
+  // A group's reset policy is the same for all partitions, but an empty partition doesn't reveal it.
   const isEarlier = uncommitted.some((one) => stateOf(one) === 'earlier');
   const common = { ...assignee, isAsked: false, untilMs: nowMs };
   const notes = uncommitted.map((one): StartNote => {
@@ -59,7 +61,8 @@ export function notesOf(
     const state = isEarlier ? 'earlier' : stateOf(one);
     const floor = state === 'new' ? end : (one.floor ?? end);
     const resumes = startsAtEnd(state) && one.floor !== undefined && floor > start;
-    // A member that was reading may show no start. A new one may have other settings or credentials.
+    // Keep the evidence for a running member, which may send no new first Fetch. A new member may have other settings
+    // or credentials.
     const isSame = !isNewcomer || (known?.client === assignee.client && known.evidence !== 'by time');
     const evidence = isSame ? (known?.evidence ?? 'none') : 'none';
     const unread = baseCommit === undefined ? unreadOf(known) : { from: baseCommit, to: end, isReached: false };
@@ -84,11 +87,11 @@ export function notesOf(
 }
 
 /**
- * True if a floor on a topic may be another cluster's, so that only its `offset` counts, as a plain commit. MirrorMaker
- * translates that offset, but copies the floor in the metadata as it is. Each cluster has its own catalog, whose notes
- * prove its own floors. A note that is lost only repeats records.
+ * True if a floor on a topic may come from another cluster, so that only its `offset` counts, as a plain commit.
+ * MirrorMaker translates the commit's offset, but copies the floor in the metadata unchanged. Each cluster has its own
+ * catalog, so a note proves that the floor is this cluster's. If the note is lost, records are only repeated.
  *
- * Don't ask this of a view, whose offsets MirrorMaker leaves out. It also leaves out the negative ones of 0.6.0.
+ * Don't call this for a view: MirrorMaker doesn't copy a view's offsets, nor the negative offsets that 0.6.0 stored.
  */
 export function mayBeMirrored({ floor, offset }: StoredFloor, note: StartNote | undefined): boolean {
   // While a group hasn't started, its note follows the log's end.
@@ -96,15 +99,18 @@ export function mayBeMirrored({ floor, offset }: StoredFloor, note: StartNote | 
   return offset >= 0 && floor > offset && !isNoted;
 }
 
-/** Returns the offsets that a group may have passed when it switched from the base. `commit` is that on the view. */
+/**
+ * Returns the offsets that a group may have skipped when it switched from the source topic to the view. `commit` is the
+ * group's committed offset on the view.
+ */
 export function unreadOf(note: StartNote | undefined, commit = Infinity): StartNote['unread'] {
   const unread = note?.unread;
   return unread === undefined || unread.isReached || commit < unread.to ? undefined : unread;
 }
 
 /**
- * True if the next assignment makes the floor a commit at the log's start. A group that wasn't seen to start late may have
- * `auto.offset.reset=error`, and keeps its error if records since its floor are gone.
+ * True if the next assignment replaces the floor by a commit at the log's start. A group that wasn't seen to start at
+ * the end may have `auto.offset.reset=error`, and must still get its error if retention has passed its floor.
  */
 export function becomesCommit(note: StartNote | undefined, floor: number, logStart: number): boolean {
   const wouldSkip = note?.evidence === 'by time' || (note?.state !== 'new' && !startsBelow(note?.state));
@@ -116,7 +122,7 @@ export function beginsAtFloor(note: StartNote | undefined): boolean {
   return note?.evidence === 'end' && !startsBelow(note.state);
 }
 
-/** Such a group needs no resume offset. */
+/** True if the group starts below its floor, as with `earliest`. Such a group needs no resume offset. */
 export function startsBelow(state: StartNote['state'] | undefined): boolean {
   return state === 'below' || state === 'earlier';
 }
@@ -130,12 +136,12 @@ export function afterAsking(note: StartNote, nowMs: number): StartNote {
   return { ...note, isAsked: true, untilMs: nowMs + RESUME_MS_MAX };
 }
 
-/** For the state that an assignment has given. */
+/** True if `state`, as set by an assignment, means that the group starts at the log's end. */
 export function startsAtEnd(state: StartNote['state']): boolean {
   return state === 'due' || state === 'running';
 }
 
-/** Until when a start can change the note. A member may be paused for any time before its first Fetch. */
+/** Returns until when a first Fetch can change the note. A member may be paused indefinitely before its first Fetch. */
 export function openUntilMs({ state, isAsked, untilMs }: StartNote): number {
   if (!isAsked) return 0;
   return state === 'new' || startsAtEnd(state) ? Number.MAX_SAFE_INTEGER : untilMs;
@@ -145,7 +151,7 @@ export function isResuming({ resumes, untilMs }: StartNote, nowMs: number): bool
   return resumes && nowMs < untilMs;
 }
 
-/** Some libraries name themselves only on their first connection, so only two different names prove anything. */
+/** True if the note may belong to this client library. Some send their name only on their first connection. */
 export function mayBeOf(note: StartNote, software: string): boolean {
   return note.software === '' || software === '' || note.software === software;
 }
@@ -157,8 +163,8 @@ export function hasSkipped(note: StartNote, { offset }: Start): boolean {
 }
 
 /**
- * True if a group that has switched from the base has jumped past what it hadn't read there. Only now does it get a
- * resume offset: before that, its question for the end may have been that of a job.
+ * True if a group that switched from the source topic to the view has jumped past records that it hadn't read. Only now
+ * does it get a resume offset: earlier, its ListOffsets could have come from a batch job that wants the real end.
  */
 export function goesBack(note: StartNote, { offset, jump }: Start, nowMs: number): boolean {
   const { state, unread, recovery, evidence, start = 0, end, untilMs } = note;
@@ -176,7 +182,7 @@ export function sentBack(note: StartNote, nowMs: number): StartNote {
 
 interface OpenNotes {
   readonly count: number;
-  /** A member that starts at the end was told this. */
+  /** The lowest resume offset among the notes. A member that starts at the end was given this offset. */
   readonly lowestResume: number;
 }
 
@@ -203,7 +209,9 @@ function evidenceAfter(note: StartNote, start: Start, open: OpenNotes): StartNot
   return EVIDENCE.indexOf(seen) > EVIDENCE.indexOf(note.evidence) ? seen : note.evidence;
 }
 
-/** A resume offset begins with the OffsetFetch. So a library that we don't know must be seen to ask after that. */
+/**
+ * A resume offset is only given after the OffsetFetch. So an unknown library must be seen to send ListOffsets later.
+ */
 function asksInTime({ asksForEnd, resumes, end, untilMs }: StartNote, { offset, askedAtMs = 0 }: Start): boolean {
   return asksForEnd !== 'unknown' || (resumes && offset < end) || askedAtMs >= untilMs - RESUME_MS_MAX;
 }
@@ -225,7 +233,7 @@ function withNextState(note: StartNote, start: Start, open: OpenNotes, nowMs: nu
     const isUsed = start.isLed && open.count === 1;
     return { ...note, state: 'at end', untilMs: isUsed ? nowMs : soonMs };
   }
-  // This may be another program's start. It counts only while the member's own can still overrule it.
+  // The Fetch may be another program's. Count it only while the member's own first Fetch can still override it.
   const counts = (state === 'new' || state === 'due') && nowMs < untilMs;
   return counts ? { ...note, state: 'below', untilMs: resumes ? untilMs : soonMs } : note;
 }

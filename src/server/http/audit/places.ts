@@ -1,8 +1,8 @@
 /**
- * Says where the records of a request really are.
+ * Works out the location of a request's records for the audit log: a topic, a stored file, or inline bytes.
  *
- * Invariant: beside `segments`, the request's `source` is only a label, and never reaches a line. Stored files are
- * named by their paths, and bytes that the caller has sent belong to no topic.
+ * Invariant: if a request has `segments`, its `source` is only a label that the caller chose, and is never logged.
+ * Stored files are named by their paths, and bytes that the caller has sent belong to no topic.
  */
 import { posix } from 'node:path';
 import type { Read } from '../../audit/read.js';
@@ -28,7 +28,9 @@ const PARTITION_FOLDERS = [
   /(?:^|\/)(?<stream>[^/]+)\/(?<topic>[^/]+)\/\d+$/,
 ];
 
-/** The result doesn't refer to the request, whose body can be large. */
+/**
+ * Returns the distinct locations that a request reads. The result keeps no reference to the body, which can be large.
+ */
 export function placesOf({ source, store, broker, segments }: PlaceRequest): Place[] {
   if (segments === undefined) return [{ stream: source?.stream, topic: source?.topic, broker, store }];
   const all = segments.map((one): Place => (one.path === undefined ? { inline: true } : placeOf(one.store, one.path)));

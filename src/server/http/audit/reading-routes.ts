@@ -1,6 +1,6 @@
 /**
- * The routes that let a caller learn something from records, by their ids. Each notes its reads, and its refusals get
- * a line too. `test/server/audit/routes.test.ts` lists all others, so a new route has to join one of the two lists.
+ * The ids of the routes that reveal something about records. Their reads and refusals are written to the audit log.
+ * `test/server/audit/routes.test.ts` lists all other routes, so a new route has to join one of the two lists.
  */
 export const READING_ROUTES: ReadonlySet<string> = new Set([
   'scan',
@@ -14,7 +14,7 @@ export const READING_ROUTES: ReadonlySet<string> = new Set([
   'checkFilter',
   // Its dry run counts matches.
   'rewindViewGroups',
-  // Under `views.strict`, it runs the checks.
+  // With `views.strict`, it checks the filter against a sample of records.
   'putView',
   // Its answer tells which record matches next.
   'skipRecord',

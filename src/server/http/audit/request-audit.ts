@@ -1,6 +1,6 @@
 /**
- * Tells the audit what one request has read, and what it was refused (docs/operating/audit.md). Every read over HTTP
- * passes through here.
+ * Writes to the audit log what one request has read, and what it was refused (docs/operating/audit.md). Every read over
+ * HTTP passes through here.
  *
  * Invariants:
  * - Records are noted when they are handed to the connection, so the counts hold however the reply ends.
@@ -29,7 +29,7 @@ export interface KnownViews {
 }
 
 interface RequestAuditOptions {
-  /** Absent if it is turned off. */
+  /** Undefined if auditing is turned off. */
   readonly audit: Pick<Audit, 'note'> | undefined;
   readonly kafka: KnownViews | undefined;
   readonly route: { readonly id?: string; readonly label: string };
@@ -64,22 +64,22 @@ export class RequestAudit {
     this.#reader = { ...this.#reader, caller: name, login: identity.startsWith('key:') ? 'key' : 'token' };
   }
 
-  /** Says what a refusal from now on is about. Call it before the grants are checked. */
+  /** Sets what the request wants to read, for the audit line of a refusal. Call it before permissions are checked. */
   asks(subjects: readonly Subject[]): void {
     if (subjects.length > 0) this.#asked = subjects;
   }
 
-  /** From now on, lines about this name have the view's base and filter. */
+  /** Registers that the topic `name` is a view. Later audit lines about it name the view's source topic and filter. */
   opens(broker: string, name: string, { origin }: RemoteView): void {
     this.#views.set(viewKey(broker, name), origin);
   }
 
-  /** `counted` are the records that only went into figures. Call it also if the caller learns that none matches. */
+  /** Logs a read. `counted` are records that only went into statistics. Call it even if no record matched. */
   note(subject: Subject, records: number, counted: number = 0): void {
     this.#options.audit?.note(this.#readOf(subject, 'ok'), records, counted);
   }
 
-  /** Notes a refusal, if `code` is one. Other failures are only in the request's own line of the log. */
+  /** Logs the failure if `code` is `unauthenticated` or `forbidden`. Other failures appear only in the request log. */
   fails(code: string, subjects: readonly Subject[] = this.#asked): void {
     const { audit, route } = this.#options;
     if (!REFUSALS.has(code) || !READING_ROUTES.has(route.id ?? '')) return;
@@ -99,21 +99,21 @@ export class RequestAudit {
     return { ...this.#reader, via: route.label, ...subject, group, ...ofView, outcome };
   }
 
-  /** A caller can be refused before its name is looked up. */
+  /** Finds a view in the cached topic list, for a request that was refused before the view was opened. */
   #unopened({ broker, topic = '' }: Subject): RemoteView['origin'] | undefined {
     const view = this.#options.kafka?.lastTopics()?.viewNamed(topic);
     return view !== undefined && view.stream === broker ? { base: view.topic, filterDigest: undefined } : undefined;
   }
 }
 
-/** A group without a filter has none. */
+/** Returns the digest of the filter that applied. Undefined for a group without a filter. */
 export function digestOf(policy: PagePolicy | undefined): string | undefined {
   return policy !== undefined && 'digest' in policy ? policy.digest : undefined;
 }
 
 /**
- * Nothing has checked the names of a refused request, and one of megabytes would be hashed for each of a thousand lines.
- * No real name is longer than a path.
+ * Truncates the names in a refused request. Nothing has validated them, and a name of megabytes would be hashed for
+ * each of up to a thousand audit lines. No real name is longer than a path.
  */
 function clipped(subject: Subject): Subject {
   const clip = (value: unknown): unknown => (typeof value === 'string' ? value.slice(0, STORE_PATH_BYTES_MAX) : value);
@@ -124,7 +124,7 @@ function viewKey(broker: string | undefined, name: string | undefined): string {
   return `${broker}/${name}`;
 }
 
-/** Each proxy adds to the end of the header. So the end stays, or a client could push the true address out. */
+/** Truncates `X-Forwarded-For`, keeping its end. Proxies append, so a client can't push the true address out. */
 function lastHops(header: string | undefined): string | undefined {
   return header === undefined || header.length < NAME_LENGTH_MAX ? header : `…${header.slice(1 - NAME_LENGTH_MAX)}`;
 }

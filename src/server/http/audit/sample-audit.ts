@@ -1,4 +1,4 @@
-/** Notes a sample: a preview, a diff, a list of fields, or the trial of a view. */
+/** Writes the audit lines of a request that samples records: a preview, a diff, a list of fields, or a view's check. */
 import type { PagePolicy } from '../../../api/policy.js';
 import type { RangeRead } from '../../../api/preview.js';
 import { type PlaceRequest, placesOf } from './places.js';
@@ -11,8 +11,8 @@ type SampleAnswer = RangeRead & {
 };
 
 /**
- * Call it before the grants are checked. The result notes the answer and returns it. Figures and hints rest on all
- * records that were examined, also on those that the filter rejects.
+ * Call this before permissions are checked. The returned function audits the answer and returns it. All examined
+ * records are counted, even those that the filter rejects, because statistics and hints are derived from them.
  */
 export function sampleAudit(
   audit: RequestAudit,

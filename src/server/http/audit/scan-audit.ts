@@ -12,8 +12,8 @@ export class ScanAudit {
   /** By the index of the filter. */
   #filters: readonly Pick<Subject, 'group' | 'filter_digest'>[];
   /**
-   * True if lines don't tell the filters apart. A request may have a thousand filters and as many files, and must not
-   * become a million lines. Nor does a sparse scan of the caller's own records need a line for each subscriber.
+   * True if all filters share one audit line. A request may have a thousand filters and as many files, and must not
+   * become a million lines. Nor does a sparse scan of records that the caller sent need a line for each filter.
    */
   readonly #isJoint: boolean;
 
@@ -33,7 +33,7 @@ export class ScanAudit {
     const beforeSliceSent = ({ begin, pages, sparse, sampledForHints }: SliceOutput): void => {
       if (begin !== undefined)
         this.#filters = this.#filters.map((one, at) => ({ ...one, filter_digest: digestOf(begin[at]?.policy) }));
-      // A stream tells of matches in its progress, before any page is full.
+      // A stream's progress frames reveal matches before any page is full, so audit every filter from the start.
       const matches = new Map<number, number>(framed ? begin?.map((_, at) => [this.#isJoint ? 0 : at, 0]) : []);
       if (begin?.length === 0) matches.set(0, 0);
       const add = (filter: number, count: number): void => {
@@ -55,7 +55,7 @@ export class ScanAudit {
   }
 }
 
-/** Notes a page of a group's filter, of which the caller learns only the offsets. Returns that page. */
+/** Audits a page that reveals only the offsets of a group's matches. Returns that page. */
 export function notedOffsets<Page extends { readonly policy: PagePolicy; readonly offsets: readonly number[] }>(
   audit: RequestAudit,
   { place }: ScanQuery,

@@ -90,7 +90,7 @@ export class Guard {
     });
     request.trace.isCalledBy(caller, () => this.keys.current(caller));
     const asked = askedBy(access);
-    // Some providers vouch for anybody in the world, so a token without rights doesn't count as known.
+    // Some providers issue tokens to anybody in the world, so a token without rights doesn't satisfy `known`.
     const lack = request.routeOptions.config.route?.needsNoRights ? undefined : whyNoRights(caller);
     if (lack === undefined && (access === 'known' || asked.some((one) => has(caller, one)))) return;
     reply.header('www-authenticate', `${REALM}, error="insufficient_scope", scope="${asked.join(' ')}"`);

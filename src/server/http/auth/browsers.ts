@@ -1,8 +1,9 @@
 /**
- * Keeps foreign web pages away from a service that asks for no key (docs/operating/access-control.md "Browsers").
+ * Blocks requests from other sites' web pages to a service without authentication (docs/operating/access-control.md
+ * "Browsers").
  *
- * A page can send requests to another origin, which then carry its `Origin`. Or it can point its own DNS name at the
- * service, and only `Host` shows that. Programs use any name, so `Host` counts only if a browser sent it.
+ * A cross-origin request carries the page's `Origin`. With DNS rebinding, the page points its own name at the service,
+ * and only `Host` shows that. Programs may use any host name, so `Host` is checked only if a browser sent the request.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
@@ -13,7 +14,8 @@ import { isGuarded } from './access.js';
 
 /** Throws `forbidden` for a browser's request whose `Host` or `Origin` is neither the service's own nor allowed. */
 export function refuseForeignPage(headers: IncomingHttpHeaders, { http, auth }: Config): void {
-  // A page has no key. Whoever has a proxy add one can list the names.
+  // With authentication the check is optional, since a page has no key. If a reverse proxy adds the key, setting
+  // `http.allowed_hosts` turns the check on.
   if (!isFromBrowser(headers) || (isGuarded(auth) && http.allowed_hosts.length === 0)) return;
   const { host = '', origin } = headers;
   const isListed = (place: string): boolean => http.allowed_hosts.some((entry) => covers(entry, place));
@@ -26,10 +28,11 @@ export function refuseForeignPage(headers: IncomingHttpHeaders, { http, auth }: 
 }
 
 /**
- * Over plain HTTP, a page's GET of its own site has neither `Origin` nor `Sec-Fetch-*`, and some browsers let the page
- * choose `User-Agent`. It always has `Accept-Language`, which a page can change but not remove. Two programs send that
- * too: Node's fetch adds `Sec-Fetch-Mode` alone, and Deno's sends no `Connection`. No page can imitate either, but a
- * proxy replaces `Connection`.
+ * Guesses from the headers whether a browser sent the request. Over plain HTTP, a same-origin GET has neither `Origin`
+ * nor `Sec-Fetch-*`, and some browsers let the page choose `User-Agent`. But it always has `Accept-Language`, which a
+ * page can change but not remove. Two programs send that header too: Node's fetch, recognised by a lone
+ * `Sec-Fetch-Mode`, and Deno's, which sends no `Connection`. No page can imitate either, but a proxy replaces
+ * `Connection`.
  */
 function isFromBrowser(headers: IncomingHttpHeaders): boolean {
   if (headers.origin !== undefined || headers['sec-fetch-site'] !== undefined) return true;
@@ -39,7 +42,10 @@ function isFromBrowser(headers: IncomingHttpHeaders): boolean {
   return language !== undefined && (language !== '*' || headers.connection?.toLowerCase() === 'keep-alive');
 }
 
-/** True for the names that no stranger's DNS server decides. Any port will do, since a tunnel changes it. */
+/**
+ * True for localhost, IP addresses and `http.host`, which DNS rebinding can't use. Tunnels change ports, so any is
+ * fine.
+ */
 function isOwn(name: string, listening: string): boolean {
   return (
     /(^|\.)localhost$/.test(name) || isIP(name.replace(/^\[(.*)\]$/, '$1')) > 0 || name === listening.toLowerCase()

@@ -25,7 +25,7 @@ const QUOTED_LENGTH_MAX = 200;
 
 const ENDPOINTS = ['authorization_endpoint', 'token_endpoint', 'end_session_endpoint', 'revocation_endpoint'] as const;
 
-/** Its message goes on from "The identity provider", and holds no secret. */
+/** The message completes a sentence that begins "The identity provider …". It contains no secret. */
 export class ProviderFault extends Error {}
 
 export interface Discovered {
@@ -36,7 +36,9 @@ export interface Discovered {
 /** Picks the key for a token's header. The key's type, curve, `use` and `alg` must fit the header's algorithm. */
 export type KeySet = ReturnType<typeof createLocalJWKSet>;
 
-/** Throws a {@link ProviderFault}. A provider for machines only, as GitHub's, has keys and no endpoints. */
+/**
+ * Fetches the metadata, or throws a {@link ProviderFault}. Providers for machines, like GitHub's, have no endpoints.
+ */
 export async function discover(issuer: string, closed: AbortSignal): Promise<Discovered> {
   const document = await getObject(issuer.replace(/\/$/, '') + DISCOVERY_PATH, closed);
   if (document['issuer'] !== issuer) {

@@ -1,15 +1,15 @@
 /**
- * What the service knows of its OpenID Connect provider: the metadata and the current keys
- * (docs/operating/single-sign-on.md).
+ * Caches the metadata and signing keys of the OpenID Connect provider (docs/operating/single-sign-on.md). A *check*
+ * fetches them again.
  *
- * jose's own remote key set won't do here. It drops known keys in an outage, asks a provider that is down once for each
- * token, and calls a new key unknown while it cools down.
+ * jose's own remote key set won't do here. It drops known keys in an outage, sends a request for each token to a
+ * provider that is down, and reports a new key as unknown during its cooldown.
  *
  * Invariants:
  * - One check of the provider runs at a time, and the next starts at least CHECK_GAP_MS after its end.
- * - A key is only called unknown after a check that began after the token arrived. If that check fails, nobody can
- *   tell, and the caller gets `unavailable`.
- * - Only tokens and the console wait for the provider.
+ * - A key is reported as unknown only after a check that began after the token arrived. If that check fails, the caller
+ *   gets `unavailable`.
+ * - Only token verification and the console wait for the provider.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type CryptoKey, errors, type JWSHeaderParameters } from 'jose';
@@ -23,13 +23,15 @@ import { discover, type Discovered, fetchKeys, type KeySet, ProviderFault } from
 /** Made-up key ids cost the provider at most 30 checks a minute, and a new key waits about this long at most. */
 export const CHECK_GAP_MS = 2000;
 
-/** After this time, a token starts a check without waiting for it. After twice this time, it waits. */
+/**
+ * If the last check is this old, a token starts a check in the background. At twice this age, the token waits for it.
+ */
 export const CHECK_PERIOD_MS = 60_000;
 
-/** How long keys outlive the last check that worked. Few tokens live longer than a day. */
+/** How long keys stay valid after the last successful check. Few tokens live longer than a day. */
 export const KEYS_AGE_MS_MAX = 24 * 3_600_000;
 
-/** How long the console waits for a provider that has never answered. People with an API key wait with it. */
+/** How long the console's page waits for a provider that has never answered. This delays users of API keys too. */
 const METADATA_WAIT_MS_MAX = CHECK_GAP_MS + 500;
 
 export interface ProviderDeps {
@@ -49,7 +51,7 @@ export class IdentityProvider {
   private keys: { readonly find: KeySet; readonly atMs: number } | undefined;
   private checkedAtMs = -Infinity;
   private warnedAtMs = -Infinity;
-  /** The check that is asking the provider, and the one that waits for its turn. */
+  /** The check in progress, and the check queued behind it. */
   private running: Promise<void> | undefined;
   private next: Promise<void> | undefined;
 
@@ -88,7 +90,7 @@ export class IdentityProvider {
     return this.running ?? this.checkAnew();
   }
 
-  /** Ends all requests and waits. */
+  /** Aborts all requests to the provider. */
   close(): void {
     this.closing.abort();
   }
@@ -144,7 +146,7 @@ export class IdentityProvider {
   }
 
   private wait(ms: number): Promise<void> {
-    // No signal: each page that waits would add a listener to it.
+    // No AbortSignal: each waiting request would add a listener to it.
     return this.deps.wait?.(ms) ?? sleep(ms, undefined, { ref: false });
   }
 }

@@ -20,7 +20,7 @@ export class KeyRing {
   clients: GroupGrants = new Map();
   private keys: readonly ApiKey[];
   private groups: GroupGrants = new Map();
-  /** By a request's caller, the same caller under the current tables. A search asks before every slice. */
+  /** Caches each single sign-on caller with its current grants, because a search rechecks them before every task. */
   private members = new WeakMap<Member, Member>();
 
   constructor(keys: readonly ApiKey[]) {
@@ -42,7 +42,7 @@ export class KeyRing {
     this.members = new WeakMap();
   }
 
-  /** Gives the sender of a provider's token the rights of its groups, and a program also those of its client. */
+  /** Gives a single sign-on caller the rights of its groups and, if it is a program, those of its client id. */
   withRights(member: Omit<Member, 'grant'>): Member {
     const own = member.client === undefined ? undefined : this.clients.get(member.client);
     return { ...member, grant: grantOfGroups(this.groups, member.groups, own) };

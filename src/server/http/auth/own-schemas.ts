@@ -1,7 +1,7 @@
 /**
- * Says which schemas belong to a key or token for some topics or views of the listener's cluster
- * (docs/operating/access-control.md "Schemas"). Winnow reads the registry with its own login, so without a limit a
- * key for one view would learn the fields of every topic.
+ * Decides which registry schemas a caller may use if its key or token covers only some topics or views of the Kafka
+ * listener's cluster (docs/operating/access-control.md "Schemas"). Winnow reads the registry with its own login, so
+ * without this limit a key for one view would learn the fields of every topic. A view's *base* is its source topic.
  *
  * | The schema's subjects             | A caller that reads topics | One that reads a private view, but not its base |
  * |-----------------------------------|----------------------------|-------------------------------------------------|
@@ -9,8 +9,8 @@
  * | name only other topics            | may not                    | may not                                         |
  * | name no topic, or there are none  | may use it                 | may not, so it can't tell which ids exist       |
  *
- * A service without private bases doesn't limit a caller whose grants name no view. Released programs with such keys
- * list the ids that their topics use, whatever subjects those have.
+ * If `kafka.private_bases` is empty, a caller whose grants name no view isn't limited. Existing programs with such keys
+ * list the schema ids that their topics use, whatever subjects those schemas have.
  */
 import type { KafkaTopics } from '../../catalog/views/views.js';
 import type { ListenerSettings } from '../../../config/listener-settings.js';
@@ -32,10 +32,10 @@ export interface ListenerTopics {
 /** Serializers name a subject `TOPIC-value`, `TOPIC-key` or `TOPIC-RECORD`, and a record's name has no hyphen. */
 const TOPIC_IN_SUBJECT = /^(.+)-[^-]+$/;
 
-/** Only these two surely name a topic. `shared-types` may be no more than a name. */
+/** Only `-key` and `-value` prove that a subject names a topic. A subject like `shared-types` may not. */
 const SUBJECT_OF_TOPIC = /-(?:key|value)$/;
 
-/** Returns what finds a caller's schemas in a registry. It finds undefined if the caller may name all. */
+/** Returns a function that finds the caller's schemas in a registry. That function returns undefined for "all". */
 export function ownSchemasFinder(
   whole: Grant,
   kafka: ListenerTopics | undefined,
@@ -54,8 +54,8 @@ export function ownSchemasFinder(
 }
 
 /**
- * True if the grants reach nothing but some topics of the listener's cluster. A store's files can be of any topic,
- * except for a role, which has only the folders of its own topics.
+ * True if the grants cover only some topics of the listener's cluster. A grant on a store doesn't qualify, since its
+ * files can be of any topic, unless the grant comes from a role, which covers only the folders of the role's topics.
  */
 function isNarrow({ streams, brokers, stores, permissions, roles }: Grant, stream: string): boolean {
   const isPart = ({ head, tail }: GrantPattern): boolean => matchesParts(head, stream) && !matchesAll(tail);
@@ -73,14 +73,14 @@ async function ownSchemas(grant: Grant, kafka: ListenerTopics, folder: SchemaLis
   if (kafka.settings.private_bases.length === 0 && !views?.some(({ name }) => isNamed(name))) return undefined;
   const shared = views?.filter((view) => view.private && isNamed(view.name) && !isNamed(view.topic));
   const bases = new Set(shared?.map(({ topic }) => topic));
-  // Without the catalog, any of its topics may be a private view.
+  // If the catalog has never answered, assume that any of the caller's topics may be a private view.
   const isOutsider = shared === undefined || shared.length > 0;
   const isOwnTopic = (topic: string | undefined): boolean =>
     topic !== undefined && (bases.has(topic) || isNamed(topic));
   const owns = (subjects: readonly string[]): boolean =>
     subjects.some((subject) => isOwnTopic(TOPIC_IN_SUBJECT.exec(subject)?.[1])) ||
     (!isOutsider && !subjects.some((subject) => SUBJECT_OF_TOPIC.test(subject)));
-  // The folder has no subjects, so a schema's name stands in for one.
+  // Schemas in the local folder have no subjects, so use a schema's name as its subject.
   const inFolder = folder.schemas.filter(({ name }) => !isOutsider || isOwnTopic(name) || owns(name ? [name] : []));
   const key = domainDigest('winnow.own-schemas', JSON.stringify([grant, isOutsider, [...bases]]));
   return { owns, folderIds: inFolder.map(({ id }) => id), key };

@@ -16,7 +16,7 @@ import { isObject } from './discovery.js';
 import type { IdentityProvider } from './identity-provider.js';
 import { NAME_LENGTH_MAX } from './tokens.js';
 
-/** With HS256, anybody could sign with the public key as the secret. */
+/** HS256 is left out on purpose: anybody could sign with the public key as the secret. */
 const ALGORITHMS = [
   'RS256',
   'RS384',
@@ -34,7 +34,7 @@ const ALGORITHMS = [
 /** How many of a caller's groups a refusal names. `GET /v1/me` has them all. */
 const GROUPS_NAMED_MAX = 20;
 
-/** Somebody whom the provider vouches for. */
+/** A caller that the identity provider has authenticated. */
 export interface Member extends Caller {
   /** The client id, if the token is a program's own. */
   readonly client: string | undefined;
@@ -48,7 +48,7 @@ export function isMember(caller: Caller): caller is Member {
   return 'groups' in caller;
 }
 
-/** True if the token says that it comes from this issuer. That only chooses the keys which must verify it. */
+/** True if the unverified token claims this issuer. The claim only decides which keys must verify the token. */
 export function namesIssuer(token: string, issuer: string): boolean {
   try {
     return decodeJwt(token).iss === issuer;
@@ -57,7 +57,7 @@ export function namesIssuer(token: string, issuer: string): boolean {
   }
 }
 
-/** Verifies a token and returns its sender. Throws `unauthenticated`, or `unavailable` if nobody can tell. */
+/** Verifies a token and returns its sender. Throws `unauthenticated`, or `unavailable` if the keys can't be fetched. */
 export async function memberOf(
   token: string,
   provider: IdentityProvider,
@@ -93,14 +93,14 @@ export async function memberOf(
 }
 
 /**
- * A token for client credentials has its client as the subject (RFC 9068 §2.2), which Okta calls `cid`. A person's login
- * could look like a client id, but then Okta adds `uid`, and Cognito `username`.
+ * Returns the client id of a client-credentials token, whose subject equals its `client_id` (RFC 9068 §2.2; `cid` in
+ * Okta). A person's login could equal a client id too, but then Okta adds `uid`, and Cognito `username`.
  */
 function clientOf({ sub, cid, client_id = cid, uid, username }: JWTPayload): string | undefined {
   return sub === client_id && uid === undefined && username === undefined ? sub : undefined;
 }
 
-/** Cognito, which marks its tokens with `token_use`, gives a program no `aud`. An entry in `auth.clients` stands in. */
+/** Checks `aud`. Cognito (recognised by `token_use`) gives programs no `aud`, so they must be in `auth.clients`. */
 function checkAudience({ aud, token_use }: JWTPayload, audience: string, isListedProgram: boolean): void {
   const isCognitos = aud === undefined && token_use === 'access';
   if (isCognitos ? isListedProgram : [aud].flat().includes(audience)) return;
@@ -111,7 +111,7 @@ function checkAudience({ aud, token_use }: JWTPayload, audience: string, isListe
   );
 }
 
-/** Tells a member whose groups give nothing what to do. Returns undefined for every other caller. */
+/** Returns advice for a single sign-on caller without any rights, or undefined for every other caller. */
 export function whyNoRights(caller: Caller): string | undefined {
   if (!isMember(caller)) return undefined;
   const { grant, client, groups, groupsClaim, whyNoGroups } = caller;
@@ -147,7 +147,10 @@ async function verified(token: string, provider: IdentityProvider, options: JWTV
   }
 }
 
-/** jose looks at the claims only if the signature is valid. For a broken or short key, it throws no error of its own. */
+/**
+ * Explains a failed verification. jose checks claims only if the signature is valid. A broken or short key throws a
+ * non-jose error, which gets the last message.
+ */
 function whyInvalid(thrown: unknown): string {
   if (thrown instanceof errors.JWTExpired) return 'The token has expired. Get a new one.';
   if (thrown instanceof errors.JWTClaimValidationFailed) {
@@ -163,7 +166,7 @@ function groupsIn(claims: JWTPayload, claim: string): Pick<Member, 'groups' | 'w
   const value = claimAt(claims, claim);
   if (value === undefined || value === null) return { groups: [], whyNoGroups: whyMissing(claims, claim) };
   const groups: unknown[] = Array.isArray(value) ? value : [value];
-  // An entry that is skipped could be a group with a denial.
+  // Refuse rather than skip a malformed entry: it could be a group that denies a permission.
   if (!groups.every((group) => typeof group === 'string')) {
     refuse(
       'unauthenticated',

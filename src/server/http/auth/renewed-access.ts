@@ -3,9 +3,9 @@
  * (docs/operating/access-control.md "Renew certificates and keys").
  *
  * Invariants:
- * - A fault in one of them doesn't hold back the others, and a faulty key doesn't keep a removed key alive.
+ * - An error in one of these settings doesn't block the others, and an invalid key doesn't keep a removed key alive.
  * - A file that is still being overwritten never widens rights.
- * - A table of rights is never used with another provider or claim than it was meant for.
+ * - `auth.groups` and `auth.clients` are never used with another provider or claim than they were written for.
  * - A key is never used with another algorithm than it was meant for. As an HS256 secret, a public key would let
  *   anybody sign tokens.
  */
@@ -38,7 +38,7 @@ const NOT_LOADED = 'Nothing was loaded, so the old keys still work.';
 const NOT_GUARDED = 'This service was started without keys. Restart it to switch authentication on.';
 
 export interface AccessDeps {
-  /** As it was at the start. */
+  /** The `auth` settings as they were at startup. */
   readonly auth: Config['auth'];
   readonly keys: KeyRing;
   readonly renewals: Renewals;
@@ -54,7 +54,7 @@ export class RenewedAccess {
     this.#deps = deps;
   }
 
-  /** Follows the files that the settings of the start name. Refuses if one has become unusable since. */
+  /** Starts watching the key files that the startup settings name. Throws if one has become unusable since startup. */
   async start(given: GivenSettings): Promise<void> {
     for (const name of ['keys', 'jwt_key'] as const) {
       const file = given.fileOf('auth', name);
@@ -64,7 +64,7 @@ export class RenewedAccess {
     }
   }
 
-  /** Takes all four from the settings as they are now, and logs what came of it. Never rejects. */
+  /** Reloads all four settings from the current configuration, and logs the result. Never rejects. */
   async reload(readGiven: () => Promise<GivenSettings>): Promise<void> {
     const { auth, renewals, log } = this.#deps;
     const reading = readGiven().then((given) => {
@@ -92,7 +92,7 @@ export class RenewedAccess {
     this.#deps.log.info({ keys: keys.length }, 'API keys replaced');
   }
 
-  /** Like the other loaders here, it refuses if nothing was replaced, and returns a fault if keys were left out. */
+  /** Like the other loaders here, throws if nothing was replaced, and returns a message if some keys were left out. */
   async #reloadOne(name: keyof typeof KEPT, given: GivenSettings): Promise<string | undefined> {
     const { auth, keys, renewals, log } = this.#deps;
     const file = given.fileOf('auth', name);
@@ -102,7 +102,7 @@ export class RenewedAccess {
         : accepted(name, readSecretFile(file));
     if (name === 'groups' || name === 'clients') {
       const table = accepted(name, SETTINGS.auth[name].read(written));
-      // An empty table gives nothing, so taking single sign-on out of the settings works at once.
+      // An empty table grants nothing and needs no check. So removing single sign-on takes effect at once.
       if (table.size > 0) this.#checkUnchanged(given, ['oidc_issuer', 'oidc_audience', 'oidc_groups_claim']);
       if (name === 'groups') keys.replaceGroups(table);
       else keys.replaceClients(table);
@@ -158,7 +158,7 @@ export class RenewedAccess {
       );
     const lines = keyLines(text);
     const last = lines.at(-1);
-    // A key's denials are on its own line. So only a last line without a line end can give more than was meant.
+    // A half-written line could lack a key's denials. Only a last line without a newline can be half written.
     if (mayBeCut) lines[lines.length - 1] = narrowedLastEntry(lines, this.#apiKeys);
     const { keys, faults } = usableApiKeys(lines, (place) => `line ${place + 1} of ${file}`);
     if (lines.at(-1) !== last) {
@@ -174,10 +174,10 @@ export class RenewedAccess {
   }
 
   #useKeys(keys: readonly ApiKey[], faults: readonly string[] = [], text = ''): string | undefined {
-    // Some other text in their place mustn't lock everybody out.
+    // If the text doesn't look like a list of keys at all, keep the old keys instead of locking everybody out.
     if (faults.length > 0 && !text.includes('sha256:') && !hasOnlyComments(text))
       refuse('invalid_request', `auth.keys: ${faults[0]}. ${NOT_LOADED}`);
-    // A service without keys gets the signal too, for its certificates.
+    // An empty list is no error: a service without keys gets SIGUSR2 too, to reload its certificates.
     if (keys.length > 0 && !isGuarded(this.#deps.auth)) refuse('invalid_request', NOT_GUARDED);
     this.#deps.keys.replace((this.#apiKeys = keys));
     if (faults.length === 0) return undefined;

@@ -67,8 +67,8 @@ export class TokenReader {
   }
 
   /**
-   * Loads the usable keys. Throws `invalid_request`, never with the setting's value, if there is none, or if a JWK set
-   * has a faulty one at the start. In a renewal, that would keep a removed key alive.
+   * Loads the usable keys. Throws `invalid_request`, never quoting the setting, if there is none, or if a JWK set has
+   * an invalid key at startup. A reload only skips invalid keys, because failing would keep a removed key alive.
    */
   static async open(config: JwtSettings, clock: WallClock, isRenewal = false): Promise<TokenReader> {
     const { keys, faults } = await readKeys(config);
@@ -185,7 +185,7 @@ function patternsIn(payload: JWTPayload, claim: 'streams' | 'stores' | 'brokers'
   return patterns as GrantPattern[];
 }
 
-/** Returns the usable keys, and why each of the others is left out. There is at least one of the two. */
+/** Returns the usable keys, and why each of the others is left out. The two lists are never both empty. */
 async function readKeys({ algorithm, key: text }: JwtSettings): Promise<{ keys: VerifyingKey[]; faults: string[] }> {
   const keys: VerifyingKey[] = [];
   const faults: string[] = [];
@@ -222,7 +222,7 @@ async function readKeys({ algorithm, key: text }: JwtSettings): Promise<{ keys: 
   return { keys, faults };
 }
 
-/** Tells a text whose last key was removed on purpose from one that is half written, or of another format. */
+/** True if all keys were removed on purpose, as opposed to a file that is half written or in another format. */
 function revokesAll({ key: text }: JwtSettings): boolean {
   return isJwkSet(text) ? jwksIn(text).length === 0 : hasOnlyComments(text) || /^[ \t]*#[# \t]*-----BEGIN/m.test(text);
 }
@@ -244,7 +244,7 @@ function lackOf(jwk: Record<string, unknown>, algorithm: JwtSettings['algorithm'
   return alg === algorithm ? undefined : `"alg": "${algorithm}"`;
 }
 
-/** A fault is returned as a text. */
+/** Parses a JWK set. Returns an error message if the text isn't one. */
 function jwksIn(text: string): Record<string, unknown>[] | string {
   let read: unknown;
   try {

@@ -59,7 +59,7 @@ export function change(
   };
 }
 
-/** Returns the members that tell in the log who made a change. */
+/** Returns the log fields that say who made a change. */
 export function whoOf({ trace }: Pick<RouteCall, 'trace'>): { request_id: string; caller: string } {
   return { request_id: trace.requestId, caller: trace.caller?.name ?? 'anybody' };
 }

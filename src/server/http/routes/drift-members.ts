@@ -1,4 +1,7 @@
-/** Adds a schema drift to the status of a group or view, with only the details that the caller may see. */
+/**
+ * Adds schema drift (a schema change that affects the filter) to the status of a group or view, with only the details
+ * that the caller may see.
+ */
 import type { DriftMembers } from '../../../api/group-status.js';
 import { mayDo, SEE_VIEW } from '../../../core/access/caller.js';
 import { viewKey } from '../../../core/view-key.js';
@@ -15,7 +18,7 @@ export function driftMembers(
   return call.kafka?.describeDrift(key, user, maySeeDrift(call, key, user.topic)) ?? {};
 }
 
-/** A drift tells of the filter and of the records that it rejects, so its details take a permission on both. */
+/** The details reveal the filter and the records that it rejects, so they need permission on both filter and topic. */
 function maySeeDrift({ trace: { caller } }: RouteCall, key: GroupKey, topic: string): boolean {
   if (caller === undefined) return true;
   const base = viewKey(key.stream, topic);

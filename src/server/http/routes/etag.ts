@@ -46,7 +46,7 @@ function tagsIn(header: string): string[] {
 
 /**
  * Returns the catalog positions that `If-Match` allows. Returns `undefined` if the header is missing or `*`, since
- * changing an object requires it to exist anyway. Foreign tags match nothing. Throws if there are no others.
+ * changing an object requires it to exist anyway. Tags in another format are ignored. Throws if no tag is left.
  *
  * `isOfGroup` selects the group's part of a two-part tag instead of the filter's.
  */

@@ -193,8 +193,8 @@ export const FILTERS: RouteGroup = {
 };
 
 /**
- * Answers a preview or diff if the caller's grants cover `request`. It shows rejected records, so a topic needs the
- * grants for reading it with any filter.
+ * Runs a preview or diff if the caller's grants cover `request`. The reply shows rejected records too, so the caller
+ * must be allowed to read the topic with any filter.
  */
 export function explained<Answer extends RangeRead>(
   { trace, runner, onPart }: Pick<RouteCall, 'trace' | 'runner'> & Pick<SampleContext, 'onPart'>,

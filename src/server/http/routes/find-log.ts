@@ -1,6 +1,6 @@
 /**
- * Finds the broker or store that has a topic. Winnow asks with its own login, so whoever may give a filter to a topic's
- * consumers learns whether the topic exists, even without the right to read its records.
+ * Finds the broker or store that has a topic. The lookup uses Winnow's own login. So a caller who may set the filter of
+ * a topic's groups learns whether the topic exists, even without the right to read its records.
  */
 import type { Finding } from '../../../api/filter-request.js';
 import { mistake, note, unchecked } from '../../../api/findings.js';
@@ -19,7 +19,7 @@ export interface CheckedTopic {
 /** A topic with the broker or store that has it. */
 export type FoundLog = LogSource & { readonly source: CheckedTopic };
 
-/** Looks for the topic in `place`, or else wherever its stream can be. Returns a finding if it isn't there. */
+/** Looks for the topic in `place`, or else in every broker and store that may have it. Returns a finding if missing. */
 export async function findLog(
   call: RouteCall,
   source: CheckedTopic,

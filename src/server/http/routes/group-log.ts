@@ -12,8 +12,8 @@ import type { RequestTrace } from '../trace.js';
 export type Named = Pick<ResetOffsetRequest, 'store' | 'broker'>;
 
 /**
- * Chooses where to read the log: the place in the request, else the broker or store named like the stream, else the
- * only one that has streams of its own.
+ * Chooses where to read the log: the store or broker in the request, else the one named like the stream, else the only
+ * one that can have several streams (a store or an Iggy server).
  */
 export function logOf({ store, broker }: Named, stream: string, config: Config): WantedPlace['log'] {
   if (store !== undefined && broker !== undefined) {
@@ -44,8 +44,8 @@ export function defaultLogOf(stream: string, { stores, brokers }: Config): Wante
 }
 
 /**
- * True if the group last read through the Kafka listener. So does a new group under the listener's stream, unless a broker
- * or store has that name too.
+ * True if the group last read through the Kafka listener. Also true for a new group whose stream is `kafka.stream`,
+ * unless a broker or store has that name too.
  */
 export function isInKafka(
   { group: { stream }, place, offsets }: Progress,
@@ -56,7 +56,10 @@ export function isInKafka(
   return config.kafka?.stream === stream && offsets.size === 0 && !isNamed;
 }
 
-/** Returns where the group last read, or else where it would. The listener's broker has the name of its stream. */
+/**
+ * Returns the store or broker that the group last read, or else its default. The listener's broker has the name of its
+ * stream.
+ */
 export async function lastPlaceOf(
   { catalog, config, groupMonitor }: Pick<AppOptions, 'config' | 'groupMonitor'> & { catalog(): Catalog },
   key: GroupKey,

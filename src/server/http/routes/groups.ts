@@ -304,7 +304,7 @@ async function previewGroup(call: GroupCall, body: PreviewRequest): Promise<Prev
   const filter = { ...runnableEntryOf(revision), schemas: body.schemas ?? [] };
   const place = (segments ?? store ?? broker) === undefined && (await lastPlaceOf(call, group));
   const request = { ...filter, ...place, ...body, source: { stream: group.stream, topic: group.topic } };
-  // For segments, `filter:read` on the group stands in for a grant on its stream.
+  // With `segments`, `filter:read` on the group is enough: the caller needs no grant on the group's stream.
   const range = segments === undefined ? request : body;
   const replying = explained<PreviewReply>(call, ['preview', request], range);
   return withWarnings({ trace, runner }, replying, withoutSegments(request), group);
@@ -394,7 +394,7 @@ function changeGroup(
 
 type Flags = Pick<Extract<Mutation, { kind: 'configure_group' }>, 'replace' | 'create'>;
 
-/** A flag that is off has no member, so that a retry matches an operation stored by any release. */
+/** Omits flags that are off, so that a retry has the same digest as an operation stored by an earlier release. */
 function flagsOf(query: Query<'replace' | 'create'>, generation: string | undefined): Flags {
   const isCreating = flagOf('create', query.create);
   if (!isCreating && generation !== undefined)
@@ -478,7 +478,7 @@ export async function visibleEntry(
 function isRevisionTo(outcome: OperationOutcome, expectedRevision: number, { digest, options }: Definition): boolean {
   if (outcome.status === 'rejected' || !('options' in outcome.result)) return false;
   const { result } = outcome;
-  // A new epoch skips revision numbers.
+  // After a possible loss of data, the catalog begins a new epoch, which skips revision numbers.
   const isNext = result.revision === expectedRevision + 1 || result.revision > Math.max(expectedRevision, ID_GAP_MIN);
   return isNext && result.digest === digest && result.options === options;
 }

@@ -1,6 +1,7 @@
 /**
- * Keeps acknowledgments and resets from reporting a move of a group whose offsets are in Kafka (docs/contract/catalog.md
- * §8). Winnow doesn't move Kafka's groups for a caller: it would do that with its own login, not with the caller's.
+ * Refuses acknowledgments and resets for a group whose offsets are in Kafka, where they would have no effect
+ * (docs/contract/catalog.md §8). Winnow doesn't commit to Kafka instead, because that would use its own login, not the
+ * caller's.
  */
 import type { Progress, ResetTarget } from '../../catalog/catalog.js';
 import { addressText } from '../../../config/broker-url.js';
@@ -13,7 +14,7 @@ import { isInKafka } from './group-log.js';
 /** The last time that Kafka's tool can read: the end of the year 9999. */
 const TIME_MS_MAX = 253_402_300_799_999;
 
-/** Returns the group's progress if only Kafka has its offsets, so that no consumer would notice a stored one. */
+/** Returns the group's progress if its offsets are only in Kafka, so that storing one in the catalog has no effect. */
 export async function onlyInKafka(call: GroupCall): Promise<Progress | undefined> {
   const { group, groupMonitor, catalog } = call;
   if (groupMonitor?.hasScanned(group) === true) return undefined;
@@ -22,14 +23,17 @@ export async function onlyInKafka(call: GroupCall): Promise<Progress | undefined
   return progress?.offsets.size === 0 && isInKafka(progress, call) ? progress : undefined;
 }
 
-/** Only the listener knows the offsets of a view. Asked at the broker, Kafka's tool would move the group to 0. */
+/**
+ * Refuses a reset on a view. The advised command names the listener, because only the listener knows a view's offsets.
+ * Run against the broker, Kafka's tool would reset the group to 0.
+ */
 export async function refuseMoveOnView(call: GroupCall, partition: number, to: ResetTarget): Promise<void> {
   const { group, kafka, catalog } = call;
   if (kafka?.settings.stream === group.stream && (await ifThere(() => catalog().view(group.stream, group.topic))))
     refuseMove(call, partition, to, kafka.address());
 }
 
-/** Throws `conflict`, with the command that makes the group go on at `to`. */
+/** Throws `conflict`, with the Kafka command that resets the group to `to`. `at` overrides the bootstrap server. */
 export function refuseMove({ group: key, kafka }: GroupCall, partition: number, to: ResetTarget, at?: string): never {
   const { stream, topic, group } = key;
   const broker = kafka?.settings.stream === stream ? addressText(kafka.settings.broker.addresses[0]!) : 'BROKER';
@@ -43,7 +47,7 @@ export function refuseMove({ group: key, kafka }: GroupCall, partition: number, 
   );
 }
 
-/** Returns what a reply adds if its group may also have consumers that Kafka's offsets guide. */
+/** Returns `kafka_unmoved` for the reply if the group may also have Kafka consumers, whose offsets didn't change. */
 export function unmovedMembers({ group, kafka }: GroupCall): { readonly kafka_unmoved?: true } {
   return kafka?.settings.stream === group.stream ? { kafka_unmoved: true } : {};
 }

@@ -6,17 +6,17 @@ import type { Warning } from '../../../api/warnings.js';
 import type { GroupCall } from '../route.js';
 import { findLog } from './find-log.js';
 
-/** Programs create their groups at each start, so a broker that is away must not hold them up for long. */
+/** Programs create their groups at each start, so an unreachable broker must not hold them up for long. */
 const TOPIC_LOOKUP_MS_MAX = 2000;
 
-/** A lookup that fails gives no warning, and no error, because the group is there by now. */
+/** A failed lookup gives no warning and no error, because the group has already been created. */
 export async function missingTopicWarnings(call: GroupCall): Promise<Warning[]> {
   const { trace, group } = call;
   const { caller } = trace;
   if (caller !== undefined && !mayDo(caller, 'filter:admin', group)) return [];
   const ending = abortedBy([trace.disconnected], TOPIC_LOOKUP_MS_MAX);
   try {
-    // The names of a group that has read have proved right.
+    // If the group has read records before, its stream and topic are evidently right.
     const progress = await call.catalog().progress.of(group);
     if (progress !== undefined && (progress.place !== undefined || progress.offsets.size > 0)) return [];
     const found = await findLog(call, { stream: group.stream, topic: group.topic }, undefined, ending.signal);

@@ -11,7 +11,7 @@ import { defaultLogOf, type Named } from './group-log.js';
 
 /**
  * Throws `forbidden` if a request about offsets names a log that is neither the group's own nor granted to the caller.
- * Its answer would tell that log's partitions, end and times.
+ * The reply would reveal that log's partitions, end offsets and timestamps.
  */
 export async function checkNamedLog(
   call: GroupCall,
@@ -28,7 +28,7 @@ export async function checkNamedLog(
     (store === undefined ? isBrokerGranted(grant, name, group) : isGranted(grant.stores, name, path));
   if (partsOf(trace.caller.grant).some(opens)) return;
   if (isAllowed(() => topicAccess(trace, { source: group, [kind]: name }, group.group))) return;
-  // The request could have left this one out.
+  // The default log is allowed, since the request would use it even without naming it.
   if (isNamed(defaultLogOf(group.stream, config) ?? {})) return;
   await groupMonitor?.saved();
   const place = (await catalog().progress.of(group))?.place;

@@ -1,6 +1,7 @@
 /**
- * Finds the view that a request names as its topic, and checks what the caller needs beside the grants on that name
- * (docs/contract/search.md §5). A route that doesn't ask here meets the view's empty topic, which is refused.
+ * Finds the view that a request names as its topic, and checks the extra grants that the caller needs on the view's
+ * base, its source topic (docs/contract/search.md §5). A route that skips this lookup reads the view's empty
+ * placeholder topic in Kafka, which is refused.
  */
 import type { StoredView } from '../../catalog/views/view.js';
 import type { KafkaTopics } from '../../catalog/views/views.js';
@@ -10,7 +11,7 @@ import { asRefusal, isAllowed, Refusal, refuse } from '../../../core/error-codes
 import type { RemoteView } from '../../run/logs/logs.js';
 import type { RouteCall } from '../route.js';
 
-/** Without `kafka`, no name is a view's. */
+/** Without `kafka`, there are no views. */
 export type ViewCall = Pick<RouteCall, 'trace' | 'runner'> & Partial<Pick<RouteCall, 'kafka'>>;
 
 export interface NamedView {
@@ -24,7 +25,7 @@ interface ViewRequest extends WantedLog {
   readonly group?: string | undefined;
 }
 
-/** Returns undefined for any other topic. Check the grants on the request's own name first. */
+/** Returns undefined if the topic isn't a view. Check the caller's grants on the requested name before calling this. */
 export async function namedView(call: ViewCall, request: ViewRequest): Promise<NamedView | undefined> {
   const view = await findView(call, request);
   if (view === undefined) return undefined;
@@ -47,7 +48,7 @@ export async function namedView(call: ViewCall, request: ViewRequest): Promise<N
   return { log, mayRead: () => mayReadView(call, view) };
 }
 
-/** Returns the views that a broker has. Other topics can be read while the catalog is down, so that finds none. */
+/** Returns a broker's views. Returns undefined while the catalog is down, so that other topics stay readable. */
 export async function viewsOn({ kafka }: ViewCall, broker: string | undefined): Promise<KafkaTopics | undefined> {
   if (kafka === undefined || broker !== kafka.settings.stream) return undefined;
   const topics = await kafka.topics().catch(asRefusal);
@@ -63,7 +64,7 @@ export async function findView(
   const view = (views ?? (await viewsOn(call, broker)))?.viewNamed(source.topic);
   if (view === undefined || view.stream !== source.stream) return undefined;
   if (broker === call.trace.listenersBroker) return view;
-  // An entry of `[brokers]` has taken the name. It may be another cluster, where this topic has records of its own.
+  // A `[brokers]` entry has the name of the listener's stream. It may be another cluster, where this topic is real.
   const { remote } = call.runner().logs.broker(view.stream);
   return (await remote.isViewTopic?.(view.name, true, call.trace.disconnected)) === true ? view : undefined;
 }
@@ -78,8 +79,8 @@ export function openView(call: ViewCall, view: StoredView): Promise<RemoteView> 
 }
 
 /**
- * Returns the base of a view, if the caller's filter may be checked against that topic's latest schema. Hints name its
- * fields, so a view that hides some keeps it from those who may not read the base.
+ * Returns a view's base, if the caller's filter may be checked against the base's latest schema. Warnings name the
+ * schema's fields. So if the view hides fields, the caller must be allowed to read the base.
  */
 export async function baseForWarnings(call: ViewCall, source: WantedLog['source']): Promise<string | undefined> {
   const log = { source, broker: source.stream };

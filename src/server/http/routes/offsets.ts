@@ -193,7 +193,7 @@ async function resetOffset(
   const locate = async (): Promise<StoredOffset | null> => {
     await checkNamedLog(call, { ...named, partition_id });
     await refuseMoveOnView(call, partition_id, to);
-    // A caller who names a log means the consumers that read it over HTTP.
+    // A request that names a store or broker is meant for HTTP consumers, whose offsets are in the catalog.
     const kafkas = (named.store ?? named.broker) === undefined ? await onlyInKafka(call) : undefined;
     const isUnsticking = to === 'earliest' && kafkas?.faults.get(partition_id)?.isStuck === true;
     if (kafkas !== undefined && !isUnsticking) refuseMove(call, partition_id, to);

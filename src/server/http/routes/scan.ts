@@ -5,8 +5,8 @@
  * 1. `admitScan` takes an admission slot before any of the body is read, so a refused scan costs little.
  * 2. `prepareScan` chooses the form of the reply, which depends on the number of filters and pages in the body. Then it
  *    plans the scan and lists the scan's observers.
- * 3. `sendReply` runs the scan. The status line is sent only after the first slice, so an early error still gets an
- *    error status.
+ * 3. `sendReply` runs the scan. The status line is sent only after the first slice (worker task), so an early error
+ * still gets an error status.
  */
 import { refuse } from '../../../core/error-codes.js';
 import { PAGES_DEFAULT } from '../../../core/limits/limits.js';
@@ -87,7 +87,7 @@ export const SCANS: RouteGroup = {
         'Returns the matching records, how far the scan got and why it stopped. A page needs one filter and ' +
         '`pages` of 1. For any other scan, generated clients use `POST /v1/scan/stream`. Other callers get that ' +
         "route's stream here too, if `Accept` allows it, and always if `Accept` names its type.",
-      // No stream is listed. A generated client would ask for it, and take its first frame for an empty page.
+      // Don't list the stream types: a generated client would accept them, and read the first frame as an empty page.
       reply: {
         description: 'One page.',
         content: {

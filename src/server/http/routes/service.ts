@@ -128,7 +128,7 @@ export const SERVICE: RouteGroup = {
       handle: async ({ whyNotReady, kafka, handover, isDraining, request }) => {
         const check = readBalancerCheck(request.headers);
         if (check !== undefined) handover?.()?.noteCheck(clientAddress(request.socket), check);
-        // Only at a 404 does HAProxy keep a server's connections while it sends no new ones.
+        // Answer HAProxy with 404: only then does it keep existing connections while it sends no new ones.
         if (isDraining() || handover?.()?.isLeaving === true)
           refuse(check === undefined ? 'unavailable' : 'not_found', 'The service is shutting down.');
         const reason = await whyNotReady();
@@ -244,10 +244,13 @@ function meOf({ config, kafka, groupMonitor, trace: { caller, listenersBroker } 
   };
 }
 
-/** The private bases stay unnamed: even a pattern such as `payroll-*` could tell of topics beyond the caller's grants. */
+/**
+ * Omits the names in `private_bases`: even a pattern such as `payroll-*` could reveal topics beyond the caller's
+ * grants.
+ */
 function listenerDetailsOf(kafka: KafkaSide): Partial<MeReply['kafka']> {
   const { broker, tls, logins_file, private_bases } = kafka.settings;
-  // With a file of logins, a consumer's own SASL is refused.
+  // With `kafka.logins_file`, the listener refuses the broker's SASL logins, so don't advertise that mechanism.
   const login = logins_file === '' ? broker.login : undefined;
   return {
     address: kafka.address(),

@@ -24,7 +24,8 @@ interface Source {
 }
 
 /**
- * Validates a filter. Hints name the fields of the topic's schema, so it is used only if the caller may read the topic.
+ * Validates a filter. Warnings name the fields of the topic's schema, so the schema is used only if the caller may read
+ * the topic.
  */
 export async function validated(call: ViewCall, filter: Filter, source: Source): Promise<ValidateReply> {
   const { runner, trace } = call;
@@ -51,7 +52,7 @@ async function warningsOf(call: ViewCall, filter: Filter, source: Source = {}): 
   }
 }
 
-/** Drops a request's segments. Their store stays, because it tells the registry. */
+/** Drops a request's segments, but keeps the name of their store, which decides the schema registry. */
 export function withoutSegments<Request extends RangeRequest>({
   segments,
   ...rest
@@ -60,7 +61,7 @@ export function withoutSegments<Request extends RangeRequest>({
   return store === undefined ? rest : { ...rest, store };
 }
 
-/** Adds the warnings once the reply is there. `filter` is kept until then, so it must not hold a request's segments. */
+/** Awaits the reply and adds the warnings. `filter` stays in memory until then, so it must not hold large segments. */
 export async function withWarnings<Reply extends object>(
   call: ViewCall,
   replying: Reply | Promise<Reply>,
