@@ -19,7 +19,7 @@ import type { BlockMaker, BlockRemoval, MetricName, MetricRow, ScanResult } from
 /** Prefix of every metric of the table. */
 export const METRIC_PREFIX = 'winnow_';
 
-/** What a slice did, as `recordSlice` takes it; the counters that workers return have this shape. */
+/** The counters that a worker returns for one slice (one task of a scan). */
 export interface SliceFigures {
   readonly recordsScanned: number;
   readonly bytesScanned: number;
@@ -45,7 +45,7 @@ export interface SliceFigures {
   readonly sliceMs: number;
 }
 
-/** What a slice did with columns; the report that workers return has this shape. */
+/** What a slice did with the column cache, as reported by its worker. */
 export interface ColumnFigures {
   readonly used: readonly unknown[];
   readonly wanted: readonly unknown[];
@@ -73,7 +73,7 @@ export interface StatSeries {
   readonly buckets?: Readonly<Record<string, number>>;
 }
 
-/** What one series of a counter has grown by since the last scrape. The library's `inc` is too slow for each fetch. */
+/** A counter's increase since the last scrape. prom-client's `inc` is too slow to call for each fetch. */
 interface Growth {
   readonly labels: Record<string, string>;
   amount: number;
@@ -172,7 +172,7 @@ export class Metrics {
     this.add('pages_total', { stop }, 1);
   }
 
-  /** Counts what a page of `POST /v1/scan` keeps from a reader without a group. */
+  /** Counts a stuck page, and the records that were left out, for a `POST /v1/scan` without a group. */
   recordScanPage(shard: string, stop: string, leftOut: Readonly<Record<string, number>>): void {
     if (isStuckStop(stop)) this.add('scan_pages_stuck_total', { stop }, 1);
     for (const [reason, count] of Object.entries(leftOut)) {
@@ -253,7 +253,7 @@ export class Metrics {
     this.add('policies_total', { mode, from }, 1);
   }
 
-  /** A line that the file didn't take goes to the log. One that the log didn't take is lost. */
+  /** Counts a failed write of an audit line. After the file fails, the line goes to the log. After that, it is lost. */
   recordAuditFailure(output: 'file' | 'log'): void {
     this.add('audit_write_failures_total', { output }, 1);
   }
@@ -281,8 +281,8 @@ export class Metrics {
   }
 
   /**
-   * Replaces all series of these gauges, or of counters that are summed elsewhere. A series with the label `view` goes to
-   * the metric of that kind for views. The caller bounds the labels.
+   * Replaces all series of these gauges, or of counters that are summed elsewhere. A series with the label `view` goes
+   * to the matching view metric, such as `view_lag` for `group_lag`. The caller bounds the number of series.
    */
   replaceGauges(gauges: GaugeSeries): void {
     const metricOf = (name: MetricName): Gauge | Counter => this.gauges.get(name) ?? this.counters.get(name)!;
@@ -378,7 +378,7 @@ function empty(metric: Gauge | Counter): void {
   metric.remove({});
 }
 
-/** For most series this is a text that exists already, so it needs no hashing. */
+/** Joins the label values. With one label, the key is the value itself, whose hash V8 has already cached. */
 function seriesKey(row: MetricRow, labels: Record<string, string>): string {
   let key = '';
   for (const label in row.labels) key = key === '' ? labels[label]! : `${key} ${labels[label]}`;
@@ -397,8 +397,8 @@ function closed(name: MetricName, row: MetricRow, labels: Record<string, string>
 }
 
 /**
- * Escapes the names that users chose, so that no two become one series. That takes two more escapes: for a backslash
- * that already looks like one, and for `,label:`, with which the library joins the labels into a key.
+ * Escapes the names that users chose, so that no two become one series. Besides unsafe characters, it escapes a
+ * backslash that looks like an escape (`\u0041`), and the comma of `,label:`, with which prom-client joins labels.
  */
 function safeLabels(labels: Readonly<Record<string, string>>): Record<string, string> {
   const safe = (name: string): string => escaped(name.replace(/\\(?=u[\da-f]{4})|,(?=[a-z]+:)/g, escapeOf));

@@ -4,15 +4,15 @@ import type { GaugeSeries } from './group-figures.js';
 
 export interface CertificateFile {
   readonly path: string;
-  /** True for the authorities to trust. Otherwise it has Winnow's own certificate, and then that one's chain. */
+  /** True for a file of trusted CAs. Otherwise the file has Winnow's own certificate, followed by its chain. */
   readonly isTrusted: boolean;
   readonly certificates: readonly X509Certificate[];
 }
 
-/** A file with more authorities is a public bundle. Some root in it always ends soon, and few are ever used. */
+/** A file with more CAs is a public bundle. Some root in it always expires soon, and few are ever used. */
 const AUTHORITIES_MAX = 16;
 
-/** A file of logins can name a certificate for each client. Those that end first get the series. */
+/** `kafka.logins_file` can name a certificate for each client. Those that expire first get the series. */
 const CERTIFICATES_PER_SETTING_MAX = 64;
 
 const SUBJECT_LENGTH_MAX = 256;
@@ -23,7 +23,7 @@ interface Life {
   readonly endSeconds: number;
 }
 
-/** Both maps are by setting. */
+/** The keys of both maps are names of settings, such as `http.tls_cert`. */
 export function renewalSeries(
   files: ReadonlyMap<string, readonly CertificateFile[]>,
   faults: ReadonlyMap<string, string | undefined>,
@@ -53,7 +53,7 @@ function livesIn({ path, isTrusted, certificates }: CertificateFile, nowSeconds:
     startSeconds: Date.parse(validFrom) / 1000,
     endSeconds: Date.parse(validTo) / 1000,
   }));
-  // A renewed authority keeps its subject, and may stand beside its old certificate. The one that ends last counts.
+  // A renewed CA keeps its subject, and the file may have its old certificate too. Use the one that expires last.
   const latest = new Map(all.sort(byEnd).map((life) => [`${life.labels.kind} ${life.labels.subject}`, life]));
   const lives = [...latest.values()].sort(byEnd);
   if (!isTrusted) return lives;

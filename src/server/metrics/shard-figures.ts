@@ -3,7 +3,7 @@
  *
  * Invariants:
  * - Shard names come from callers, but at most SHARD_LABELS_MAX have series. The others share `other`.
- * - A shard keeps its series while it has scans. The one that has been idle longest makes way for a new shard.
+ * - A shard keeps its series while it has scans. The shard that has been idle longest is evicted for a new one.
  * - A shard also keeps its series for REFUSALS_KEPT_MS after a refusal, an invalid scan or a record that was left out,
  *   so that a scrape sees everything that can fire an alert.
  */
@@ -26,7 +26,7 @@ interface Figures {
   requestBytes: number;
   replyBytes: number;
   workerMs: number;
-  /** The value of `#uses` when it was last counted in. */
+  /** The value of `#uses` at the shard's last use, for LRU eviction. */
   lastUse: number;
 }
 

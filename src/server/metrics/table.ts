@@ -20,10 +20,10 @@ const RECORD_OUTCOME_LABELS = ['matched', 'rejected', 'unevaluated', 'dropped'] 
 const STAGE_LABELS = ['read', 'decode', 'evaluate', 'encode'] as const;
 const GROUP_LABELS = { stream: [], topic: [], group: [] } as const;
 const PARTITION_LABELS = { ...GROUP_LABELS, partition: [] } as const;
-/** `renewal-figures.ts` bounds their series. */
+/** `renewal-figures.ts` bounds the number of series with these labels. */
 const CERTIFICATE_LABELS = { setting: [], file: [], kind: [], subject: [] } as const;
 
-/** What the Kafka listener counts both in all and by group. `fetch-metrics.ts` bounds the series of groups. */
+/** What the Kafka listener counts both in total and by group. `fetch-metrics.ts` bounds the series of groups. */
 export const FETCH_COUNTS = [
   'reads',
   'records_examined',
@@ -55,7 +55,7 @@ const WITHHELD_REASONS = [
 ] as const;
 export type WithheldReason = (typeof WITHHELD_REASONS)[number];
 
-/** Why the listener couldn't keep a Kafka group's place. */
+/** Why the listener couldn't preserve the offset at which a Kafka group resumes, so that the group may skip matches. */
 const LOST_PLACE_REASONS = ['no_floor', 'catalog_unavailable', 'started_at_end'] as const;
 export type LostPlaceReason = (typeof LOST_PLACE_REASONS)[number];
 
@@ -69,7 +69,7 @@ const BLOCK_REMOVALS = ['displaced', 'gone', 'stale', 'dropped', 'unwritten'] as
 export type BlockMaker = (typeof BLOCK_MAKERS)[number];
 export type BlockRemoval = (typeof BLOCK_REMOVALS)[number];
 
-/** How a scan ended. `invalid` is a request that was refused for what it says, so that a retry would fail too. */
+/** How a scan ended. `invalid` means that the request itself is wrong, so a retry would fail too. */
 export const SCAN_RESULTS = ['ok', 'invalid', 'failed'] as const;
 export type ScanResult = (typeof SCAN_RESULTS)[number];
 
@@ -87,7 +87,7 @@ const SLICE_BUCKETS = [0.0001, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.02, 0.05, 0
 export interface MetricRow {
   readonly kind: 'counter' | 'gauge' | 'histogram';
   readonly help: string;
-  /** Label name → its closed set; `shard` and the labels of groups fill at run time. */
+  /** The allowed values of each label. The list is empty or partial for labels whose values come at run time. */
   readonly labels: Readonly<Record<string, readonly string[]>>;
   readonly buckets?: readonly number[];
 }

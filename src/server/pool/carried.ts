@@ -23,7 +23,7 @@ export function sharedBodyOf(task: WorkerTask): SharedArrayBuffer[] {
 
 /** Returns a reply's buffers: the finished pages, the progress table and the open pages, or those that the reply lists. */
 export function replyBuffers({ kind }: WorkerTask, reply: WorkerReply<unknown>): ArrayBuffer[] {
-  // The caller chose a body's members, so it may look like any other reply.
+  // Check the task's kind first: a decoded body has arbitrary members, so it can look like any other reply.
   if (kind === 'body') return 'ok' in reply ? bodyBuffers(reply.ok) : [];
   if ('ok' in reply && reply.transfer !== undefined) return reply.transfer;
   if ('ok' in reply && isChunksReply(reply.ok)) return reply.ok.slices.flatMap((one) => (one ? sliceBuffers(one) : []));

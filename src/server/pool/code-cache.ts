@@ -1,13 +1,13 @@
 /**
- * Keeps V8's bytecode from one start to the next. One file has that of all scripts of an installation:
+ * Caches V8's bytecode on disk between starts. One file holds the bytecode of all scripts of an installation:
  *
  *     [[path, digest, length], …] as a line of JSON │ the first script's code │ the second's │ …
  *
  * Invariants:
- * - V8 checks neither the code nor more of its source than the length. So it gets code only if the digest of this Node,
- *   the source and the code is right.
- * - Nothing is saved once V8 has flushed bytecode, which it does to functions that haven't run for some garbage
- *   collections. The file would lack the code of the start, and no later start would notice, because no script is missing.
+ * - V8 verifies only the source's length, and not the bytecode. So bytecode is used only if a digest over the Node
+ *   build, the source and the bytecode matches.
+ * - Nothing is saved once V8 has flushed bytecode, as it does for functions that haven't run for some garbage
+ *   collections. The file would lack the startup code, and no later start would repair it, since no script is missing.
  */
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -69,8 +69,8 @@ export class CodeCache {
 }
 
 /**
- * Runs a function once, before all cached scripts. Its bytecode is then the oldest, so V8 flushes none of theirs earlier.
- * Returns a test of whether the function has lost its bytecode.
+ * Runs a canary function once, before all cached scripts. Its bytecode is then the oldest, so V8 flushes it first.
+ * Returns a function that tells whether the canary has lost its bytecode.
  */
 function watchForFlush(): () => boolean {
   // V8 would share the function between scripts of the same name and source.
@@ -90,7 +90,7 @@ function bytesOf(entries: readonly (readonly [string, Entry])[]): Buffer {
   return Buffer.concat([Buffer.from(`${JSON.stringify(list)}\n`), ...entries.map(([, { code }]) => code)]);
 }
 
-/** A wrong length only leads to wrong digests. */
+/** Parses the file. Lengths needn't be validated: a wrong length only makes digests mismatch. */
 function entriesOf(bytes: Buffer | undefined): Map<string, Entry> {
   const entries = new Map<string, Entry>();
   if (bytes === undefined) return entries;

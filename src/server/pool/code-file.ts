@@ -2,7 +2,8 @@
  * Reads and writes the files of the code cache (docs/operating/install.md "The code cache").
  *
  * Invariants:
- * - V8 runs what such a file holds. So it is read only if it and its folder are no links, and are the user's alone.
+ * - V8 runs what such a file holds. So it is read only if neither it nor its folder is a link, and only the user has
+ *   access to them.
  * - A file appears whole or not at all.
  * - Nothing here throws. Without its cache, a command is only slower.
  */
@@ -27,13 +28,13 @@ import { dirname, isAbsolute, join } from 'node:path';
 /** The code of all commands takes less than half of this. */
 export const CODE_FILE_BYTES_MAX = 8 * 1024 * 1024;
 
-/** Each pair of a Node and an installation has a file, and few users switch between more pairs than this. */
+/** There is one file for each combination of Node build and installation. Few users switch between more than this. */
 export const CODE_FILES_MAX = 4;
 
-/** Also matches what a writer has left that was killed. */
+/** Also matches the temporary file that a killed process has left. */
 const OWN_NAME = /^[\da-f]+\.code(\.\d+)?$/;
 
-/** Returns undefined if the cache is switched off, has no place, or files have no owners to check, as on Windows. */
+/** Returns the cache's folder. Undefined if it is disabled or unknown, or if file owners can't be checked (Windows). */
 export function codeFolderOf(variables: NodeJS.ProcessEnv): string | undefined {
   const { NODE_DISABLE_COMPILE_CACHE, NODE_COMPILE_CACHE, XDG_CACHE_HOME, HOME } = variables;
   if (NODE_DISABLE_COMPILE_CACHE || process.geteuid === undefined) return undefined;

@@ -1,11 +1,12 @@
 /**
- * Runs the tasks of a command: on its own thread at first, and also on workers once they repay their start.
+ * Runs the tasks of a CLI command: on the main thread (its "own thread") at first, and also on workers once there is
+ * enough work to justify starting them.
  *
  * Invariants:
- * - The event loop turns before each task of the own thread, so sockets, output, signals and timers are served.
- * - A free worker gets a task before the own thread does, which also has to read and print.
- * - `run` never rejects. If the own thread gives a task up or throws, it gets no other. Workers take its place, and
- *   begin with the task that it gave up.
+ * - The event loop runs before each task on the main thread, so sockets, output, signals and timers are served.
+ * - A free worker gets a task before the main thread does, which also has to read and print.
+ * - `run` never rejects. If a task times out or throws on the main thread, that thread runs no more tasks. Workers take
+ *   over, and begin with the task that timed out.
  */
 import type { EventLoopUtilization } from 'node:perf_hooks';
 import type { WorkerReply, WorkerTask } from '../../engine/scan/task.js';
@@ -20,7 +21,7 @@ export interface CommandPoolOptions {
   readonly demand: Pick<WorkerDemand, 'after'>;
   /** Runs a task on this thread. Returns undefined if it took too long (`own-thread.ts`). Throws only if memory runs out. */
   runHere(task: WorkerTask): WorkerReply<unknown> | undefined;
-  /** Starts one worker, and resolves when it is ready. `signal` gives the start up. */
+  /** Starts one worker, and resolves when it is ready. `signal` aborts the start. */
   startWorker(signal: AbortSignal): Promise<TaskPool>;
   onFault(fault: Error): void;
 }
@@ -30,16 +31,16 @@ interface Job {
   answer(reply: WorkerReply<unknown>): void;
 }
 
-/** A slice holds up the event loop. Nobody notices the first time, but a worker waits that long for its next task. */
+/** The length of a slice (a scan's task) on the main thread. It must be short if workers wait for their next tasks. */
 const OWN_SLICE_MS = { alone: 50, withWorkers: 8 } as const;
 
 /**
- * A slice overruns by a step that it can't cut short, such as unpacking a large batch, and the next slice may have to
- * repeat that step. So slices last this many `times` as long as a recent overrun, which `fades` with each task.
+ * A slice can overrun because of a step that can't be interrupted, such as decompressing a large batch, and the next
+ * slice may have to repeat that step. So a slice gets `times` times the recent overrun, which decays by `fades`.
  */
 const OVERRUN = { times: 8, fades: 0.8 } as const;
 
-/** This many workers would lose more by waiting for the own thread than its slices gain. It then only feeds them. */
+/** With this many workers, the main thread only hands out tasks: running its own would keep the workers waiting. */
 const FEEDS_FROM_WORKERS = 4;
 
 export class CommandPool implements TaskPool {
@@ -111,7 +112,7 @@ export class CommandPool implements TaskPool {
     this.handOut();
   }
 
-  /** Only the own thread measures the demand, so all workers that may be needed start now. */
+  /** Stops using the main thread. Only its tasks measure the demand, so start all workers that may be needed now. */
   private leaveToWorkers(): void {
     this.isBroken = true;
     const { threads, processors } = this.options;
@@ -140,7 +141,7 @@ export class CommandPool implements TaskPool {
     return reply;
   }
 
-  /** A slice's state and pages change hands anyway. Other tasks are rare, and rely on being copied as for a worker. */
+  /** Clones the task and reply as `postMessage` would, except for slices, whose buffers would be transferred anyway. */
   private runHere(task: WorkerTask, sliceMs: number): WorkerReply<unknown> | undefined {
     const { runHere } = this.options;
     if (task.kind !== 'slice' && task.kind !== 'chunks') return structuredClone(runHere(structuredClone(task)));
@@ -162,7 +163,7 @@ export class CommandPool implements TaskPool {
   }
 }
 
-/** The own thread takes a processor, unless it only feeds the workers. */
+/** One processor is reserved for the main thread, unless that thread only hands out tasks. */
 function workersMax(threads: number, processors: number): number {
   return Math.min(threads, processors >= FEEDS_FROM_WORKERS ? processors : processors - 1);
 }

@@ -13,7 +13,7 @@ export function ownCpuFile(): string | undefined {
   }
 }
 
-/** Without a file, the time of the whole process stands in. It is never less, and also stands still under Ctrl-Z. */
+/** Without a file, returns the whole process's CPU time, which is never less and also stops under Ctrl-Z. */
 export function cpuMsOf(file: string | undefined): number {
   if (file === undefined) {
     const { user, system } = process.cpuUsage();

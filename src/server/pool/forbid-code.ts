@@ -1,9 +1,9 @@
 /**
- * Keeps a running thread from making code out of strings. V8's flag for that reaches only threads that start later, and
- * makes each of them compile Node's own modules again, which takes 85 ms.
+ * Disables `eval` and `new Function` on a running thread. V8's `--disallow-code-generation-from-strings` affects only
+ * threads that start later, and makes each of them compile Node's own modules again, which takes 85 ms.
  */
 
-/** One function of each kind. Their constructors and `eval` are all that the language has to compile a string. */
+/** One function of each kind. Their constructors and `eval` are JavaScript's only ways to compile a string. */
 const KINDS = [function () {}, async function () {}, function* () {}, async function* () {}];
 
 const COMPILERS = [
@@ -12,7 +12,7 @@ const COMPILERS = [
   compilerAt(globalThis, 'eval'),
 ];
 
-/** They throw an `EvalError` on this thread, as they do under the flag, until the returned function is called. */
+/** Makes `eval` and the function constructors throw an `EvalError` on this thread. The returned function undoes it. */
 export function forbidCodeFromStrings(): () => void {
   const standIns = new Map(COMPILERS.map(({ real }) => [real, standInFor(real)]));
   for (const { holder, key, real } of COMPILERS) Object.defineProperty(holder, key, { value: standIns.get(real) });

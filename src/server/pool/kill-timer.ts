@@ -2,9 +2,9 @@
  * Decides when a task has run too long (docs/contract/scan-protocol.md §4). What counts is its worker's CPU time,
  * so that a busy machine or Ctrl-Z kills nothing.
  *
- * The bounds on work are made for payloads of 1 MiB, and work grows in step with the payload. So a task gets
- * `slice.kill_after` for each MiB of its largest record, up to the payload limit. Otherwise an allowed record could get
- * a worker killed on every try. Tasks with ordinary records get no extra time, whatever the limit.
+ * `slice.kill_after` is sized for payloads of 1 MiB, and work grows with the payload. So a task gets that time for each
+ * MiB of its largest record, up to the payload limit. Otherwise an allowed record could get a worker killed on every
+ * try. Tasks with ordinary records get no extra time, whatever the limit.
  */
 import { PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { CONTROL_LARGE_RECORD, type WorkerTask } from '../../engine/scan/task.js';
@@ -21,12 +21,12 @@ export interface TimedWorker {
   kill(): void;
 }
 
-/** Most tasks are over by then, so they never pay for reading the CPU time. It is taken as spent. */
+/** The delay of the first check, which counts as CPU time. Most tasks end sooner, so their CPU time is never read. */
 const FIRST_LOOK_MS = 50;
 
 /**
- * A task that uses no CPU time at all for this many times its limit is given up. It waits for something, such as a dead
- * disk. On a busy machine a task gets little CPU time, but each bit of it starts this wait anew.
+ * A task that uses no CPU time at all for this many times its limit is killed too: it is blocked, for example on a dead
+ * disk. On a busy machine a task gets little CPU time, but any of it restarts this wait.
  */
 const WAITING_TIMES_MAX = 30;
 

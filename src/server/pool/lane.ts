@@ -25,7 +25,7 @@ export class Lane {
   readonly ready: Promise<void>;
   /** True once the thread was killed by {@link kill}. */
   isKilled = false;
-  /** True once nobody waits for its thread any more ({@link giveUp}). */
+  /** True once the pool has stopped waiting for this lane to get a thread ({@link giveUp}). */
   isGivenUp = false;
   /** Resolves with the thread's fault when the thread is gone. */
   readonly ended: Promise<Error>;

@@ -2,7 +2,7 @@
  * Loads the bundle's CommonJS files through the code cache, which the `require` of Node 20 can't do. Libraries are left
  * to Node, except for the parser that nearly every command needs.
  *
- * Invariant: a file runs once on a thread, also if it is asked for through `createRequire` or Node has loaded it before.
+ * Invariant: a file runs once on a thread, even if it is loaded through `createRequire` or Node has loaded it before.
  */
 import { readFileSync } from 'node:fs';
 import { createRequire, isBuiltin } from 'node:module';
@@ -13,7 +13,7 @@ import { codeFolderOf } from './code-file.js';
 
 const CEL_PARSER = '/@bufbuild/cel/dist/cjs/';
 
-/** A long command can't save at its exit (`code-cache.ts`). After this time it has started, and has seldom lost bytecode. */
+/** A long command can't save the cache at exit, since V8 has flushed bytecode by then. So it saves after startup. */
 const EARLY_SAVE_MS = 1000;
 
 const HEAD = Buffer.from('(function (exports, require, module, __filename, __dirname) {');

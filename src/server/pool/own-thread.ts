@@ -1,6 +1,6 @@
 /**
- * Runs tasks on a command's own thread, and gives up one that takes too long. A worker then runs that task again, so
- * only a worker's limits ever decide the outcome for a record.
+ * Runs tasks on a CLI command's main thread, and aborts a task that takes too long. A worker then runs that task again,
+ * so only a worker's limits ever decide the outcome for a record.
  *
  * For example, a pattern needs 5 s for one line. This thread stops after half a second and can answer Ctrl-C. The worker
  * is stopped after 2 s, and the command reports that, just as if it had had workers from its start.
@@ -10,8 +10,8 @@ import type { WorkerReply, WorkerTask } from '../../engine/scan/task.js';
 import { runWithin } from './time-limit.js';
 
 /**
- * Five times a command's longest slice, so ordinary work stays here. It is too short to fill a worker's heap, and well
- * below `slice.kill_after`, so a worker would have finished whatever is finished here.
+ * Five times a command's longest slice (scan task), so ordinary work stays on this thread. It is too short to fill a
+ * worker's heap, and well below `slice.kill_after`, so a worker would have finished whatever is finished here.
  */
 const OWN_TASK_MS_MAX = 500;
 
@@ -22,8 +22,8 @@ export interface TaskSet {
 type RunTask = (task: WorkerTask) => WorkerReply<unknown>;
 
 /**
- * Returns a function that runs a task, under the limit unless it is `quick`. If it gives up, it returns undefined and
- * leaves the task as it was. It must not be called again then, because `run` was stopped halfway.
+ * Returns a function that runs a task, with the time limit unless the task is in `quick`. On a timeout it returns
+ * undefined and leaves the task unchanged. It must not be called again then, because `run` was stopped halfway.
  */
 export function withTimeLimit(
   run: RunTask,
@@ -34,13 +34,15 @@ export function withTimeLimit(
     if (quick.has(task)) return run(task);
     const copy = withOwnState(task);
     const reply = runWithin(limitMs, () => run(copy));
-    // The command goes on to decode the records that it prints.
+    // Undo the reduced heap budget that the aborted task may have left: this thread still decodes records to print.
     if (reply === undefined) leaveSmallHeap();
     return reply;
   };
 }
 
-/** A slice writes into the progress and the open pages of its state. A command's pages are never in shared memory. */
+/**
+ * Copies the scan state that a slice modifies, so that a worker can redo the task. It is never in shared memory here.
+ */
 function withOwnState(task: WorkerTask): WorkerTask {
   if (task.kind === 'slice') return { ...task, state: structuredClone(task.state) };
   if (task.kind !== 'chunks') return task;

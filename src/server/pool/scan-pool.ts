@@ -1,7 +1,7 @@
 /**
  * The pool of worker threads. Each runs one task at a time, is killed if that task gets stuck, and is replaced if it is
- * lost (docs/internals/architecture.md). Fairness is up to admission, which never hands out more turns than there are
- * workers.
+ * lost (docs/internals/architecture.md). Fairness is up to admission, which never admits more tasks at once than there
+ * are workers. A *lane* is a worker thread with its message port (lane.ts).
  *
  * Invariants:
  * - Whatever happens to a worker, `run` resolves with a value or a problem. It never rejects.
@@ -25,7 +25,7 @@ import type { ThreadSetup } from './thread.js';
 /** The workers' entry point, beside the compiled tree of this file. */
 export const WORKER_URL = new URL('../../../workers/scan-worker.js', import.meta.url);
 
-/** What the library loads into each thread: it loads the entry point and serves the thread's port. */
+/** The file that Piscina loads into each thread. It loads the entry point and serves the thread's port. */
 export const THREAD_URL = new URL('thread.js', import.meta.url);
 
 /** Why a worker was replaced: it died by itself, its memory was exhausted, or its task ran too long. */
@@ -39,9 +39,7 @@ export interface PoolOptions {
   /** Threads, at least 1. */
   readonly workers: number;
   readonly setup: WorkerSetup;
-  /**
-   * A task that uses more than this many milliseconds of CPU time is stopped with its worker (docs/contract/scan-protocol.md §4).
-   */
+  /** A task that uses more CPU time than this is stopped with its worker (docs/contract/scan-protocol.md §4). */
   readonly killAfterMs: number;
   /** Called after a worker was lost. Its replacement is already starting. */
   readonly onRestart: (reason: RestartReason) => void;
@@ -57,7 +55,7 @@ export interface PoolOptions {
 export type TaskPool = Pick<ScanPool, 'run' | 'close'>;
 
 export class ScanPool {
-  /** The sum of `emptied` over all replies. */
+  /** The number of strings that workers have emptied because they may hold a hidden field. For the metrics. */
   stringsEmptied = 0;
   private readonly threads: Piscina;
   private readonly options: PoolOptions;
@@ -65,7 +63,7 @@ export class ScanPool {
   private readonly lanes = new Set<Lane>();
   /** Ready lanes without a task. The most recently used goes first, because its caches are warm. */
   private readonly idle: Lane[] = [];
-  /** Tasks waiting for a lane, in order. One gets `null` if the thread that it waits for can't start. */
+  /** Tasks waiting for a lane, in order. A task gets `null` if the thread that it waits for can't start. */
   private readonly waiting: ((lane: Lane | null) => void)[] = [];
   /** How much of each thread's busy time is in `busyMsTotal`, which must not fall when a thread is replaced. */
   private readonly countedMs = new WeakMap<Worker, number>();
@@ -165,7 +163,8 @@ export class ScanPool {
   /**
    * Runs one task and returns its reply, or a retryable `backend` problem if the worker was lost. `compileMs` extends
    * the time after which the worker is killed. The buffers of the scan's state are transferred, so the caller's views
-   * of them are empty afterwards. A lost worker may write to shared memory a little longer; `onLost` is told until when.
+   * of them are empty afterwards. A lost worker may write to shared memory until the promise given to `onLost`
+   * resolves.
    */
   async run<T>(task: WorkerTask, compileMs = 0, onLost?: (silent: Promise<void>) => void): Promise<WorkerReply<T>> {
     const taken = this.takeLane();

@@ -1,4 +1,4 @@
-/** Starts the pool of a command. The code for worker threads is loaded only with the first of them. */
+/** Starts the pool of a CLI command. The code for worker threads is loaded only when the first worker starts. */
 import { CommandPool } from './command-pool.js';
 import { forbidCodeFromStrings } from './forbid-code.js';
 import { loadTaskRunner } from './modules.js';
@@ -8,11 +8,11 @@ import type { PoolOptions, TaskPool } from './scan-pool.js';
 import { type Outlook, WorkerDemand } from './worker-demand.js';
 
 /**
- * The own thread runs the `quick` tasks without a time limit. Until the pool is closed, it can't make code out of
- * strings.
+ * Tasks start on the main thread, where those in `quick` have no time limit. Until the pool is closed, `eval` and `new
+ * Function` are disabled on that thread.
  */
 export function startOnOwnThread(options: PoolOptions, outlook: Outlook, quick: TaskSet): TaskPool {
-  // Without `turns`, no slice goes on past its bounds.
+  // Leave out `turns`, which lets a slice run past its bounds while no other task waits.
   const { turns: _turns, ...setup } = options.setup;
   const pool = new CommandPool({
     threads: options.workers,

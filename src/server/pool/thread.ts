@@ -23,11 +23,14 @@ import { loadCached } from './load-cached.js';
 /** The worker's setup, plus the URL of its entry point. */
 export interface ThreadSetup extends WorkerSetup {
   readonly entryUrl: string;
-  /** True if V8's flag against code from strings isn't set. The thread then forbids that itself, and cached code fits it. */
+  /**
+   * True if `--disallow-code-generation-from-strings` isn't set. The thread then disables `eval` itself, and can use
+   * the code cache, which depends on V8's flags.
+   */
   readonly lacksFlag: boolean;
 }
 
-/** `collect` gets no answer. */
+/** A message to the thread: a task, or `collect` to run the garbage collector, which gets no reply. */
 export type ThreadOrder = WorkerTask | 'collect';
 
 /** A thread sends `ready` once, then one message for each task. */

@@ -2,7 +2,7 @@
  * Stops a function that runs too long, on the thread that calls it. No timer can do that, but V8 can for a script.
  *
  * The function is stopped wherever it is, and its `finally` blocks don't run. So the caller must throw away whatever
- * the function was changing. A library that it was loading is forgotten here, so that its next user loads all of it.
+ * the function was changing. If it was loading a library, that library is removed from the `require` cache.
  *
  * PERF: Node starts a thread for each call, which takes about 0.2 ms of CPU time.
  */
@@ -19,7 +19,7 @@ let script: Script | undefined;
 /** Returns undefined if `work` was stopped. `limitMs` is time on the clock, so a pause by Ctrl-Z counts. */
 export function runWithin<T extends object>(limitMs: number, work: () => T): T | undefined {
   script ??= new Script(`${GLOBAL_NAME}()`);
-  // Tasks load this module on first use, and one of Node's own can't be forgotten.
+  // Load zlib now: tasks load it on first use, and a half-loaded built-in can't be removed from the cache.
   process.getBuiltinModule('node:zlib');
   Reflect.set(globalThis, GLOBAL_NAME, work);
   try {
@@ -34,8 +34,9 @@ export function runWithin<T extends object>(limitMs: number, work: () => T): T |
 }
 
 /**
- * The cache lists files in the order in which their loading began. Those after the first unfinished one go too, because
- * they may hold its half-filled exports. Native code can be loaded only once, and is never unfinished.
+ * Removes half-loaded modules from the `require` cache, which lists files in the order in which their loading began.
+ * All after the first unfinished one are removed too, because they may hold its incomplete exports. Native addons stay:
+ * they can be loaded only once, and are never half loaded.
  */
 function forgetUnfinishedLoad(): void {
   const paths = Object.keys(modules);

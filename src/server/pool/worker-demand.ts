@@ -1,40 +1,44 @@
 /**
- * Decides when more workers would repay their start. It adds up the time that they could have saved so far, and from
- * that it estimates what they can still save.
+ * Decides when a CLI command should start more workers. It adds up the time that workers could have saved so far, and
+ * from the share of the input that has been read it estimates what they can still save.
  */
 
 /** What a command knows about its work. */
 export interface Outlook {
-  /** While the share is unknown, workers start once they could have saved this much. */
+  /** While the share read is unknown, workers start once they could have saved this much time. */
   readonly patienceMs: number;
   /** The part of the current input that has been read, from 0 to 1. */
   shareRead?(): number | undefined;
 }
 
 export const PATIENCE_MS = {
-  /** The input is known to be large. This only spares a search that ends at its first matches. */
+  /**
+   * The input is known to be large. The short delay only avoids workers for a search that ends at its first matches.
+   */
   large: 30,
   /** Nothing is known, so it waits as long as a worker takes to start. */
   unknown: 250,
-  /** The share read will be known soon, and tells more. */
+  /** The share read will be known soon, and gives a better estimate. */
   measured: 1000,
 } as const;
 
 /** Each thread should get this much work. Starting one and optimising its code again costs nearly as much. */
 const WORK_PER_THREAD_MS = 500;
 
-/** The share moves in steps, so a pace is taken over at least this much work. */
+/** The share read grows in steps, so the reading speed is measured over at least this much work. */
 const PACE_MS_MIN = 120;
 
-/** Cold code makes the work look longer than it is: about twice as long when tasks have run for this time. */
+/**
+ * Code runs slower before the JIT has optimised it. After this much task time, the estimate is halved to correct that.
+ */
 const WARM_UP_MS = 600;
 
-/** One task on a command's own thread, and how that thread spent the time since the task before. */
+/** One task on a command's main thread, and how that thread spent the time since the previous task. */
 export interface OwnTurn {
   readonly taskMs: number;
   readonly otherMs: number;
   readonly idleMs: number;
-  /** The tasks that waited for it. */
+  /** The number of tasks that were queued behind this one. */
   readonly waiting: number;
 }
 
@@ -53,7 +57,7 @@ export class WorkerDemand {
     const { stretch, share: shareBefore } = this;
     const share = (this.share = this.outlook.shareRead?.() ?? 0);
     this.allTasksMs += taskMs;
-    // What precedes the first share says nothing about the pace.
+    // Restart the measurement: the work before the first known share says nothing about the reading speed.
     if (shareBefore === 0 && share > 0) {
       this.stretch = stretchFrom(share);
       return 0;
@@ -62,7 +66,7 @@ export class WorkerDemand {
     stretch.otherMs += otherMs;
     stretch.idleMs += idleMs;
     if (waiting > 0) stretch.awaitedMs += taskMs;
-    // A worker runs a task beside another task, or beside reading and printing.
+    // A worker saves time by running a task in parallel with another task, or with reading and printing.
     const savedMs = Math.max(stretch.awaitedMs, Math.min(stretch.tasksMs, stretch.otherMs));
     const hasPace = share > Math.max(shareBefore, stretch.share) && stretch.tasksMs >= PACE_MS_MIN;
     if (!hasPace && savedMs < this.outlook.patienceMs) return 0;
@@ -76,7 +80,9 @@ export class WorkerDemand {
   }
 }
 
-/** The sums since the latest decision, and the share at that time. `awaitedMs` counts the tasks that others waited for. */
+/**
+ * The sums since the latest decision, and the share read at that time. `awaitedMs` sums the tasks that delayed others.
+ */
 function stretchFrom(share: number): Record<'share' | 'tasksMs' | 'awaitedMs' | 'otherMs' | 'idleMs', number> {
   return { share, tasksMs: 0, awaitedMs: 0, otherMs: 0, idleMs: 0 };
 }

@@ -35,7 +35,7 @@ export function acquire(
   const decision = semaphore.take({ shard, units, deadlineAtMs, isDeferrable, nowMs: clock.nowMs() }, (refusal) =>
     settle(refusal === null && decision.state !== 'refused' ? { permit: decision.permit } : { refusal: refusal! }),
   );
-  // Most slices get a turn at once, and need no timer or listener.
+  // Most requests get their permit at once, and need no timer or listener.
   if (decision.state === 'refused') return Promise.resolve({ refusal: decision.refusal });
   if (decision.state === 'held') return Promise.resolve({ permit: decision.permit });
   return new Promise((resolve) => {

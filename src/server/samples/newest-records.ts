@@ -1,9 +1,9 @@
 /**
  * Samples the newest records of every partition (docs/contract/scan-protocol.md §2 "Samples").
  *
- * The budget is shared evenly, and what a short partition can't use goes to the others. Offsets say only how many
- * records there are at most, because of compaction and transactions. So each partition is read in windows, from its end
- * backwards. They widen while records are rare, and halve once one has held too many.
+ * The budget of records is shared evenly, and what a short partition can't use goes to the others. Because of
+ * compaction and transactions, a range of offsets may have fewer records than offsets. So each partition is read
+ * backwards from its end, in windows of offsets. They widen while records are rare, and halve once one has too many.
  */
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { refuse } from '../../core/error-codes.js';
@@ -19,7 +19,7 @@ import type { Origin, RangeRead, RangeRequest } from '../../api/preview.js';
 import { type LogRanges, rangesOf, type SearchedLog } from './ranges.js';
 import { type SamplePart, type PartRead, Sample, type SampleContext } from './sample.js';
 
-/** The filter for a look at the records themselves. */
+/** A filter that matches every record. */
 export const EVERY_RECORD = expressionEntry('true');
 
 /** A window without a record is followed by one this many times as wide. A million offsets take ten steps. */
@@ -27,12 +27,12 @@ const WINDOW_GROWTH = 4;
 
 const PLANS = { preview: planPreview, diff: planDiff, fields: planFields };
 
-/** With `from_offset`: reading ends here, or `max_examined` offsets on. Only the service itself sets it. */
+/** With `from_offset`: reading ends here, or after `max_examined` offsets. Only the service itself sets it. */
 interface RangeEnd {
   readonly endOffset?: number;
 }
 
-/** A request with the name of its route. A kind of sample that a feature adds comes with its planner instead. */
+/** A sample's kind and its request. Kinds that are defined elsewhere pass their planning function instead of a name. */
 export type SampleRequest =
   | {
       [Kind in keyof typeof PLANS]: [kind: Kind, request: Parameters<(typeof PLANS)[Kind]>[0] & RangeEnd];
@@ -40,8 +40,8 @@ export type SampleRequest =
   | [plan: (input: RangeInput) => ExplainPlan, request: RangeRequest & RangeEnd];
 
 /**
- * Answers a request for its `segments`, or for a topic in its `store` or on its `broker`, which may be this `view`.
- * Throws its refusal.
+ * Runs a preview, diff or field list on the request's `segments`, or on a topic in its `store` or on its `broker`. Pass
+ * `view` if the topic is a view. Throws a `Refusal` if it fails.
  */
 export function explainRange<Answer extends RangeRead>(
   runner: Runner,
@@ -55,7 +55,7 @@ export function explainRange<Answer extends RangeRead>(
       ? kind
       : (PLANS[kind] as (request: RangeRequest, input: RangeInput) => ExplainPlan).bind(null, request);
   checkLogName(request);
-  // A check takes several samples in one request, and each has its own time.
+  // A view's check takes several samples in one request, so each sample's deadline starts now.
   if (request.segments === undefined)
     return explainTopic(
       runner,
@@ -64,7 +64,7 @@ export function explainRange<Answer extends RangeRead>(
       { ...asker, arrivedAtMs: PROCESS_CLOCK.nowMs() },
       disconnected,
     );
-  // Nothing that waits may refer to the request, whose body can be large.
+  // Use no `await` here: an async function would keep the request, whose body can be large, in memory.
   return runner
     .prepareExplain(plan, request, asker, disconnected)
     .then(({ prepared, job }) => runner.explain<Answer>(prepared, job, disconnected))
@@ -125,7 +125,7 @@ export function tailsOf(
 /** Spends the rest of the sample's budget on these partitions. */
 export async function readNewest(sample: Sample<RangeRead>, tails: readonly Tail[]): Promise<void> {
   while (!sample.isOver && sample.recordsLeft > 0 && tails.some(({ unread }) => unread > 0)) {
-    // Shares are set anew only when all are used, or a partition with a long aborted tail would lose its own.
+    // Redistribute only when all shares are used, or a partition that ends in many aborted records would lose its own.
     if (!tails.some(({ isWanting }) => isWanting)) share(sample.recordsLeft, tails);
     const wanting = tails.filter(({ isWanting }) => isWanting);
     const reads = await sample.read(wanting.map((tail) => tail.window()));
@@ -143,7 +143,7 @@ function share(records: number, tails: readonly Tail[]): void {
   }
 }
 
-/** A partition, of which the offsets from `end` on have been read. */
+/** The progress of reading one partition backwards. The offsets from `end` on have been read. */
 export class Tail {
   private readonly place: SamplePart['place'];
   private readonly origin: Origin;
@@ -160,7 +160,7 @@ export class Tail {
     this.end = end;
   }
 
-  /** In offsets. */
+  /** The number of offsets that haven't been read. */
   get unread(): number {
     return this.end - this.start;
   }

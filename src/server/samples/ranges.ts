@@ -1,7 +1,8 @@
 /**
  * Finds the offsets that a time range covers in each partition of a topic.
  *
- * Invariant: every wanted partition that exists is in the result. One that can't be measured has a problem, never an empty range.
+ * Invariant: every wanted partition that exists is in the result. If it can't be measured, it has a `problem`, never an
+ * empty range.
  */
 import { asRefusal, type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import { identityAt } from '../../core/same-log.js';
@@ -37,7 +38,9 @@ export interface PartitionProblem {
 }
 
 export interface LogRanges {
-  /** Of the whole topic (`core/log-identity.ts`). Without one, each partition has its own, which its range or its pages tell. */
+  /**
+   * The topic's log identity (`core/log-identity.ts`). If undefined, each partition has its own, in its range or pages.
+   */
   readonly identity: string | undefined;
   /** Ascending. */
   readonly partitions: readonly (PartitionRange | PartitionProblem)[];
@@ -62,8 +65,8 @@ export async function rangesOf(
 export type FindRanges = (log: SearchedLog, times: Omit<WantedRanges, 'indexes'>) => Promise<LogRanges>;
 
 /**
- * Returns what measures several topics of one log. Topics differ in size, so it leaves out the wanted partitions that
- * one doesn't have.
+ * Returns a function that finds the ranges of several topics of one store or broker. Topics differ in their number of
+ * partitions, so wanted partitions that a topic doesn't have are left out.
  */
 export function sharedRanges(runner: Runner, place: SearchedLog, call: LogCall): FindRanges {
   const shared = runner.logs.measure(logOf(runner, place), call);
@@ -103,7 +106,7 @@ function wantedOf({ source, partitions }: SearchedLog, ids: readonly number[]): 
   return refuse('not_found', `Topic ${source.topic} has no partition ${given}: ${has}.`, { given });
 }
 
-/** Returns nothing if the asker may not know all topics, or if they can't be listed. */
+/** Returns an empty list if the caller may not know all topics, or if they can't be listed. */
 async function topicsToSuggest(
   runner: Runner,
   name: LogName,
@@ -113,7 +116,7 @@ async function topicsToSuggest(
   return asker.mayList?.() ? runner.logs.topics(name, {}, { ...asker, signal }).catch(() => []) : [];
 }
 
-/** Returns the name that a missing topic of a Kafka cluster may have meant. It is none of `unfit`. */
+/** For a missing Kafka topic, returns the most similar existing name that isn't in `unfit`. */
 export async function similarTopic(
   runner: Runner,
   log: SearchedLog,

@@ -1,7 +1,7 @@
 /**
  * Runs a preview, a diff or a list of fields over several parts: windows of partitions, files, or chunks of lines
- * (docs/contract/scan-protocol.md §2 "Samples"). Each part is a scan of its own, and starts from what the one before it
- * found.
+ * (docs/contract/scan-protocol.md §2 "Samples"). Each part is a scan of its own, and adds to the results (`found`) of
+ * the parts before it.
  *
  * Invariants:
  * - All parts share the request's budgets. Only the time spent on parts counts toward the deadline.
@@ -29,12 +29,12 @@ import type { PartitionProblem, PartitionRange } from './ranges.js';
 /** Parts of a broker's log are fetched this many ahead, which hides the round trips. Each holds one small chunk. */
 const PARTS_AHEAD = 16;
 
-/** A partition takes a few ms, so each adds this much to the deadline, up to a time that clients still wait for. */
+/** Each partition adds this much to the deadline, since it takes a few ms, up to DEADLINE_MS_MAX. */
 const PARTITION_MS = 10;
 const DEADLINE_MS_MAX = 20_000;
 
 export interface SampleContext extends RequestContext, Pick<RunRequest, 'mayRead'> {
-  /** Hears the answer of each part of a partition that counts. */
+  /** Called with the answer of each part that is counted and has an `origin`. */
   readonly onPart?: ((origin: Origin, answer: RangeRead) => void) | undefined;
 }
 
@@ -42,10 +42,10 @@ export interface SamplePart {
   readonly place: PartitionPlace;
   /** The writer schemas that come with the part's records. */
   readonly schemas?: ScanQuery['schemas'];
-  /** The same object for all parts of a partition. Undefined for the only file of a command. */
+  /** The part's partition or file: the same object for all its parts. Undefined if a command reads only one file. */
   readonly origin: Origin | undefined;
   readonly from: number;
-  /** With an end, the part doesn't count if it has more than `recordsMax` records, because its newest would be missing. */
+  /** With an `end`, a part with more than `recordsMax` records is discarded, because its newest would be missing. */
   readonly end?: number;
   readonly recordsMax: number;
 }
@@ -61,7 +61,7 @@ export class Sample<Answer extends RangeRead> {
   private readonly examinedIn = new Set<Origin | undefined>();
   private readonly heldBack: Origin[] = [];
   private readonly problems = new Map<Origin, Problem>();
-  /** Of a view: the first fault that was fetched for each part, and one for each partition that lies in the sample. */
+  /** For a view: the first undeliverable record that each part fetched, and one in the sample for each partition. */
   private readonly fetchedFaults = new WeakMap<SamplePart, RecordFault>();
   private readonly faults = new Map<Origin, Problem>();
   /** These three are set by `begin`. The spec has the filter, its schemas and the budgets. */
@@ -101,7 +101,7 @@ export class Sample<Answer extends RangeRead> {
     sample.spec = prepared.planned.spec;
     sample.deadlineMsMax = Math.max(sample.deadlineMsMax, sample.spec.budgets.deadline_ms);
     sample.job = { ...job, found } as ExplainJob;
-    // It had no records, so a slow start, as on a busy machine, has cut nothing off.
+    // This run had no records, so a missed deadline, as on a busy machine, must not end the sample.
     sample.last = answer.stop === 'deadline' ? { ...answer, stop: 'end_of_visible' } : answer;
     return sample;
   }
@@ -153,12 +153,12 @@ export class Sample<Answer extends RangeRead> {
     try {
       for (const [index, part] of parts.entries()) {
         if (this.isOver || this.recordsLeft === 0) break;
-        // A view's chunk needs a worker, and a sample has only one slot.
+        // No prefetching for a view: filtering its chunks needs a worker, and a sample has only one slot.
         const fetchesAhead = runner.logs.of(part.place).isDistant === true && part.place.view === undefined;
         const partsAtOnce = fetchesAhead ? PARTS_AHEAD : 1;
         for (const next of parts.slice(index + ahead.length, index + partsAtOnce)) {
           ahead.push(this.open(next, slot, deadlineAtMs, done.signal));
-          // Its failure is met when its turn comes.
+          // Avoid an unhandled rejection. The failure is handled when this part is awaited.
           ahead.at(-1)!.catch(() => undefined);
         }
         const explaining = ahead.shift()!.then((opened) => this.explain(part, opened, parts.length - index));
@@ -243,7 +243,7 @@ export class Sample<Answer extends RangeRead> {
 
   private take(part: SamplePart, explained: Explained<Answer> | Refusal): PartRead {
     if (explained instanceof Refusal) {
-      // It concerns all partitions of the view, also the empty ones.
+      // A view's conflict affects all its partitions, even empty ones, so it fails the whole sample.
       if (part.place.view !== undefined && explained.code === 'conflict') throw explained;
       this.fail(part.origin, explained.problem);
       return 'failed';

@@ -1,6 +1,8 @@
 /** Says what was probably meant by a name or pattern that fits no topic. */
 
-/** As in `^shop`, `orders$`, `shop.+`, `shop\..*`, `(eu|us)` or `team-[12]`. `shop.*` is a sound pattern of ours. */
+/**
+ * Recognises a regex, as in `^shop`, `orders$`, `shop.+`, `(eu|us)` or `team-[12]`. `shop.*` is a valid glob for us.
+ */
 const REGEX_SIGNS = /^\^|\$$|\.\+|[\\|[]/;
 
 const NO_REGEX =

@@ -1,8 +1,8 @@
 /**
- * Writes the lines of groups and views that get stuck or go on.
+ * Logs when a group or view gets stuck at a record that its filter can't evaluate, and when it continues.
  *
- * One record can stop a thousand views. Only the first, second, tenth, hundredth and thousandth get a line then, and
- * `views` tells how many there are so far.
+ * One record can stop a thousand views. Only the first, second, tenth, hundredth and thousandth are logged then, and
+ * the field `views` says how many there are so far.
  */
 import type { FaultEvent, GroupKey } from '../catalog/catalog.js';
 import type { Clock } from '../../core/clock.js';
@@ -16,7 +16,7 @@ import type { Warn } from './group-tallies.js';
 export interface FaultLogOptions {
   readonly log: Record<'info' | 'warn', Warn>;
   readonly clock: Clock;
-  /** Returns undefined if the view isn't known yet. */
+  /** Returns a view's source topic, or undefined if the view isn't known yet. */
   readonly baseOf: (view: GroupKey) => string | undefined;
 }
 
@@ -42,7 +42,7 @@ export class FaultLog {
     log.warn({ ...fields, schema_id, schema_guid, detail, advice }, `${kind} is stuck`);
   }
 
-  /** Returns how many views have had this event. After a minute without one, it counts anew. */
+  /** Returns how many views have had this event. The count restarts after a minute without the event. */
   #count({ group, fault: { partition_id, offset, reason }, isStuck }: FaultEvent): number {
     const { baseOf, clock } = this.#options;
     const key = JSON.stringify([baseOf(group) ?? group, partition_id, offset, reason, isStuck]);

@@ -6,7 +6,7 @@
  * once.
  *
  * A broker reports all ranges of a topic at once: one Metadata request, and two ListOffsets requests for each leader. So
- * only `estimated_matches_left` needs a scan for each partition, and only it can be late.
+ * only `estimated_matches_left` needs a scan for each partition, and only that figure can run out of time.
  */
 import type { FaultState, LogSource, Progress, StoredOffset, ViewProgress } from '../catalog/catalog.js';
 import type { StoredView } from '../catalog/views/view.js';
@@ -42,7 +42,7 @@ export interface LagOptions {
   readonly disconnected: AbortSignal;
   /** The time for one group. Partitions that aren't reached by then get a problem. */
   readonly groupMsMax: number;
-  /** If false, records are sampled only where nothing else can vouch for a stored offset. */
+  /** If false, records are sampled only where that is the only way to check that a stored offset fits the log. */
   readonly isEstimating?: boolean;
   /** Present with a Kafka listener. */
   readonly kafka: KafkaLag | undefined;
@@ -116,7 +116,7 @@ export class LagMeasurement {
     });
   }
 
-  /** `progress` is that of the view's key, if the catalog has one. */
+  /** `progress` is the catalog's record of the view's faults, if there is one. */
   async ofView(progress: ViewProgress | undefined, view: StoredView): Promise<ViewFigures> {
     await this.#share.yieldIfDue();
     const readers = await this.#readersOf(view).catch((thrown: unknown) => ({
@@ -138,7 +138,7 @@ export class LagMeasurement {
     }
   }
 
-  /** Adds what only this replica knows. */
+  /** Adds the counts that are only in this replica's memory. */
   #completed<Status extends GroupStatus | ViewFigures>({ group }: Pick<Progress, 'group'>, status: Status): Status {
     const { tallies, fetches } = this.#options;
     const listener = fetches.ofGroup(group);
@@ -184,7 +184,7 @@ export class LagMeasurement {
         return { ...figures, ...(await this.#sample(partition, filter, left)) };
       } catch (thrown) {
         const { problem } = problemFor(thrown);
-        // An offset of another log says nothing about this one, and only the sample can vouch for one beyond the end.
+        // Drop the lag if the stored offset is from a replaced log, or is beyond the end and couldn't be verified.
         if (problem.code === 'source_changed' || done > (figures.end_offset ?? done)) delete figures.lag;
         return { ...figures, problem };
       }
@@ -208,7 +208,7 @@ export class LagMeasurement {
       if (page.stop !== 'fault') break;
       next += 1;
     }
-    // The share is by offsets, not by records, because a compacted log has gaps.
+    // Extrapolate by offsets, not by records, because a compacted log has gaps.
     return examined === 0 ? {} : { estimated_matches_left: Math.round((matches * lag) / (next - start)) };
   }
 
@@ -224,7 +224,7 @@ export class LagMeasurement {
   }
 }
 
-/** Unlike a read, this accepts a paused revision: a paused group falls behind too. */
+/** Builds the group's filter for a sample. Unlike a read, it accepts a paused revision: a paused group has lag too. */
 function entryOf({ revision: definition }: Progress, stored: StoredOffset | null): ResolvedEntry {
   if (definition === null) return { ...EVERY_RECORD.resolved, stored };
   const { filter_id, revision } = definition;

@@ -1,9 +1,10 @@
 /**
- * Tells the catalog what the reads of groups run into, and reports when a group gets stuck or goes on
- * (docs/contract/catalog.md §8).
+ * Watches the reads of groups, and writes *notes* about them to the catalog in the background: which log a group reads
+ * (its `place`), and the faults that stop it. It reports when a group gets stuck or continues (docs/contract/catalog.md
+ * §8).
  *
  * Invariants:
- * - No page waits for this, and no scan fails by it. A page without news costs one lookup in a map.
+ * - No page waits for the monitor, and no scan fails because of it. A page with nothing new costs one map lookup.
  * - Over HTTP, only the reads of callers who may store the group's offsets count.
  */
 import type { FaultEvent, GroupKey, GroupProgress, LogSource, NotedReader, ReadNote } from '../catalog/catalog.js';
@@ -34,14 +35,14 @@ export interface GroupMonitorOptions {
 /** Takes the error with which a scan has failed. Never rejects. */
 export type StoredOffsetCheck = (thrown: unknown) => Promise<void>;
 
-/** Returns a text that is the same for equal readers. */
+/** Returns a map key for a reader: a group with its generation and policy. */
 export const keyOfReader = onceForEach((reader: NotedReader) => JSON.stringify(reader));
 
 export class GroupMonitor {
   readonly sent = new SentIdentities();
   readonly tallies: GroupTallies;
   readonly #options: GroupMonitorOptions;
-  /** When each note is news again. */
+  /** For each note, when it may be written again. Repeats before then are dropped. */
   readonly #dueAtMs = new RecentlyUsed<number>(NOTES_KEPT, Infinity);
   readonly #scanners = new RecentlyUsed<true>(NOTES_KEPT, Infinity);
   readonly #queue: ReadNote[] = [];
@@ -67,7 +68,10 @@ export class GroupMonitor {
     await this.#saving;
   }
 
-  /** Returns an observer of the groups' pages, unless no group counts. The observer keeps no reference to `query`. */
+  /**
+   * Returns an observer of the groups' pages, or undefined if the caller consumes for no group. It doesn't keep
+   * `query`.
+   */
   createObserver(query: ScanQuery, spec: ScanSpec, rights?: Rights): ScanObserver | undefined {
     const { stream, topic, generation, partitionId, filters, diagnostic } = spec;
     const names = consumedGroups(query, rights);
@@ -88,7 +92,7 @@ export class GroupMonitor {
       const offset = fault.offset ?? (fault.offset_before === undefined ? undefined : fault.offset_before + 1);
       this.takeFault({ ...reader, revision, fault: { ...fault, partition_id: partitionId, offset } });
     };
-    // A group that has read everything before the damage gets a refusal instead of a page.
+    // Damage at the very start of a scan causes a refusal instead of a page, so note it as a fault here.
     const onRefusal = ({ code: reason, segment, offset_before }: Problem): void => {
       if (segment === undefined) return;
       const fault = { reason, ...(offset_before === undefined ? {} : { offset_before }) };
@@ -101,7 +105,7 @@ export class GroupMonitor {
     return { beforePageSent, onRefusal };
   }
 
-  /** True if this replica has scanned segments that a request named for the group. That leaves no place in the catalog. */
+  /** True if this replica has scanned explicit `segments` for the group. The catalog has no record of such reads. */
   hasScanned({ stream, topic, group }: GroupKey): boolean {
     return this.#scanners.get(JSON.stringify([stream, topic, group])) ?? false;
   }
@@ -138,12 +142,12 @@ export class GroupMonitor {
 
   /** Takes note that a group reads through the Kafka listener. */
   takeListenerRead(reader: NotedReader): void {
-    // A view has no other place, so it needs no note.
+    // A view is always read through the listener, so that needs no note.
     if (isViewKey(reader.group)) return;
     this.#take(keyOfReader(reader), PLACE_REPEAT_MS, { place: 'listener', ...reader });
   }
 
-  /** Takes note that a view has left out rows that its filter couldn't judge. `unjudged` is the reason. */
+  /** Notes that a table view has left out rows that its filter couldn't evaluate. `unjudged` is the reason. */
   takeUnjudged(reader: NotedReader, unjudged: string): void {
     this.#take(keyOfReader(reader) + unjudged, PLACE_REPEAT_MS, { ...reader, unjudged });
   }
@@ -172,7 +176,7 @@ export class GroupMonitor {
     try {
       let events: FaultEvent[];
       do {
-        // An embedded catalog works on this thread, so let pages go out first.
+        // SQLite runs on this thread, so let pages be sent first.
         await new Promise((resolve) => setImmediate(resolve));
         if (this.#timer === undefined) return;
         const notes = this.#queue.slice(0, NOTES_PER_WRITE);

@@ -2,7 +2,7 @@
  * What this replica has seen of each group's reads, through HTTP or the Kafka listener: the records that were left out,
  * the partitions that wait, and what the catalog doesn't keep about a fault (docs/operating/monitoring.md).
  *
- * Invariant: a tally belongs to one policy of a group, so a filter that was fixed starts without the old one's counts.
+ * Invariant: counts belong to one policy generation of a group, so they restart when its filter changes.
  */
 import type { GroupKey, GroupObject, MetFault, NotedReader } from '../catalog/catalog.js';
 import type { Clock } from '../../core/clock.js';
@@ -38,8 +38,8 @@ export interface ReadCounts {
 }
 
 /**
- * The rows that a table can't judge don't count toward the share of records that are left out. The view may be right,
- * as when most records of its topic are rows of another table, and its status has a warning of its own for them.
+ * Reasons for which a table view can't evaluate a row. They don't count toward the share of records left out: the view
+ * may be right, as when most records are rows of another table, and its status has a separate warning for them.
  */
 const TABLE_REASONS: ReadonlySet<string> = new Set([...UNJUDGED_REASONS, 'older_row']);
 
@@ -47,14 +47,14 @@ class Tally {
   examined = 0;
   unvalidated = 0;
   readonly leftOut: LeftOut = {};
-  /** Of the recent records, the share that was left out. Of the recent ones that were validated, the broken share. */
+  /** The share of recent records that were left out, and the share of recent validated records that were malformed. */
   #leftOutShare = 0;
   #brokenShare = 0;
   /** True from the warning about the share until the share is low again. */
   isAlarmed = false;
   logDueAtMs = -Infinity;
 
-  /** From 0 to 1. The records that weren't validated are taken to be like those that were. */
+  /** The share left out, from 0 to 1. Records that weren't validated are assumed to be malformed at the same rate. */
   get share(): number {
     return this.unvalidated === 0 ? this.#leftOutShare : Math.max(this.#leftOutShare, this.#brokenShare);
   }
@@ -78,8 +78,8 @@ class Tally {
 }
 
 /**
- * Returns the `share` of `seen` records after `more` have come, with `part` of them in it. Old records fade, or a
- * million good ones would hide a producer that changed its format today.
+ * Updates a moving average: `share` covered `seen` records, and now `part` of `more` new records count. Old records
+ * lose weight, or a million good ones would hide a producer that changed its format today.
  */
 function recentShare(share: number, seen: number, part: number, more: number): number {
   const before = Math.min(seen, Math.max(LEFT_OUT_RECENT_RECORDS - more, 0));
@@ -132,7 +132,7 @@ export class GroupTallies {
     this.#faults.set(keyOf(group, fault.partition_id), fault, 0);
   }
 
-  /** Returns the catalog's fault with its schema and detail, if this replica has met it. */
+  /** Adds the schema id and detail to a fault from the catalog, if this replica has seen that fault itself. */
   withFacts(group: GroupKey, fault: GroupFault): GroupFault {
     const met = this.#faults.get(keyOf(group, fault.partition_id));
     if (met?.offset !== fault.offset || met.reason !== fault.reason) return fault;
@@ -146,7 +146,7 @@ export class GroupTallies {
     };
   }
 
-  /** Adds all this to the status that the catalog and the log gave. */
+  /** Adds this replica's counts, waits and fault details to a status that was built from the catalog and the log. */
   completed<Status extends GroupStatus | ViewFigures>(status: Status, group = status as GroupObject): Status {
     const explained = <One extends { last_fault?: GroupFault }>(one: One): One =>
       one.last_fault === undefined ? one : { ...one, last_fault: this.withFacts(group, one.last_fault) };
@@ -171,7 +171,7 @@ export class GroupTallies {
   }
 }
 
-/** True for a wait at a fault of which the catalog has more to say, for example that it was skipped. */
+/** True for a wait at a fault that the status already has from the catalog, which knows more, such as a skip. */
 function isNotedFault({ wait }: ShownWait, { partitions }: GroupStatus | ViewFigures): boolean {
   if (wait.reason !== STOPPED) return false;
   const partition = partitions.find(({ partition_id }) => partition_id === wait.partition_id);

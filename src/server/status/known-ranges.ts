@@ -2,7 +2,7 @@
 import type { Refusal } from '../../core/error-codes.js';
 import type { OffsetLookup, Range, RemoteTopic, TopicRanges } from '../../connectors/remote/remote-log.js';
 
-/** `reached` has the offsets at which a reader goes on. If one is beyond a remembered end, the log is measured again. */
+/** `reached` has a reader's next offset by partition. If one is beyond a cached end, the ranges are fetched again. */
 export type KnownRanges = (topic: RemoteTopic, reached: ReadonlyMap<number, number>) => Promise<TopicRanges>;
 
 export function knownRanges(lookup: OffsetLookup): KnownRanges {

@@ -13,7 +13,7 @@ export const NO_COMMIT: LagProblem = {
 /** A sum is left out unless every partition has its figure. */
 export function totalsOf(partitions: readonly Figures[]): Figures {
   const problems = partitions.flatMap(({ problem }) => problem ?? []);
-  // A missing commit is no failure, so it must not hide one.
+  // `no_commit` isn't a real failure, so report any other problem first.
   const problem = problems.find((one) => one !== NO_COMMIT) ?? problems[0];
   const totals: Figures = problem === undefined ? {} : { problem };
   for (const name of ['lag', 'estimated_matches_left'] as const) {

@@ -1,10 +1,10 @@
 /**
- * Knows where the readers of groups and views wait in this replica's Kafka listener, and for how long
- * (docs/contract/kafka-progress.md "When a partition waits"). It needs no catalog, so it also works while that is away.
+ * Tracks at which offsets, and for how long, the consumers of groups and views wait in this replica's Kafka listener
+ * (docs/contract/kafka-progress.md "When a partition waits"). It needs no catalog, so it works during an outage too.
  *
  * Invariants:
- * - A wait belongs to an offset, not to a connection. So a client that connects again goes on with its wait.
- * - Only the time in which a reader asks counts. One that is busy elsewhere for a minute hasn't waited for a minute.
+ * - A wait belongs to an offset, not to a connection. So it continues when a client reconnects.
+ * - Only time spent fetching counts. A consumer that is busy elsewhere for a minute hasn't waited for a minute.
  */
 import type { GroupKey } from '../catalog/catalog.js';
 import { type Clock, WALL_CLOCK } from '../../core/clock.js';
@@ -33,11 +33,11 @@ export interface SeenWait {
   readonly sinceMs: number;
   readonly sinceUnixMs: number;
   seenAtMs: number;
-  /** When a reader last met the cause in `wait`. */
+  /** When a request last ran into the cause that `wait` names. */
   causeAtMs: number;
 }
 
-/** The longest wait of a partition. `stall` is set once that makes it stuck. */
+/** The longest wait of a partition. `stall` is set once the wait is long enough for the partition to count as stuck. */
 export interface ShownWait {
   readonly wait: PartitionWait;
   readonly stall: GroupFault | undefined;
@@ -86,7 +86,8 @@ export class ReaderWaits {
     seen.waitedMs += Math.min(nowMs - seen.seenAtMs, nowMs - askedAtMs + WAIT_GAP_MS_MAX);
     seen.seenAtMs = nowMs;
     seen.hasRecords ||= hasRecords;
-    // A known cause isn't met by every request, for example not by one that is still under way.
+    // Don't replace a recently known cause by the generic STALLED: a request still in progress hasn't hit the cause
+    // yet.
     if (wait.reason !== STALLED || seen.wait.reason === STALLED || nowMs - seen.causeAtMs >= WAIT_STUCK_MS) {
       seen.wait = wait;
       seen.causeAtMs = nowMs;
@@ -95,8 +96,8 @@ export class ReaderWaits {
   }
 
   /**
-   * Notes that the reader at `offset` doesn't wait. A view has many readers, so that says nothing about one that has
-   * lately waited elsewhere. Without `offset`, nobody waits in the partition.
+   * Notes that the reader at `offset` no longer waits. A view has many readers, so its recent waits at other offsets
+   * are kept. Without `offset`, ends all waits in the partition.
    */
   end(group: GroupKey, partition: number, offset?: number): void {
     const key = keyOf(group);
@@ -109,7 +110,9 @@ export class ReaderWaits {
     if (partitions.size === 0) this.#groups.delete(key);
   }
 
-  /** By ascending partition. A short wait without a known cause is left out, because sound readers have those too. */
+  /**
+   * Returns the waits by ascending partition. Omits short waits without a known cause, which healthy readers have too.
+   */
   of(group: GroupKey): ShownWait[] {
     const shown: ShownWait[] = [];
     for (const waits of this.#groups.get(keyOf(group))?.partitions.values() ?? []) {
@@ -136,7 +139,7 @@ export class ReaderWaits {
     return partitions?.get(partition);
   }
 
-  /** Forgets the readers that have left. One whose request sleeps for long isn't seen meanwhile, so they get more time. */
+  /** Forgets the readers that have left. They get twice the usual time, since a long poll isn't seen until it ends. */
   #sweep(): void {
     const nowMs = this.#clock.nowMs();
     if (nowMs - this.#sweptAtMs < WAIT_AGE_MS_MAX) return;
@@ -149,7 +152,7 @@ export class ReaderWaits {
   }
 }
 
-/** Leaves out those that nobody has asked for lately. */
+/** Sorts waits by duration, and leaves out those that no request has seen recently. */
 function longestFirst(waits: readonly SeenWait[], nowMs: number): SeenWait[] {
   return waits.filter(({ seenAtMs }) => nowMs - seenAtMs < WAIT_AGE_MS_MAX).toSorted((a, b) => b.waitedMs - a.waitedMs);
 }

@@ -1,9 +1,10 @@
 /**
- * Remembers the log identities of the pages most recently sent to each group.
+ * Remembers the log identities of the pages most recently sent to each group. A log identity (core/log-identity.ts)
+ * changes when the log is purged or recreated.
  *
  * Clients of the first release acknowledge without `log_identity`. The service fills it in from here, so these clients
- * notice a purge too. After a restart or on another replica the identity isn't known; the offset then gets it at the
- * group's next read. Likewise it adds the leader epoch for clients that don't know `log_mark`.
+ * notice a purge too. After a restart or on another replica the identity isn't known, and is stored at the group's next
+ * read instead. The leader epoch is filled in likewise, for clients that don't know `log_mark`.
  */
 import type { Acknowledgment } from '../catalog/catalog.js';
 import { SENT_PAGES_KEPT, SENT_PARTITIONS_KEPT } from '../../core/limits/read-limits.js';
@@ -25,7 +26,9 @@ export class SentIdentities {
     this.#pages.set(key, [...before, end].slice(-SENT_PAGES_KEPT), 0);
   }
 
-  /** Returns the acknowledgment with the identity of the page that holds its offset, unless its own says as much. */
+  /**
+   * Fills in the log identity of the page that holds the acknowledged offset, if the client's is missing or a prefix.
+   */
   completed(acknowledgment: Acknowledgment): Acknowledgment {
     const pages = this.#pages.get(keyOf(acknowledgment.group, acknowledgment));
     const page = pages?.find(({ offset }) => offset >= acknowledgment.offset);

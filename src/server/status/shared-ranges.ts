@@ -1,4 +1,4 @@
-/** Lets the groups of one list or scrape share the ranges of the logs that they read, because many read the same topic. */
+/** Caches the offset ranges of topics during one group list or scrape, because many groups read the same topic. */
 import type { LogState } from '../../core/same-log.js';
 import type { TopicPlace } from '../../engine/scan/plan/query.js';
 import type { Range } from '../../connectors/remote/remote-log.js';
@@ -8,9 +8,9 @@ import type { Logs } from '../run/logs/logs.js';
 /** A topic's ranges as one group sees them. */
 export interface GroupRanges {
   readonly ids: readonly number[];
-  /** True if each range takes scans. A broker has told them all at once. */
+  /** True if finding each partition's range takes scans. False for a broker, which reports all ranges at once. */
   readonly isScanned: boolean;
-  /** `done` is the offset at which the group goes on. `state` is what its stored offset must fit, if the log tells that. */
+  /** `done` is the group's next offset. `state`, if the log has one, is used to check the group's stored offset. */
   rangeOf(partition: number, done: number): Promise<Range & { readonly state: LogState | undefined }>;
 }
 

@@ -1,4 +1,4 @@
-/** Says what a drift means for one view or group. */
+/** Describes a schema drift (a change in the records that affects a filter's fields) for a view's or group's status. */
 import { tableFormOf } from '../../core/options/filter-options.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import type { DriftMembers, PastDrift, SchemaDrift } from '../../api/group-status.js';
@@ -14,7 +14,7 @@ const WITHHELD: SchemaDrift = {
 export const WHY_WITHHELD =
   'To see why, you need filter:read here, and a permission on the topic that has the records.';
 
-/** The changes that a status names. An envelope changes every field. */
+/** The most changes that a status names. Wrapping the records in an envelope would change every field. */
 const CHANGES_SHOWN = 4;
 
 const ENDINGS: Readonly<Record<PastDrift['ended_by'], string>> = {
@@ -23,7 +23,10 @@ const ENDINGS: Readonly<Record<PastDrift['ended_by'], string>> = {
   acceptance: 'its acceptance',
 };
 
-/** Without `isTold`, the members name no field, place or time. `filter` is undefined if it can't be compiled now. */
+/**
+ * Builds the status members. Without `isTold`, they name no field, offset or time. `filter` is undefined if it can't be
+ * compiled now.
+ */
 export function driftMembersOf(
   filter: WatchedFilter | undefined,
   drifts: readonly StoredDrift[],
@@ -41,14 +44,14 @@ export function driftMembersOf(
 function pastDriftOf(filter: WatchedFilter, drift: StoredDrift): PastDrift {
   const { topic, binding } = filter;
   const { field, change, timeMs, ranges, hasMoreRanges } = drift;
-  // Only the next round stores a repair.
+  // A drift without `end` was repaired just now: the watch stores that only in its next round.
   const { by, atMs } = drift.end ?? { by: 'repair', atMs: binding.bound_at_micros / 1000 };
   const places = ranges.map(
     ({ partition_id, offset, end_offset }) =>
       `${offset} ${end_offset === undefined ? 'and later' : `to ${end_offset - 1}`} of partition ${partition_id}`,
   );
   const harm = isLeak(drift) ? 'The hidden field may have been delivered' : 'Matches may have been missed';
-  // A repair prints its own rewind. The producer's return doesn't, and leaves the changed records in the log.
+  // Advise a rewind only if the producer went back to the old format. After a repair, that command has printed one.
   const [rewind] = by === 'producer' ? rewindSteps(filter, timeMs) : [];
   const recovery = rewind ? ` A filter finds those matches only if it reads both forms. ${rewind}` : '';
   return {

@@ -1,6 +1,6 @@
 /**
- * This replica's copy of the drifts that the catalog stores, with the filters that they are judged against. Every
- * replica has one, whether or not it watches.
+ * This replica's copy of the schema drifts in the catalog, each with the current filter of its view or group. Every
+ * replica has this copy, even if it doesn't watch for drift itself.
  *
  * Invariant: without a change in the catalog, a refresh reads one row.
  */
@@ -41,18 +41,23 @@ export class DriftStore {
     return this.#entries.size === 0;
   }
 
-  /** As of the last refresh. */
+  /** Returns the drifts of a view or group as of the last refresh. */
   of(key: GroupKey): Entry | undefined {
     return key.stream === this.#options.settings.stream ? this.#entries.get(nameOf(key)) : undefined;
   }
 
-  /** If the catalog is unavailable, the copy stays as it is. Refreshes take turns, so an older one never wins. */
+  /**
+   * If the catalog is unavailable, the copy stays as it is. Refreshes run one at a time, so an older one never wins.
+   */
   async refresh(): Promise<void> {
     const load = (): Promise<unknown> => this.#load().catch(asRefusal);
     await (this.#lastRefresh = this.#lastRefresh.then(load, load));
   }
 
-  /** Stores what a round has found out for the filters of one topic. Returns the drifts that are new to the catalog. */
+  /**
+   * Stores the findings of one round of the watch for a topic's filters. Returns the drifts that are new to the
+   * catalog.
+   */
   async save(filters: readonly WatchedFilter[], findings: Findings): Promise<[WatchedFilter, StoredDrift][]> {
     const added: [WatchedFilter, StoredDrift][] = [];
     const edits = filters.flatMap((filter) => {

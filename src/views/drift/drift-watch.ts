@@ -1,9 +1,10 @@
 /**
- * Notices when the records of a topic change under its views and filtered groups (docs/operating/monitoring.md "Schema
- * drift"). All filters that read a topic alike share one look at each partition that has new records.
+ * Notices when the format of a topic's records changes in a way that affects its views and filtered groups
+ * (docs/operating/monitoring.md "Schema drift"). In each *round*, it samples the partitions that have new records. One
+ * such check (a *look*) serves all filters that decode the topic in the same way.
  *
  * Invariants:
- * - It has no part in any fetch. A round stores what it finds in the catalog, and a status reads only that.
+ * - It is independent of consumers' fetches. A round stores its findings in the catalog, and a status reads only those.
  * - It reads a topic only where the operator has agreed, by `kafka.fetch_once` or `kafka.private_bases`.
  */
 import type { Catalog, GroupKey } from '../../server/catalog/catalog.js';
@@ -36,7 +37,7 @@ export interface DriftWatchOptions {
   unixMs(): number;
   topics(): Promise<KafkaTopics>;
   isPrivateBase(topic: string): boolean;
-  /** Returns a lookup whose questions share their requests. */
+  /** Returns an offset lookup whose calls share their broker requests. */
   lookup(): { ranges(name: { topic: string; isCommitted: boolean }): Promise<TopicRanges> };
   read(topic: string, partition: number, from: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk>;
   onWork(bytes: number, workerMs: number): void;
@@ -44,19 +45,19 @@ export interface DriftWatchOptions {
   onFault(fault: unknown): void;
 }
 
-/** One topic, as some filters read it. */
+/** One topic, with the filters that decode it in the same way. */
 interface Base {
   readonly name: string;
   readonly topic: string;
   filters: WatchedFilter[];
   fields: Map<string, WatchedField>;
-  /** Those of `fields`. It is the same list until they change. */
+  /** The keys of `fields`. It stays the same array until they change, so it can be compared by identity. */
   keys: readonly string[];
   id?: string | undefined;
-  /** The number of its last look among all. */
+  /** The sequence number of the topic's last look. Topics with lower numbers go first. */
   turn: number;
   partitions: PartitionWatch[];
-  /** By partition, as of this round. Undefined if the round couldn't find them out. */
+  /** By partition, as of this round. Undefined if the round couldn't fetch them. */
   endOffsets?: readonly (number | undefined)[] | undefined;
   failure?: { readonly detail: string; readonly retryAtMs: number } | undefined;
 }
@@ -97,7 +98,7 @@ export class DriftWatch {
       );
   }
 
-  /** For the status of a view or group on `topic`. Without `isTold`, it names no field, place or time. */
+  /** Returns the drift members of a view's or group's status. Without `isTold`, they name no field, offset or time. */
   membersOf(key: GroupKey, { topic, binding }: { topic: string; binding?: Binding }, isTold: boolean): DriftMembers {
     if (binding === undefined) return {};
     const stored = this.stored.of(key);
@@ -123,14 +124,14 @@ export class DriftWatch {
   async round(): Promise<boolean> {
     const { topics, lookup, clock, onWork } = this.#options;
     await this.stored.refresh();
-    // The store needs the filters of all topics, and shares the list.
+    // A non-empty store lists the filters of all topics. Ask for the same list, so that its cache is shared.
     this.#regroup(await this.#filters.of(await topics(), this.stored.isEmpty ? this.#mayRead : ANY_TOPIC));
     for (const base of this.#bases.values()) base.endOffsets = undefined;
     const offsets = lookup();
     const isTried = ({ keys, failure }: Base): boolean => keys.length > 0 && clock.nowMs() >= (failure?.retryAtMs ?? 0);
     const dueIn = async (base: Base) => {
       const ranges = await offsets.ranges({ topic: base.topic, isCommitted: true }).catch(asRefusal);
-      // The status has a problem of its own for a base that is missing or unreachable.
+      // No need to report a missing or unreachable topic here: the status already does.
       if (ranges instanceof Refusal) return [];
       if (ranges.id !== base.id) Object.assign(base, { id: ranges.id, partitions: [] });
       base.endOffsets = ranges.partitions.map((range) => (range instanceof Refusal ? undefined : range.end));
@@ -153,7 +154,7 @@ export class DriftWatch {
       const refusal = await this.#look(base, watch, range).catch(asRefusal);
       const retryAtMs = clock.nowMs() + (refusal?.problem.retryable ? 0 : limits.DRIFT_RETRY_MS);
       base.failure = refusal && { detail: refusal.problem.detail, retryAtMs };
-      // A broker that is down would take its time for each partition.
+      // Stop the round: with a broker that is down, each further partition would wait for a timeout.
       if (refusal?.problem.retryable) break;
     }
     onWork(spent.bytes, spent.workerMs);

@@ -1,8 +1,9 @@
 /**
- * Follows one partition for the filters that read it alike. Its sample has the newest records, and ever fewer of the
- * earlier ones. A first sample comes from the log alone, so a restart or another replica finds the same drift.
+ * Watches one partition for schema drift, for all filters that decode it in the same way. Each check (a *look*)
+ * compares new records with a sample that has the newest records and ever fewer of the earlier ones. The first sample
+ * is read from the log alone, so a restart or another replica finds the same drift.
  *
- * Invariant: a drift stays until newer records have the field again, even if the old ones are gone.
+ * Invariant: a drift stays until newer records have the field again, even if retention has deleted the old ones.
  */
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import {
@@ -21,7 +22,7 @@ export interface FoundDrift extends Drift {
   /** The name of the only tenant whose view it concerns. Absent if it concerns all filters with the field. */
   readonly tenant?: string | undefined;
   readonly partition: number;
-  /** When this replica saw it arrive, or else its first record's time. */
+  /** When this replica first saw the drift, or its first record's timestamp if it began before the watch did. */
   readonly arrivedAtMs: number;
 }
 
@@ -33,21 +34,21 @@ export function driftKey(fieldKey: string, tenant?: string): string {
 /** What one look needs. */
 export interface Look {
   readonly range: Range;
-  /** The keys of the fields that `compare` judges, in its order. */
+  /** The keys of the fields that `compare` checks, in the order of its verdicts. */
   readonly keys: readonly string[];
   readonly unixMs: number;
   read(from: number): Promise<DriftTask['chunks'][number]>;
   compare(terms: Pick<DriftTask, 'sample' | 'chunks' | 'wasSteady'>): Promise<DriftReply>;
 }
 
-/** A first sample also has the records that lie these shares of the log before its end. */
+/** A first sample also reads at these fractions of the log before its end: 1 is the log's start, 1/2 its middle. */
 const EARLIER_SHARES = [1, 1 / 2, 1 / 16];
 
 export class PartitionWatch {
   readonly partition: number;
   /** By {@link driftKey}. */
   drifts: ReadonlyMap<string, FoundDrift> = new Map();
-  /** The number of its last look among all. */
+  /** The sequence number of the partition's last look. Partitions with lower numbers go first. */
   turn = 0;
   /** True if the last look found only records that are too large for a sample. */
   isBlind = false;
@@ -57,7 +58,7 @@ export class PartitionWatch {
   #firstEnd = 0;
   /** The offset of the sample's oldest record. */
   #oldest = Infinity;
-  /** By {@link driftKey}: the fields that fit at the last look. */
+  /** By {@link driftKey}: the fields that had no drift at the last look. */
   #fitting = new Set<string>();
   /** By {@link driftKey}, for stored drifts only: since when, and from which offset, no look has found the new form. */
   readonly #quiet = new Map<string, { readonly sinceMs: number; readonly offset: number }>();
@@ -71,8 +72,8 @@ export class PartitionWatch {
   }
 
   /**
-   * Returns the offset from which the old form is back, once that has lasted for `DRIFT_QUIET_MS`. Only a sample that
-   * reaches back to before the drift's `firstOffset` knows the old form. Without one, the new form seems to fit too.
+   * Returns the offset from which the old format is back, once that has lasted for `DRIFT_QUIET_MS`. The sample must
+   * reach back before the drift's `firstOffset`. Otherwise it has only the new format, which would then look normal.
    */
   returnOffset(key: string, firstOffset: number, nowMs: number): number | undefined {
     if (!this.#quiet.has(key) && this.#fitting.has(key) && this.#oldest < firstOffset)
@@ -83,10 +84,10 @@ export class PartitionWatch {
     return isOver ? quiet.offset : undefined;
   }
 
-  /** Returns the sample for the next look. */
+  /** Checks the partition's new records against the sample `kept`. Returns the sample for the next look. */
   async look(look: Look, kept: readonly SampledRecord[] = []): Promise<readonly SampledRecord[]> {
     const { range, keys } = look;
-    // A new leader may have cut the log.
+    // A new leader may have truncated the log.
     let sample: readonly SampledRecord[] = kept.filter(({ offset }) => offset < range.end);
     const isFirst = sample.length === 0;
     if (keys !== this.#keys) this.#firstEnd = range.end;
@@ -94,7 +95,7 @@ export class PartitionWatch {
     const chunks = [];
     for (const share of isFirst ? EARLIER_SHARES : []) {
       const from = Math.floor(range.end - share * (range.end - range.start));
-      // Old records may be in remote storage that is slow.
+      // Ignore a failure: old records may be in slow tiered storage.
       const chunk = from < newest ? await look.read(from).catch(asRefusal) : undefined;
       if (chunk !== undefined && !(chunk instanceof Refusal)) chunks.push(chunk);
     }
@@ -158,14 +159,16 @@ export class PartitionWatch {
 }
 
 /**
- * How far before the end a look begins. A fetch has few large records, and would take many looks to get to the newest.
+ * Returns how many offsets before the end a look begins. Fewer for large records, so that one fetch reaches the end.
  */
 function reachOf(sample: readonly SampledRecord[]): number {
   const fitting = sample.length === 0 ? Infinity : Math.ceil((DRIFT_WINDOW_BYTES * sample.length) / bytesOf(sample));
   return Math.min(Math.max(fitting, DRIFT_SAMPLE_RECORDS.min / 2), DRIFT_WINDOW_RECORDS);
 }
 
-/** Returns where to read, to halve the widest gap of the sample in which the change may lie. Empty without a gap. */
+/**
+ * Bisects to find where a drift began: returns an offset in the middle of the sample's widest gap there, or nothing.
+ */
 function middleBefore({ offsetBefore, offset }: Drift, sample: readonly SampledRecord[]): number[] {
   const offsets = sample.map((one) => one.offset).filter((one) => offsetBefore <= one && one <= offset);
   const gaps = offsets.slice(1).map((end, at) => ({ start: offsets[at]! + 1, length: end - offsets[at]! - 1 }));

@@ -1,9 +1,9 @@
 /**
  * Writes the steps that repair a view or group after a schema drift, and that deliver what it has missed.
  *
- * Invariant: a filter that is offered gives each old record its old verdict, and a new one the verdict that it would
- * have had in the old form. If the records don't prove that, none is offered. A sample can mislead, so a private
- * view never gets one: a wrong filter would show its readers records that aren't theirs.
+ * Invariant: a suggested filter gives each old record the same result as before, and each new record the result that it
+ * would have had in the old format. If the sampled records don't prove that, no filter is suggested. A sample can
+ * mislead, so a private view never gets a suggestion: a wrong filter would show its readers other people's records.
  */
 import { tableFormOf } from '../../core/options/filter-options.js';
 import { rewindTimeText } from '../../core/rewind-time.js';
@@ -55,7 +55,8 @@ export function changeSteps(
 }
 
 /**
- * A change event has a column in two rows, and a sample may show only one of them. So namesakes get the new name too.
+ * Returns the paths to hide after a rename. A change event has each column twice (`before.x`, `after.x`), and a sample
+ * may show only one of them. So all hidden paths that end in the old name get the new name too.
  */
 function newPaths({ field, successor }: FoundDrift, { hide = [], hash = [] }: WatchedFilter['spec']): string[] {
   if (successor === undefined) return ['NEW_NAME'];
@@ -66,7 +67,7 @@ function newPaths({ field, successor }: FoundDrift, { hide = [], hash = [] }: Wa
 
 function filterForBoth({ spec, fields }: WatchedFilter, drifts: readonly FoundDrift[]): string | undefined {
   const all = [...fields.values()];
-  // An optional field may have moved too, unnoticed. `!has(secret)` would then pass what it kept out.
+  // An optional field may have been renamed too, unnoticed. `!has(secret)` would then match what it used to exclude.
   const mayLeak =
     (drifts.some(({ successor }) => successor) && all.some((one) => 'place' in one && one.isOptional)) ||
     (drifts.some(({ isMoved }) => isMoved) && all.some((one) => 'hidden' in one));
@@ -74,7 +75,7 @@ function filterForBoth({ spec, fields }: WatchedFilter, drifts: readonly FoundDr
     return undefined;
   const byField = new Map(drifts.map(({ field, either }) => [field, either!]));
   const names = [...byField.keys()].map((field) => field.replaceAll(/[^\w]/g, '\\$&')).join('|');
-  // The text is canonical, so a field has one spelling. Quoted texts are matched only to pass over them.
+  // The text is canonical, so a field has one spelling. String literals are matched only to skip them.
   const pattern = new RegExp(`(?<![\\w.]|has\\()(?:${names})(?![\\w(])|"(?:[^"\\\\]|\\\\.)*"`, 'g');
   return spec.text.replaceAll(pattern, (found) => byField.get(found) ?? found);
 }

@@ -1,10 +1,12 @@
 /**
  * A schema drift as the catalog stores it for one view or group, and the rules by which it begins and ends
- * (docs/operating/monitoring.md "Schema drift").
+ * (docs/operating/monitoring.md "Schema drift"). A drift is a change in the records' format that affects a field which
+ * the filter tests or the view hides. `successor` is the field's new name, if one was found.
  *
  * Invariants:
- * - Only evidence ends a drift: a repaired filter, records in the old form, or an acceptance. Silence never does.
- * - Records never end the drift of a hidden field, because those that have leaked stay in the log.
+ * - Only evidence ends a drift: a repaired filter, records in the old format, or an operator's acceptance. A lack of
+ *   new records never does.
+ * - A return to the old format never ends the drift of a hidden field, because the leaked records stay in the log.
  * - The same findings applied twice change nothing, so a lasting drift causes no writes.
  */
 import { createHash } from 'node:crypto';
@@ -15,7 +17,7 @@ import type { PastDrift } from '../../api/group-status.js';
 import { covers, pathsOf, touches } from '../../engine/scan/plan/field-lists.js';
 import type { WatchedFilter } from './watched-filters.js';
 
-/** The members of `FoundDrift` describe the partition in which it began first. */
+/** The members inherited from `FoundDrift` describe the partition in which the drift began first. */
 export interface StoredDrift extends FoundDrift {
   /** Kafka's id of the topic, which tells a recreated topic apart. */
   readonly topicId: string | undefined;
@@ -23,7 +25,7 @@ export interface StoredDrift extends FoundDrift {
   /** See {@link usageOf}. */
   readonly usage: string;
   readonly ranges: PastDrift['ranges'];
-  /** True if more partitions have drifted than `ranges` has room for. */
+  /** True if more partitions have drifted than `ranges` may list. */
   readonly hasMoreRanges?: true;
   readonly end?: { readonly by: PastDrift['ended_by']; readonly atMs: number } | undefined;
 }
@@ -40,7 +42,7 @@ export interface Findings {
   returnOffset(key: string, range: StoredDrift['ranges'][number]): number | undefined;
 }
 
-/** True if the drift is a warning under this filter. An undo brings back the warning that a repair has ended. */
+/** True if the drift is still a warning under this filter. Undoing a repair reopens the drift. */
 export function isOpen(filter: WatchedFilter, drift: StoredDrift): boolean {
   if (drift.end !== undefined && drift.end.by !== 'repair') return false;
   if ('hidden' in drift.watched) return !allowsFor(filter, drift.watched, drift);
@@ -84,19 +86,19 @@ function allowsFor({ fields, spec }: WatchedFilter, field: WatchedField, { succe
   const kept = paths.filter(({ list }) => list === 'keep');
   const [now] = pathsOf({ hide: [successor?.listed ?? field.hidden] });
   if (successor && paths.some((path) => path.list !== 'keep' && covers(path, now!))) return true;
-  // `keep` lets a new name through only inside an object that it keeps whole.
+  // With a `keep` list, the new name is delivered only if it lies inside an object that is kept whole.
   return kept.length > 0 && !kept.some((path) => touches(now!, path) && path.steps.length < now!.steps.length);
 }
 
-/** True if no definition shows whether it allows for the change, and this one was written after the change. */
+/** True if the filter was set after the change, and its definition can't show whether it allows for that change. */
 function mayBeAllowedFor({ binding }: WatchedFilter, field: WatchedField, found: FoundDrift): boolean {
   const isUnknowable = found.isOpenEnded && !('hidden' in field && found.successor);
   return isUnknowable && binding.bound_at_micros / 1000 > found.arrivedAtMs;
 }
 
 /**
- * A digest of how the filter reads a tested field. A change of the view that keeps the digest is no repair. For a new
- * time format in `at`, it covers `at > 5` of the filter `at > 5 && total > 6`.
+ * A digest of how the filter uses a tested field. Changing the filter counts as a repair only if this digest changes.
+ * For a new time format in `at`, the digest covers `at > 5` of the filter `at > 5 && total > 6`.
  */
 function usageOf({ reading, spec }: WatchedFilter, field: WatchedField, drift: FoundDrift): string {
   if ('hidden' in field) return '';
@@ -144,7 +146,9 @@ function isSettledBy({ end, change, ranges }: StoredDrift, found: FoundDrift): b
   return end?.by === 'producer' && found.offset < (range?.end_offset ?? 0);
 }
 
-/** Members only ever get earlier or better known, so replicas with different samples don't overwrite each other. */
+/**
+ * Merges a finding into a drift. Values only get earlier or more complete, so replicas don't undo each other's writes.
+ */
 function merged(open: StoredDrift | undefined, found: StoredDrift): StoredDrift {
   const known = open ?? found;
   const order = found.timeMs - known.timeMs || found.partition - known.partition || found.offset - known.offset;
@@ -174,7 +178,7 @@ function foundFor({ view }: WatchedFilter, key: string, { drifts }: Findings): r
   ]);
 }
 
-/** Finds a tested field in today's filter. It has another key there if the filter tests it in another way. */
+/** Finds a tested field in the current filter. Its key differs there if the filter now tests it in another way. */
 function presentField(
   { fields }: WatchedFilter,
   { watched, fieldKey }: StoredDrift,
@@ -191,7 +195,7 @@ function haveOtherSuccessors({ successor: a }: FoundDrift, { successor: b }: Fou
   return a !== undefined && b !== undefined && a.listed !== b.listed;
 }
 
-/** A producer chooses the new name, which can be as long as a record. */
+/** Drops an overlong new name. The producer chooses that name, so it can be as long as a record. */
 function bounded(found: FoundDrift): FoundDrift {
   const isLong = (found.successor?.listed.length ?? 0) > DRIFT_STORED.successorLength;
   return isLong ? { ...found, successor: undefined, either: undefined } : found;

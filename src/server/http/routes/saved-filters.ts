@@ -152,7 +152,7 @@ export const SAVED_FILTERS: RouteGroup = {
         changeFilter(call, body.operation_id, 'filter:delete', {
           kind: 'drop',
           filter_id: numberOf(call.request, 'id'),
-          // A plain drop has no `unused` member, so that its retry matches an operation stored by any release.
+          // Omit `unused` if false, so that a retry has the same digest as an operation of an earlier release.
           ...(flagOf('unused', query.unused) ? { unused: true } : {}),
         }),
     }),
@@ -258,8 +258,8 @@ async function visibleFilters({ trace: { caller }, catalog }: RouteCall, query: 
 }
 
 /**
- * Returns the parts of a filter's ETag. Groups come and go without changing the filter, so 48 bits of their digest go
- * first. A cached list then gets no 304 once it is stale, while `If-Match` still compares only the filter's part.
+ * Returns the parts of a filter's ETag. Its groups and views change without changing the filter, so the first part is
+ * 48 bits of their digest. A stale list of groups then gets no 304, while `If-Match` compares only the second part.
  */
 function tagParts({ groups, group_count, views, view_count, changed_at }: FilterWithGroups): number[] {
   if (groups === undefined && views === undefined) return [changed_at];
