@@ -58,9 +58,9 @@ declare module '../server/http/app-options.js' {
     load(): LoadReport;
     readonly matchLag: MatchLag;
     readonly drift: DriftWatch;
-    /** True if a service with another catalog is likely to take these views over. */
+    /** True if this is a trial run, so that a service with another catalog is likely to take these views over. */
     readonly isTrial: boolean;
-    /** Returns any revision as the listener would run it on `base`. */
+    /** Returns a filter that evaluates any revision as the listener would on the source topic `base`. */
     filterOf(entry: ResolvedEntry, base: string, shard: string): Promise<FateFinder>;
   }
 }
@@ -156,7 +156,7 @@ export class KafkaService implements KafkaSide {
     this.listener = await openListener(this.#parts, this, stopped);
   }
 
-  /** Stops the checks, and leaves the broker. `stopService` closes the listener before that, together with HTTP. */
+  /** Stops the checks, and closes the broker connections. `stopService` closes the listener earlier, with HTTP. */
   async close(): Promise<void> {
     this.grace?.stop();
     this.#stopping.abort();
@@ -164,7 +164,7 @@ export class KafkaService implements KafkaSide {
     await this.cluster.close();
   }
 
-  // These are properties, so that a route can take them out of the object.
+  // These are arrow functions, so that a route can destructure them.
   readonly address = (): string => this.#opened().address;
   readonly load = (): LoadReport => this.#opened().usage.load.report();
   readonly topics = (): Promise<KafkaTopics> => this.#parts.policies.kafkaTopics(this.settings.stream);
@@ -290,7 +290,7 @@ async function openListener(
     metrics.fetches.recordWithheld('view_lost');
     proxyState.lostViewReaders.note(clientId, view);
   };
-  // A lookup remembers the brokers that have failed, so each question gets its own.
+  // A lookup remembers the brokers that have failed, so each call gets a new one.
   const rangesOf: FilteringOptions['rangesOf'] = (...asked) => new KafkaOffsetLookup(cluster, stopped).ranges(...asked);
   const fetching = {
     ...shared,

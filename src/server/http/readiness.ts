@@ -11,9 +11,7 @@ import { Refusal } from '../../core/error-codes.js';
 import { OUTLINE } from '../../connectors/kafka/client/requests.js';
 import type { KafkaSide } from './app-options.js';
 
-/**
- * How long a check's result is cached, in ms. `/readyz` needs no key, so this bounds the load on broker and catalog.
- */
+/** How long a check's result is cached. `/readyz` needs no key, so this bounds the load on broker and catalog. */
 const ANSWER_AGE_MS_MAX = 1_000;
 
 /** How long a request waits for a new result before it uses the last one, in ms. Kubernetes waits for 1 s. */

@@ -95,9 +95,7 @@ export class TlsPort {
     });
   }
 
-  /**
-   * Takes a URL with an IP address. If the certificate doesn't list the IP, puts in the certificate's first DNS name.
-   */
+  /** Replaces the IP address in a URL by the certificate's first DNS name, unless the certificate lists that IP. */
   certified(address: string): string {
     const certificate = new X509Certificate(this.#files.value.cert as Buffer);
     const name = /(?:^|, )DNS:([\w.-]+)(?:,|$)/.exec(certificate.subjectAltName ?? '')?.[1];

@@ -126,9 +126,7 @@ export class GroupFigures {
     }
   }
 
-  /**
-   * Adds a wait at a record that began after the last measurement. With `stall`, it has lasted long enough to be stuck.
-   */
+  /** Adds a wait at a record that began after the last measurement. With `stall`, the reader counts as stuck. */
   addWait(group: GroupName, wait: Wait, stall: Wait | undefined): void {
     const [names, states] = [namesOf(group), isViewKey(group) ? this.#views : this.#groups];
     const state = states.get(keyOf(names));
@@ -273,9 +271,7 @@ function areOfOne(a: Labels, b: Labels): boolean {
   );
 }
 
-/**
- * True if a Kafka group counts as measured. That includes one without a commit, or one that another replica measures.
- */
+/** True if a Kafka group counts as measured, as it does without a commit, or if another replica measures it. */
 function isAnswered(figures: Figures): boolean {
   return isMeasuredHere(figures) || figures.problem?.code === 'unsupported';
 }

@@ -34,7 +34,8 @@ export function withTimeLimit(
     if (quick.has(task)) return run(task);
     const copy = withOwnState(task);
     const reply = runWithin(limitMs, () => run(copy));
-    // Undo the reduced heap budget that the aborted task may have left: this thread still decodes records to print.
+    // The aborted task ran no `finally`, so reset its heap budget: this thread still decodes the records that it
+    // prints.
     if (reply === undefined) leaveSmallHeap();
     return reply;
   };

@@ -12,9 +12,7 @@ export interface Outlook {
 }
 
 export const PATIENCE_MS = {
-  /**
-   * The input is known to be large. The short delay only avoids workers for a search that ends at its first matches.
-   */
+  /** The input is known to be large. The short delay avoids workers for a search that ends at its first matches. */
   large: 30,
   /** Nothing is known, so it waits as long as a worker takes to start. */
   unknown: 250,
@@ -28,9 +26,7 @@ const WORK_PER_THREAD_MS = 500;
 /** The share read grows in steps, so the reading speed is measured over at least this much work. */
 const PACE_MS_MIN = 120;
 
-/**
- * Code runs slower before the JIT has optimised it. After this much task time, the estimate is halved to correct that.
- */
+/** Code is slow until the JIT has optimised it, so estimates are scaled down: by half after this much task time. */
 const WARM_UP_MS = 600;
 
 /** One task on a command's main thread, and how that thread spent the time since the previous task. */

@@ -1,8 +1,6 @@
 /** Says what was probably meant by a name or pattern that fits no topic. */
 
-/**
- * Recognises a regex, as in `^shop`, `orders$`, `shop.+`, `(eu|us)` or `team-[12]`. `shop.*` is a valid glob for us.
- */
+/** Recognises a regex, such as `^shop`, `orders$`, `shop.+`, `(eu|us)` or `team-[12]`. `shop.*` is a valid glob. */
 const REGEX_SIGNS = /^\^|\$$|\.\+|[\\|[]/;
 
 const NO_REGEX =

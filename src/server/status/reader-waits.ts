@@ -110,9 +110,7 @@ export class ReaderWaits {
     if (partitions.size === 0) this.#groups.delete(key);
   }
 
-  /**
-   * Returns the waits by ascending partition. Omits short waits without a known cause, which healthy readers have too.
-   */
+  /** Returns the waits by ascending partition. Omits short ones without a known cause, which are normal. */
   of(group: GroupKey): ShownWait[] {
     const shown: ShownWait[] = [];
     for (const waits of this.#groups.get(keyOf(group))?.partitions.values() ?? []) {

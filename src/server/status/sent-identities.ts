@@ -26,9 +26,7 @@ export class SentIdentities {
     this.#pages.set(key, [...before, end].slice(-SENT_PAGES_KEPT), 0);
   }
 
-  /**
-   * Fills in the log identity of the page that holds the acknowledged offset, if the client's is missing or a prefix.
-   */
+  /** Fills in the log identity of the page with the acknowledged offset, if the client's is missing or a prefix. */
   completed(acknowledgment: Acknowledgment): Acknowledgment {
     const pages = this.#pages.get(keyOf(acknowledgment.group, acknowledgment));
     const page = pages?.find(({ offset }) => offset >= acknowledgment.offset);

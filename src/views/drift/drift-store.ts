@@ -46,18 +46,13 @@ export class DriftStore {
     return key.stream === this.#options.settings.stream ? this.#entries.get(nameOf(key)) : undefined;
   }
 
-  /**
-   * If the catalog is unavailable, the copy stays as it is. Refreshes run one at a time, so an older one never wins.
-   */
+  /** If the catalog is unavailable, the copy stays as it is. Refreshes run in order, so an older one never wins. */
   async refresh(): Promise<void> {
     const load = (): Promise<unknown> => this.#load().catch(asRefusal);
     await (this.#lastRefresh = this.#lastRefresh.then(load, load));
   }
 
-  /**
-   * Stores the findings of one round of the watch for a topic's filters. Returns the drifts that are new to the
-   * catalog.
-   */
+  /** Stores one round's findings for a topic's filters. Returns the drifts that are new to the catalog. */
   async save(filters: readonly WatchedFilter[], findings: Findings): Promise<[WatchedFilter, StoredDrift][]> {
     const added: [WatchedFilter, StoredDrift][] = [];
     const edits = filters.flatMap((filter) => {

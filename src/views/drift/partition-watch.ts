@@ -158,17 +158,13 @@ export class PartitionWatch {
   }
 }
 
-/**
- * Returns how many offsets before the end a look begins. Fewer for large records, so that one fetch reaches the end.
- */
+/** How many offsets before the end a look begins. Fewer for large records, so that one fetch reaches the end. */
 function reachOf(sample: readonly SampledRecord[]): number {
   const fitting = sample.length === 0 ? Infinity : Math.ceil((DRIFT_WINDOW_BYTES * sample.length) / bytesOf(sample));
   return Math.min(Math.max(fitting, DRIFT_SAMPLE_RECORDS.min / 2), DRIFT_WINDOW_RECORDS);
 }
 
-/**
- * Bisects to find where a drift began: returns an offset in the middle of the sample's widest gap there, or nothing.
- */
+/** Bisects for where a drift began: returns an offset in the middle of the sample's widest gap there, if any. */
 function middleBefore({ offsetBefore, offset }: Drift, sample: readonly SampledRecord[]): number[] {
   const offsets = sample.map((one) => one.offset).filter((one) => offsetBefore <= one && one <= offset);
   const gaps = offsets.slice(1).map((end, at) => ({ start: offsets[at]! + 1, length: end - offsets[at]! - 1 }));

@@ -12,9 +12,10 @@ import type { Binding } from '../../api/catalog.js';
 
 export type RunTask = <Reply>(task: WatchTask) => Promise<Reply>;
 
+/** A view or group that has a filter. */
 export interface FilterUser {
   readonly key: GroupKey;
-  /** The topic that has its records. */
+  /** The topic that it reads: a view's source topic, or the group's own. */
   readonly topic: string;
   readonly binding: Binding;
   readonly view?: StoredView;
@@ -23,6 +24,7 @@ export interface FilterUser {
 interface KnownFilter {
   readonly revision: Revision;
   readonly spec: FilterTextSpec;
+  /** How the filter decodes records. Filters with the same value share the checks of a topic. */
   readonly reading: string;
   /** By a key that is equal for equal fields. */
   readonly fields: ReadonlyMap<string, WatchedField>;
@@ -48,7 +50,7 @@ export class WatchedFilters {
     this.#run = run;
   }
 
-  /** It is the same list until the catalog changes. A filter that can't be compiled now is left for the next call. */
+  /** Returns the same array until the catalog changes. A filter that can't be compiled is retried at the next call. */
   async of(topics: KafkaTopics, isWanted: (topic: string) => boolean): Promise<readonly WatchedFilter[]> {
     if (this.#last?.topics === topics && this.#last.isWanted === isWanted) return this.#last.filters;
     const users = (await this.#usersIn(topics)).filter(({ topic }) => isWanted(topic));
@@ -88,7 +90,7 @@ export class WatchedFilters {
   }
 }
 
-/** A restored catalog may give a revision's number to another filter, but not at the same time. */
+/** Includes the binding's time, because a restored catalog may reuse a revision number for another filter. */
 function revisionKey({ filter_id, revision, bound_at_micros }: Binding): string {
   return `${filter_id} ${revision} ${bound_at_micros}`;
 }

@@ -5,7 +5,7 @@
  *
  * Invariants:
  * - Whether a fault is passed follows from the stored offset and the binding, so acknowledgments do no extra work.
- * The Kafka listener stores no offsets in the catalog, so it reports explicitly when one of its faults is passed.
+ *   The Kafka listener stores no offsets in the catalog, so it reports explicitly when one of its faults is passed.
  * - A fault is opened once and closed once. Only the replica whose transaction did it gets the event.
  */
 import { LIST_PAGE_MAX } from '../../../core/limits/catalog-limits.js';

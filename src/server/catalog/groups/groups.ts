@@ -69,9 +69,7 @@ export async function checkRoom(change: Change, { stream, topic, group }: GroupK
   change.limit('group_identities', change.counters.group_identities + 1, 'groups and views');
 }
 
-/**
- * Creates a new identity for the group, replacing `current`. It never throws a refusal, so it may follow other writes.
- */
+/** Creates a new identity for the group, replacing `current`. It refuses nothing, so it may follow other writes. */
 export async function beginIdentity(
   change: Change,
   key: GroupKey,

@@ -7,9 +7,7 @@ import { createHash } from 'node:crypto';
 
 export const START_STATES = ['new', 'due', 'running', 'at end', 'below', 'earlier', 'overtaken', 'committed'] as const;
 
-/**
- * Where the client was seen to start. Programs may share a client id, so later values in this list override earlier.
- */
+/** Where the client was seen to start. Programs may share a client id, so later values in this list win. */
 export const EVIDENCE = ['none', 'end', 'log start', 'by time'] as const;
 
 /**

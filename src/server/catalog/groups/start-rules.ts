@@ -209,9 +209,7 @@ function evidenceAfter(note: StartNote, start: Start, open: OpenNotes): StartNot
   return EVIDENCE.indexOf(seen) > EVIDENCE.indexOf(note.evidence) ? seen : note.evidence;
 }
 
-/**
- * A resume offset is only given after the OffsetFetch. So an unknown library must be seen to send ListOffsets later.
- */
+/** A resume offset is only given after the OffsetFetch, so an unknown library must send ListOffsets after that. */
 function asksInTime({ asksForEnd, resumes, end, untilMs }: StartNote, { offset, askedAtMs = 0 }: Start): boolean {
   return asksForEnd !== 'unknown' || (resumes && offset < end) || askedAtMs >= untilMs - RESUME_MS_MAX;
 }

@@ -28,9 +28,7 @@ const PARTITION_FOLDERS = [
   /(?:^|\/)(?<stream>[^/]+)\/(?<topic>[^/]+)\/\d+$/,
 ];
 
-/**
- * Returns the distinct locations that a request reads. The result keeps no reference to the body, which can be large.
- */
+/** Returns the distinct locations that a request reads, without a reference to the body, which can be large. */
 export function placesOf({ source, store, broker, segments }: PlaceRequest): Place[] {
   if (segments === undefined) return [{ stream: source?.stream, topic: source?.topic, broker, store }];
   const all = segments.map((one): Place => (one.path === undefined ? { inline: true } : placeOf(one.store, one.path)));

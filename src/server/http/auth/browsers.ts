@@ -42,10 +42,7 @@ function isFromBrowser(headers: IncomingHttpHeaders): boolean {
   return language !== undefined && (language !== '*' || headers.connection?.toLowerCase() === 'keep-alive');
 }
 
-/**
- * True for localhost, IP addresses and `http.host`, which DNS rebinding can't use. Tunnels change ports, so any is
- * fine.
- */
+/** True for localhost, IPs and `http.host`, which DNS rebinding can't use. Ports are ignored: tunnels change them. */
 function isOwn(name: string, listening: string): boolean {
   return (
     /(^|\.)localhost$/.test(name) || isIP(name.replace(/^\[(.*)\]$/, '$1')) > 0 || name === listening.toLowerCase()

@@ -36,9 +36,7 @@ export interface Discovered {
 /** Picks the key for a token's header. The key's type, curve, `use` and `alg` must fit the header's algorithm. */
 export type KeySet = ReturnType<typeof createLocalJWKSet>;
 
-/**
- * Fetches the metadata, or throws a {@link ProviderFault}. Providers for machines, like GitHub's, have no endpoints.
- */
+/** Fetches the metadata, or throws a {@link ProviderFault}. Machine-only providers (GitHub) have no endpoints. */
 export async function discover(issuer: string, closed: AbortSignal): Promise<Discovered> {
   const document = await getObject(issuer.replace(/\/$/, '') + DISCOVERY_PATH, closed);
   if (document['issuer'] !== issuer) {

@@ -23,9 +23,7 @@ import { discover, type Discovered, fetchKeys, type KeySet, ProviderFault } from
 /** Made-up key ids cost the provider at most 30 checks a minute, and a new key waits about this long at most. */
 export const CHECK_GAP_MS = 2000;
 
-/**
- * If the last check is this old, a token starts a check in the background. At twice this age, the token waits for it.
- */
+/** If the last check is this old, a token starts one in the background. At twice this age, the token waits. */
 export const CHECK_PERIOD_MS = 60_000;
 
 /** How long keys stay valid after the last successful check. Few tokens live longer than a day. */

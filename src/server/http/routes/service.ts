@@ -244,10 +244,7 @@ function meOf({ config, kafka, groupMonitor, trace: { caller, listenersBroker } 
   };
 }
 
-/**
- * Omits the names in `private_bases`: even a pattern such as `payroll-*` could reveal topics beyond the caller's
- * grants.
- */
+/** Omits the names in `private_bases`: even a pattern like `payroll-*` could reveal other people's topics. */
 function listenerDetailsOf(kafka: KafkaSide): Partial<MeReply['kafka']> {
   const { broker, tls, logins_file, private_bases } = kafka.settings;
   // With `kafka.logins_file`, the listener refuses the broker's SASL logins, so don't advertise that mechanism.

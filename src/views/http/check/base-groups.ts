@@ -1,6 +1,6 @@
 /**
- * Tells whoever creates a view of the groups that read its base. On the view they would start as new groups do, unless
- * their offsets are copied first.
+ * When a view is created, names the consumer groups that read its base (source topic). On the view they would start
+ * like new groups, unless their offsets are copied first.
  */
 import { mayDo, SEE_VIEW } from '../../../core/access/caller.js';
 import { asRefusal, Refusal } from '../../../core/error-codes.js';

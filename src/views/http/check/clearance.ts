@@ -1,9 +1,9 @@
 /**
- * Decides whether `PUT` may save a view (docs/contract/views.md "Strict views"). Under `views.strict` it runs
- * the checks that the commands ask for, through the same functions.
+ * Decides whether `PUT` may save a view (docs/contract/views.md "Strict views"). Under `views.strict` it runs the same
+ * checks as `POST /v1/filters/check`, and refuses the change if they find a mistake.
  *
- * Invariant: the checks run with the caller's grants, so a refusal tells no more than the check routes would. A missing
- * grant makes a finding `unchecked`, which stops every change that shows more.
+ * Invariant: the checks run with the caller's grants, so a refusal reveals no more than the check routes would. A
+ * missing grant gives a finding the level `unchecked`, which blocks any change that lets the view show more data.
  */
 import type { ViewUse } from '../../../server/catalog/catalog.js';
 import { listsIn } from '../../../server/catalog/views/hiding.js';
@@ -21,11 +21,11 @@ import { changeFindings, checkViewChange } from './view-findings.js';
 
 export interface Clearance {
   readonly warnings: readonly Finding[];
-  /** Under `views.strict`, the catalog must apply the change only while the name has this mark. */
+  /** The view's version when checked. Under `views.strict`, the change is applied only if it still matches. */
   readonly mark?: string;
 }
 
-/** No name has this mark. */
+/** Matches no version, so the catalog applies nothing. */
 const NO_MARK = '';
 
 /** Throws `conflict` with the findings if `views.strict` refuses the change. */
@@ -42,7 +42,10 @@ export async function clearanceOf(call: RouteCall, request: ViewRequest, use: Vi
   return { warnings: findings, mark: change.last.mark };
 }
 
-/** A retry gets its first outcome unchecked. If a failover has just lost that, nothing may be applied in its place. */
+/**
+ * A retry gets its stored outcome without checks. If a failover has lost that outcome, NO_MARK keeps the unchecked
+ * change from being applied.
+ */
 export function clearanceOfRetry({ config }: RouteCall, { view, wanted }: ViewRequest): Clearance {
   const lists = listsIn(wanted);
   return { warnings: listFindings(view, lists, lists), ...(config.views.strict && { mark: NO_MARK }) };
@@ -59,7 +62,7 @@ async function strictFindings(call: RouteCall, change: ViewChange, isReplacing: 
   return findings;
 }
 
-/** It has the hints too, for the programs that don't know `findings`. */
+/** The message repeats the findings' hints, for clients that don't read the member `findings`. */
 function refusalText(refused: readonly Finding[]): string {
   const hints = refused.map(({ reason, hint }) => `${reason}: ${hint}`);
   const advice = refused.every(isWaivable)

@@ -10,7 +10,7 @@ import { type CheckedTopic, findLog } from '../../../server/http/routes/find-log
 export const PLANS_BINDING: readonly Action[] = ['filter:read', 'filter:admin'];
 const PLANS_REVISION: readonly Action[] = ['filter:read', 'filter:write'];
 
-/** What they read, and what there is to say if that isn't known. */
+/** The topics that the consumers read, and findings to report if those aren't known. */
 export interface Consumers {
   readonly readings: readonly Reading[];
   readonly findings?: readonly Finding[];
@@ -22,7 +22,7 @@ export async function consumersOfGroup(call: RouteCall, source: CheckedTopic, gr
   const progress = await call.catalog().progress.of({ ...source, group });
   const last = progress?.place === 'listener' ? { broker: source.stream } : progress?.place;
   if (last === undefined && progress !== undefined && progress.offsets.size > 0) {
-    // Its names have proved right, but it may read segments that its requests carry or name.
+    // The group has stored offsets, so its names aren't misspelt. It may read segments given in its requests.
     const found = await findLog(call, source);
     if ('level' in found && found.level === 'mistake')
       return {
@@ -33,7 +33,9 @@ export async function consumersOfGroup(call: RouteCall, source: CheckedTopic, gr
   return { readings: [{ source, group, place: last }] };
 }
 
-/** Groups and views keep their revision. Only the clients in `kafka.clients` run the latest. */
+/**
+ * Finds who gets a saved filter's next revision: only clients in `kafka.clients`. Groups and views keep their revision.
+ */
 export function consumersOfSaved(call: RouteCall, name: string, topic: string | undefined): Consumers {
   call.trace.permit(PLANS_REVISION, undefined);
   const isNamed = [...(call.config.kafka?.clients.values() ?? [])].includes(name);

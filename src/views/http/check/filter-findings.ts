@@ -1,7 +1,7 @@
 /**
  * Checks a filter against the topics that its consumers read (docs/contract/filter-check.md).
  *
- * Invariants: it changes nothing, and a check that couldn't be made is a finding too.
+ * Invariants: it changes nothing, and a check that couldn't be run is reported as a finding too.
  */
 import type { LogSource } from '../../../server/catalog/catalog.js';
 import { withoutLists } from '../../../server/catalog/views/hiding.js';
@@ -41,14 +41,14 @@ const NOTES: ReadonlySet<string> = new Set([
 export interface Reading {
   readonly source: CheckedTopic;
   readonly group?: string;
-  /** Where the topic is, if that is known. */
+  /** The store or broker that has the topic, if known. */
   readonly place?: LogSource | undefined;
   readonly sample?: CheckSample | undefined;
-  /** Present if they read it through a view. */
+  /** Present if the consumers read the topic through a view. */
   readonly view?: { readonly isPrivate: boolean };
 }
 
-/** `wanted` must have proved valid. Without it, only the topics are checked. */
+/** `wanted` must have been validated. Without it, only the topics are checked. */
 export async function checkFilter(
   call: RouteCall,
   wanted: WantedFilter | undefined,
@@ -91,7 +91,8 @@ async function checkOn(
   const ofTopic = mayMissDeletes ? await compactionFindings(call, log, view && { ...view, tableForm }) : [];
   const check = (tried: ValidateRequest): Promise<FilterCheck> => checkRecords(call, tried, summary, log, sample, view);
   const ofRecords = await (view && !sample ? checkAsTenant(call, filter, log, view.isPrivate, check) : check(filter));
-  // The records may suggest `debezium`, which compaction rules out.
+  // `stale_rows` suggests `as_table = "debezium"`. Drop it if the topic is compacted, where `upsert` is advised
+  // instead.
   const hasOffer = tableForm === undefined && ofTopic.some(({ reason }) => reason === 'topic_compacted');
   const others = ofRecords.findings.filter(({ reason }) => !(hasOffer && reason === 'stale_rows'));
   return { ...ofRecords, findings: [...findingsIn(summary), ...ofTopic, ...others] };

@@ -9,10 +9,10 @@ import { note } from '../../../api/findings.js';
 import type { Origin, PreviewReply, RangeRead } from '../../../api/preview.js';
 import { RECORDS_MIN } from './sample-gap.js';
 
-/** Fewer matches may lie together by chance, as one batch of a producer does. */
+/** With fewer matches, all may be in one partition by chance, for example from a single batch. */
 const MATCHES_MIN = 20;
 
-/** A partition that should have this many matches has none by chance once in 20,000 samples. */
+/** A partition is reported if this many matches were expected. Having none by chance is then 1 in 20,000. */
 const EXPECTED_MIN = 10;
 
 interface Counts {
@@ -25,7 +25,7 @@ export class PartitionCounts {
   readonly #counts = new Map<number, Counts>();
   #matched = 0;
 
-  /** Takes the answer of each part. Its `examined` is the part's own, but its `matched` is the sum so far. */
+  /** Adds one part of the sample. Its `examined` is the part's own, but its `matched` is the running total. */
   readonly add = ({ partition = 0 }: Origin, answer: RangeRead): void => {
     const { examined, matched } = answer as PreviewReply;
     const own = this.#counts.get(partition) ?? { examined: 0, matched: 0 };

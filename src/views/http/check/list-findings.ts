@@ -1,4 +1,7 @@
-/** Checks a view's next lists by themselves, and for what they lose (docs/contract/filter-check.md "Hidden fields"). */
+/**
+ * Checks a view's new field lists (`hide`, `hash`, `keep`) for mistakes, and for entries that the change drops
+ * (docs/contract/filter-check.md "Hidden fields").
+ */
 import { droppedLists, listsIn, notPrivateWarning } from '../../../server/catalog/views/hiding.js';
 import {
   FIELD_LIST_NAMES,
@@ -32,7 +35,9 @@ export function listFindings(view: PlannedView, before: HidingOptions, after: Hi
   return [...emptyKeepFindings(before, after), ...emptyContextFindings(before, after), ...ofPrivacy];
 }
 
-/** An empty `keep` reads as "keep nothing". It is only plain where it takes away what the view has. */
+/**
+ * An empty `keep` looks like "keep nothing", but means "no list". That is only expected if it removes an existing list.
+ */
 function emptyKeepFindings(before: FieldLists, after: FieldLists): Finding[] {
   if (after.keep?.length !== 0 || before.keep?.length) return [];
   if (!hidesFields(after)) {
@@ -45,14 +50,17 @@ function emptyKeepFindings(before: FieldLists, after: FieldLists): Finding[] {
   return [mistake('nothing_hidden', hint)];
 }
 
-/** It may come from a variable that isn't set. */
+/** An empty `hash_context` may come from an environment variable that isn't set. */
 function emptyContextFindings(before: HidingOptions, after: HidingOptions): Finding[] {
   if (after.hash_context !== '' || before.hash_context || !after.hash?.length) return [];
   const hint = 'An empty hash_context is the same as none, so the hashes equal those of every view without one.';
   return [note('no_context', hint)];
 }
 
-/** Whoever gives `--hide email` to a view that hides `card` may mean both. An empty list leaves no such doubt. */
+/**
+ * A new list replaces the old one, so `--hide email` on a view that hides `card` exposes `card`. That is reported,
+ * unless the new list is empty, which is plainly on purpose.
+ */
 export function droppedPathFindings({ view, wanted, last, gains, mayRead }: ViewChange): Finding[] {
   if (last.delivery?.topic !== view.topic) return [];
   const [old, next] = [pathsOf(listsIn(last.delivery.definition.beside)), pathsOf(wanted)];

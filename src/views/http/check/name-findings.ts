@@ -1,4 +1,4 @@
-/** Checks that a view can have its name and base, and changes nothing (`POST /v1/views/{name}/check`). */
+/** Checks that a view can have its name and base (source topic). Changes nothing (`POST /v1/views/{name}/check`). */
 import { checkView } from '../../../server/catalog/naming.js';
 import { checkSamePrivacy } from '../../../server/catalog/views/privacy.js';
 import { checkSameTopics } from '../../../server/catalog/views/view-mutations.js';

@@ -1,7 +1,9 @@
 /**
- * Tries a filter on the newest records of a topic. A misspelt field matches nothing and is no fault, so only records
- * show it. The findings quote the records' fields, so the caller needs the grants of a preview. For a view that
- * hides fields, they quote no value.
+ * Tries a filter on the newest records of a topic. A misspelt field matches nothing and causes no error, so only real
+ * records reveal it. The findings quote the records' fields, so the caller needs the grants of a preview. For a view
+ * that hides fields, they quote no value.
+ *
+ * A *preview* runs only the filter. A *trial* also applies the view's hidden fields and table form.
  */
 import { withoutLists } from '../../../server/catalog/views/hiding.js';
 import { grantsToSearch } from '../../../core/access/advice.js';
@@ -28,10 +30,10 @@ import { gapOf, RECORDS_MIN, trialGapOf } from './sample-gap.js';
 import type { FoundLog } from '../../../server/http/routes/find-log.js';
 import { planTrial } from '../../tasks/plan-trial.js';
 
-/** As many fields as the hints of a preview follow. */
+/** The most fields that a preview's hints track. */
 const PATHS_MAX = 32;
 
-/** The names with which a path begins, up to its end or its first index. */
+/** The field names at the start of a path, up to its first index: `a.b` of `a.b[0].c`. */
 const LEADING_NAMES = /^[A-Za-z_][\w-]*(\.[A-Za-z_][\w-]*)*(?=$|\[|\.\d)/;
 
 const VIEWS_READ_MORE = `This check reads payloads up to limits.max_payload_bytes, but the view's filter reads at least ${FETCHED_PAYLOAD_BYTES / 2 ** 20} MiB.`;
@@ -66,14 +68,14 @@ export async function checkRecords(
     return explained(call, [(input) => planTrial(request, input), request]);
   };
   try {
-    // Only a record that stops the filter comes with the cause, and only a filter that goes on counts them all.
+    // Preview twice: only `stop` reports a fault's cause, and only `drop` counts all faults.
     const hasPolicy = call.dialects.some(
       ({ name, beside }) => name === filter.dialect && beside.includes('fault_policy'),
     );
     const first = await preview(hasPolicy ? { ...filter, fault_policy: 'stop' } : filter);
     const whole = first.fault && hasPolicy ? await preview({ ...filter, fault_policy: 'drop' }) : first;
     const trial = hidesFields(filter) || sample || tableForm ? await tryOn(sample) : undefined;
-    // These findings follow from the filter and the kind of topic, so a short trial will do.
+    // A trial's `ofReaders` findings depend only on the filter and the kind of topic, so a short trial will do.
     const short =
       view && !trial ? await tryOn({ max_records: 0, max_examined: RECORDS_MIN }).catch(asRefusal) : undefined;
     const older = tableForm && sample?.from_offset === undefined ? await oldestRowNotes(trial!, tryOn) : [];
@@ -93,11 +95,11 @@ export async function checkRecords(
       ...faultFindings(first, whole, view !== undefined),
       // With `upsert`, a partition without matches still has tombstones.
       ...(view && tableForm !== 'upsert' ? whole.counts.idleFindings() : []),
-      // Without its records, the trial would cast doubt on paths that are right.
+      // If the sample is incomplete, drop the trial's `path_not_found` notes: the paths may well be right.
       ...(trial?.findings ?? []).filter((one) => gap === undefined || !isDoubtAboutPath(one)),
       ...(short instanceof Refusal ? [] : ((trial ?? short)?.ofReaders ?? [])),
       ...older,
-      // Any other view could have got only notes from it.
+      // Only a private view reports a failed short trial. For any other view, that trial yields only notes.
       ...(short instanceof Refusal && isPrivate ? [notChecked(short.problem.detail)] : []),
     ];
     if (whole.examined === 0 && whole.fault === undefined && gap === undefined) {
@@ -119,7 +121,7 @@ export async function checkRecords(
   }
 }
 
-/** A rebuild begins with the oldest records. The partitions of a table have the same columns, so one will do. */
+/** Checks the oldest records too, since rebuilding a table starts there. All partitions have the same columns. */
 async function oldestRowNotes(newest: Trial, tryOn: (range: CheckSample) => Promise<Trial>): Promise<Finding[]> {
   const isOfColumns = ({ reason }: Finding): boolean => reason === 'column_changed' || reason === 'older_rows';
   if (newest.stop === 'end_of_visible' || newest.ofReaders.some(isOfColumns)) return [];
@@ -140,7 +142,7 @@ function isDoubtAboutPath({ level, reason }: Finding): boolean {
   return level === 'note' && reason === 'path_not_found';
 }
 
-/** Only CEL has hints. So for another language, they come from an expression that asks for the same fields. */
+/** Only CEL produces hints about fields. For another language, builds a CEL filter that tests the same fields. */
 function presenceTest(
   { document, schemas, ...options }: Filter,
   { paths, optional_paths: optional = [] }: Paths,
@@ -150,7 +152,7 @@ function presenceTest(
     const names = LEADING_NAMES.exec(inPayload)?.[0].split('.');
     if (names === undefined) return [];
     const field = `payload${names.map((name) => `["${name}"]`).join('')}`;
-    // Both take a value of any type, but only `has` says that the field may be missing.
+    // Both forms accept a value of any type, but only `has` marks the field as optional.
     return optional.includes(path) ? `has(${field})` : `!(${field} in [null])`;
   });
   if (tests.length === 0) return undefined;
@@ -160,7 +162,8 @@ function presenceTest(
 }
 
 /**
- * A few broken records are the producer's mistake, not the filter's. `first` ended at the first record that stops it.
+ * Reports the records that the filter can't evaluate. A few are only a note, since they are the producer's mistake.
+ * `first` is the preview that stopped at the first such record, and `whole` the preview that went on.
  */
 function faultFindings(first: PreviewReply, whole: PreviewReply, isView: boolean): Finding[] {
   const { unjudged } = whole.funnel;
@@ -177,7 +180,7 @@ function faultFindings(first: PreviewReply, whole: PreviewReply, isView: boolean
   const fact = `The filter can't evaluate ${count} of ${total} recent records (${causes}).${reach}`;
   const hint = `${fact} ${faultAdvice(fault)}`.trimEnd();
   if (causeOf(fault) === 'no_registry') return [mistake('registry_missing', hint)];
-  // A sample that a record has cut short says nothing about their share.
+  // If a fault ended the sample early, the share of unreadable records is unknown.
   const isMost = whole.fault === undefined && count > total / 2;
   const isMisread = reason === 'unknown_schema' || (whole.fault !== undefined && !maySkip(fault));
   return [isMost || isMisread ? mistake('records_unreadable', hint) : note('some_records_unreadable', fact)];

@@ -5,10 +5,10 @@ import type { Finding } from '../../../api/filter-request.js';
 import { note } from '../../../api/findings.js';
 import type { ViewChange } from './view-change.js';
 
-/** They decide which records a filter can read, and what becomes of the others. Lists have findings of their own. */
+/** The options that decide how records are decoded, and what happens on a fault. Field lists are checked elsewhere. */
 const OPTIONS = FILTER_OPTION_LIST.filter(({ scope }) => scope !== 'view');
 
-/** It is only a note, because programs may rely on getting the defaults. */
+/** The finding is only a note, because programs may rely on getting the defaults. */
 export function resetOptionFindings({ given, last, definition, mayRead, isReplacing }: ViewChange): Finding[] {
   const before = isReplacing && last.state === 'living' ? last.delivery?.definition : undefined;
   if (before === undefined || given.filter_id !== undefined) return [];

@@ -1,13 +1,13 @@
-/** Decides whether a check has read enough of its sample to count as one. */
+/** Decides whether a filter check has sampled enough records to count as done. */
 import { faultText, maySkip } from '../../../core/record/fault-advice.js';
 import type { RangeRead } from '../../../api/preview.js';
 
-/** A trial that ends sooner is no check. This many show a leak in one of 30 records with a chance of 97 %. */
+/** The fewest records for a trial of a view. With 100, a leak in one of 30 records shows with a chance of 97 %. */
 export const RECORDS_MIN = 100;
 
 const TRY_AGAIN = 'Try again when the service and the broker are less busy.';
 
-/** Says why the sample has less than it should. */
+/** Returns why the sample is incomplete, or undefined if it is good enough. */
 export function gapOf({ sample, stop, fault, examined }: RangeRead): string | undefined {
   const [problem] = sample?.problems ?? [];
   if (problem !== undefined) return `Partition ${problem.partition}: ${problem.detail}`;
@@ -19,7 +19,7 @@ export function gapOf({ sample, stop, fault, examined }: RangeRead): string | un
   return `None was read in time. ${TRY_AGAIN}`;
 }
 
-/** The same for a trial, which looks for what only some records have. */
+/** Like {@link gapOf}, but a trial of a view looks for rare leaks, so it also needs RECORDS_MIN records. */
 export function trialGapOf(trial: RangeRead): string | undefined {
   const { stop, examined } = trial;
   const isCutShort = (stop === 'deadline' || stop === 'cancelled') && examined < RECORDS_MIN;

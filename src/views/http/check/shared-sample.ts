@@ -1,7 +1,8 @@
 /**
- * Lets the requests that name one sample share what the checks read from the broker.
+ * Caches what filter checks read from the broker, for requests with the same value in the header `SAMPLE_HEADER`. So
+ * checking thousands of views in one run reads the records only once.
  *
- * Invariant: a result goes only to the caller for whom it was made, and only for SAMPLE_MS_MAX.
+ * Invariant: a cached result goes only to the caller for whom it was read, and only for SAMPLE_MS_MAX.
  */
 import { PROCESS_CLOCK } from '../../../core/clock.js';
 import { onceForEach } from '../../../core/once-for-each.js';
@@ -9,10 +10,10 @@ import { RecentlyUsed } from '../../../core/recently-used.js';
 import { SAMPLE_HEADER } from '../../../api/tenant-sample.js';
 import type { RouteCall } from '../../../server/http/route.js';
 
-/** Time enough to check and create a few thousand views. It bounds the age of what `views.strict` decides by. */
+/** Time enough to check and create a few thousand views. It bounds the age of the data behind `views.strict`. */
 const SAMPLE_MS_MAX = 10 * 60_000;
 
-/** A definition needs up to four, so eight fit. A sample's tenants take at most 0.5 MB. */
+/** Checking one definition caches up to four results, so eight definitions fit. A result takes at most 0.5 MB. */
 const RESULTS_MAX = 32;
 
 interface Kept {
@@ -26,7 +27,7 @@ export function namesSample({ request }: RouteCall): boolean {
   return request.headers[SAMPLE_HEADER] !== undefined;
 }
 
-/** Calls `read` once for each sample and `question`, and each time for a request that names no sample. */
+/** Calls `read` once for each header value and `question`. Without the header, nothing is cached. */
 export async function oncePerSample<Result>(
   call: RouteCall,
   question: unknown,
@@ -39,7 +40,7 @@ export async function oncePerSample<Result>(
   const kept = keptBy(config).get(key);
   if (kept !== undefined && nowMs < kept.staleAtMs) return kept.result as Result;
   const result = await read();
-  // A caller that has left has cut the reading short.
+  // Don't cache the result if the caller has disconnected, since the read was then cut short.
   if (!trace.disconnected.aborted) keptBy(config).set(key, { result, staleAtMs: nowMs + SAMPLE_MS_MAX }, 1);
   return result;
 }

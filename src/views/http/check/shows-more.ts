@@ -1,4 +1,7 @@
-/** Words the finding `shows_more`, and decides its level (docs/contract/views.md "Showing more"). */
+/**
+ * Builds the finding `shows_more`, for a change that may let a view's readers see more than before (its `gains`), and
+ * decides the finding's level (docs/contract/views.md "Showing more").
+ */
 import { hidesFields } from '../../../core/options/filter-options.js';
 import type { Remedy } from '../../../core/remedy.js';
 import { type Gain, gainsText } from '../../../api/view-gain.js';
@@ -9,10 +12,10 @@ import type { ViewChange } from './view-change.js';
 
 type Part = NonNullable<Gain['lacks']>;
 
-/** A filter or list that a person wrote fits. The log has the whole of a longer one. */
+/** The longest earlier filter or list that is quoted. Handwritten ones fit, and the log has longer ones in full. */
 const QUOTED_CHARACTERS_MAX = 500;
 
-/** The console's dialog has a checkbox or a button for that. */
+/** The console needs no text, because its dialog has a checkbox or a button for widening. */
 const WIDEN: Remedy = { cli: ' If that is meant, add --widen ("widen": true).', console: '' };
 
 export function showsMoreFindings(change: ViewChange): Finding[] {
@@ -28,7 +31,7 @@ export function showsMoreFindings(change: ViewChange): Finding[] {
   return [isMistake ? { ...mistake('shows_more', hint + WIDEN.cli), remedy: WIDEN } : note('shows_more', hint)];
 }
 
-/** Returns a sentence for each part that the view shows more without, and that the request says nothing about. */
+/** Returns a sentence for each part (the filter or a list) that the request omits, and whose loss shows more data. */
 function omissionsIn({ given, gains, last, mayRead }: ViewChange): string[] {
   const { filter_text, beside } = last.delivery!.definition;
   const isLeftOut = (part: Part): boolean =>
@@ -42,7 +45,10 @@ function omissionsIn({ given, gains, last, mayRead }: ViewChange): string[] {
   });
 }
 
-/** If the earlier definition isn't known, a private view may have had whatever the request lacks. */
+/**
+ * Advice for a private view whose earlier definition is unknown: it may have had a filter or lists that are now
+ * missing.
+ */
 function doubtAbout({ view, given, definition }: ViewChange): string[] {
   if (!view.private) return [];
   return [

@@ -16,7 +16,7 @@ export function tableChangeFindings({ last, definition, isStrict }: ViewChange):
     return [note('table_changed', "Without as_table, rows that stop matching stay in readers' tables.")];
   if (old === undefined || before.digest === definition.digest)
     return [note('table_changed', `Rows that have left the view earlier may still be in readers' tables. ${REBUILD}`)];
-  // `views.strict` guards against leaks, and nothing could waive a mistake there.
+  // Only a note under `views.strict`: that setting is about leaks, and would refuse a mistake with no way to override.
   const hint = `Readers' tables keep the rows that only the old filter selects, and lack those that only the new one does. ${REBUILD}`;
   return [(isStrict ? note : mistake)('table_changed', hint)];
 }

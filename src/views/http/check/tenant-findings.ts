@@ -1,14 +1,14 @@
 /**
- * Tries the views of many tenants on one sample. It tries their filter with any tenant in place of one, so a leak in
- * the records of a single tenant is found too.
+ * Checks the views of many tenants with one sample. A tenant's filter begins with a condition such as `org == "a"`. The
+ * shared check replaces that by a condition for any tenant, so it also finds a leak in a single tenant's records.
  *
  * Invariants:
- * - The service itself derives that filter from the view's, so a request can't borrow the findings of another.
- * - Where a finding depends on the tenant, it comes from that tenant's counts, or its view is tried alone.
+ * - The service itself derives the shared filter from the view's, so a request can't use another filter's findings.
+ * - Where a finding depends on the tenant, it comes from that tenant's counts, or its view is checked alone.
  *
- * A view is tried alone if the sample has its tenant only in another letter case, or if it has matches while up to half
- * of all matches are `not_rewritable`. A tenant without matches then gets only a note, so that another's odd record
- * doesn't keep it from joining.
+ * A view is checked alone if the sample has its tenant only in another letter case, or if the view has matches while up
+ * to half of all matches are `not_rewritable` (their fields can't be hidden). A tenant without matches then gets only a
+ * note, so that another tenant's odd record doesn't block its view.
  */
 import { withoutLists } from '../../../server/catalog/views/hiding.js';
 import { topicAccess } from '../../../core/access/scan-access.js';
@@ -31,11 +31,11 @@ interface SampledTenants {
   readonly hasMatches: boolean;
   readonly inLowerCase: ReadonlySet<string>;
   readonly partitions: PartitionCounts;
-  /** True if the sample is whole, and no record has the field with the tenants' type. */
+  /** True if the sample is complete, and no record has the tenant field with the right type. */
   readonly lacksField: boolean;
 }
 
-/** `check` tries a filter on the records. Without a named sample or a tenant, it just gets the view's own. */
+/** `check` tries a filter on the records. Without the sample header or a tenant, it gets the view's own filter. */
 export async function checkAsTenant(
   call: RouteCall,
   filter: ValidateRequest & GivenOptions<'as_table'>,
@@ -53,13 +53,13 @@ export async function checkAsTenant(
   const isInOtherCase = matches === undefined && sampled.inLowerCase.has(name.toLowerCase());
   if (isInOtherCase) return check(filter);
   const sharedFindings = async (policy?: { fault_policy: 'drop' }): Promise<readonly Finding[]> => {
-    // Without the field, all tenants fare alike, and the hints should quote a filter that somebody has.
+    // If no record has the field, all tenants get the same result. Use a real tenant's filter, since hints quote it.
     const tried = { ...(sampled.lacksField ? filter : ofAll), ...policy };
     const question = ['findings', log, isPrivate, { ...ofAll, ...policy, hash_context: undefined }];
     return (await oncePerSample(call, question, () => check(tried))).findings;
   };
   const findings = await sharedFindings();
-  // Under `drop`, a few unfit matches are only a note. They may be most of this tenant's, or none of them.
+  // Under `drop`, a few `not_rewritable` matches are only a note. They may be most of this tenant's matches, or none.
   const unfit = findings.some(isUnfit) ? (await sharedFindings({ fault_policy: 'drop' })).filter(isUnfit) : [];
   const areFew = sampled.hasMatches && unfit.length > 0 && unfit.every(({ level }) => level === 'note');
   if (areFew && matches?.length) return check(filter);

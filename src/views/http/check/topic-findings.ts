@@ -1,6 +1,6 @@
 /**
- * Checks the topic that a filter is for: that it is no view's, and isn't compacted. Winnow asks with its own
- * login, so whoever may give a filter to a topic's consumers learns this, even without the right to read its records.
+ * Checks the topic that a filter is for: that it isn't a view, and isn't compacted. The lookup uses Winnow's own login.
+ * So a caller who may set the topic's filters learns this, even without the right to read its records.
  */
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
 import type { TableForm } from '../../../core/options/filter-options.js';
@@ -17,13 +17,13 @@ interface CheckedView {
   readonly tableForm: TableForm | undefined;
 }
 
-/** Returns a finding if the topic is a view's empty one. The broker also knows those that the catalog has lost. */
+/** Returns a finding if the topic is a view's empty placeholder topic, even of a view that the catalog has lost. */
 export async function viewFinding(call: RouteCall, log: FoundLog): Promise<Finding | undefined> {
   if (!('broker' in log)) return undefined;
   const { remote } = call.runner().logs.broker(log.broker);
   const { stream, topic } = log.source;
   const isListed = (await ifThere(() => call.catalog().view(stream, topic))) !== undefined;
-  // If the broker fails, the checks of the records say so.
+  // Ignore a broker failure here: the check of the records reports it.
   const isView = isListed || (await remote.isViewTopic?.(topic, false, call.trace.disconnected).catch(asRefusal));
   if (isView !== true) return undefined;
   const whose = isListed ? 'a view' : "a view that this catalog doesn't have";
@@ -31,7 +31,7 @@ export async function viewFinding(call: RouteCall, log: FoundLog): Promise<Findi
   return mistake('topic_is_view', `${fact} Name the topic that has the records, which is that view's base.`);
 }
 
-/** For a filter that reads more than the key. Only Kafka's brokers can say whether they compact a topic. */
+/** Warns if the topic is compacted. Call it for a filter that reads more than the key. Only Kafka can be asked. */
 export async function compactionFindings(
   { runner, trace }: RouteCall,
   log: FoundLog,

@@ -1,8 +1,8 @@
 /**
- * Notes a private view that has the base and filter of another, as after an entry was copied for a new tenant.
+ * Notes a private view with the same base (source topic) and filter as another, as when a tenant's view was copied.
  *
- * Invariant: the note tells what the other view's filter is, so it names that view only to a caller who may read its
- * filter. Only a caller who manages the base learns of the rest, or a tenant could test guesses of who else is one.
+ * Invariant: the note reveals the other view's filter, so it names that view only to a caller who may read that filter.
+ * Otherwise only a caller who manages the base gets the note, or a tenant could guess who the other tenants are.
  */
 import type { Delivery } from '../../../server/catalog/catalog.js';
 import { EVERY_RECORD } from '../../../server/catalog/views/hiding.js';
@@ -15,7 +15,7 @@ import { note } from '../../../api/findings.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { kafkaOf } from '../routes/view-call.js';
 
-/** Lists and options don't count, because a copy with its own hash context still has the other's records. */
+/** Ignores field lists and options, because a copy with its own `hash_context` still delivers the same records. */
 export async function twinNotes(call: RouteCall, { definition, ...view }: ViewName & Delivery): Promise<Finding[]> {
   // Views that only hide fields are meant to have the same records.
   if (!view.private || definition.filter_text === EVERY_RECORD) return [];

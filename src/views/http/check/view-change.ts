@@ -1,6 +1,7 @@
 /**
- * Compares a view's next definition with what its name last delivered (docs/contract/views.md "Showing more").
- * The check route and `PUT` both ask here. It reads no record, so it needs no grant and no broker.
+ * Compares a view's new definition with the last one under its name, even a deleted one, to find *gains*: data that
+ * readers would newly see (docs/contract/views.md "Showing more"). Both the check route and `PUT` call this. It reads
+ * no record, so it needs no grant and no broker.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Definition, Delivery, LastDelivery } from '../../../server/catalog/catalog.js';
@@ -18,14 +19,14 @@ import type { WantedFilter } from '../routes/view-filter.js';
 import { twinNotes } from './twin-views.js';
 import { runCompare } from '../../tasks/run-tasks.js';
 
-/** A view as a request wants it, but for its filter. */
+/** A view as a request wants it, without its filter. */
 export interface PlannedView extends ViewName, Omit<Delivery, 'definition'> {}
 
 export interface ViewRequest {
   readonly view: PlannedView;
   /** The filter as it was sent, which shows what the request leaves out. */
   readonly given: WantedFilter;
-  /** The same with the text that a request may leave out. */
+  /** `given`, with the default filter text added if the request left it out. */
   readonly wanted: WantedFilter;
   readonly widen: boolean;
   /** False for a creation, which leaves a view that exists as it is. */
@@ -35,7 +36,7 @@ export interface ViewRequest {
 export interface ViewChange extends ViewRequest {
   readonly definition: Definition;
   readonly last: LastDelivery;
-  /** Empty if the view shows no more, or if it neither is nor was one that keeps something from its readers. */
+  /** Empty if the view shows no more than before, or if it neither is nor was private or hiding fields. */
   readonly gains: readonly Gain[];
   /** True if `views.strict` applies to this change. */
   readonly isStrict: boolean;
@@ -66,8 +67,8 @@ export async function compareChange(
 }
 
 /**
- * An ordinary view gives nothing to readers who can't read its base, and its filter can change unasked. So a name that
- * becomes private again is also compared with what those readers last got.
+ * Finds the gains. A non-private view's filter can change without this check, since all its readers may read the source
+ * topic. So a view that becomes private again is also compared with its last private definition.
  */
 async function compared(
   call: RouteCall,
@@ -89,13 +90,13 @@ function wasGuarded({ state, delivery }: LastDelivery): boolean {
 }
 
 /**
- * True if a living view gets the definition that it has. The secret may differ, because that is how it takes a new one.
+ * True if an existing view's definition is unchanged. The hash secret is ignored, since saving again is how it rotates.
  */
 function repeats({ state, delivery }: LastDelivery, next: Delivery): boolean {
   return state === 'living' && delivery !== undefined && isDeepStrictEqual(essenceOf(delivery), essenceOf(next));
 }
 
-/** `validate` is left out, because it never selects another record. */
+/** The parts that are compared. `validate` is left out, because it never changes which records are selected. */
 function essenceOf({ topic, private: isPrivate, definition }: Delivery): unknown[] {
   const { dialect, digest, options, beside } = definition;
   const parts = JSON.parse(options) as unknown[];
@@ -113,7 +114,7 @@ async function gainsOf(call: RouteCall, before: Delivery | undefined, after: Del
     asRefusal,
   );
   if (!(gains instanceof Refusal)) return [...ofBase, ...gains];
-  // The service is busy. Where the answer decides, the caller should try again, and not be told to widen.
+  // The service is busy. Under `views.strict`, make the caller retry instead of advising `widen`.
   if (config.views.strict) throw gains;
   return [...ofBase, plainGain('unknown', `The definitions couldn't be compared. ${gains.problem.detail}`)];
 }

@@ -1,4 +1,4 @@
-/** Puts together all findings about a view's next filter and lists (docs/contract/filter-check.md). */
+/** Collects all findings about a view's new filter and field lists (docs/contract/filter-check.md). */
 import { listsIn } from '../../../server/catalog/views/hiding.js';
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
 import type { CheckSample, FilterCheck, Finding } from '../../../api/filter-request.js';
@@ -20,12 +20,12 @@ import type { PlannedView, ViewChange } from './view-change.js';
 export async function checkViewChange(call: RouteCall, change: ViewChange, sample?: CheckSample): Promise<FilterCheck> {
   const { view, wanted, definition, last, mayRead } = change;
   const present = last.state === 'living' ? last.delivery?.definition : undefined;
-  // A view of faults has no filter to try.
+  // A view with `faults_of` delivers another view's faults, and has no filter to try.
   const filter = wanted.faults_of === undefined ? wanted : undefined;
   const tried = await checkFilter(call, filter, [readingOf(view, sample)]).catch(asRefusal);
   const ofBase = tried instanceof Refusal ? { findings: [busyFinding(tried)] } : tried;
   const findings = [
-    // Only a view's own revision has lists that the request doesn't name.
+    // A saved revision can have lists that the request doesn't name. Check those only if the caller may read them.
     ...hiddenHashFindings(mayRead ? listsIn(definition.beside) : wanted),
     ...(present ? secretFindings(view.name, present.options, wanted, call.config.views.hash_secret) : []),
     ...ofBase.findings,
@@ -55,7 +55,7 @@ export function readingOf({ stream, topic, private: isPrivate }: PlannedView, sa
   return { source: { stream, topic }, place: { broker: stream }, sample, view: { isPrivate } };
 }
 
-/** A busy service must not lose the findings that it has, nor keep an owner from showing less. */
+/** Turns "service busy" into a finding, so that the other findings are kept and a view can still be narrowed. */
 function busyFinding(refusal: Refusal): Finding {
   if (refusal.code !== 'unavailable' && refusal.code !== 'capacity_exhausted') throw refusal;
   return unchecked('filter_not_checked', 'the filter', refusal.problem.detail);

@@ -32,7 +32,7 @@ export const ACCEPT_VIEW_DRIFT_ROUTE = route({
   before: (call) => permit(call, ADMIN, viewOf(call).name),
   handle: async ({ body, ...call }) => {
     const { stream, name, topic, private: isPrivate } = await livingView(call);
-    // To accept a leak is like widening the view, which its own administrator may not do alone.
+    // Accepting a leak is like widening the view, so it also needs permission on the source topic.
     if (isPrivate) permit(call, ADMIN, topic);
     return accept(call, viewKey(stream, name), topic, body.fields);
   },

@@ -1,8 +1,8 @@
 /**
- * Says for a view's status how this replica fetches its base (docs/guides/kafka-listener.md "Fetching once").
+ * Reports in a view's status how this replica fetches the view's base (source topic): once for all readers with
+ * Winnow's own login, or with each reader's (docs/guides/kafka-listener.md "Fetching once").
  *
- * The listener meets a missing right or an old broker only when someone reads. So the status asks the broker too, and
- * shows it before.
+ * The listener notices a missing ACL or an old broker only when someone reads. So the status asks the broker itself.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Refusal } from '../../../core/error-codes.js';
@@ -10,15 +10,15 @@ import type { BaseRead } from '../../status/base-reads.js';
 import type { TopicAdmin } from '../../topics/topic-admin.js';
 import type { ViewFetching } from '../../../api/views.js';
 
-/** A sound broker takes milliseconds. If it is silent, the status has the problem `unknown`. */
+/** A healthy broker answers in milliseconds. If it doesn't answer, the status has the problem `unknown`. */
 export const ANSWER_MS_MAX = 5000;
 
-/** What the brokers say about the login's fetches. */
+/** What the brokers say about whether Winnow's own login can fetch. */
 interface LoginFacts {
   /** By base. */
   readonly readable: ReadonlyMap<string, boolean | undefined>;
   readonly whyNoFetching?: string | undefined;
-  /** What the cluster calls the right to read. */
+  /** The cluster's name for the permission to read, for use in advice. */
   readonly readRight?: string;
 }
 
@@ -42,7 +42,7 @@ interface FetchingFacts {
   readonly isOn: boolean;
   readonly isPrivate: boolean;
   readonly login: LoginFacts;
-  /** The bytes tell how much the base's other views are read, so they take a permission on the base. */
+  /** The byte counts reveal how much the base's other views are read, so they need a permission on the base. */
   readonly maySeeBase: boolean;
 }
 

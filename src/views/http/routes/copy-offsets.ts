@@ -1,6 +1,6 @@
 /**
- * Copies a Kafka group's offsets between a view and its base (docs/contract/views.md). Winnow commits with its own
- * login, so the caller needs `offset:store` for both the group that is read and the one that is written.
+ * Copies a Kafka group's offsets between a view and its base, the source topic (docs/contract/views.md). Winnow commits
+ * with its own login, so the caller needs `offset:store` for both the group that is read and the one that is written.
  */
 import { checkGroupKey } from '../../../server/catalog/naming.js';
 import { refuseMissingView } from '../../../server/catalog/views/views.js';
@@ -15,7 +15,7 @@ export async function copyViewOffsets(call: RouteCall, request: CopyOffsetsReque
   const { stream, name } = viewOf(call);
   // A deleted view keeps its groups' offsets, so they can still move back.
   const view = (await (request.to_base ? storedView : livingView)(call)) ?? refuseMissingView(name);
-  // The reply and the refusals name the base.
+  // The reply and errors name the base, so the caller must be allowed to see the view's details.
   if (!maySeeView(call.trace.caller, view)) permit(call, MANAGE_VIEW, name);
   const { from, to } = sidesOf(view, request);
   for (const side of [from, to]) {

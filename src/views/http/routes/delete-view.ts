@@ -1,4 +1,7 @@
-/** Deletes a view, and deletes its topic or gives that back (docs/contract/views.md). */
+/**
+ * Deletes a view (docs/contract/views.md). Its empty placeholder topic in Kafka can be deleted too, or *given back*:
+ * turned into an ordinary topic that accepts writes.
+ */
 import type { OperationOutcome } from '../../../server/catalog/catalog.js';
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import { refuse } from '../../../core/error-codes.js';
@@ -31,7 +34,7 @@ export async function deleteView(
   const warned = (warnings: readonly Warning[]): OperationOutcome => withMoreWarnings(outcome, warnings);
   const view = await storedView(call);
   if (view === undefined) {
-    // This is a retry. A view is forgotten before its topic is gone only if that was given back.
+    // This is a retry. If the view's row is gone while its topic still exists, the topic was given back.
     const isGivenBack = fate !== 'delete' && (await isThere(admin, deleted));
     return warned(isGivenBack ? [givenBack(deleted.name)] : []);
   }

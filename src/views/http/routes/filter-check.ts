@@ -107,7 +107,7 @@ async function checkOfOthers(call: RouteCall, request: CheckRequest): Promise<Fi
       ? await consumersOfGroup(call, { stream: stream!, topic: topic! }, group!)
       : consumersOfSaved(call, saved, topic);
   const wanted = filterIn(request);
-  // It refuses an invalid filter in the same words as the change.
+  // Compile the filter, so that an invalid one gets the same error as it would in the real change.
   if (wanted !== undefined) await filterUseOf(call, wanted, { stream });
   return { findings: [...(await checkFilter(call, wanted, readings)).findings, ...findings] };
 }
@@ -150,7 +150,7 @@ async function checkOfView(call: RouteCall, name: string, request: CheckRequest)
   };
 }
 
-/** Returns what the advice to give the view's subject an alias needs. Glue has no aliases. */
+/** Returns the registry facts for advising a subject alias for the view. AWS Glue has no aliases. */
 async function aboutRegistry(call: RouteCall, { stream, topic }: PlannedView): Promise<Omit<FilterCheck, 'findings'>> {
   const registry = registryOf(call.config, stream);
   if (registry === undefined || registry.glue !== undefined) return {};
@@ -158,7 +158,7 @@ async function aboutRegistry(call: RouteCall, { stream, topic }: PlannedView): P
   return { registry_url: registry.url, ...(failure === undefined && { has_subject: schema !== undefined }) };
 }
 
-/** Returns the view as it is to be, if the caller may ask about it. */
+/** Returns the view as the request plans it. Throws if the caller may not check that view or its source topic. */
 async function namedIn(call: RouteCall, name: string, request: CheckRequest): Promise<PlannedView> {
   const { faults_of } = request;
   const stream = listenersStream(call);

@@ -6,7 +6,9 @@ import { type KafkaSummary, KafkaSummarySchema } from '../../../api/capabilities
 import { route } from '../../../server/http/route.js';
 import { flagOf } from '../../../server/http/routes/catalog-request.js';
 
-/** Enough to show where the broker could be spared. */
+/**
+ * The most source topics listed as fetched with clients' own logins. Enough to show where broker load could be saved.
+ */
 const CLIENT_READS_MAX = 64;
 
 export const KAFKA_ROUTE = route({

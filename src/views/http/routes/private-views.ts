@@ -1,4 +1,7 @@
-/** What the routes of views check and show for a private one (docs/contract/views.md, "Private views"). */
+/**
+ * The checks and status members of a private view, whose readers need no ACL on its base, the source topic
+ * (docs/contract/views.md, "Private views").
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import { topicAccess } from '../../../core/access/scan-access.js';
@@ -28,8 +31,8 @@ function checkListed(problems: KafkaSide['privateProblems'], topic: string): voi
 }
 
 /**
- * Refuses if the broker couldn't serve or guard a private view of this base. Returns the warnings and notes about the
- * readers of both, so the caller needs a permission on both.
+ * Throws if the broker couldn't serve a private view of this base, or enforce its ACLs. Returns warnings and notes
+ * about who can read the view and the base, so the caller needs a permission on both.
  */
 export async function checkGuarded(
   { admin, privateProblems }: KafkaSide,
@@ -46,7 +49,7 @@ export async function checkGuarded(
   return (await accessOf(admin, name, topic)) ?? { warnings: [] };
 }
 
-/** Comes before the advice to delete an ordinary view and create it as a private one, which would then be refused. */
+/** Throws if the brokers are too old for private views. Call it before advising to recreate a view as a private one. */
 export async function checkSwitchable({ privateProblems }: KafkaSide, living: StoredView | undefined): Promise<void> {
   if (living !== undefined && !living.private) refuseFor(await privateProblems.ofVersions());
 }
@@ -55,7 +58,7 @@ function refuseFor(problem: ViewProblem | undefined): void {
   if (problem !== undefined) refuse('conflict', `The view can't be private (${problem.code}). ${problem.detail}`);
 }
 
-/** Returns the member `access` of a status, which only a living private view has. */
+/** Returns the member `access` of a status, which only a private view has, unless it is deleted. */
 export async function accessInStatus(
   { admin, knownAccess }: KafkaSide,
   view: StoredView,

@@ -2,7 +2,7 @@
  * Creates a view, or replaces its filter (docs/contract/views.md).
  *
  * Winnow acts on the broker with its own login, so whoever chooses a view's filter needs the same permission on the
- * base.
+ * view's base (source topic). A view also has an empty placeholder topic of its own name in Kafka.
  *
  * Invariants under `views.strict`:
  * - The checks run before anything changes at the broker.
@@ -57,7 +57,7 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
   const topic = named ?? (isReplacing || (first && faults_of) ? stored : followed)?.topic;
   if (topic === undefined) refuse('invalid_request', 'Name the base of the view in "topic".', { field: '/topic' });
   checkView({ ...view, topic });
-  // The catalog refuses the change if the view is private by then, and this says that it isn't.
+  // If the view becomes private meanwhile while this says false, the catalog refuses the change.
   const isPrivate = wantsPrivate ?? (isReplacing && stored?.private === true);
   if (followed !== undefined) checkFollowable({ topic, private: isPrivate }, followed);
   const permitOnBase = (): void => {
@@ -68,7 +68,7 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
   permitOnBase();
   const wanted = await withTableForm(call, written, isReplacing ? stored : undefined);
   const chosen = await viewUseOf(call, wanted, isPrivate, conditionFor(call, stored, body));
-  // The catalog rejects a revision that doesn't exist. It may be saved by then, and a tenant must not get it unchecked.
+  // Refuse a missing revision here for a tenant's view: if it were saved meanwhile, it would be bound unchecked.
   const definition = first ? undefined : await ifThere(() => definitionIn(call, chosen.use));
   if (!first && !definition && (stored?.tenant ?? tenant_condition))
     refuse('not_found', 'There is no such revision. Check both numbers.');
@@ -82,7 +82,7 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
     ...(isReplacing && { replace: true }),
     ...(isPrivate && { private: true }),
   };
-  // A living view keeps its topics: its groups' offsets would mean other records in a base that was created again.
+  // An existing view keeps its topic ids: in a recreated base, its groups' offsets would point to other records.
   const living = stored?.state === 'deleted' ? undefined : stored;
   if (isPrivate && !first) await checkSwitchable(kafkaOf(call), living);
   const [problems = []] = living && !first && !isReplacing ? await kafkaOf(call).reconciler.problemsOf([living]) : [];
@@ -109,14 +109,14 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
   return withoutRepeats(entry === undefined ? reply : await withWarnings(call, reply, withoutLists(entry), source));
 }
 
-/** The checks of `views.strict` find some of the warnings that every change has. */
+/** Removes duplicate warnings: the checks of `views.strict` repeat some that every change gets. */
 function withoutRepeats(reply: OperationOutcome & { warnings?: Warning[] }): OperationOutcome {
   const { warnings } = reply;
   const unique = new Map(warnings?.map((one) => [JSON.stringify([one.pointer, one.position, one.hint]), one]));
   return { ...reply, ...(warnings && { warnings: [...unique.values()] }) };
 }
 
-/** Refuses what it can before it touches the broker. */
+/** Runs all checks that can refuse before it creates the topic on the broker. */
 async function createView(
   call: RouteCall,
   topic: string,
@@ -141,7 +141,7 @@ async function createView(
       const ofOwner = provision === 'locked' ? await adoptionWarning(kafka.admin, notes, locked) : undefined;
       if (ofOwner !== undefined) await notes.noteOrigin(id, 'found');
       const outcome = await save(topics);
-      // The view is saved, so this must not fail the request. Without the note, a deletion only warns more often.
+      // The view is saved, so this must not fail the request. Without the origin, deleting the view only warns more.
       if (provision === 'made' || provision === 'closed') await notes.noteOrigin(id, 'made').catch(asRefusal);
       const hint = `The topic ${name} existed, without records. It is now the view's, and refuses writes.`;
       const ofTopic = provision === 'closed' ? warning('topic_closed', hint) : ofOwner;

@@ -56,7 +56,7 @@ async function recommitGroups(call: RouteCall, request: wire.RecommitRequest): P
   };
 }
 
-/** Refuses unless the caller may move them all, and if some may be missing. */
+/** Finds the groups and topics to commit for. Throws if the caller may not move all, or the list may be incomplete. */
 async function targetsOf(call: RouteCall, { group, topic }: wire.RecommitRequest): Promise<FilteredGroup[]> {
   const { admin, settings } = kafkaOf(call);
   const { stream } = settings;

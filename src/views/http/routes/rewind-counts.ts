@@ -1,5 +1,6 @@
 /**
- * Counts what a rewind would deliver, by comparing the filter that judged each range with the present one.
+ * Counts the records that a rewind would deliver. For each range of offsets, it runs a diff between the filter that was
+ * in force when the group read that range and the current filter.
  *
  * Invariant: each offset is either examined or in `uncounted`.
  */
@@ -17,7 +18,7 @@ import type { RewindCounts } from '../../../api/view-rewind.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { explained } from '../../../server/http/routes/filters.js';
 
-/** For all groups of a request. The last diff may end later, and a client waits for 30 s. */
+/** The time limit for all groups of a request. The last diff may overrun it, and clients wait for 30 s. */
 export const COUNTING_MS_MAX = 15_000;
 
 export async function countRewind(
@@ -27,7 +28,7 @@ export async function countRewind(
   endsAtMs: number,
 ): Promise<RewindCounts> {
   const present = history.at(-1)!;
-  // A table's view also delivers deletes, which a diff doesn't see.
+  // A view with `as_table` also delivers deletes, which a diff doesn't count.
   const isTable = tableFormOf(present.definition?.beside ?? {}) !== undefined;
   const is_estimate = isTable || partitions.some(({ isEstimate }) => isEstimate);
   const counts = { missed: 0, repeated: 0, uncounted: 0, is_estimate };
@@ -56,7 +57,7 @@ export async function countRewind(
   return counts;
 }
 
-/** Compares as much of the range as one diff may read. Throws if it gets nowhere. */
+/** Compares as much of the range as one diff may read. Throws if it makes no progress. */
 async function compare(
   call: RouteCall,
   { stream, topic, faults_of }: StoredView,

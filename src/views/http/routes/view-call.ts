@@ -1,7 +1,7 @@
 /**
  * What the routes of one view share: the view in the path, the permission on it, and its change in the catalog.
  *
- * A permission on a view is one on all groups of the topic with its name.
+ * A permission on the view `v` is stored as a permission on all groups of the topic `v`.
  */
 import type { Mutation, OperationOutcome } from '../../../server/catalog/catalog.js';
 import { checkTopicName } from '../../../server/catalog/naming.js';
@@ -47,6 +47,7 @@ export function storedView(call: RouteCall): Promise<StoredView | undefined> {
   return ifThere(() => call.catalog().view(stream, name));
 }
 
+/** Returns the view in the path. Throws if it is missing or deleted. */
 export async function livingView(call: RouteCall): Promise<StoredView> {
   return livingOf((await storedView(call)) ?? refuseMissingView(viewOf(call).name));
 }

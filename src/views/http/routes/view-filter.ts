@@ -21,8 +21,8 @@ export type WantedFilter = Omit<
 >;
 
 /**
- * Adds the text that a request may leave out. A new view with only lists has every record. A replacement must say so,
- * or it would widen the view by accident.
+ * Adds the filter text if the request may omit it. A new view with only field lists matches every record. A replacement
+ * must give its filter explicitly, or it would widen the view by accident.
  */
 export function withText(wanted: WantedFilter, isReplacing: boolean): WantedFilter {
   const { faults_of, ...others } = wanted;
@@ -34,7 +34,10 @@ export function withText(wanted: WantedFilter, isReplacing: boolean): WantedFilt
   return hasOnlyLists && !isReplacing ? { ...expressionEntry(hiding.EVERY_RECORD), ...wanted } : wanted;
 }
 
-/** A new text keeps the `as_table` of the view that it replaces. A revision has its own, which the catalog compares. */
+/**
+ * A new filter text inherits `as_table` from the view that it replaces. A saved revision has its own, which the catalog
+ * checks.
+ */
 export async function withTableForm(
   call: RouteCall,
   wanted: WantedFilter,
@@ -51,7 +54,9 @@ export function namesFilter({ filter, filter_text, filter_id, revision }: Wanted
   return (filter ?? filter_text ?? filter_id ?? revision) !== undefined;
 }
 
-/** `condition` is that of the view's tenant. It moves to the front of the view's own filter. */
+/**
+ * Compiles the filter for the catalog. `condition` is the tenant's, such as `org == "a"`, and is moved to the front.
+ */
 export async function viewUseOf(
   call: RouteCall,
   wanted: WantedFilter,
@@ -75,7 +80,7 @@ export async function viewUseOf(
   };
 }
 
-/** The faults of a view tell something about its filter. */
+/** Checks the permission for `faults_of`: a view's faults reveal something about its filter. */
 export function permitFollowing({ trace }: RouteCall, stream: string, followed: string): void {
   trace.permit(MANAGE_VIEW, viewKey(stream, followed));
 }

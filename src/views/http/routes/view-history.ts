@@ -13,7 +13,10 @@ import { VIEW, VIEW_STATUS } from '../../../server/http/routes/catalog-examples.
 import { kafkaOf, livingView, permit, viewOf } from './view-call.js';
 import { driftMembers } from '../../../server/http/routes/drift-members.js';
 
-/** Each holds the commits of a whole cluster, and `apply` seldom runs several times at once. */
+/**
+ * The most batches of changes whose offsets are cached. Each holds a cluster's commits, and `winnow apply` seldom runs
+ * several times at once.
+ */
 const BATCHES_MAX = 4;
 
 const readingsOf = onceForEach<KafkaSide, RecentlyUsed<OffsetReading>>(() => new RecentlyUsed(BATCHES_MAX, Infinity));
@@ -44,7 +47,7 @@ export const VIEW_HISTORY_ROUTE = route({
   },
   before: (call) => permit(call, SEE_VIEW, viewOf(call).name),
   handle: async (call) => {
-    // In this order, a private view that has just taken the name is checked as one.
+    // Read the history before the view, so that a private view that has just taken the name is checked as private.
     const changes = await call.catalog().history.of(viewOf(call));
     const view = await livingView(call);
     if (!maySeeView(call.trace.caller, view)) permit(call, MANAGE_VIEW, view.name);
@@ -54,7 +57,7 @@ export const VIEW_HISTORY_ROUTE = route({
   },
 });
 
-/** Only the changes of one batch share a reading. Any other asks the broker. */
+/** Returns the groups' offsets for the history. Changes with the same `BATCH_HEADER` share one read from the broker. */
 export function snapshotFor(
   call: RouteCall,
   view: Pick<StoredView, 'name' | 'topic' | 'base_id'>,

@@ -1,6 +1,6 @@
 /**
- * Answers one page of `GET /v1/views`. Kafka tells the commits of all groups or none, so the pages of a list share that
- * answer. Otherwise 4,000 views with a group each would ask about 80,000 groups.
+ * Answers one page of `GET /v1/views`. Kafka can't list the groups of one topic, so the commits of all groups are
+ * fetched, and the pages of a list share them. Otherwise 4,000 views with a group each would take 80,000 group lookups.
  *
  * Invariant: a first page always asks the broker, and so does a page that doesn't closely follow the one before it.
  */
@@ -20,7 +20,7 @@ interface OpenList {
   readonly untilMs: number;
 }
 
-/** By the `after` of their next page. */
+/** The lists that are being paged through, by the `after` of their next page. */
 const openListsOf = onceForEach<KafkaSide, RecentlyUsed<OpenList>>(() => new RecentlyUsed(LISTS_FOLLOWED, Infinity));
 
 export async function listViews(

@@ -1,4 +1,4 @@
-/** The route that takes groups back. Winnow commits with its own login, so the caller needs `offset:store`. */
+/** The route that rewinds a view's groups. Winnow commits with its own login, so the caller needs `offset:store`. */
 import { checkGroupKey } from '../../../server/catalog/naming.js';
 import { MANAGE_VIEW, maySeeView } from '../../../core/access/caller.js';
 import { PROCESS_CLOCK, WALL_CLOCK } from '../../../core/clock.js';
@@ -51,7 +51,7 @@ async function rewindView(call: RouteCall, request: wire.RewindRequest): Promise
     refuse('invalid_request', 'The time to go back to is in the future. Check its date and its time zone.');
   const view = await livingView(call);
   const { stream, name } = view;
-  // Refusals name the base.
+  // Errors name the source topic, so the caller must be allowed to see the view's details.
   if (!maySeeView(call.trace.caller, view)) permit(call, MANAGE_VIEW, name);
   for (const group of request.groups) {
     checkGroupKey({ stream, topic: name, group });

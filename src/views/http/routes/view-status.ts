@@ -32,7 +32,7 @@ interface StatusOptions extends Pick<KafkaLagOptions, 'kafkaGroups'> {
   readonly isReused?: boolean;
 }
 
-/** All views share their questions to the broker and the catalog. */
+/** Builds the statuses. All views share their requests to the broker and the catalog. */
 export async function statusesOf(
   call: RouteCall,
   kafka: KafkaSide,
@@ -88,7 +88,8 @@ export async function statusesOf(
   const inTurn = async () => {
     const { progress, topicNotes } = call.catalog();
     const [names, topicIds] = [views.map(({ name }) => name), views.map(({ topic_id }) => topic_id)];
-    // Commits that are older than the notes must not be followed, because a rise from 0 would look like a fall.
+    // Don't record reused commits: they may be older than the stored ones, and a rise from 0 would look like a reset to
+    // 0.
     const known = await (isReused
       ? topicNotes.groupsOf(topicIds)
       : kafka.watch.follow(views, () => kafkaLag.kafkaReaders(settings.stream)));
@@ -145,7 +146,7 @@ export function byTopicAndGroup(known: readonly KnownGroup[]): KnownGroups {
   return new Map(known.map((one) => [one.topicId + one.group, one]));
 }
 
-/** Gives `fell_to_zero` to the groups of a living view. */
+/** Adds `fell_to_zero` to the groups whose commits were reset to 0, unless the view is deleted. */
 export function withFalls<Figures extends Pick<ViewFigures, 'groups'>>(
   figures: Figures,
   { name, topic_id, state }: StoredView,

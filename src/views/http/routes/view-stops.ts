@@ -1,7 +1,8 @@
 /**
- * Treats the views that are stuck at one record as one problem: a status counts them, and one skip moves them all.
+ * Treats the views that are stuck at the same record as one problem: a status counts them, and one skip frees them all.
  *
- * Invariant: a caller learns nothing of views that it may not see, and moves none that it may not move.
+ * Invariant: a caller learns nothing of views that it may not see, and skips only for views on which it has
+ * `offset:store`.
  */
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import { mayDo, maySeeView } from '../../../core/access/caller.js';
@@ -35,7 +36,9 @@ function recordOf({ base_id }: Pick<StoredView, 'base_id'>, { partition_id, offs
   return `${base_id} ${partition_id} ${offset} ${reason}`;
 }
 
-/** `all_views` includes those that aren't stuck yet, because their consumers may only be behind. */
+/**
+ * Skips a record. With `all_views`, also for the source topic's other views, even those that haven't reached it yet.
+ */
 export async function skipViewRecord(
   call: RouteCall,
   { all_views, ...record }: { partition_id: number; offset: number; all_views?: boolean },

@@ -1,8 +1,9 @@
 /**
- * Keeps a tenant's view to its tenant (docs/contract/views.md, "A tenant's view"). The check route and `PUT` both ask
- * here.
+ * Restricts a tenant's view to that tenant's records (docs/contract/views.md, "A tenant's view"). Both the check route
+ * and `PUT` call this. `winnow apply` creates such views from a TOML table with `tenants`, and sends `TENANT_HEADER`.
  *
- * Invariant: without `leave_tenant`, its filter begins with the tenant's condition, and no option gets around that.
+ * Invariant: without `leave_tenant`, the view's filter begins with the tenant's condition, such as `org == "a"`, and no
+ * option gets around that condition.
  */
 import type { Definition } from '../../../server/catalog/catalog.js';
 import { passPolicyOf } from '../../../server/catalog/selection.js';
@@ -30,16 +31,16 @@ import type { RouteCall } from '../../../server/http/route.js';
 /** Defaults, aliases and field numbers decide which value a record has in the tenant's field. */
 const SCHEMA_OPTIONS = ['reader_schema', 'schema_refs'] as const;
 
-/** The paths in which Debezium's events have a row's other owner. */
+/** The paths of a Debezium event that can hold a row's other version, which may belong to another tenant. */
 const OF_OTHER_OWNER = /\bbefore\b|__debezium|^headers(\.\*)?$/i;
 
-/** Other feeds have it at the top of the payload. */
+/** The top-level fields in which other change feeds have the old row. */
 const OLD_ROWS: ReadonlySet<unknown> = new Set(CHANGE_FEEDS.flatMap(({ oldRow }) => oldRow ?? []));
 
 /** What a request says about the tenant. */
 type TenantRequest = Pick<PutViewRequest, 'tenant_condition' | 'leave_tenant'>;
 
-/** Returns the condition that the view's next filter must have. That of a table with `tenants` has it first anyway. */
+/** Returns the condition that the view's new filter must have. A filter from `winnow apply` already begins with it. */
 export function conditionFor(
   call: RouteCall,
   stored: StoredView | undefined,
@@ -49,7 +50,7 @@ export function conditionFor(
   return request.leave_tenant || isOfTable(call) ? undefined : stored?.tenant?.condition;
 }
 
-/** Returns the tenant that a view has with this definition. Throws `conflict` if it would leave its tenant unasked. */
+/** Returns the view's tenant under this definition. Throws `conflict` if it is lost without `leave_tenant`. */
 export async function tenantAfter(
   call: RouteCall,
   stored: StoredView | undefined,
@@ -75,7 +76,7 @@ export async function tenantAfter(
   return refuse('conflict', detail, { field: '/leave_tenant', remedy });
 }
 
-/** An earlier release changes a view without looking at its tenant. */
+/** Warns if a replica of an earlier release, which ignores tenants, has changed the filter. */
 export function tenantWarnings({ tenant, revision }: { tenant?: ViewTenant; revision?: Definition }): Warning[] {
   if (tenant === undefined || revision === undefined || escapeIn(revision, tenant) === undefined) return [];
   const hint = `An older replica has changed this view, so ${tenant.name} may get other tenants' records. Apply its file again, or change its filter back.`;
@@ -86,7 +87,7 @@ function isOfTable({ request }: RouteCall): boolean {
   return request.headers[TENANT_HEADER] === 'true';
 }
 
-/** Without a `condition`, the filter's first one names the tenant. */
+/** Returns the tenant that `condition` names, or else the one in the filter's first condition. */
 function declaredIn(definition: Definition, condition: string | undefined): ViewTenant {
   const found = tenantIn(condition === undefined ? definition : expressionEntry(condition));
   if (found === undefined || String(found.value).length > TENANT_LENGTH_MAX)
@@ -113,7 +114,7 @@ function escapeIn(definition: Definition, { condition }: ViewTenant): string | u
   );
 }
 
-/** Finds the changes that only the file may make, where they hold for all tenants. */
+/** Finds the risky changes that only `winnow apply` may make, where they apply to all tenants alike. */
 function escapeBetween({ beside: before }: Definition, next: Definition): string | undefined {
   const option = SCHEMA_OPTIONS.find((name) => String(before[name]) !== String(next.beside[name]));
   if (option !== undefined) return `Another ${option} can give a record another tenant.`;

@@ -35,7 +35,7 @@ function ofView(access: readonly Action[]) {
   return { url: '/v1/views/:name', label: 'views', params: { name: VIEW.name }, access, before };
 }
 
-/** A rate protects the other readers of the base, so the permission on the view alone can't lift it. */
+/** A byte rate protects the source topic's other readers, so setting it also needs permission on that topic. */
 async function patchView(call: RouteCall, body: wire.ChangeViewRequest): Promise<OperationOutcome> {
   const { operation_id, paused, byte_rate } = body;
   if (paused !== undefined && byte_rate === undefined)

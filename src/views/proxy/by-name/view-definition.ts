@@ -1,4 +1,4 @@
-/** Looks up what a view delivers now, for a request that reads it by its name. */
+/** Looks up a view's current filter, for an HTTP search or sample that names the view as its topic. */
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import { domainDigest } from '../../../core/digest.js';
 import { asRefusal, refuse } from '../../../core/error-codes.js';
@@ -8,11 +8,11 @@ import type { Policies } from '../../../server/run/groups/policies.js';
 export interface ViewDefinition {
   readonly view: StoredView;
   readonly entry: ResolvedEntry;
-  /** Changes with what the view delivers, and with who may read it. */
+  /** A digest that changes with what the view delivers, and with who may read it. */
   readonly version: string;
 }
 
-/** Throws `conflict` if the view's consumers have to wait. */
+/** Throws `conflict` if the view's filter is paused or deleted. */
 export async function definitionOfView(policies: Policies, view: StoredView): Promise<ViewDefinition> {
   const { entry } = await policies.resolveView(view).catch((thrown: unknown) => {
     const isWithoutFilter = ['revision_disabled', 'not_found'].includes(asRefusal(thrown).code);
@@ -21,7 +21,7 @@ export async function definitionOfView(policies: Policies, view: StoredView): Pr
   });
   const { group, revision } = entry.policy;
   const { digest, options, beside } = entry.definition!;
-  // A reader doesn't know the base's id, so it can't test guesses of the filter against the digest.
+  // The source topic's id acts as a salt: readers don't know it, so they can't test guesses of the filter.
   const facts = [view.base_id, view.private, group?.group_id, revision, digest, options, beside];
   const version = domainDigest('winnow.view', JSON.stringify(facts));
   return { view, entry, version };

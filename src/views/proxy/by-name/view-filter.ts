@@ -1,8 +1,9 @@
 /**
- * Makes a chunk of a view from a chunk of its base, or finds the first match there, with the pass that filters the
- * fetches of its consumers.
+ * Applies a view's filter to a chunk of batches from its base (source topic), outside the Kafka listener. It builds the
+ * filtered chunk, finds the first match, or explains one record. It uses the same worker task (a *pass*) as a
+ * consumer's Fetch. `unjudged` is the part of the chunk that hasn't been evaluated yet.
  *
- * Invariant: the new chunk has nothing of a record that the view doesn't deliver, but the offset and reason of a fault.
+ * Invariant: of a record that the view doesn't deliver, the result has at most the offset and reason of a fault.
  */
 import type { Clock } from '../../../core/clock.js';
 import { refuse } from '../../../core/error-codes.js';
@@ -46,7 +47,7 @@ export class ViewFilter implements MatchFinder, FateFinder {
     this.#deps = deps;
   }
 
-  /** The result begins at `from`, and may end before `stored` does. Damage is refused once nothing lies before it. */
+  /** Filters `stored` from the offset `from` on, and may stop early. Throws if the very first batch is damaged. */
   async apply(stored: LogChunk, partition: number, from: number, signal: AbortSignal): Promise<LogChunk> {
     if (stored.bytes.length === 0) return stored;
     const firstOffset = Math.max(from, stored.logStart);
@@ -79,10 +80,10 @@ export class ViewFilter implements MatchFinder, FateFinder {
     const made = new ViewBatches(stored, from);
     const met = this.#deps.fetched?.metIn(this.#base);
     try {
-      // Without room, a pass ends before the first record that it would deliver.
+      // With `room: 0` bytes of output, a pass stops before the first record that it would deliver.
       while (made.wantsMore) await this.#pass(made, partition, { skips, room: 0, isFirst: false }, met, signal);
     } catch (thrown) {
-      // A schema that the plan lacks may be there next time.
+      // Plan again next time, since a missing schema may be available by then.
       this.#planned = undefined;
       throw thrown;
     }
@@ -127,7 +128,7 @@ export class ViewFilter implements MatchFinder, FateFinder {
       compression: 'none',
     };
     const reply = await this.#deps.runPass(job, compileMs + (met?.compileMs ?? 0), signal).catch((thrown: unknown) => {
-      // A pass whose caller has left may still be running.
+      // Don't count an abort as the record's failure: the pass may still be running.
       if (!signal.aborted) costly.noteFailure(place, caution);
       throw thrown;
     });
@@ -136,7 +137,7 @@ export class ViewFilter implements MatchFinder, FateFinder {
   }
 }
 
-/** What the passes over one stored chunk have made so far. */
+/** The output of the passes over one chunk so far. */
 class ViewBatches {
   readonly unjudged: Unjudged;
   readonly faults: RecordFault[] = [];
@@ -178,7 +179,7 @@ class ViewBatches {
     for (const fault of faults) this.faults.push(fault);
   }
 
-  /** A marker takes a scan past the offsets after the last match, as it does a consumer. */
+  /** Joins the batches, and appends a marker batch that advances the reader past the offsets after the last match. */
   finish(): LogChunk['bytes'] {
     const lastOffset = this.unjudged.next - 1;
     const markers = this.#lastKept < lastOffset ? [progressBatch('commit', lastOffset, NONE, NONE)] : [];

@@ -1,11 +1,11 @@
 /**
- * A view as a log of its own, for one request (docs/contract/search.md §5). It has the partitions and offsets of its
- * base, and the batches that its consumers get. So a search or a sample reads it like a compacted topic, and no
- * filter, count or hint of theirs can depend on what the view hides.
+ * Presents a view as a log of its own, for one request (docs/contract/search.md §5). It has the partitions and offsets
+ * of its base (source topic), and the batches that its consumers get. So a search or a sample reads it like a compacted
+ * topic, and none of their filters, counts or hints can depend on what the view hides.
  *
  * Invariants:
- * - The base's stored bytes and its id never get past this class.
- * - Nor does its name or a message about it, unless the caller may read the base. Only the audit gets `origin`.
+ * - The base's stored bytes and its topic id never leave this class.
+ * - Nor do the base's name and errors about it, unless the caller may read the base. Only the audit log gets `origin`.
  */
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import { type ErrorCode, Refusal, refuse } from '../../../core/error-codes.js';
@@ -29,7 +29,7 @@ export interface ViewSourceDeps extends ViewFilterDeps {
   readonly mayReadBase: boolean;
 }
 
-/** All that a caller without the base's grants is told of a failure. */
+/** The only explanations of a failure that a caller without grants on the base gets. */
 const CAUSES: Partial<Record<ErrorCode, string>> = {
   unavailable: "The broker or the schema registry doesn't give what it needs.",
   source_changed: 'Its log has changed, or ends before that offset.',
@@ -47,7 +47,7 @@ export class ViewSource implements RemoteView {
   readonly #definition: ViewDefinition;
   readonly #deps: ViewSourceDeps;
   readonly #filter: ViewFilter;
-  /** As Kafka prints them. */
+  /** The topic ids of the view and the base, as Kafka prints them. */
   readonly #ownId: string;
   readonly #baseId: string;
 
@@ -92,7 +92,7 @@ export class ViewSource implements RemoteView {
     const lookup = this.#deps.broker.offsetLookup(signal);
     return {
       ends: (topic) => lookup.ends(this.#baseOf(topic), identityOfTopic(this.#baseId)),
-      // The newest time may be that of a rejected record.
+      // Don't ask for the newest timestamp: it may be that of a record which the view hides.
       ranges: async (topic, { wantsNewest: _newest, ...wanted } = {}) => {
         const { log = {}, partitions } = await this.#guarded(lookup.ranges(this.#baseOf(topic), wanted));
         return {
@@ -118,7 +118,7 @@ export class ViewSource implements RemoteView {
         return this.#ownState(await this.#guarded(base.stateFor(places, continued.map(ofBase), signal)));
       },
       end: (signal) => this.#guarded(base.end(signal)),
-      // The last match may be anywhere.
+      // Search for the last record from offset 0, since the last match may be anywhere.
       nearLast: async () => 0,
       offsetAt: (timeUs, signal) => this.#guarded(base.offsetAt(timeUs, signal)),
       read: async (from, _bytesMax, signal) => {
@@ -144,14 +144,14 @@ export class ViewSource implements RemoteView {
     return (await this.#deps.broker.mayElect?.(this.#baseOf(topic), signal)) === true;
   }
 
-  /** The connections are the broker's. */
+  /** Nothing to close: the connections belong to `deps.broker`. */
   async close(): Promise<void> {}
 
   #baseOf<Topic extends TopicName>(topic: Topic): Topic {
     return { ...topic, topic: this.#definition.view.topic };
   }
 
-  /** Refuses another topic that has taken the base's name. Nobody has published its records. */
+  /** Swaps the base's topic id for the view's. Throws if the base was recreated: the view is for the old topic. */
   #ownState(state: LogState): LogState {
     if ((state.topicId ?? '') !== this.#baseId) this.#refuseLostBase();
     return { ...state, topicId: this.#ownId };

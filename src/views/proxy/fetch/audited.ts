@@ -1,10 +1,10 @@
-/** Tells the audit what a Fetch or ShareFetch delivers, and which topics it is refused. */
+/** Writes to the audit log what a Fetch or ShareFetch delivers, and the topics for which it is denied. */
 import { FetchedBatches } from '../../../connectors/kafka/client/fetched-batches.js';
 import type { TopicRead } from '../connection-audit.js';
 import type { FetchCall } from '../exchange.js';
 import type { ReaderOfTopic, Selection } from './selections.js';
 
-/** Call it before the reply is sent, so that no record leaves without a trace. */
+/** Call this before the reply is sent, so that no record is delivered without being audited. */
 export function noteDelivered(call: FetchCall, reading: ReaderOfTopic, selection: Selection, records: number): void {
   if (call.disconnected.aborted) return;
   const digest = selection.is === 'filtered' ? selection.common.entry.definition?.digest : undefined;
@@ -15,7 +15,7 @@ export function noteForbidden(call: FetchCall, reading: ReaderOfTopic): void {
   call.audit?.noteForbidden(readOf(reading));
 }
 
-/** A broker sends whole batches, so this includes records before the client's offset, and aborted ones. */
+/** Counts the records in batches. That includes aborted records, and those before the client's offset. */
 export function recordsIn(unfiltered: Uint8Array): number {
   return new FetchedBatches(unfiltered, []).countRecords();
 }

@@ -6,7 +6,7 @@ import { libraryOf } from '../libraries.js';
 
 const AUTO = { all: 'auto', gzip: 'auto_gzip', lz4: 'auto_lz4' } as const;
 
-/** A program that reads a view may lack its topic's codec. */
+/** With `auto`, chooses by the client's library, because a view's consumer may not support the source topic's codec. */
 export function compressionFor(
   { software }: FetchCall,
   { compression }: Pick<ListenerSettings, 'compression'>,

@@ -1,6 +1,6 @@
 /**
- * Warns when readers keep starting at one offset, and leave before they get to a match or to the log's end. A job that
- * ends at an empty poll does that, if the gap grows faster than its runs read.
+ * Warns when consumers keep starting at the same offset, and disconnect before they reach a match or the log's end. A
+ * batch job that exits at its first empty poll does that, if the range without matches grows faster than it reads.
  */
 import type { Clock } from '../../../core/clock.js';
 import { GAP_DEPARTURE_IDLE_MS, GAP_DEPARTURES_KEPT, GAP_DEPARTURES_WARNED } from '../../../core/limits/gap-limits.js';
@@ -23,7 +23,7 @@ interface Start {
 }
 
 interface Connection {
-  /** By partition. Only those that the broker has sent records for get here. */
+  /** By partition, for those with fetched records. `arrived`: it has reached a match, the log's end or a fault. */
   readonly starts: Map<string, Start | 'arrived'>;
   matchedAtMs: number;
 }
@@ -55,7 +55,7 @@ export class Departures {
     };
     if (start === 'arrived') return;
     const isAtEnd = filtered.lastOffset + 1 >= readableEnd(fetched, request.isCommitted);
-    // A reader that waits at a record has its own warning.
+    // A consumer that is blocked at a record gets a different warning.
     const hasArrived = isAtEnd || filtered.lastKept >= 0 || (stopOf(filtered) ?? filtered.unanswered) !== undefined;
     connection.starts.set(key, hasArrived ? 'arrived' : start);
     if (hasArrived) this.#counts.delete(start.key);
