@@ -39,11 +39,11 @@ export type Checked<T extends Schema> = Type.Static<T>;
  */
 export function checked<T extends Schema>(schema: T, value: unknown): Checked<T> {
   if (quickCheckOf(schema)(value)) return value as Type.Static<T>;
-  refuseOutsize(schema, value, '');
+  refuseOversized(schema, value, '');
   dropNullLists(schema, value);
   if (Value.Check(schema, value)) return value as Type.Static<T>;
-  const faults = distinct(Value.Errors(schema, value) as SchemaFault[]).slice(0, ERRORS_REPORTED_MAX);
-  const problems = faults.map((fault) => advised(schema, problemFor(fault, value)));
+  const faults = dropRedundantFaults(Value.Errors(schema, value) as SchemaFault[]).slice(0, ERRORS_REPORTED_MAX);
+  const problems = faults.map((fault) => withAdvice(schema, problemFor(fault, value)));
   const first = problems[0] ?? {
     code: 'invalid_request' as const,
     detail: 'The body does not match its schema. See /docs for the format.',
@@ -52,12 +52,12 @@ export function checked<T extends Schema>(schema: T, value: unknown): Checked<T>
 }
 
 /** Appends the schema's `x-advice` for the invalid member, if it has any. The advice says what to send instead. */
-function advised(schema: Schema & { readonly 'x-advice'?: object }, problem: Problem): Problem {
+function withAdvice(schema: Schema & { readonly 'x-advice'?: object }, problem: Problem): Problem {
   const advice = Object.entries(schema['x-advice'] ?? {}).find(([name]) => name === problem.field?.split('/')[1]);
   return advice === undefined ? problem : { ...problem, detail: `${problem.detail} ${advice[1]}` };
 }
 
-/** The schema keywords that {@link refuseOutsize} and {@link dropNullLists} read. */
+/** The schema keywords that {@link refuseOversized} and {@link dropNullLists} read. */
 interface SizedSchema {
   readonly type?: unknown;
   readonly required?: readonly string[];
@@ -71,7 +71,7 @@ interface SizedSchema {
  * Refuses a list that is too long, or an object with more members than its schema has. The library would check every
  * item before the count, which blocks the main thread for seconds on a body of 8 MiB.
  */
-function refuseOutsize(schema: SizedSchema, value: unknown, field: string): void {
+function refuseOversized(schema: SizedSchema, value: unknown, field: string): void {
   if (typeof value !== 'object' || value === null) return;
   if (Array.isArray(value)) {
     const { maxItems: limit, items } = schema;
@@ -79,7 +79,7 @@ function refuseOutsize(schema: SizedSchema, value: unknown, field: string): void
       const detail = `${field} has ${value.length} items. Send at most ${limit}.`;
       throw new Refusal({ code: 'invalid_request', field, detail, limit, given: value.length });
     }
-    if (items !== undefined) value.forEach((item, i) => refuseOutsize(items, item, `${field}/${i}`));
+    if (items !== undefined) value.forEach((item, i) => refuseOversized(items, item, `${field}/${i}`));
     return;
   }
   const { properties } = schema;
@@ -95,7 +95,7 @@ function refuseOutsize(schema: SizedSchema, value: unknown, field: string): void
   }
   for (const [name, inner] of Object.entries(properties)) {
     if (Object.hasOwn(value, name)) {
-      refuseOutsize(inner, (value as Record<string, unknown>)[name], `${field}/${name}`);
+      refuseOversized(inner, (value as Record<string, unknown>)[name], `${field}/${name}`);
     }
   }
 }
@@ -115,7 +115,7 @@ function dropNullLists({ items, properties = {}, required = [] }: SizedSchema, v
  * Drops redundant faults: those of union variants that the caller didn't mean, and summaries of unknown members.
  * `below` is the schema path of the variant that all `faults` belong to. It is empty at the top level.
  */
-function distinct(faults: readonly SchemaFault[], below = ''): SchemaFault[] {
+function dropRedundantFaults(faults: readonly SchemaFault[], below = ''): SchemaFault[] {
   const kept: SchemaFault[] = [];
   const unionsSeen = new Set<string>();
   for (const fault of faults) {
@@ -133,7 +133,7 @@ function distinct(faults: readonly SchemaFault[], below = ''): SchemaFault[] {
       (other) => other.schemaPath.startsWith(`${union}/`) && isAtOrBelow(other.instancePath, at),
     );
     const meant = meantVariant(group, union, at);
-    if (meant !== undefined) kept.push(...distinct(meant.faults, meant.path));
+    if (meant !== undefined) kept.push(...dropRedundantFaults(meant.faults, meant.path));
     else kept.push({ keyword: 'anyOf', schemaPath: union, instancePath: at, params: {}, message: noneOf(group, at) });
   }
   return kept;

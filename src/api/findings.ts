@@ -48,10 +48,10 @@ export function hasCode(...codes: readonly WarningCode[]): (given: Pick<Warning,
 export const isWaivable = hasCode('shows_more', 'list_dropped', 'path_dropped');
 
 /**
- * Returns the findings for which `views.strict` refuses a view. `isLiving` is false for a new or deleted view. A check
+ * Returns the findings for which `views.strict` refuses a view. `isExistingView` is false for a new or deleted view. A check
  * that couldn't run (`unchecked`) doesn't block a change of an existing view unless the change exposes more data.
  */
-export function refusedFindings(findings: readonly Finding[], isLiving: boolean): Finding[] {
-  const showsMore = !isLiving || findings.some(hasCode('shows_more'));
+export function refusedFindings(findings: readonly Finding[], isExistingView: boolean): Finding[] {
+  const showsMore = !isExistingView || findings.some(hasCode('shows_more'));
   return findings.filter(({ level }) => level === 'mistake' || (level === 'unchecked' && showsMore));
 }

@@ -30,7 +30,7 @@ interface Kind {
 }
 
 /** Keywords that don't constrain a value. Those with a tilde are internal to TypeBox. */
-const NOTES = [
+const ANNOTATION_KEYWORDS = [
   '$id',
   'description',
   'title',
@@ -42,7 +42,7 @@ const NOTES = [
   '~optional',
   '~unsafe',
 ];
-const ON_ANY_TYPE = new Set([...NOTES, 'type', 'enum', 'const']);
+const ON_ANY_TYPE = new Set([...ANNOTATION_KEYWORDS, 'type', 'enum', 'const']);
 
 const KINDS = new Map<string | undefined, Kind>([
   [undefined, { keywords: ['anyOf'], build: unionCheck }],

@@ -19,6 +19,6 @@ export interface AsksWhy {
   readonly why?: RejectionQuestion | undefined;
 }
 
-export interface SaysWhy {
+export interface WithRejection {
   readonly rejection?: Rejection | undefined;
 }

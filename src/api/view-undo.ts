@@ -82,10 +82,10 @@ export function restoredFilter(wanted: Revision, present: Revision): FilterName 
  * True if an undo would expose hidden fields, which needs consent because the user hasn't typed the field lists. More
  * records are fine. If the check can't tell (it failed, or the service is older), any difference in the lists counts.
  */
-export function baresFields({ gains, findings }: Check, present: Revision, next: Revision): boolean {
-  const isUntold = findings.some(({ reason }) => reason === 'shows_more' || reason === 'filter_not_checked');
+export function exposesHiddenFields({ gains, findings }: Check, present: Revision, next: Revision): boolean {
+  const isInconclusive = findings.some(({ reason }) => reason === 'shows_more' || reason === 'filter_not_checked');
   const differs = (list: string): boolean => JSON.stringify(present.beside[list]) !== JSON.stringify(next.beside[list]);
-  return (gains ?? (isUntold ? ['unknown'] : [])).some((kind) => {
+  return (gains ?? (isInconclusive ? ['unknown'] : [])).some((kind) => {
     if (kind === 'unknown') return Object.keys(listsIn({ ...present.beside, ...next.beside })).some(differs);
     if (kind === 'hashes') return droppedLists(present.beside, next.beside).includes('hash_context');
     return kind !== 'records';
@@ -93,7 +93,7 @@ export function baresFields({ gains, findings }: Check, present: Revision, next:
 }
 
 /** The first change after `restored` under which groups may have missed records. `changes` has no rewinds. */
-export function firstWrong<One extends Change>(changes: readonly One[], restored: Change): One | undefined {
+export function findFirstWrongChange<One extends Change>(changes: readonly One[], restored: Change): One | undefined {
   return changes.find(
     (one) => one.number > restored.number && (one.after_gap === true || !haveSameFilter(one, restored)),
   );

@@ -6,7 +6,7 @@ import { REBUILD } from '../../server/catalog/views/table-form.js';
 import { tableFormOf } from '../../core/options/filter-options.js';
 import { rewindTimeText } from '../../core/rewind-time.js';
 import { shellWord } from '../../core/shell-word.js';
-import { firstWrong, needsRebuild } from '../../api/view-undo.js';
+import { findFirstWrongChange, needsRebuild } from '../../api/view-undo.js';
 import type { HistoryEntry } from '../../api/view-history.js';
 import type { ViewStatus } from '../../api/views.js';
 import { shown } from '../terminal-text.js';
@@ -25,7 +25,7 @@ export function recoveryOf(
   changes: readonly HistoryEntry[],
   restored: HistoryEntry,
 ): Recovery {
-  const wrong = firstWrong(changes, restored);
+  const wrong = findFirstWrongChange(changes, restored);
   if (wrong === undefined) return { reply: {}, lines: ['Its filter is unchanged, so no group needs a rewind.'] };
   return rewindTo(wrong, options, status, restored);
 }

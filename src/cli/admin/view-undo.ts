@@ -11,7 +11,7 @@ import type { View } from '../../client/view.js';
 import { askForAction } from '../../core/access/advice.js';
 import { refuse } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
-import { baresFields, haveSameFilter, planUndo, restoredFilter } from '../../api/view-undo.js';
+import { exposesHiddenFields, haveSameFilter, planUndo, restoredFilter } from '../../api/view-undo.js';
 import { changeNumbered } from '../../views/positions/plans/rewind-plan.js';
 import type { Finding } from '../../api/filter-request.js';
 import { findingAt } from '../../api/findings.js';
@@ -102,7 +102,7 @@ async function restore(
   const [filter, present] = [restoredFilter(definition!, before.revision!), presentOf(before.revision!)];
   const proposal = { target: { view: name, ...consent }, filter, file: undefined, meant: 'option_reset', present };
   return checkFirst(call, proposal, options, async (check) => {
-    if (!options.widen && baresFields(check, before.revision!, definition!))
+    if (!options.widen && exposesHiddenFields(check, before.revision!, definition!))
       refuse('conflict', `Change ${number} may show what the view hides now. If that is meant, add --widen.`);
     return { ...(await view.change(filter, { ...consent, byteRate, ifChangedAt })), findings: check.findings };
   });

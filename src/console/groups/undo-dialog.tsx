@@ -2,7 +2,14 @@
 import type { VNode } from 'preact';
 import type { HistoryEntry, ViewStatus } from '../../client/client.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
-import { baresFields, firstWrong, needsRebuild, optionsOff, planUndo, restoredFilter } from '../../api/view-undo.js';
+import {
+  exposesHiddenFields,
+  findFirstWrongChange,
+  needsRebuild,
+  optionsOff,
+  planUndo,
+  restoredFilter,
+} from '../../api/view-undo.js';
 import { ReviewDialog } from '../deliver/change-filter.js';
 import { definitionOf } from '../deliver/definition.js';
 import { Snippet } from '../parts/copy.js';
@@ -63,7 +70,7 @@ export function UndoDialog({ status, changes, wanted, onEnd }: UndoProps): VNode
       isFixed
       isView
       isPrivate={status.private === true}
-      needsWiden={(check) => baresFields(check, present, next)}
+      needsWiden={(check) => exposesHiddenFields(check, present, next)}
       apply={apply}
     >
       {rate}
@@ -80,7 +87,7 @@ function Recovery({
   changes,
   wanted,
 }: Omit<UndoProps, 'onEnd'>): VNode | null {
-  const wrong = firstWrong(changes, wanted);
+  const wrong = findFirstWrongChange(changes, wanted);
   if (wrong === undefined || (groups.length === 0 && !groups_problem)) return null;
   if (needsRebuild(wanted))
     return (

@@ -25,7 +25,7 @@ import type { LeftOut, PageFault } from '../../api/page.js';
 import type { PagePolicy } from '../../api/policy.js';
 import type { StartInput } from '../../api/scan-request.js';
 import type { DiffPart, DiffReply, Origin, PreviewRecord, PreviewReply } from '../../api/preview.js';
-import type { AsksWhy, SaysWhy } from '../../api/rejection.js';
+import type { AsksWhy, WithRejection } from '../../api/rejection.js';
 import type { TenantMatches } from '../../api/tenant-sample.js';
 import type { Warning } from '../../api/warnings.js';
 import type { LogState, ReaderPlace } from '../../core/same-log.js';
@@ -402,7 +402,7 @@ export interface FieldsTask extends Explaining<Uint8Array> {
 }
 
 /** Carried from slice to slice of a preview. */
-export interface PreviewFound extends SaysWhy {
+export interface PreviewFound extends WithRejection {
   readonly funnel: FunnelState;
   /** The counts from the parts of the sample that have been read to their end. */
   readonly verdicts: Pick<PreviewReply, 'matched' | 'rejected' | 'unevaluated_count' | 'dropped' | 'left_out'>;

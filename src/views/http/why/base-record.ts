@@ -17,7 +17,7 @@ import { runnableEntryOf } from '../../../server/run/definition.js';
 import { EVERY_RECORD, explainRange } from '../../../server/samples/newest-records.js';
 import type { LogChunk, ResolvedEntry } from '../../status/record-fate.js';
 import type { PreviewReply, PreviewRequest } from '../../../api/preview.js';
-import type { AsksWhy, SaysWhy } from '../../../api/rejection.js';
+import type { AsksWhy, WithRejection } from '../../../api/rejection.js';
 import type { TestedField, WhyReply, WhyVerdict } from '../../../api/view-why.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { kafkaOf } from '../routes/view-call.js';
@@ -43,7 +43,7 @@ interface TrialTerms {
 /** The reasons for leaving out a record for which the answer also shows the fields that the filter tested. */
 const NEEDS_FIELDS: readonly string[] = ['type_mismatch', 'column_changed', 'older_row'];
 
-type Previewed = PreviewReply & SaysWhy;
+type Previewed = PreviewReply & WithRejection;
 
 type Found = Pick<WhyReply, 'record' | 'detail'> & { readonly stored?: StoredRecord };
 
