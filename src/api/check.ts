@@ -134,7 +134,14 @@ function dropRedundantFaults(faults: readonly SchemaFault[], below = ''): Schema
     );
     const meant = meantVariant(group, union, at);
     if (meant !== undefined) kept.push(...dropRedundantFaults(meant.faults, meant.path));
-    else kept.push({ keyword: 'anyOf', schemaPath: union, instancePath: at, params: {}, message: noneOf(group, at) });
+    else
+      kept.push({
+        keyword: 'anyOf',
+        schemaPath: union,
+        instancePath: at,
+        params: {},
+        message: describeNoVariant(group, at),
+      });
   }
   return kept;
 }
@@ -176,7 +183,7 @@ function meantVariant(
 }
 
 /** Describes a value that fits no variant. It lists the allowed types if only the type is wrong. */
-function noneOf(group: readonly SchemaFault[], at: string): string {
+function describeNoVariant(group: readonly SchemaFault[], at: string): string {
   const own = group.filter(({ keyword, instancePath }) => instancePath === at && keyword !== 'anyOf');
   const kinds = own.map(({ params }) => (params as Record<string, unknown>)['type']);
   return kinds.every((kind) => typeof kind === 'string')

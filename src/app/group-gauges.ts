@@ -39,7 +39,7 @@ import { byTopicAndGroup, type KnownGroups, warningsInStatus, withFalls } from '
 const ACCESS_WAIT_MS = 250;
 
 /** Returns a probe for whether the catalog answers within `SCRAPE_WAIT_MS`. Concurrent scrapes share one query. */
-export function catalogProbeOf(catalog: Pick<Catalog, 'position'>): () => Promise<boolean> {
+export function createCatalogProbe(catalog: Pick<Catalog, 'position'>): () => Promise<boolean> {
   let open: Promise<boolean> | undefined;
   const ask = async (): Promise<boolean> => {
     const answer = catalog.position().then(

@@ -36,7 +36,7 @@ import type { AppOptions } from '../server/http/app-options.js';
 import { buildApp } from '../server/http/app.js';
 import { KeyRing } from '../server/http/auth/key-ring.js';
 import { RenewedAccess } from '../server/http/auth/renewed-access.js';
-import { catalogProbeOf, GroupGauges } from './group-gauges.js';
+import { createCatalogProbe, GroupGauges } from './group-gauges.js';
 import { HttpListener } from '../server/http/listen.js';
 import { faultPlace, type Logger } from '../server/http/log.js';
 import { readinessOf } from '../server/http/readiness.js';
@@ -196,7 +196,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   const appOptions: AppOptions = {
     tls,
     groupMonitor,
-    isCatalogUp: catalog && catalogProbeOf(catalog),
+    isCatalogUp: catalog && createCatalogProbe(catalog),
     kafka,
     config,
     keys,

@@ -29,7 +29,7 @@ export function printWarnings(output: CommandOutput, warnings: readonly Warning[
  * Validates the filter before a search, and prints its warnings. If all brokers share one schema registry, the filter
  * is also checked against the latest schema of `topic`.
  */
-export async function warnOf(
+export async function printFilterWarnings(
   { runner, clock }: LocalEngine,
   filter: GivenFilter,
   topic: string | undefined,

@@ -260,7 +260,7 @@ export class Connection {
         }),
       );
       if (exchange.response.ok) return exchange;
-      const refusal = refusalOf(exchange.response, await exchange.wait(exchange.response.text()));
+      const refusal = parseErrorResponse(exchange.response, await exchange.wait(exchange.response.text()));
       // A proxy answered instead of the service, as with 504. Count the time as a wait without an answer.
       if (refusal instanceof ConnectionError) patience?.noteUnanswered(timer.nowMs() - openedAtMs);
       else patience?.noteAnswer();
@@ -376,7 +376,7 @@ export function backOffMs(attempts: number, error: WinnowError): number {
   return Math.max(asked, Math.min(BACK_OFF_MS * 2 ** (attempts - 1), BACK_OFF_MS_MAX));
 }
 
-function refusalOf(response: Response, text: string): WinnowError {
+function parseErrorResponse(response: Response, text: string): WinnowError {
   const retryAfterMs = retryAfterMsOf(response.headers);
   const problem = problemIn(text);
   if (problem !== undefined) return new ServiceError(problem, retryAfterMs);

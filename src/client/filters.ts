@@ -26,7 +26,14 @@ import {
 } from './change.js';
 import type { Connection } from './connection.js';
 import { ServiceError } from './errors.js';
-import { type CreateViewOptions, View, type ViewFaults, type ViewFilter, type ViewLists, wideningOf } from './view.js';
+import {
+  type CreateViewOptions,
+  View,
+  type ViewFaults,
+  type ViewFilter,
+  type ViewLists,
+  wideningMembers,
+} from './view.js';
 
 /** Selects a page of a list, newest first. For the next page, set `before_id` to the last id of this one. */
 export interface ListOptions {
@@ -173,11 +180,11 @@ export class SavedFilters {
       widen: undefined,
       leaveTenant: undefined,
       tenantCondition: undefined,
-      ...('view' in target && wideningOf(target)),
+      ...('view' in target && wideningMembers(target)),
     };
     const body = { ...target, ...consent, sample, ...(filter && 'filter' in filter ? definitionBody(filter) : filter) };
     const reply = await this.post<FilterCheck>('/v1/filters/check', body).catch((thrown: unknown) => ({
-      findings: [uncheckedOf(thrown, 'filter_not_checked', 'the filter')],
+      findings: [toUncheckedFinding(thrown, 'filter_not_checked', 'the filter')],
     }));
     return { ...reply, findings: [...ofName, ...reply.findings] };
   }
@@ -187,7 +194,7 @@ export class SavedFilters {
       const { warnings = [], notes = [] } = await new View(this.connection, name).check(topic, { private: isPrivate });
       return [...warnings, ...notes].map(withLevel);
     } catch (thrown) {
-      return [uncheckedOf(thrown, 'name_not_checked', "the view's name")];
+      return [toUncheckedFinding(thrown, 'name_not_checked', "the view's name")];
     }
   }
 
@@ -216,7 +223,7 @@ export class SavedFilters {
 }
 
 /** Turns a failed check into a "not checked" finding. Rethrows if the change itself would fail too. */
-function uncheckedOf(thrown: unknown, reason: CodeOf<'unchecked'>, what: string): Finding {
+function toUncheckedFinding(thrown: unknown, reason: CodeOf<'unchecked'>, what: string): Finding {
   if (!(thrown instanceof ServiceError)) throw thrown;
   // An error about `/topic` applies to every caller, so it doesn't mean a missing permission for the check.
   if (thrown.problem.field === '/topic') throw thrown;

@@ -28,7 +28,11 @@ type LogName = Partial<Pick<TopicAddress, 'store' | 'broker'>>;
 const foundLogs = new WeakMap<TopicAddress, LogName>();
 
 /** Returns a topic's store or broker. If the address names neither, uses the only one that the caller may read. */
-export async function logOf(connection: Connection, address: TopicAddress, signal?: AbortSignal): Promise<LogName> {
+export async function resolveLog(
+  connection: Connection,
+  address: TopicAddress,
+  signal?: AbortSignal,
+): Promise<LogName> {
   const { store, broker } = foundLogs.get(address) ?? address;
   if (store !== undefined || broker !== undefined) return { store, broker };
   const { sources } = await connection.ask<SourceList>({ path: '/v1/sources', signal });

@@ -20,7 +20,7 @@ import {
 import type { Connection } from './connection.js';
 import { WinnowError } from './errors.js';
 import { type ListOptions, SavedFilters, type PreviewRange, type TestRecord } from './filters.js';
-import { type GroupAddress, groupPath, logOf } from './group-address.js';
+import { type GroupAddress, groupPath, resolveLog } from './group-address.js';
 
 /** A filter with its settings, or just a `laser` document: as JSON, as its text, or as the builder takes it. */
 export type GroupDefinition =
@@ -148,7 +148,7 @@ export class GroupFilter {
   async preview(range: GroupPreview | number = {}, options: PartitionPreview = {}): Promise<PreviewReply> {
     if (typeof range === 'number') {
       const { maxRecords: max_records, maxExamined: max_examined, fromOffset: from_offset, ...others } = options;
-      const log = await this.connection.retried(() => logOf(this.connection, this.group), undefined);
+      const log = await this.connection.retried(() => resolveLog(this.connection, this.group), undefined);
       return this.preview({
         ...log,
         partition_id: range,

@@ -14,7 +14,7 @@ import type { Assignment } from '../api/members.js';
 import { newOperationId } from './change.js';
 import { backOffMs, type Connection, isRetryable } from './connection.js';
 import { PartitionLostError, type WinnowError } from './errors.js';
-import { type GroupAddress, groupPath, logOf } from './group-address.js';
+import { type GroupAddress, groupPath, resolveLog } from './group-address.js';
 import type { PartitionReading } from './partition-reading.js';
 import { type GiveUpHandler, giveUpWarningFor, type PollLimit } from './poll-limit.js';
 import type { WinnowRecord } from './record.js';
@@ -164,7 +164,7 @@ export class Membership {
       const body = { sequence, held: [...this.held.keys()], lease_ms: this.leaseMs, generation };
       let waitMs: number;
       try {
-        const log = await logOf(this.connection, this.group);
+        const log = await resolveLog(this.connection, this.group);
         if (this.leaving !== undefined) return;
         const assignment = await this.send<Assignment>('heartbeat', { ...body, ...log });
         if (this.leaving !== undefined) return;

@@ -83,7 +83,7 @@ export interface ExpectedPage {
 }
 
 /** Reads and checks a page; throws a `ReplyError` for one that contradicts itself or the request. */
-export function pageOf(wire: WirePage, wanted: ExpectedPage): ScanPage {
+export function parsePage(wire: WirePage, wanted: ExpectedPage): ScanPage {
   const reasons = new Map(wire.unevaluated.map(({ offset, reason }) => [offset, reason]));
   const { records: stored = [] } = wire;
   if (!Array.isArray(stored))
@@ -117,14 +117,14 @@ export function pageOf(wire: WirePage, wanted: ExpectedPage): ScanPage {
     offsets: wire.offsets ?? records.map(({ offset }) => offset),
     continuation: wire.continuation,
   };
-  const fault = faultOf(page, wanted, reasons);
+  const fault = findPageError(page, wanted, reasons);
   if (fault !== undefined)
     throw new ReplyError(`The service sent an invalid page for partition ${wanted.partitionId}: ${fault}.`);
   return page;
 }
 
 /** What is wrong with a page, if anything. */
-function faultOf(page: ScanPage, wanted: ExpectedPage, reasons: ReadonlyMap<number, string>): string | undefined {
+function findPageError(page: ScanPage, wanted: ExpectedPage, reasons: ReadonlyMap<number, string>): string | undefined {
   if (page.partitionId !== wanted.partitionId) return `it belongs to partition ${page.partitionId}`;
   if (page.generation !== wanted.generation) return `it belongs to source generation "${page.generation}"`;
   const delivered = page.matched + page.unevaluatedCount;

@@ -20,9 +20,9 @@ import {
   ServiceError,
   WinnowError,
 } from './errors.js';
-import { type GroupAddress, groupName, logOf, pathNamed, type StoredOffsets } from './group-address.js';
+import { type GroupAddress, groupName, resolveLog, pathNamed, type StoredOffsets } from './group-address.js';
 import { guardPage, type Judging, type LocalGuard } from './local-guard.js';
-import { pageOf, type PagePolicy, type ScanPage } from './page.js';
+import { parsePage, type PagePolicy, type ScanPage } from './page.js';
 import { checkReadMark, type ReadMark, readMarkOf } from './read-mark.js';
 
 /** Where a group's reading begins: `next` is after its stored offset, or the first retained record. */
@@ -136,7 +136,7 @@ export class PartitionReading {
       this.trouble = undefined;
       this.failures = 0;
       if (page.stop === 'end_of_visible' || page.examined === 0) this.rest(0);
-      const blocked = blockedOf(page);
+      const blocked = blockingError(page);
       if (page.offsets.length > 0) {
         this.blockedBy = blocked;
         return page;
@@ -222,7 +222,7 @@ export class PartitionReading {
   private async nextPage(signal: AbortSignal): Promise<ScanPage> {
     const { partitionId, nextOffset } = this;
     const wire = await this.scan(signal);
-    const page = pageOf(wire, { partitionId, generation: this.group.generation, from: nextOffset });
+    const page = parsePage(wire, { partitionId, generation: this.group.generation, from: nextOffset });
     if (page.examined > 0 && page.safeAckOffset === undefined) {
       throw new ReplyError(`The service sent a page for partition ${partitionId} without a safe_ack_offset.`);
     }
@@ -273,7 +273,7 @@ export class PartitionReading {
 
   private async scanFrom(start: GroupStart, signal: AbortSignal, more?: object): Promise<Page> {
     const { stream, topic, generation, isolation } = this.group;
-    const { store, broker } = await logOf(this.connection, this.group, signal);
+    const { store, broker } = await resolveLog(this.connection, this.group, signal);
     const group = await this.name();
     const { count, maxExamined, maxReplyBytes, largeRecords } = this.budgets;
     const body = {
@@ -343,7 +343,7 @@ function isOfPartition(error: unknown): error is WinnowError {
 }
 
 /** Returns the error that blocks the partition after this page, if any. */
-function blockedOf({ partitionId, stop, fault }: ScanPage): WinnowError | undefined {
+function blockingError({ partitionId, stop, fault }: ScanPage): WinnowError | undefined {
   const { offset = -1, reason = stop, bytes } = fault ?? {};
   if (stop === 'fault') return new FilterFaultError({ ...fault, partitionId, offset, reason });
   if (stop === 'oversized_record') return new FilterOversizedRecordError({ partitionId, offset, bytes });

@@ -117,7 +117,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
    * partition couldn't be read.
    */
   nextPage(waiting: Waiting = {}): Promise<ScanPage | undefined> {
-    return this.readPage(this.endOf(waiting), this.noteRead());
+    return this.readPage(this.readDeadline(waiting), this.noteRead());
   }
 
   /** Polls each partition that isn't backing off once, and does not wait. */
@@ -127,7 +127,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
 
   /** Like {@link nextPage}, but returns one record. */
   nextRecord(waiting: Waiting = {}): Promise<WinnowRecord | undefined> {
-    return this.readRecord(this.endOf(waiting));
+    return this.readRecord(this.readDeadline(waiting));
   }
 
   /** Every record, until the reader is closed. Leaving the loop ends its wait, and does not close the reader. */
@@ -382,7 +382,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   }
 
   /** Returns when a read's wait ends. Only the first read's options are checked, so that a loop warns once. */
-  private endOf(waiting: Waiting): number {
+  private readDeadline(waiting: Waiting): number {
     if (!this.hasCheckedOptions) warnOfUnknownOptions("A reader's read", waiting, WAITING);
     this.hasCheckedOptions = true;
     return this.connection.timer.nowMs() + (waiting.timeoutMs ?? Number.POSITIVE_INFINITY);

@@ -10,7 +10,7 @@ import type { FilterEntryInput, ScanRequest, SegmentInput } from '../api/scan-re
 import type { Connection, Exchange } from './connection.js';
 import { documentText } from './document-text.js';
 import { ConnectionError, ReplyError, ServiceError, WinnowError } from './errors.js';
-import { type ExpectedPage, pageOf, type ScanPage } from './page.js';
+import { type ExpectedPage, parsePage, type ScanPage } from './page.js';
 
 type Frame = BeginFrame | PageFrame | ProgressFrame | EndFrame | ErrorFrame;
 
@@ -58,11 +58,11 @@ export async function* scanPages(
   const wanted = expectedPageOf(request);
   const exchange = await openScan(connection, request, signal);
   const warnings = new Map<string, ScanPage['warnings']>();
-  for await (const frame of framesOf<Frame>(exchange)) {
+  for await (const frame of readFrames<Frame>(exchange)) {
     if (frame.frame === 'begin') for (const filter of frame.filters) warnings.set(filter.id, filter.warnings);
     else if (frame.frame === 'page') {
       const all = [...(warnings.get(frame.id) ?? []), ...(frame.warnings ?? [])];
-      yield { ...pageOf(frame, wanted), warnings: all.length > 0 ? all : undefined };
+      yield { ...parsePage(frame, wanted), warnings: all.length > 0 ? all : undefined };
       warnings.delete(frame.id);
     } else if (frame.frame === 'error') throw new ScanBrokenError(frame);
     else if (frame.frame === 'end') return frame.filters;
@@ -94,9 +94,9 @@ export function expectedPageOf(request: ScanOptions): ExpectedPage {
 }
 
 /** Yields the frames of a reply, which aren't checked against `F`, and then ends the exchange. */
-export async function* framesOf<F>(exchange: Exchange): AsyncGenerator<F, void, void> {
+export async function* readFrames<F>(exchange: Exchange): AsyncGenerator<F, void, void> {
   try {
-    for await (const line of linesOf(exchange)) yield frameOf(line) as F;
+    for await (const line of linesOf(exchange)) yield parseFrame(line) as F;
   } finally {
     exchange.end();
   }
@@ -121,7 +121,7 @@ async function* linesOf(exchange: Exchange): AsyncGenerator<string, void, void> 
   }
 }
 
-function frameOf(line: string): unknown {
+function parseFrame(line: string): unknown {
   try {
     return JSON.parse(line);
   } catch (cause) {

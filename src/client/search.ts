@@ -16,7 +16,7 @@ import { definitionBody, type FilterDefinition } from './change.js';
 import type { Connection } from './connection.js';
 import { ConnectionError, WinnowError } from './errors.js';
 import { withRepeatedReads } from './repeated-reads.js';
-import { framesOf } from './scan.js';
+import { readFrames } from './scan.js';
 import { type SearchProgress, sumOfProgress } from './search-progress.js';
 
 /** A match. `payload_json`, `key_json` and the members of `values_json` are JSON text. */
@@ -139,7 +139,7 @@ export class Search implements AsyncIterable<SearchRecord> {
     const before = this.progress;
     const ask = { method: 'POST', path: '/v1/search', body, signal } as const;
     const exchange = await this.connection.retried(() => this.connection.open(ask, 'application/x-ndjson'), signal);
-    for await (const frame of framesOf<SearchFrame>(exchange)) {
+    for await (const frame of readFrames<SearchFrame>(exchange)) {
       if (frame.frame === 'record') yield frame;
       else if (frame.frame === 'begin') {
         this.warnings = this.requestWarnings = frame.warnings ?? this.requestWarnings;

@@ -10,9 +10,9 @@ import type { BeginFrame, EndFrame, ErrorFrame, LeftOutFrame, ProgressFrame } fr
 import type { Warning } from '../api/warnings.js';
 import type { Connection } from './connection.js';
 import { ConnectionError, ReplyError, ServiceError, WinnowError } from './errors.js';
-import { pageOf, type ScanPage } from './page.js';
+import { parsePage, type ScanPage } from './page.js';
 import type { WinnowRecord } from './record.js';
-import { expectedPageOf, framesOf, openScan, type ScanEnd, type ScanOptions } from './scan.js';
+import { expectedPageOf, readFrames, openScan, type ScanEnd, type ScanOptions } from './scan.js';
 
 type Frame = BeginFrame | LeftOutFrame | PageFrame | ProgressFrame | EndFrame | ErrorFrame;
 
@@ -80,12 +80,12 @@ export async function scanSparse(
   });
   const wanted = expectedPageOf(request);
   const collected: Collected = { matches: new Map(), leftOut: [], warnings: new Map(), pages: [] };
-  for await (const frame of framesOf<Frame>(exchange)) {
+  for await (const frame of readFrames<Frame>(exchange)) {
     if (frame.frame === 'begin') for (const filter of frame.filters) addWarnings(collected, filter);
     else if (frame.frame === 'left_out') for (const record of frame.records) collected.leftOut.push(record);
     else if (frame.frame === 'page') {
       const from = (collected.matches.get(frame.id)?.offsets.at(-1) ?? -1) + 1;
-      addPage(collected, frame, pageOf(frame, { ...wanted, from }));
+      addPage(collected, frame, parsePage(frame, { ...wanted, from }));
     } else if (frame.frame === 'end') return finish(collected, frame, request);
     // The frame's continuations are dropped, because they point past pages that the caller never gets.
     else if (frame.frame === 'error') throw new ServiceError(frame.problem);

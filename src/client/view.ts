@@ -99,7 +99,7 @@ export class View {
     const body = {
       topic,
       ...privacyOf(options),
-      ...wideningOf(options),
+      ...wideningMembers(options),
       byte_rate: options?.byteRate,
       ...bodyOf(filter),
     };
@@ -118,7 +118,7 @@ export class View {
    */
   change(filter: ViewFilter | ViewFaults, options?: ChangeViewOptions): Promise<Warned<ViewObject>> {
     const path = `${this.path}?replace=true`;
-    const body = { ...wideningOf(options), byte_rate: options?.byteRate, ...bodyOf(filter) };
+    const body = { ...wideningMembers(options), byte_rate: options?.byteRate, ...bodyOf(filter) };
     return change(this.connection, { method: 'PUT', path, body }, options);
   }
 
@@ -190,7 +190,7 @@ function privacyOf(options: Pick<CreateViewOptions, 'private'> | undefined): obj
 }
 
 /** Returns the request members that confirm wider access. Unset ones are omitted, for the sake of older services. */
-export function wideningOf(
+export function wideningMembers(
   options: Pick<ChangeViewOptions, 'widen' | 'leaveTenant' | 'tenantCondition'> | undefined,
 ): object {
   return {

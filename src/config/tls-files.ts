@@ -9,7 +9,7 @@ import { savedText } from '../core/saved-text.js';
 import { shellWord } from '../core/shell-word.js';
 import type { TlsOptions } from '../core/tls/options.js';
 import { type PemFile, shownSubject } from './certificates.js';
-import { pemOf } from './client-file/key-stores.js';
+import { convertToPem } from './client-file/key-stores.js';
 import { formatFault } from './pem-advice.js';
 import { blockName, isCertificate, isPrivateKey, type PemBlock, pemBlocks } from './pem.js';
 import { readBounded } from './read-bounded.js';
@@ -56,7 +56,7 @@ function readPem(owner: string, settings: TlsSettings, use: TlsUse, read: ReadFi
   const title = `${owner}: ${typeof source === 'string' ? 'the file ' : ''}${nameOf(source)}`;
   const fail = (fault: string): never => refuse('invalid_request', `${title} ${fault}`);
   const content = contentOf(owner, source, use, read);
-  const text = typeof source === 'string' ? content.toString() : pemOf(content, source, use);
+  const text = typeof source === 'string' ? content.toString() : convertToPem(content, source, use);
   const blocks = typeof text === 'string' ? pemBlocks(text) : fail(text.fault);
   const wanted = blocksFor(use, blocks);
   if (wanted.length === 0) fail(formatFault(content, use === 'key', shellWord(path)));

@@ -12,7 +12,7 @@ import { withDefaults } from '../engine/filter/dialect/filter-options.js';
 import type { FilterOptions, Dialect } from '../engine/filter/dialect/compiled-filter.js';
 import { DEFAULT_DIALECT, dialectNamed } from '../engine/filter/dialect/dialects.js';
 import { EVERYTHING, type LoweredFilter, schemaIdsOf } from '../engine/filter/ir.js';
-import { finderOf } from '../engine/filter/listed-schemas.js';
+import { createSchemaFinder } from '../engine/filter/listed-schemas.js';
 import type { RegexEngine } from '../engine/filter/text/regex.js';
 import { optionMembers } from '../engine/scan/plan/plan-options.js';
 import type { FilterEntryInput, SchemaInput } from '../api/scan-request.js';
@@ -81,7 +81,7 @@ export class FilterGuard {
     this.given = filter;
     const guids = new Map(schemas.flatMap(({ id, guid }) => (guid === undefined ? [] : [[guid.toLowerCase(), id]])));
     const compiled = new Map(schemas.map(({ id, source }) => [id, source && compileSchema(sourceOf(source))]));
-    this.schemas = finderOf(compiled, idBytes, guids);
+    this.schemas = createSchemaFinder(compiled, idBytes, guids);
   }
 
   /**

@@ -6,7 +6,7 @@
 import { refuse } from '../core/error-codes.js';
 import type { RecordForm } from '../server/run/record-describer.js';
 import { Counts } from '../engine/scan/count/counts.js';
-import { rowFieldOf } from '../engine/scan/count/fields.js';
+import { parseRowField } from '../engine/scan/count/fields.js';
 import { EVERY_MS_MAX } from '../engine/scan/count/limits.js';
 import { valuesMember } from '../engine/scan/count/row-text.js';
 import { objectText } from '../core/json/object-text.js';
@@ -58,7 +58,7 @@ function fieldsOf(request: SearchRequest, member: 'select' | 'count_by' | 'count
   return (request[member] ?? []).map((path, at, paths) => {
     const field = `/${member}/${at}`;
     if (paths.indexOf(path) < at) refuse('invalid_request', `\`${member}\` has ${path} twice. Remove one.`, { field });
-    return rowFieldOf(path, `\`${member}\``, field);
+    return parseRowField(path, `\`${member}\``, field);
   });
 }
 

@@ -1,7 +1,7 @@
 /** Commands on clusters that the user's configuration names, or that a client's file describes. */
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import { brokerOf } from '../../src/cli/input/broker-argument.js';
+import { parseBrokerArgument } from '../../src/cli/input/broker-argument.js';
 import { InputList } from '../../src/cli/input/list.js';
 import { uiConfigOf } from '../../src/cli/ui/ui-config.js';
 import { userFolder } from '../../src/cli/user-folder.js';
@@ -137,11 +137,11 @@ it('keeps a URL apart from a cluster that is named like its scheme', () => {
 });
 
 it("lets --schema-registry override a cluster's own", () => {
-  expect(brokerOf('prod/orders', { schemaRegistry: dev.registry.url })!.registries).toEqual({});
+  expect(parseBrokerArgument('prod/orders', { schemaRegistry: dev.registry.url })!.registries).toEqual({});
 });
 
 it("refuses kafkas:// if the client's file has no TLS", () => {
-  expect(() => brokerOf('kafkas://h/orders', { commandConfig: join(folder, 'login.properties') })).toThrow(
+  expect(() => parseBrokerArgument('kafkas://h/orders', { commandConfig: join(folder, 'login.properties') })).toThrow(
     'asks for TLS',
   );
 });
@@ -149,7 +149,11 @@ it("refuses kafkas:// if the client's file has no TLS", () => {
 it.each(['kafka://me:hush@h?sasl=plain', 'kafka://h?client_id=me', `kafkas://h?ca=${folder}/orders`])(
   'takes a path after the options of %s',
   (url) => {
-    expect(brokerOf(`${url}/orders/2`)).toMatchObject({ url: brokerOf(url)!.url, topic: 'orders', partition: 2 });
+    expect(parseBrokerArgument(`${url}/orders/2`)).toMatchObject({
+      url: parseBrokerArgument(url)!.url,
+      topic: 'orders',
+      partition: 2,
+    });
   },
 );
 

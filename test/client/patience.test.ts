@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { type Ask, Connection } from '../../src/client/connection.js';
 import { Patience } from '../../src/client/network/patience.js';
-import { framesOf } from '../../src/client/scan.js';
+import { readFrames } from '../../src/client/scan.js';
 import { VirtualTimer } from '../support/client/virtual-timer.js';
 
 type Service = (path: string, signal: AbortSignal, timer: VirtualTimer) => Promise<Response>;
@@ -72,7 +72,7 @@ it.each<[string, Service]>([
 
 it('a command gives up on a stream that stops', async () => {
   const { connection, timer } = stage(stopsHalfway);
-  const frames = framesOf(await connection.open(LIST, 'application/x-ndjson'));
+  const frames = readFrames(await connection.open(LIST, 'application/x-ndjson'));
   expect((await frames.next()).value).toEqual({ frame: 'begin' });
   await expect(timer.until(frames.next())).rejects.toThrow('did not go on within 30 s');
 });

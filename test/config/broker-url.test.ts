@@ -1,6 +1,6 @@
 /** What the URL of a Kafka cluster means, and that no fault repeats a password. */
 import { describe, expect, it } from 'vitest';
-import { brokerOf } from '../../src/cli/input/broker-argument.js';
+import { parseBrokerArgument } from '../../src/cli/input/broker-argument.js';
 import { readBrokerUrl } from '../../src/config/broker-url.js';
 
 describe('the URL of a cluster', () => {
@@ -68,5 +68,5 @@ describe('the URL of a cluster', () => {
 
 it.each(['se/c+r=', '12/c+r='])('an input with the unencoded password %s gets the advice too', (password) => {
   for (const topic of ['', '/orders'])
-    expect(() => brokerOf(`kafka://user:${password}@host${topic}?sasl=plain`)).toThrow('percent-encode');
+    expect(() => parseBrokerArgument(`kafka://user:${password}@host${topic}?sasl=plain`)).toThrow('percent-encode');
 });

@@ -1,6 +1,6 @@
 /** The URL of an Iggy server, in the configuration and as a command's argument. */
 import { expect, it } from 'vitest';
-import { brokerOf } from '../../src/cli/input/broker-argument.js';
+import { parseBrokerArgument } from '../../src/cli/input/broker-argument.js';
 import { InputList } from '../../src/cli/input/list.js';
 import { topicOf } from '../../src/cli/input/topic.js';
 import { configFrom, givenIn } from '../../src/config/load.js';
@@ -57,7 +57,7 @@ it("can't have the name of the listener's stream", () => {
 });
 
 it("says where a token goes if it stands before the host, as Iggy's clients have it", () => {
-  expect(() => brokerOf('iggy://hush@h/s/t')).toThrow('?token=SECRET');
+  expect(() => parseBrokerArgument('iggy://hush@h/s/t')).toThrow('?token=SECRET');
 });
 
 it.each([
@@ -68,16 +68,18 @@ it.each([
 ])('names the scheme to write for %s', (url, scheme) => {
   const advice = `start the URL with ${scheme}://, or with ${scheme}s:// for TLS. Winnow connects only over TCP`;
   expect(readRemoteUrl(url)).toEqual({ fault: advice });
-  expect(() => brokerOf(url)).toThrow(`Invalid broker address: ${advice}.`);
+  expect(() => parseBrokerArgument(url)).toThrow(`Invalid broker address: ${advice}.`);
 });
 
 it('takes names with spaces and slashes, and a topic whose name is a number', () => {
-  const argument = brokerOf('iggy://h:1/a%2Fb c/7/2?token=hush')!;
+  const argument = parseBrokerArgument('iggy://h:1/a%2Fb c/7/2?token=hush')!;
   expect(argument).toMatchObject({ broker: 'iggy', stream: 'a/b c', topic: '7', partition: 2 });
   expect(argument.name).toBe('iggy://h:1/a%2Fb c/7/2');
   expect(topicOf(new InputList([`${argument.name}?token=hush`]).inputs)).toBe('7');
 });
 
 it.each(['s/t/x', 's/t/0/1', 's//t', 's/100%', 's/a@b'])('refuses the path %s', (path) => {
-  expect(() => brokerOf(`iggy://me:hush@h/${path}`)).toThrow('Expected iggy://USER:PASSWORD@HOST:PORT/STREAM/TOPIC');
+  expect(() => parseBrokerArgument(`iggy://me:hush@h/${path}`)).toThrow(
+    'Expected iggy://USER:PASSWORD@HOST:PORT/STREAM/TOPIC',
+  );
 });

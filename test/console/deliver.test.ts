@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { searchParamsOf } from '../../src/console/deliver/definition.js';
 import { kcatLine, propertyLines } from '../../src/console/deliver/lines.js';
 import { whyNotPrivate } from '../../src/console/deliver/privacy.js';
-import { gapsOf } from '../../src/console/deliver/sample.js';
+import { listSampleWarnings } from '../../src/console/deliver/sample.js';
 
 const READING = { address: 'winnow.example:9192', tls: true, topic: '-orders', group: ` it's $é\\\n` };
 
@@ -52,7 +52,7 @@ it.each([
 });
 
 it('tells of the unfinished writes that a sample has skipped', () => {
-  const gaps = (more: object) => gapsOf({ examined: 1, stop: 'end_of_visible', ...more }).filter(Boolean);
+  const gaps = (more: object) => listSampleWarnings({ examined: 1, stop: 'end_of_visible', ...more }).filter(Boolean);
   expect(gaps({})).toEqual([]);
   expect(gaps({ torn_bytes: 42 })).toEqual(['The sample skips 42 bytes of unfinished writes, which are not records.']);
 });

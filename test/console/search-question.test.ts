@@ -1,6 +1,6 @@
 /** What the console asks the service for a text, a click and a time range. */
 import { expect, test } from 'vitest';
-import { settingOf } from '../../src/console/search/command-dialog.js';
+import { loadGrepSetting } from '../../src/console/search/command-dialog.js';
 import { curlOf, grepOf, type GrepSetting } from '../../src/console/search/command.js';
 import { expressionOf, narrowed, questionOf, typedAs } from '../../src/console/search/question.js';
 import { scopeOf } from '../../src/console/search/scope.js';
@@ -103,7 +103,9 @@ test.each([
 ])('a command names only a listener that anybody can use: %j', async (needs, listener) => {
   const kafka = { stream: 'kafka', address: 'w:2', tls: true, ...needs };
   const session = { winnow: { sources: async () => [] }, me: { info: { kafka } } };
-  expect(await settingOf(session as never, { source: { topic: 'eu' } } as never, false)).toMatchObject({ listener });
+  expect(await loadGrepSetting(session as never, { source: { topic: 'eu' } } as never, false)).toMatchObject({
+    listener,
+  });
 });
 
 test.each([

@@ -7,7 +7,7 @@ import { Export } from '../../src/console/search/export.js';
 import { questionOf } from '../../src/console/search/question.js';
 import { SearchReader, UNASKED } from '../../src/console/search/reading.js';
 import { LIMITS, SearchRun } from '../../src/console/search/run.js';
-import { gapsOf, isPlaceLost, statusOf } from '../../src/console/search/status.js';
+import { describeSkipped, isPlaceLost, statusOf } from '../../src/console/search/status.js';
 
 const QUESTION = questionOf({ kind: 'store', name: 'shop', stream: 'shop', topic: 'orders' }, { q: 'n > 1' }, 0);
 const PROBLEM = { code: 'unavailable', detail: 'The broker is gone.', retryable: false };
@@ -168,7 +168,7 @@ test('a search that is cut off or stopped anywhere, and continued, gives and cou
         else await (isStop ? settled(reading.stop()) : service.last.cut());
         expect(reading.phase).toBe(after === Infinity ? 'ended' : isStop ? 'stopped' : 'cut off');
       }
-      expect([given, reading.examined, gapsOf([reading])]).toEqual([
+      expect([given, reading.examined, describeSkipped([reading])]).toEqual([
         [9, 4, 7, 0, 2],
         7,
         ['1 unreadable record', '3 offsets deleted unread'],
@@ -221,7 +221,7 @@ test('the bytes of unfinished writes add up over the replies', async () => {
   await service.last.send(begin(0, 2), end('budget', { examined: 1, torn_bytes: 30 }));
   await settled(run.resume());
   await service.last.send(begin(0, 2), end('end_of_range', { examined: 1, torn_bytes: 12 }));
-  expect(gapsOf([run.past])).toEqual(['42 bytes of unfinished writes']);
+  expect(describeSkipped([run.past])).toEqual(['42 bytes of unfinished writes']);
 });
 
 test('an unreadable partition is named until a continuation reads it', async () => {
@@ -230,10 +230,10 @@ test('an unreadable partition is named until a continuation reads it', async () 
     begin(0, 2),
     end('', {}, { frame: 'error', problem: PROBLEM, partitions: [{ partition: 0, problem: PROBLEM }] }),
   );
-  expect(gapsOf([run.past])).toEqual(['1 unreadable partition']);
+  expect(describeSkipped([run.past])).toEqual(['1 unreadable partition']);
   await settled(run.resume());
   await service.last.send(begin(0, 2), end('end_of_range', { examined: 2 }, { partitions: [{ partition: 0 }] }));
-  expect([gapsOf([run.past]), statusOf(run, 0).nothing]).toEqual([[], 'no match']);
+  expect([describeSkipped([run.past]), statusOf(run, 0).nothing]).toEqual([[], 'no match']);
 });
 
 test('scrolling loads pages up to the bound in rows, also if it comes before the last frame', async () => {
@@ -281,7 +281,7 @@ test('a live search that goes on after a cut counts what was deleted meanwhile, 
   await live.cut();
   await settled(run.resume());
   await service.last.send(begin(0, 6), { frame: 'problem', partition: 0, offset: 0, deleted: 5 }, record(5));
-  expect([offsetsOf(run), gapsOf([run.live!])]).toEqual([[5, 1, 0], ['3 offsets deleted unread']]);
+  expect([offsetsOf(run), describeSkipped([run.live!])]).toEqual([[5, 1, 0], ['3 offsets deleted unread']]);
   await settled(run.stop());
 });
 
@@ -360,9 +360,9 @@ test('a search of several topics says where its broken records are', async () =>
     reason: 'malformed',
   });
   await service.last.send(begin(0, 10), progress(), broken('access', 9), broken('access', 8));
-  expect(gapsOf([run.past])).toEqual(['2 unreadable records in the topic access']);
+  expect(describeSkipped([run.past])).toEqual(['2 unreadable records in the topic access']);
   await service.last.send(broken('orders', 9));
-  expect(gapsOf([run.past])).toEqual(['3 unreadable records in 2 topics']);
+  expect(describeSkipped([run.past])).toEqual(['3 unreadable records in 2 topics']);
 });
 
 test('a live search says how far it is behind, until it has caught up', async () => {
@@ -411,7 +411,7 @@ test('the same offset in two topics is no repeat, and a topic that cannot be rea
   const last = end('error', { matched: 2 }, { frame: 'error', problem: PROBLEM, topics });
   await service.last.send(begin(0, 9), progress(), ...found, last);
   expect(run.rows.map(({ topic }) => topic)).toEqual(['a', 'b']);
-  expect(gapsOf([run.past])).toEqual(['1 topic not fully read']);
+  expect(describeSkipped([run.past])).toEqual(['1 topic not fully read']);
   expect(statusOf(run, 0).tone).toBe('bad');
 });
 

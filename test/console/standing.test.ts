@@ -1,7 +1,7 @@
 /** How the console sums up the status of views and groups. */
 import { expect, it } from 'vitest';
 import type { KafkaLoad } from '../../src/client/client.js';
-import { columnsOf, definitionsOf, rowsOf } from '../../src/console/groups/list-rows.js';
+import { columnsOf, inferNameTemplates, rowsOf } from '../../src/console/groups/list-rows.js';
 import { inHeldOrder, keyOf, lagOf, lagText, nameOf, statesOf } from '../../src/console/groups/standing.js';
 import { type GroupOrViewStatus, worstFirst } from '../../src/console/groups/standing.js';
 
@@ -66,7 +66,7 @@ it("folds the tenants of each definition, also where a tenant's name is in the r
     [`v1-${name}`, `${name}.${name}`].map((whole) => view(whole, { tenant: { name } })),
   );
   const all = [...tenants, view('v1-plain'), view('lone-1', { tenant: { name: '1' } })];
-  const rows = rowsOf(all, definitionsOf(all)).map(({ name, members }) => `${name} ${members.length}`);
+  const rows = rowsOf(all, inferNameTemplates(all)).map(({ name, members }) => `${name} ${members.length}`);
   expect(rows).toEqual(['v1-{tenant} 4', '{tenant}.{tenant} 4', 'v1-plain 1', 'lone-1 1']);
 });
 

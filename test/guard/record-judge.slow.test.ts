@@ -3,7 +3,7 @@
  * the filter, and finds whatever was changed on the way.
  */
 import { describe, expect, it } from 'vitest';
-import { pageOf, type ScanPage } from '../../src/client/page.js';
+import { parsePage, type ScanPage } from '../../src/client/page.js';
 import { FilterGuard, type GuardedFilter, type GuardOptions } from '../../src/guard/filter-guard.js';
 import { encodeHeaders, type HeaderInput } from '../../src/engine/segment/header-encode.js';
 import { encodeIggySegment } from '../support/segment/iggy-frames.js';
@@ -134,7 +134,7 @@ function pageBy({ filter, ...beside }: GuardedFilter, segment: Uint8Array | obje
   const filter_text = typeof filter === 'string' ? filter : JSON.stringify(filter);
   const request = requestOf([segment], { filters: [{ id: 'f', filter_text, ...beside }], schemas: SCHEMAS });
   const [page] = scanned([runner], request, { encoding: 'json' }).pages;
-  return pageOf(page!, { partitionId: 0, generation: 'g' });
+  return parsePage(page!, { partitionId: 0, generation: 'g' });
 }
 
 function guardOf(options: GuardOptions): FilterGuard {

@@ -1,7 +1,7 @@
 /** A search of several random topics, in random steps, gives the merge of each topic's own search. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Counts } from '../../src/engine/scan/count/counts.js';
-import { rowFieldOf } from '../../src/engine/scan/count/fields.js';
+import { parseRowField } from '../../src/engine/scan/count/fields.js';
 import { timestampOf } from '../../src/engine/scan/pages/plain-page.js';
 import type { SearchQuery, SearchTotals } from '../../src/search/query.js';
 import { addTotals, noTotals } from '../../src/search/totals.js';
@@ -19,7 +19,7 @@ import { cel, type ModelTopic, placeOf, type Searched, SearchStage } from '../su
 
 const NAMES = ['__a', 'a', 'a.b', 'aa', 'ab', 'aba', 'b', 'ba'];
 const PATTERNS = ['*', '*', 'a*', '*a', '*b*', 'a*a', 'a.*', '**b'];
-const ROWS = { fields: ['record.topic', 'n'].map((path) => rowFieldOf(path, 'count_by')), padsTimes: false };
+const ROWS = { fields: ['record.topic', 'n'].map((path) => parseRowField(path, 'count_by')), padsTimes: false };
 
 let stage: SearchStage;
 beforeAll(async () => void (stage = await SearchStage.start()));

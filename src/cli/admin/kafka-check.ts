@@ -21,10 +21,10 @@ import type { ListenerSettings } from '../../config/listener-settings.js';
 import { refuse } from '../../core/error-codes.js';
 import { isLoopback } from '../../core/loopback.js';
 import { BrokerFault } from '../../connectors/remote/retries.js';
-import { type Feature, featuresOf } from '../../views/topics/cluster-features.js';
+import { type Feature, probeFeatures } from '../../views/topics/cluster-features.js';
 import { withoutAclsText } from '../../views/topics/host-acls.js';
 import { type CertificateRights, certificateRights } from '../../views/topics/proxy-rights.js';
-import { brokerOf } from '../input/broker-argument.js';
+import { parseBrokerArgument } from '../input/broker-argument.js';
 import type { ClusterArguments } from '../input/cluster-option.js';
 import { namedClusters } from '../input/named-clusters.js';
 import { checkReaders, summaryOf } from './kafka-readers.js';
@@ -142,7 +142,7 @@ async function checkFeatures(
   findings: KafkaFindings,
 ): Promise<readonly Feature[] | undefined> {
   const bases = readers.flatMap(({ topic }) => topic ?? []);
-  const found = await orFault(featuresOf(cluster, broker, bases));
+  const found = await orFault(probeFeatures(cluster, broker, bases));
   if (found instanceof BrokerFault)
     return void findings.warn(
       'features_not_checked',
@@ -177,7 +177,7 @@ function givenEntrance(
 ): BrokerSettings | undefined {
   const url = text === undefined || text.includes('://') ? text : `${tls === undefined ? 'kafka' : 'kafkas'}://${text}`;
   let given;
-  if (options.commandConfig !== undefined) given = Object.values(brokerOf(url ?? '/', options)!.brokers)[0]!;
+  if (options.commandConfig !== undefined) given = Object.values(parseBrokerArgument(url ?? '/', options)!.brokers)[0]!;
   else if (text === undefined) return undefined;
   else if (namedClusters(options).names.includes(text)) given = namedClusters(options).get(text).settings;
   else given = readBrokerUrl(anchorBrokerUrl(url!, process.cwd()));

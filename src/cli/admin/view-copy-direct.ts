@@ -16,7 +16,7 @@ import { TopicAdmin } from '../../views/topics/topic-admin.js';
 import { warning } from '../../api/findings.js';
 import type { CopyOffsetsRequest, OffsetCopy } from '../../api/offset-copy.js';
 import type { Warning } from '../../api/warnings.js';
-import { brokerOf } from '../input/broker-argument.js';
+import { parseBrokerArgument } from '../input/broker-argument.js';
 import type { ClusterArguments } from '../input/cluster-option.js';
 
 export async function copyAtBroker(
@@ -26,7 +26,7 @@ export async function copyAtBroker(
   options: ClusterArguments,
 ): Promise<OffsetCopy> {
   if (request.to_base !== true) refuse('invalid_request', '--base needs --to-base. Only the service copies to a view.');
-  const given = brokerOf(base, options);
+  const given = parseBrokerArgument(base, options);
   const settings = given?.brokers[given.broker];
   if (given?.topic === undefined || given.partition !== undefined || settings === undefined || hasStreams(settings))
     refuse('invalid_request', 'Give --base as kafka://HOST:PORT/TOPIC, CLUSTER/TOPIC, or TOPIC with --command-config.');

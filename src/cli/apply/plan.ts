@@ -15,7 +15,7 @@ import { change, definitionBody, type FilterObject, type GroupObject, type Warne
 import type { Connection } from '../../client/connection.js';
 import { ServiceError } from '../../client/errors.js';
 import { pathNamed } from '../../client/group-address.js';
-import { wideningOf } from '../../client/view.js';
+import { wideningMembers } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import { commandText } from '../../core/shell-word.js';
 import { withTenantFirst } from '../../engine/scan/plan/expression-entry.js';
@@ -261,7 +261,7 @@ export class Planner {
       if (isBound && rate) await this.#send('PATCH', path, this.#held.views.get(names[0]!)!.changed_at, rate);
       if (isBound) return;
       const use = isOwn ? bodyOf(definition) : this.#revisions.get(key);
-      const body = { ...entry.lists, ...use, ...more, ...rate, ...wideningOf({ widen, tenantCondition }) };
+      const body = { ...entry.lists, ...use, ...more, ...rate, ...wideningMembers({ widen, tenantCondition }) };
       const { binding } = await this.#send(
         'PUT',
         target + query,

@@ -53,11 +53,11 @@ function withTableAdvice(warning: Warning, entry: ApplyEntry | undefined): Warni
 export class Printer {
   readonly #output: CommandOutput;
   readonly #entries: ReadonlyMap<string, ApplyEntry>;
-  /** The line to print for a finding, by the key from `#likenessOf`. */
+  /** The line to print for a finding, by the key from `#dedupKey`. */
   readonly #lines = new Map<string, string>();
   /** The tenants of each buffered line. A finding from the shared sample has the same text for all tenants. */
   readonly #findings = new Map<string, Set<string>>();
-  /** The heading under which a diff was first printed, by the key from `#likenessOf`. */
+  /** The heading under which a diff was first printed, by the key from `#dedupKey`. */
   readonly #differences = new Map<string, string>();
 
   /** `entries` are those of the catalog and the file, by heading. */
@@ -75,7 +75,7 @@ export class Printer {
         this.#output.error(`${heading} ${text}`);
         continue;
       }
-      const key = this.#likenessOf(heading, text);
+      const key = this.#dedupKey(heading, text);
       const line = this.#lines.get(key) ?? `${headingOf('views', tenant.pattern)} ${text}`;
       this.#lines.set(key, line);
       if (!this.#findings.has(line)) this.#findings.set(line, new Set());
@@ -104,7 +104,7 @@ export class Printer {
       ...after.map((line) => `\n  ${before.includes(line) ? ' ' : '+'} ${line}`),
       ...(note === undefined ? [] : [`\n  ! ${shown(note)}`]),
     ].join('');
-    const key = this.#likenessOf(heading, lines);
+    const key = this.#dedupKey(heading, lines);
     const first = this.#differences.get(key);
     if (first === undefined) this.#differences.set(key, heading);
     this.#output.out(`${actionOf(step)} ${heading}${first === undefined ? lines : `: like ${first}`}`);
@@ -112,7 +112,7 @@ export class Printer {
   }
 
   /** Returns a key that is equal for texts of one table that differ only in the tenant and its views' names. */
-  #likenessOf(heading: string, text: string): string {
+  #dedupKey(heading: string, text: string): string {
     const { names, tenant, description, lists } = this.#entries.get(heading) ?? {};
     if (tenant === undefined) return heading + text;
     const quoted = [String(tenant.value), description, lists?.hash_context].filter(Boolean).map(tomlValue);

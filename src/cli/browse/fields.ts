@@ -15,7 +15,7 @@ import {
   type RangeArguments,
   rangeLine,
   rangeOptions,
-  troubleOf,
+  describeAbnormalStop,
   unhurried,
 } from '../explain/range.js';
 import { type Adviser, localAdviser, schemaText, SERVICE_ADVISER, withAdvice } from '../faults.js';
@@ -114,7 +114,11 @@ function printFields(
     error(withAdvice(`${recordsText(one.records)} didn't decode: ${one.reason}${schemaText(one)}`, one, advise));
   if (withMore > 0)
     error(`Some fields of ${recordsText(withMore)} aren't listed: they are too many, too deep or too long.`);
-  const troubles = [...problemLines(reply), ...lateLines(reply, examined > 0), ...[troubleOf(reply) ?? []].flat()];
+  const troubles = [
+    ...problemLines(reply),
+    ...lateLines(reply, examined > 0),
+    ...[describeAbnormalStop(reply) ?? []].flat(),
+  ];
   for (const line of [...troubles, ...notes]) error(line);
   const decoded = undecoded.reduce((left, { records }) => left - records, examined);
   if (troubles.length > 0 || (examined > 0 && decoded === 0)) return EXIT_TROUBLE;

@@ -54,7 +54,7 @@ async function runTopics(given: string | undefined, options: TopicsArguments, wi
   const { internal = false, json = false } = options;
   const table = new (await import('./topic-table.js')).TopicTable(json);
   if (winnow) return (await import('../remote/topics.js')).listRemoteTopics(winnow, given, internal, table);
-  const { brokerOf, refuseNoTopic } = await import('../input/broker-argument.js');
+  const { parseBrokerArgument: brokerOf, refuseNoTopic } = await import('../input/broker-argument.js');
   const clusters = (await import('../input/named-clusters.js')).namedClusters(options);
   const [source] = inputsOf(given === undefined ? [] : [given], options);
   if (source === undefined) {

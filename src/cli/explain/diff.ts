@@ -20,7 +20,7 @@ import {
   type RangeArguments,
   rangeLine,
   rangeOptions,
-  troubleOf,
+  describeAbnormalStop,
   unhurried,
 } from './range.js';
 import type { Sampled } from './sample-inputs.js';
@@ -103,7 +103,7 @@ export function printDiff(
   }
   const differs = reply.only_a.count + reply.only_b.count > 0;
   const troubles = [...problemLines(reply), ...lateLines(reply, differs)];
-  const trouble = troubleOf(reply);
+  const trouble = describeAbnormalStop(reply);
   if (trouble !== undefined) {
     const advise = adviserOf(reply.stopped_by === 'b' ? 'b' : 'a');
     troubles.push(withAdvice(`${trouble}, where ${whose(reply, titles)} stops`, reply.fault, advise), ...notes);

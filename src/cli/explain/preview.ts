@@ -24,7 +24,7 @@ import {
   type RangeArguments,
   rangeLine,
   rangeOptions,
-  troubleOf,
+  describeAbnormalStop,
   unhurried,
 } from './range.js';
 import type { Sampled } from './sample-inputs.js';
@@ -113,7 +113,7 @@ export function printPreview(
   for (const line of json === true ? [jsonText(reply)] : lines) output.out(line);
   const ofLeftOut = adviserAfter(advise, reply.left_out, reply.examined, reply);
   for (const line of leftOutLines(reply.left_out, ofLeftOut)) output.error(line.replace(PREVIEW_HINT, FUNNEL_HINT));
-  const trouble = troubleOf(reply);
+  const trouble = describeAbnormalStop(reply);
   const troubles = [...problemLines(reply), ...lateLines(reply, delivers)];
   if (trouble !== undefined) troubles.push(withAdvice(trouble, reply.fault, advise), ...notes);
   for (const line of troubles) output.error(line);

@@ -103,7 +103,7 @@ export function examplesText(
 const NO_TROUBLE: readonly string[] = ['end_of_visible', 'budget', 'deadline'];
 
 /** Describes the fault or damage that stopped the command, if any. */
-export function troubleOf({ stop, fault, sample }: RangeRead): string | undefined {
+export function describeAbnormalStop({ stop, fault, sample }: RangeRead): string | undefined {
   if (NO_TROUBLE.includes(stop)) return undefined;
   const { reason, offset, segment, position } = fault ?? {};
   const place =

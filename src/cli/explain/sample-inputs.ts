@@ -25,7 +25,7 @@ import { troubleText } from '../input/trouble.js';
 import { createCliContext, type LocalDeps, type LocalEngine, withLocalEngine } from '../local-engine.js';
 import { Payloads } from '../search/payloads.js';
 import { otherTextKind } from '../input/text-kind.js';
-import { warnOf } from '../warnings.js';
+import { printFilterWarnings } from '../warnings.js';
 import { type BoundsArguments, boundsOf } from './range.js';
 
 type Options = ClusterArguments & InputArguments & BoundsArguments & Pick<InputReader, 'question'> & FilterArguments;
@@ -55,7 +55,7 @@ export function sampleInputs<Answer extends RangeRead>(
   return withLocalEngine({ ...deps, stores, brokers: list.brokers, registries }, async (engine) => {
     const topic = topicOf(list.inputs);
     const brokers = list.inputs.map(brokerIn);
-    for (const [filter, output] of filters) await warnOf(engine, filter, topic, output, brokers);
+    for (const [filter, output] of filters) await printFilterWarnings(engine, filter, topic, output, brokers);
     // As in `grep`, the filter decides how a text is cut into records.
     const [filter] = filters[0] ?? [];
     const question = filter && (await Payloads.of(engine, filter, deps.schemas, brokers));

@@ -14,7 +14,7 @@ import { type RecordArguments, recordOf, recordOptions } from './record-options.
 import { type Adviser, localAdviser, schemaText } from '../faults.js';
 import { schemaDepsOf, type TopicArgument, topicOption } from '../schemas-option.js';
 import { withDetail } from '../terminal-text.js';
-import { printWarnings, warnOf } from '../warnings.js';
+import { printWarnings, printFilterWarnings } from '../warnings.js';
 
 const EXIT_SELECTED = 0;
 const EXIT_REJECTED = 1;
@@ -54,7 +54,7 @@ export async function runTest(
   const { createCliContext, withLocalEngine } = await import('../local-engine.js');
   const deps = schemaDepsOf(options);
   const reply = await withLocalEngine(deps, async (engine) => {
-    await warnOf(engine, filter, options.topic, output);
+    await printFilterWarnings(engine, filter, options.topic, output);
     return engine.runner.test(request, createCliContext(engine.clock), new AbortController().signal);
   });
   if (note !== undefined) output.error(`note: ${note}`);

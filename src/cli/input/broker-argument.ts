@@ -59,7 +59,7 @@ interface Address extends ClusterSettings, Pick<BrokerArgument, 'givenAs' | 'url
  * Returns undefined for a file name, and refuses a malformed address. A broker given as a URL is named after its scheme
  * and `number`, such as `kafka1`. `_` is appended while that is the name of a cluster in the `others` arguments.
  */
-export function brokerOf(
+export function parseBrokerArgument(
   argument: string,
   options: ClusterArguments = {},
   number = 0,

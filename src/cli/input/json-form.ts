@@ -34,7 +34,7 @@ export type JsonRoot = 'objects' | 'lists';
 const AROUND_BYTES = 5;
 
 /** `follows` means that the text has no end to wait for. Returns the form, and the stream from its start. */
-export async function formOf(
+export async function detectJsonForm(
   source: ByteChunks,
   question: FormQuestion | undefined,
   follows: boolean,

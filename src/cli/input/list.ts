@@ -11,7 +11,7 @@ import type { TopicChoice } from '../../search/query.js';
 import type { SearchedLog } from '../../server/samples/ranges.js';
 import { recognisedLayout } from '../../engine/source/files/store-layout.js';
 import { createCliContext, type LocalEngine } from '../local-engine.js';
-import { type BrokerArgument, brokerOf, TOPIC_FIRST } from './broker-argument.js';
+import { type BrokerArgument, parseBrokerArgument, TOPIC_FIRST } from './broker-argument.js';
 import { type ClusterArguments, inputsOf } from './cluster-option.js';
 import { namedClusters } from './named-clusters.js';
 import { partitionIn } from './partition-folder.js';
@@ -73,7 +73,7 @@ export class InputList {
     this.namesInputs = names.length > 1;
     if (statSync(tmpdir(), { throwIfNoEntry: false })) this.stores[SPOOL_STORE] = { folder: tmpdir() };
     for (const name of names.length === 0 ? ['-'] : names) {
-      const broker = brokerOf(name, options, this.inputs.length, names);
+      const broker = parseBrokerArgument(name, options, this.inputs.length, names);
       if (broker !== undefined) this.addBroker(takesBrokers ? { ...broker, topic: broker.topic ?? NO_TOPIC } : broker);
       else if (name === '-') this.inputs.push({ kind: 'pipe', name: '(standard input)', path: name });
       else this.attempt(name, () => this.addNamed(name, options));

@@ -14,7 +14,7 @@ import { refuseEach } from './each-path.js';
 import { eachChunks } from './each-records.js';
 import { followed } from './follow.js';
 import { gathered, inFullChunks } from './gather.js';
-import { formOf, type FormQuestion } from './json-form.js';
+import { detectJsonForm, type FormQuestion } from './json-form.js';
 import { valueChunks, ValueSplitter } from './json-values.js';
 import { type LineChunk, type LineChunks, lineChunks } from './lines.js';
 import { type Input, type InputPlace, SPOOL_STORE } from './list.js';
@@ -157,7 +157,7 @@ export async function* chunksOf(
   };
   if (options.skipPrefix === true) return yield* withoutPrefixes(linesOf(text), isJson, isSealed);
   if (!isJson || isAsStored) return yield* linesOf(text);
-  const [form, json] = await formOf(text, question, options.follow === true);
+  const [form, json] = await detectJsonForm(text, question, options.follow === true);
   yield* form === 'lines' ? linesOf(json) : valueChunks(json, new ValueSplitter(form), baseOffset, isSealed);
 }
 

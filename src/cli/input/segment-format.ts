@@ -11,7 +11,7 @@ import {
 } from '../../engine/segment/formats.js';
 import { HEAD_BYTES, type SegmentHead } from '../../engine/segment/head.js';
 import { describeUnknown, isOfOtherKind } from '../../engine/segment/unknown-file.js';
-import { headOf } from '../../engine/source/segment-head.js';
+import { readSegmentHead } from '../../engine/source/segment-head.js';
 import type { SegmentSource } from '../../engine/source/segment-source.js';
 import { openFile } from '../../engine/source/files/stored-file.js';
 
@@ -27,7 +27,7 @@ export function formatOf(file: string, source: SegmentSource, named: string | un
       "This file is a broker's index or snapshot. The records are in the .log files beside it.",
     );
   }
-  const head = headOf(source);
+  const head = readSegmentHead(source);
   return recogniseFormat(head) ?? refuseUnknown(head);
 }
 
@@ -39,13 +39,13 @@ export function refuseUnknown(head: SegmentHead): never {
 
 /** Returns the partition id stored in the segment, or 0. Only a poll reply stores one. */
 export function partitionOf(source: SegmentSource, format: SegmentFormatName): number {
-  return SEGMENT_FORMATS[format].partitionOf?.(headOf(source)) ?? 0;
+  return SEGMENT_FORMATS[format].partitionOf?.(readSegmentHead(source)) ?? 0;
 }
 
 export function headOfFile(file: string): SegmentHead {
   const source = openFile(file);
   try {
-    return headOf(source);
+    return readSegmentHead(source);
   } finally {
     source.close();
   }

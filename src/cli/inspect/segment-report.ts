@@ -13,7 +13,7 @@ import { decodeHeaderBlock } from '../../engine/segment/header-block.js';
 import { startMark, WHOLE_SEGMENT } from '../../engine/source/cursor-place.js';
 import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../engine/source/cursor-status.js';
 import { FrameCursor } from '../../engine/source/frame-cursor.js';
-import { headOf } from '../../engine/source/segment-head.js';
+import { readSegmentHead } from '../../engine/source/segment-head.js';
 import type { SegmentSource } from '../../engine/source/segment-source.js';
 import { ReadBuffer } from '../../engine/source/read-buffer.js';
 import { type BatchReport, BatchSum } from './batch-report.js';
@@ -97,7 +97,7 @@ export interface SegmentReport {
 /** Reads the whole segment. Damage is part of the report; only a failing store throws (`Refusal`). */
 export function inspectSegment(source: SegmentSource, readBuffer: ReadBuffer, options: InspectOptions): SegmentReport {
   const partitionId = partitionOf(source, options.format);
-  const reader = createReader(options.format, { ...options, partitionId }, () => headOf(source));
+  const reader = createReader(options.format, { ...options, partitionId }, () => readSegmentHead(source));
   const cursor = new FrameCursor(readBuffer);
   const batches = new BatchSum();
   const visibility = {
@@ -216,7 +216,7 @@ function takeHeaders(cursor: FrameCursor, report: SegmentReport, keys: Map<strin
 export function looksUnfinishedAt(source: SegmentSource, format: SegmentFormatName, position: number): boolean {
   if (SEGMENT_FORMATS[format].isAlwaysSealed) return false;
   const rules = { partitionId: 0, baseOffset: 0, sealed: true, verifyChecksums: false };
-  const reader = createReader(format, rules, () => headOf(source));
+  const reader = createReader(format, rules, () => readSegmentHead(source));
   const cursor = new FrameCursor(new ReadBuffer());
   cursor.open(source, reader, WHOLE_SEGMENT, { ...startMark(), position });
   return cursor.next() === CURSOR_DAMAGED && looksUnfinished(cursor, source);

@@ -80,11 +80,11 @@ export async function searchFindings(
     isComplete: isRead(summary) && isExact(summary) && misread.length === 0,
     totals: { ...totals, unvalidated: undefined, share_read },
     notes: [
-      ...doubtsOf(summary),
+      ...incompletenessNotes(summary),
       ...failures,
       ...(misread.length > 0 ? [`${NOT_UTF8} ${misread.join(', ')}.`] : []),
       ...((await compacted?.notesOn(withMatches, signal)) ?? []),
-      ...slipsOf(options, summary, counts ?? records),
+      ...emptyResultHints(options, summary, counts ?? records),
       ...notes,
       ...(records.some(({ cut }) => cut !== undefined) ? [CUT] : []),
     ],
@@ -126,7 +126,7 @@ function isHeldBack(summary: SearchSummary): boolean {
 }
 
 /** Says why there may be more matches than were given. */
-function doubtsOf(summary: SearchSummary): string[] {
+function incompletenessNotes(summary: SearchSummary): string[] {
   const { totals, counts, counts_approximate, counts_undecoded = 0 } = summary;
   const { [NO_KEY]: keyless = 0, ...leftOut } = totals.left_out;
   const unjudged = Object.values(leftOut).reduce((sum, count) => sum + count, totals.broken);
@@ -145,7 +145,7 @@ function doubtsOf(summary: SearchSummary): string[] {
 }
 
 /** Says where an empty answer may come from a mistake in the call. */
-function slipsOf(
+function emptyResultHints(
   { select, count_by }: SearchOptions,
   summary: SearchSummary,
   items: readonly Partial<Pick<SearchRecord, 'values_json' | 'cut'>>[],

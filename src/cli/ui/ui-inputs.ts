@@ -2,7 +2,7 @@
 import { asRefusal, refuse } from '../../core/error-codes.js';
 import { openRemoteLog } from '../../connectors/open-remote-log.js';
 import { STANDARD_OUTPUT } from '../command-output.js';
-import { type BrokerArgument, brokerOf, wholeCluster } from '../input/broker-argument.js';
+import { type BrokerArgument, parseBrokerArgument, wholeCluster } from '../input/broker-argument.js';
 import type { ClusterArguments } from '../input/cluster-option.js';
 import { namedClusters } from '../input/named-clusters.js';
 
@@ -11,14 +11,16 @@ export function sortInputs(
   inputs: readonly string[],
   options: ClusterArguments,
 ): { brokers: BrokerArgument[]; files: string[] } {
-  const read = inputs.map((input) => brokerOf(input, options));
+  const read = inputs.map((input) => parseBrokerArgument(input, options));
   const unnamed = read.filter((one) => one !== undefined).filter(({ givenAs }) => givenAs !== 'name');
   // Brokers given by address are named in this order. Kafka goes first, so that the broker behind the Kafka listener
   // gets the default name.
   unnamed.sort((a, b) => Number(a.hasStreams) - Number(b.hasStreams));
   const urls = [...new Set(unnamed.map(({ url }) => url))];
   return {
-    brokers: read.flatMap((one, at) => (one ? brokerOf(inputs[at]!, options, urls.indexOf(one.url), inputs)! : [])),
+    brokers: read.flatMap((one, at) =>
+      one ? parseBrokerArgument(inputs[at]!, options, urls.indexOf(one.url), inputs)! : [],
+    ),
     files: inputs.filter((_, at) => read[at] === undefined),
   };
 }

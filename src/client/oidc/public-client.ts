@@ -110,7 +110,7 @@ export async function redeemCode(
   reply: URLSearchParams,
   { state, nonce, verifier }: Secrets,
 ): Promise<Tokens> {
-  const [server, client, options] = partiesOf(setup);
+  const [server, client, options] = oauthArguments(setup);
   const code = oauth.validateAuthResponse(server, client, reply, state);
   const answer = await oauth.authorizationCodeGrantRequest(
     server,
@@ -131,7 +131,7 @@ export type DeviceCode = oauth.DeviceAuthorizationResponse & Pick<Secrets, 'veri
 
 /** Begins the device flow (RFC 8628). That has no PKCE, but Keycloak demands it of a client that is set to use it. */
 export async function requestDeviceCode(setup: Setup): Promise<DeviceCode> {
-  const [server, client, options] = partiesOf(setup);
+  const [server, client, options] = oauthArguments(setup);
   const verifier = oauth.generateRandomCodeVerifier();
   const query = await signInQuery(setup, verifier);
   const answer = await oauth.deviceAuthorizationRequest(server, client, oauth.None(), query, options);
@@ -140,19 +140,19 @@ export async function requestDeviceCode(setup: Setup): Promise<DeviceCode> {
 
 /** Rejects with the error `authorization_pending` until the person has signed in. */
 export async function redeemDeviceCode(setup: Setup, { device_code, verifier }: DeviceCode): Promise<Tokens> {
-  const [server, client, options] = partiesOf(setup, { code_verifier: verifier });
+  const [server, client, options] = oauthArguments(setup, { code_verifier: verifier });
   const answer = await oauth.deviceCodeGrantRequest(server, client, oauth.None(), device_code, options);
   return tokensOf(setup, await oauth.processDeviceCodeResponse(server, client, answer));
 }
 
 export async function refreshTokens(setup: Setup, token: string): Promise<Tokens> {
-  const [server, client, options] = partiesOf(setup);
+  const [server, client, options] = oauthArguments(setup);
   const answer = await oauth.refreshTokenGrantRequest(server, client, oauth.None(), token, options);
   return tokensOf(setup, await oauth.processRefreshTokenResponse(server, client, answer));
 }
 
 export async function revokeToken(setup: Setup, token: string): Promise<void> {
-  const [server, client] = partiesOf(setup);
+  const [server, client] = oauthArguments(setup);
   const answer = await oauth.revocationRequest(server, client, oauth.None(), token, httpOptions(setup.issuer));
   await oauth.processRevocationResponse(answer);
 }
@@ -181,7 +181,7 @@ function resourceOf({ namesResource, audience }: Setup): Query {
   return namesResource ? { resource: audience } : {};
 }
 
-function partiesOf(
+function oauthArguments(
   setup: Setup,
   more: Query = {},
 ): [oauth.AuthorizationServer, oauth.Client, oauth.TokenEndpointRequestOptions] {

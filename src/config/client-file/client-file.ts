@@ -18,7 +18,7 @@ import { isKcatFile, parseClientFile } from './formats.js';
 import { withProvided } from './providers.js';
 import { registryOf } from './registry.js';
 import { saslOf, tokenSourceWith, type UrlLogin, urlWith } from './sasl.js';
-import { overridden, tlsOf } from './tls.js';
+import { overridden, readTlsSettings } from './tls.js';
 
 export interface ClientFile extends BrokerSettings {
   /**
@@ -53,12 +53,12 @@ export function readClientFile(
   const locate = (named: string): string =>
     resolve(workFolder !== undefined && existsSync(resolve(workFolder, named)) ? workFolder : dirname(file), named);
   try {
-    const content = contentOf(file, workFolder !== undefined);
+    const content = readContent(file, workFolder !== undefined);
     const [values, findings] = [parseClientFile(content, file), new Findings()];
     const entries: Entries = new Entries(values, { locate, findings }, (value, key) =>
       trimmed(withProvided(entries, value, key)),
     );
-    const cluster = clusterOf(
+    const cluster = readCluster(
       entries,
       isKcatFile(content, file),
       new URLSearchParams(options),
@@ -75,7 +75,7 @@ export function readClientFile(
 }
 
 /** Reads the file. Only the command line accepts a pipe, which could stall a service that reloads its settings. */
-function contentOf(file: string, mayBePipe: boolean): Buffer {
+function readContent(file: string, mayBePipe: boolean): Buffer {
   const stats = statSync(file);
   if (!stats.isFile() && !(mayBePipe && stats.isFIFO())) refuse('invalid_request', 'this is not a regular file');
   return (
@@ -88,11 +88,11 @@ function trimmed(value: string): string {
   return /[!-\uFFFF](.*[!-\uFFFF])?/s.exec(value)?.[0] ?? '';
 }
 
-function clusterOf(entries: Entries, isKcat: boolean, options: URLSearchParams, folder: string): ClientFile {
+function readCluster(entries: Entries, isKcat: boolean, options: URLSearchParams, folder: string): ClientFile {
   const { findings } = entries;
   entries.ignore(UNUSED_KEY);
   const protocol = findings.attempt(() => protocolOf(entries)) ?? 'PLAINTEXT';
-  const tls = protocol.endsWith('SSL') ? findings.attempt(() => tlsOf(entries, 'ssl', isKcat)) : undefined;
+  const tls = protocol.endsWith('SSL') ? findings.attempt(() => readTlsSettings(entries, 'ssl', isKcat)) : undefined;
   if (tls) {
     if (!/^(true|t|1)$/i.test(entries.text('enable.ssl.certificate.verification') ?? 'true'))
       findings.add('enable.ssl.certificate.verification', "must be true. Name the brokers' CA in ssl.ca.location");

@@ -27,7 +27,7 @@ export function storeKindOf(content: Buffer): 'JKS' | 'PKCS#12' | undefined {
 }
 
 /** Returns the PEM that `use` needs from `content`. An error text continues a sentence that starts with its name. */
-export function pemOf(content: Buffer, source: KeySource, use: TlsUse): string | SettingFault {
+export function convertToPem(content: Buffer, source: KeySource, use: TlsUse): string | SettingFault {
   const { setting, password, keyPassword = password ?? '' } = source;
   const kind = storeKindOf(content);
   const file = shellWord('path' in source ? source.path : 'FILE');

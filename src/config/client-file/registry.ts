@@ -2,7 +2,7 @@
 import { readRegistry, type RegistrySettings } from '../registry-url.js';
 import { type Entries, refuseKey } from './entries.js';
 import { tokenSourceWith, type UrlLogin, urlWith } from './sasl.js';
-import { overridden, tlsOf } from './tls.js';
+import { overridden, readTlsSettings } from './tls.js';
 
 const URL_KEY = 'schema.registry.url';
 const REGISTRY_KEY = /^(schema\.registry|(basic|bearer)\.auth|apicurio|proxy)\./;
@@ -32,7 +32,7 @@ function settingsOf(entries: Entries, sasl: UrlLogin): RegistrySettings | undefi
     refuseKey('basic.auth.credentials.source', "can't be combined with bearer.auth. Remove one of them");
   const registry = readRegistry(urlWith(url, basic ?? bearer ?? { options: {} }), '')!;
   if ('fault' in registry) refuseKey(URL_KEY, `can't be used: ${registry.fault}`);
-  const tls = tlsOf(entries, 'schema.registry.ssl');
+  const tls = readTlsSettings(entries, 'schema.registry.ssl');
   const { tokenSource } = registry;
   return {
     ...registry,

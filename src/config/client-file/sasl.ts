@@ -3,7 +3,7 @@ import type { TokenLogin } from '../broker-url.js';
 import type { TlsSettings } from '../tls-settings.js';
 import { Entries, refuseKey } from './entries.js';
 import { jaasFileEntry, parseJaas } from './jaas.js';
-import { tlsOf } from './tls.js';
+import { readTlsSettings } from './tls.js';
 
 /** A login, as the user, password and query options of a broker's or registry's URL. */
 export interface UrlLogin {
@@ -131,7 +131,11 @@ function tokenLogin(entries: Entries, jaas: Entries, isKcat: boolean): UrlLogin 
     audience: jaas.text('oauth.audience'),
     assertion_file: jaas.path('oauth.client.assertion.location'),
   };
-  const tls = { ...tlsOf(entries, 'https', isKcat), ...tlsOf(jaas, 'ssl'), ...tlsOf(jaas, 'oauth.ssl') };
+  const tls = {
+    ...readTlsSettings(entries, 'https', isKcat),
+    ...readTlsSettings(jaas, 'ssl'),
+    ...readTlsSettings(jaas, 'oauth.ssl'),
+  };
   if (url !== undefined && user !== undefined && (password ?? options.assertion_file) !== undefined)
     return { user, password, options, encodesSecret, ...(Object.keys(tls).length > 0 && { tls }) };
   // Before reporting missing settings, report any unsupported way to get a token, which is the likelier cause.

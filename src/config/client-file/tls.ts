@@ -7,7 +7,7 @@ import { isStoreWithoutKey } from './key-stores.js';
 const VERSIONS = ['TLSv1.2', 'TLSv1.3'] as const;
 
 /** Reads the TLS settings whose keys start with the prefix `ssl`, such as `ssl` or `schema.registry.ssl`. */
-export function tlsOf(entries: Entries, ssl: string, isKcat = false): TlsSettings {
+export function readTlsSettings(entries: Entries, ssl: string, isKcat = false): TlsSettings {
   const source = (files: readonly string[], texts: readonly string[]): KeySource | undefined => {
     const given = [...files, ...texts].map((key) => `${ssl}.${key}`).filter((key) => entries.text(key));
     // Java reads only its stores, whatever the file has for librdkafka.

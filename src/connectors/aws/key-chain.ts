@@ -48,7 +48,7 @@ export async function lookUpKeys(region: string): Promise<AwsKeys> {
   const chain = defaultProvider(chainOptions(region, new ProxyAgent()));
   const over = new AbortController();
   const found = endingLatePrograms(over.signal, chain).catch((thrown: unknown) => {
-    throw thrown instanceof AwsKeysFault ? thrown : faultOf(thrown);
+    throw thrown instanceof AwsKeysFault ? thrown : toKeysFault(thrown);
   });
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
@@ -97,7 +97,7 @@ function loopbackAgent(): Agent {
   return agent;
 }
 
-function faultOf(thrown: unknown): AwsKeysFault {
+function toKeysFault(thrown: unknown): AwsKeysFault {
   const { name, code, message, $fault } = thrown as NodeJS.ErrnoException & { $fault?: string };
   if (code === NO_TUNNEL) return new AwsKeysFault(`AWS ${message}`, false);
   // The SDK says the same if the agent that serves a container's role is down for a moment.

@@ -43,7 +43,7 @@ export class IggyOffsetLookup implements OffsetLookup {
       if (indexes?.has(partition) === false) return { start: 0, end: 0 };
       const place = { ...topic, partition };
       const log = new IggyPartition(this.#server, place);
-      const measure = async (): Promise<Range> => rangeOf(log, await this.#server.confirmed(place, size), wanted);
+      const measure = async (): Promise<Range> => findRange(log, await this.#server.confirmed(place, size), wanted);
       return this.#server.settled(this.#disconnected, measure, LOOKUP_RETRY_MS_MAX).catch(asRefusal);
     });
     return { partitions: await Promise.all(partitions) };
@@ -69,7 +69,7 @@ export class IggyOffsetLookup implements OffsetLookup {
   }
 }
 
-async function rangeOf(log: IggyPartition, { end, count }: PartitionSize, wanted: WantedRanges): Promise<Range> {
+async function findRange(log: IggyPartition, { end, count }: PartitionSize, wanted: WantedRanges): Promise<Range> {
   const { sinceUs, untilUs, wantsNewest, wantsIdentity } = wanted;
   const needsLast = end > 0 && (sinceUs ?? untilUs ?? wantsNewest ?? wantsIdentity) !== undefined;
   const last = needsLast ? (await log.edge('last')).first : undefined;

@@ -100,7 +100,7 @@ async function complete(
   };
   const type = checkedType(root['schemaType'] ?? 'AVRO', which);
   const mayLackReferences = type === 'JSON' && encryption === undefined;
-  const texts = await (mayLackReferences ? textsIfAny : textsOf)(connection, root, place, which);
+  const texts = await (mayLackReferences ? textsIfAny : fetchTexts)(connection, root, place, which);
   const schema = { ...facts, ...contentOf(type, texts) };
   if (type !== 'JSON' || encryption === undefined) return schema;
   return {
@@ -109,7 +109,7 @@ async function complete(
   };
 }
 
-async function textsOf(
+async function fetchTexts(
   connection: RegistryConnection,
   root: ReplyBody,
   place: Place,
@@ -121,11 +121,11 @@ async function textsOf(
   return across ?? collectTexts(linked, which);
 }
 
-/** Like `textsOf`, but drops missing, forbidden or oversized references, since filters read JSON without a schema. */
-async function textsIfAny(...[connection, root, place, which]: Parameters<typeof textsOf>): Promise<SchemaTexts> {
+/** Like `fetchTexts`, but drops missing, forbidden or oversized references, since filters read JSON without a schema. */
+async function textsIfAny(...[connection, root, place, which]: Parameters<typeof fetchTexts>): Promise<SchemaTexts> {
   const text = typeof root['schema'] === 'string' ? root['schema'] : '';
   try {
-    return await textsOf({ ...connection, isOptional: true }, { ...root, schema: text }, place, which);
+    return await fetchTexts({ ...connection, isOptional: true }, { ...root, schema: text }, place, which);
   } catch (thrown) {
     if (!(thrown instanceof Refusal) || thrown.code === 'unavailable') throw thrown;
     return { text, references: [], bytes: Buffer.byteLength(text) };

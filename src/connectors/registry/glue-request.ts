@@ -46,7 +46,7 @@ export async function getSchemaVersion(
       held = await awsKeys(region).catch(refuseWithoutKeys);
       return { ...request, headers: await signedHeaders({ ...request, service: 'glue', region, url }, held.keys) };
     },
-    judge: (reply, text) => (reply.status === 200 ? { text } : attemptOf(reply, bodyIn(text), held)),
+    judge: (reply, text) => (reply.status === 200 ? { text } : classifyError(reply, bodyIn(text), held)),
   };
   const attempt = await lastAttempt(connection, exchange);
   if ('failure' in attempt) refuseUnavailable(attempt.failure);
@@ -61,7 +61,7 @@ function refuseWithoutKeys(thrown: unknown): never {
   throw thrown;
 }
 
-function attemptOf({ status, headers }: HttpReply, body: ReplyBody, held: HeldKeys): Attempt {
+function classifyError({ status, headers }: HttpReply, body: ReplyBody, held: HeldKeys): Attempt {
   const type = body['__type'] ?? headers.get('x-amzn-errortype');
   const name = (typeof type === 'string' ? ERROR_NAME.exec(type)?.[1] : undefined) ?? '';
   if (name === 'EntityNotFoundException') return { text: undefined };

@@ -106,7 +106,7 @@ function exchangeOf(connection: RegistryConnection, path: string): Exchange {
       return { headers: { accept: ACCEPT, ...tokenHeaders, ...(authorization !== undefined && { authorization }) } };
     },
     judge(reply, text) {
-      const attempt = attemptOf(reply, text);
+      const attempt = classifyReply(reply, text);
       // A cached token may have been revoked since, so retry with a new one.
       return reply.status === 401 && token?.drop() ? { ...attempt, retryAfterMs: 0 } : attempt;
     },
@@ -175,7 +175,7 @@ async function send(connection: RegistryConnection, exchange: Exchange): Promise
   }
 }
 
-function attemptOf({ status, headers }: HttpReply, text: string): Attempt {
+function classifyReply({ status, headers }: HttpReply, text: string): Attempt {
   if (status === 200) return { text };
   const { error_code: code, name } = bodyIn(text);
   if (status === 404 && (NOT_FOUND_CODES.includes(code) || NOT_FOUND_NAME.test(String(name))))

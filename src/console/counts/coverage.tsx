@@ -3,7 +3,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { counted } from '../parts/format.js';
 import { messageOf } from '../parts/own-words.js';
 import { Message } from '../parts/states.js';
-import { gapsOf, isPlaceLost } from '../search/status.js';
+import { describeSkipped, isPlaceLost } from '../search/status.js';
 import type { ShownCounts } from './use-counts.js';
 
 interface CoverageProps {
@@ -15,7 +15,7 @@ interface CoverageProps {
 
 export function Coverage({ shown: { coverage, isWhole, job }, lead, children }: CoverageProps): VNode {
   // Counting reads further than the results table, so it may find problems that the status line doesn't show.
-  const gaps = job?.reading ? gapsOf([job.reading]) : [];
+  const gaps = job?.reading ? describeSkipped([job.reading]) : [];
   const undecoded = job?.reading?.progress?.counts_undecoded;
   if (undecoded) gaps.push(`the fields of ${counted(undecoded, 'match', 'matches')} that didn't decode`);
   return (

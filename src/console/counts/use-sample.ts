@@ -2,7 +2,7 @@
 import { useMemo } from 'preact/hooks';
 import type { FieldsReply, FilterDefinition, SearchRecord } from '../../client/client.js';
 import { sumOf } from '../parts/format.js';
-import { membersOf } from '../parts/place.js';
+import { toRequestFields } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { type Load, useLoad } from '../parts/use-load.js';
 import { LIMITS } from '../search/run.js';
@@ -27,7 +27,7 @@ export function useSample(
   const replies = useMemo(() => new Map<string, FieldsReply>(), [codec]);
   const firstRows = useMemo(() => rows.slice(0, LIMITS.pageRows), [rows]);
   const fieldsIn = (topic: string, range?: object): Promise<FieldsReply> =>
-    winnow.fields({ ...membersOf(placeIn(scope, topic)), ...(codec && { codec }), ...range });
+    winnow.fields({ ...toRequestFields(placeIn(scope, topic)), ...(codec && { codec }), ...range });
   const found = new Set('topic' in scope ? [scope.topic] : firstRows.map(({ topic }) => topic!));
   const topics = [...found].slice(0, SAMPLED_TOPICS_MAX).toSorted();
   const load = useLoad(

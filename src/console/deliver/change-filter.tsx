@@ -14,10 +14,10 @@ import { useLoad } from '../parts/use-load.js';
 import { BeforeAndAfter } from './before-after.js';
 import { definitionOf, listsOf, optionsText, readRevision, textOf, withOptionsOf, withoutLists } from './definition.js';
 import { ShownDiff } from './filter-diff.js';
-import { DraftEditor, isShownInEditor, lackOf, useTrial } from './filter-draft.js';
+import { DraftEditor, isShownInEditor, describeIncompleteDraft, useTrial } from './filter-draft.js';
 import { afterChecks, type FindingsTarget, leavesTenant, ShownFindings, toldBy, useFindings } from './findings.js';
 import { TextChange } from './revisions.js';
-import { gapsOf, Outlook } from './sample.js';
+import { listSampleWarnings, Outlook } from './sample.js';
 import { TableChoice, type TableChoiceName } from './table-choice.js';
 import {
   checkTargetOf,
@@ -156,7 +156,9 @@ export function ReviewDialog(props: ReviewProps): VNode {
   const [old, now] = [before && comparable(before), comparable(after)];
   const text = textOf(now);
   const isSame = !isFixed && old !== undefined && textOf(old) === text && optionsText(old) === optionsText(after);
-  const lack = isSame ? 'This is the present filter. Edit it to see which records would come and go.' : lackOf(after);
+  const lack = isSame
+    ? 'This is the present filter. Edit it to see which records would come and go.'
+    : describeIncompleteDraft(after);
   const { check, diff, preview } = useTrial(place, before, after, !lack);
   const findings = useFindings(checked, check.value ? after : undefined);
   const running = useMemo(() => before, [JSON.stringify(before)]);
@@ -179,7 +181,11 @@ export function ReviewDialog(props: ReviewProps): VNode {
       {lack && <p class="muted">{lack}</p>}
       {check.error && !isInEditor && <Problem error={check.error} retry={check.reload} />}
       {!lack && !check.error && !leavesTenant(findings.error) && (
-        <ShownDiff {...{ place, before, after, diff }} showsShare moreGaps={preview.value && gapsOf(preview.value)} />
+        <ShownDiff
+          {...{ place, before, after, diff }}
+          showsShare
+          moreGaps={preview.value && listSampleWarnings(preview.value)}
+        />
       )}
       {check.value && hidesFields(listsOf(after)) && (
         <Fold title="A record before and after hiding">

@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useId, useState } from 'preact/hooks';
 import type { FilterDefinition } from '../../client/client.js';
-import { membersOf, type ShownPlace } from '../parts/place.js';
+import { toRequestFields, type ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -23,7 +23,7 @@ interface PickerProps {
 
 export function FieldPicker({ place, codec, choice, onChoose }: PickerProps): VNode {
   const { winnow } = useSession();
-  const sample = useLoad(() => winnow.fields({ ...membersOf(place), ...(codec && { codec }) }), []);
+  const sample = useLoad(() => winnow.fields({ ...toRequestFields(place), ...(codec && { codec }) }), []);
   const [typed, setTyped] = useState<readonly string[]>([...choice.ticked, ...choice.hashed]);
   const group = useId();
   const offers = new Map([...typed.map((path) => [path, true] as const), ...offeredPaths(sample.value)]);

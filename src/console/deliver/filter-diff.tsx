@@ -11,7 +11,7 @@ import { type Load, useLoad } from '../parts/use-load.js';
 import { TopicReader } from '../records/topic-reader.js';
 import { Visible } from '../records/value-text.js';
 import { EVERY_RECORD, forSample, listsOf, searchParamsOf } from './definition.js';
-import { gapsOf, rangeOf, readSample, sampleText } from './sample.js';
+import { listSampleWarnings, rangeOf, readSample, sampleText } from './sample.js';
 
 export type Diff = Awaited<ReturnType<SavedFilters['diff']>>;
 
@@ -43,14 +43,14 @@ interface ShownDiffProps extends FilterDiffProps {
   readonly showsKept?: boolean;
   readonly showsShare?: boolean;
   /** Warnings about what another sample of the same records missed. They are shown in one note with this sample's. */
-  readonly moreGaps?: ReturnType<typeof gapsOf> | undefined;
+  readonly moreGaps?: ReturnType<typeof listSampleWarnings> | undefined;
 }
 
 export function ShownDiff({ place, before, after, diff, showsKept, showsShare, moreGaps = [] }: ShownDiffProps): VNode {
   if (diff.error) return <Notes texts={[`It is unknown which records would come and go. ${diff.error.message}`]} />;
   if (!diff.value || !place) return <p class="loading">Comparing the newest records…</p>;
   const { examined, only_a, only_b, both } = diff.value;
-  const gaps = [...new Set([...gapsOf(diff.value), ...moreGaps])].filter(Boolean).join(' ');
+  const gaps = [...new Set([...listSampleWarnings(diff.value), ...moreGaps])].filter(Boolean).join(' ');
   if (examined === 0) return <Notes texts={[`The sample has no record to compare the filters on. ${gaps}`]} />;
   return (
     <section class="stack" aria-label="Records that would come and go">

@@ -79,7 +79,7 @@ function ignoreEnter(event: KeyboardEvent): void {
 }
 
 /** Says what a draft still needs, or nothing if it can be tried. */
-export function lackOf(draft: FilterDefinition): string | undefined {
+export function describeIncompleteDraft(draft: FilterDefinition): string | undefined {
   if (textOf(draft).trim() === '') return 'Write a filter to see which records would come and go.';
   return draft.dialect === 'cel' && hasGap(textOf(draft)) ? 'Finish or remove each unfinished condition.' : undefined;
 }

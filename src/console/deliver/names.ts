@@ -32,7 +32,7 @@ export function namingGrants(me: Me, stream: string): Permission[] {
  */
 export function suggestedNames(me: Me, kind: DeliveryKind, place: Topic, filter: FilterDefinition): string[] {
   const topic = place.topic.replace(/[^\w.-]+/g, '-').slice(0, 90);
-  const word = wordOf(filter);
+  const word = pickNameWord(filter);
   const words = Array.from({ length: CHOICES_MAX }, (_, at) => (at === 0 ? word : `${word}-${at + 1}`));
   const granted = namingGrants(me, place.stream).flatMap(({ topics, group }) =>
     kind === 'view' ? words.map((one) => filled(topics.tail, one, topic)) : (group ?? []),
@@ -43,7 +43,7 @@ export function suggestedNames(me: Me, kind: DeliveryKind, place: Topic, filter:
     .toSorted((a, b) => Number(a.startsWith(topic)) - Number(b.startsWith(topic)));
 }
 
-function wordOf(filter: FilterDefinition): string {
+function pickNameWord(filter: FilterDefinition): string {
   const found = filter.dialect === 'cel' ? /(?:==|in) *\[?["']([A-Za-z0-9][\w-]{0,29})/.exec(textOf(filter)) : null;
   return found?.[1]!.toLowerCase() ?? 'filtered';
 }

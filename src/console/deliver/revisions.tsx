@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import type { FilterDefinition, Revision } from '../../client/client.js';
 import { Dialog } from '../parts/dialog.js';
 import { agoText, zonedTimeText } from '../parts/format.js';
-import { membersOf, type ShownPlace } from '../parts/place.js';
+import { toRequestFields, type ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -75,7 +75,7 @@ interface ComparedProps {
 export function CompareOnRecords({ title, place, ...compared }: ComparedProps): VNode | null {
   const { me } = useSession();
   const [isOpen, setOpen] = useState(false);
-  if (!me.maySearch(membersOf(place))) return null;
+  if (!me.maySearch(toRequestFields(place))) return null;
   return (
     <>
       <button class="quiet" onClick={() => setOpen(true)}>

@@ -6,7 +6,7 @@ import { rewritesRecords } from '../../core/options/filter-options.js';
 import { deliveryIn } from '../../core/options/view-options.js';
 import { Fold, Select } from '../parts/controls.js';
 import { countText, counted, heldBackText, reasonsText, shareText, sumOf, tornText } from '../parts/format.js';
-import { membersOf, type ShownPlace } from '../parts/place.js';
+import { toRequestFields, type ShownPlace } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import type { Load } from '../parts/use-load.js';
@@ -26,10 +26,10 @@ const ONLY_CANDIDATES =
   "A malformed record counts only if it may match. If its bytes show that it can't, it is rejected unparsed.";
 const FATES = { stop: 'would stop a partition', drop: 'would be left out', pass: 'would be delivered' };
 
-export function rangeOf({ me }: Session, place: ShownPlace | undefined): ReturnType<typeof membersOf> {
+export function rangeOf({ me }: Session, place: ShownPlace | undefined): ReturnType<typeof toRequestFields> {
   if (place === undefined) throw new Error("The console doesn't know which broker or store has the records.");
-  if (!me.maySearch(membersOf(place))) throw new Error(`You may not search ${place.topic}.`);
-  return membersOf(place);
+  if (!me.maySearch(toRequestFields(place))) throw new Error(`You may not search ${place.topic}.`);
+  return toRequestFields(place);
 }
 
 export async function readPreview(
@@ -58,7 +58,7 @@ export function sampleText({ examined, sample }: Read): string {
 }
 
 /** Returns a warning for each way in which a sample is incomplete, such as a timeout or an unreadable partition. */
-export function gapsOf({ stop, fault, sample, torn_bytes: torn }: Read): (string | false | undefined)[] {
+export function listSampleWarnings({ stop, fault, sample, torn_bytes: torn }: Read): (string | false | undefined)[] {
   const at = `${sample?.stopped_in?.partition ?? 0}:${fault?.offset ?? '?'}`;
   const [problem, ...more] = sample?.problems ?? [];
   return [
@@ -147,7 +147,7 @@ function Delivered({ preview, policy, parsesAll, told, isCompared }: DeliveredPr
           {sampleText(preview)}.
         </p>
       )}
-      <Notes texts={[unjudged, ...gapsOf(preview), ...untold]} />
+      <Notes texts={[unjudged, ...listSampleWarnings(preview), ...untold]} />
     </>
   );
 }

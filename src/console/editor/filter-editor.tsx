@@ -10,7 +10,7 @@ import type { ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Message } from '../parts/states.js';
 import { editorIn, type Shown } from './editor-view.js';
-import { type EditorFinding, findingsOf } from './findings.js';
+import { type EditorFinding, fetchFindings } from './findings.js';
 import { recentFilters, rememberFilter } from './recent-filters.js';
 
 interface FilterEditorProps {
@@ -79,7 +79,7 @@ export function FilterEditor(props: FilterEditorProps): VNode {
   useEffect(() => {
     let isWanted = true;
     const ask = async (): Promise<void> => {
-      const found = isChecked ? await findingsOf(winnow, text, place) : [];
+      const found = isChecked ? await fetchFindings(winnow, text, place) : [];
       if (isWanted) setCheck({ checked: text, findings: found });
     };
     const timer = setTimeout(ask, isChecked ? CHECK_DELAY_MS : 0);

@@ -16,7 +16,7 @@ export interface EditorFinding {
   readonly fixed?: string | undefined;
 }
 
-export async function findingsOf(
+export async function fetchFindings(
   winnow: Winnow,
   text: string,
   place: ShownPlace | undefined,

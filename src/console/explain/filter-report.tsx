@@ -5,7 +5,7 @@ import type { FilterDefinition } from '../../client/client.js';
 import { searchedText, textSearch } from '../cel/literals.js';
 import { searchParamsOf, textOf } from '../deliver/definition.js';
 import { FilterDiff, readDiff } from '../deliver/filter-diff.js';
-import { EMPTY_SAMPLE, gapsOf, type Preview, readPreview, sampleText } from '../deliver/sample.js';
+import { EMPTY_SAMPLE, listSampleWarnings, type Preview, readPreview, sampleText } from '../deliver/sample.js';
 import { FilterEditor } from '../editor/filter-editor.js';
 import { currentAddress, hrefOf } from '../parts/address.js';
 import { Dialog } from '../parts/dialog.js';
@@ -53,7 +53,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
   const { place, filter, isNoMatch, onFilter, preview } = props;
   const { examined, matched, funnel, hints = [], fixes = [], warnings = [] } = preview;
   const text = filter.dialect === 'cel' ? textOf(filter) : '';
-  if (examined === 0) return <Notes texts={[EMPTY_SAMPLE, ...gapsOf(preview)]} />;
+  if (examined === 0) return <Notes texts={[EMPTY_SAMPLE, ...listSampleWarnings(preview)]} />;
   if (text === 'true') return <p class="muted">Type a filter to see what each of its conditions does.</p>;
   const { partitions, from, to, key, latest } = currentAddress().params;
   const cause = [
@@ -79,7 +79,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
         <b>{matched === 0 ? 'None matches.' : `${counted(matched, 'matches', 'match')}.`}</b>
         {isNoMatch && matched > 0 && ` The search found none, so ${doubt}`}
       </p>
-      <Notes texts={gapsOf(preview)} />
+      <Notes texts={listSampleWarnings(preview)} />
       {[...hints, ...warnings.map(({ hint }) => hint)].map((sentence, at) => {
         const fix = fixes.find(({ hint }) => hint === at);
         return (

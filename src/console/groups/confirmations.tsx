@@ -105,7 +105,7 @@ export function PauseDialog({ isPausing, ...asked }: ConfirmationProps & { isPau
   const { winnow } = useSession();
   const { status } = asked;
   const view = isView(status) && (isPausing || status.state === 'paused') ? winnow.view(status.name) : undefined;
-  const others = useLoad(async () => (view || !status.saved_filter ? [] : sharersOf(winnow, status)), []);
+  const others = useLoad(async () => (view || !status.saved_filter ? [] : listRevisionUsers(winnow, status)), []);
   const { filter_id, revision } = status.binding!;
   const run = (): Promise<unknown> =>
     view?.[isPausing ? 'pause' : 'resume']() ?? winnow.filters.setRevisionEnabled(filter_id, revision, !isPausing);
@@ -132,7 +132,7 @@ export function PauseDialog({ isPausing, ...asked }: ConfirmationProps & { isPau
 }
 
 /** Names the other groups and views that run this filter revision, and those whose revision can't be read. */
-async function sharersOf(winnow: Winnow, status: GroupOrViewStatus): Promise<string[]> {
+async function listRevisionUsers(winnow: Winnow, status: GroupOrViewStatus): Promise<string[]> {
   const { filter_id, revision } = status.binding!;
   const { groups = [], views = [], group_count = 0, view_count = 0 } = await winnow.filters.one(filter_id);
   const listed = views.length === 0 ? [] : await listOf(winnow.views()).catch(() => []);

@@ -14,7 +14,7 @@ import { Fold } from '../parts/controls.js';
 import { CopyButton, KafkaCommands, Snippet } from '../parts/copy.js';
 import { agoText, UNAVAILABLE } from '../parts/format.js';
 import { inOwnWords } from '../parts/own-words.js';
-import { clusterParams, membersOf, searchHref } from '../parts/place.js';
+import { clusterParams, toRequestFields, searchHref } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Message, Note } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -100,7 +100,7 @@ function Actions({ ask, ...asked }: Watched): VNode {
   const knowsFilter = may.readFilter || !status.binding;
   const offers: [isOffered: unknown, label: string, dialog: VNode | undefined][] = [
     [
-      group && knowsFilter && place && me.maySearch(membersOf(place)),
+      group && knowsFilter && place && me.maySearch(toRequestFields(place)),
       'Preview',
       group && <PreviewDialog status={group} onClose={() => onEnd()} />,
     ],
@@ -170,7 +170,7 @@ function Body(watched: Watched): VNode {
                   set {agoText(binding!.bound_at_micros)}
                   {options && ` · ${options}`}
                 </span>
-                {place && search && me.maySearch(membersOf(place)) && (
+                {place && search && me.maySearch(toRequestFields(place)) && (
                   <a href={searchHref(place, search)}>
                     Search {hidesFields(hiding) && 'the stored records '}with this filter
                   </a>

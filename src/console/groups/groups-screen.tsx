@@ -9,7 +9,7 @@ import { countText, UNAVAILABLE } from '../parts/format.js';
 import { useSession } from '../parts/session.js';
 import { Empty, Problem } from '../parts/states.js';
 import { type Load, useLoad } from '../parts/use-load.js';
-import { columnsOf, definitionsOf, filterTextOf, rowsOf, sortedBy, stateCounts } from './list-rows.js';
+import { columnsOf, inferNameTemplates, filterTextOf, rowsOf, sortedBy, stateCounts } from './list-rows.js';
 import { ListTable, readersOf } from './list-table.js';
 import { SharedStops } from './shared-stops.js';
 import { isPrivateView, isView, nameOf, statesOf, type GroupOrViewStatus, worstFirst } from './standing.js';
@@ -41,7 +41,7 @@ function List({ screen, params }: { screen: 'views' | 'groups'; params: Params }
   const groups = useList(hasCatalog && hasGroups, () => winnow.groups({ estimate: false, page_size: PAGE_ROWS }));
   const all = useMemo(() => worstFirst([...views.rows, ...groups.rows]), [views.rows, groups.rows]);
   const wanted = narrow.trim().toLowerCase();
-  const definitions = useMemo(() => definitionsOf(all), [all]);
+  const definitions = useMemo(() => inferNameTemplates(all), [all]);
   const fitting = all.filter(
     (status) => (!tenants || definitions.get(status) === tenants) && wordsOf(status).includes(wanted),
   );

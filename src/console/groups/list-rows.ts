@@ -37,7 +37,7 @@ export interface FigureColumn {
  * Guesses the name template that each per-tenant view was made from, such as `v1-{tenant}`. The catalog doesn't store
  * it, and it can be ambiguous (`v1-1` for the tenant `1`), so the candidate that most views share wins.
  */
-export function definitionsOf(all: readonly GroupOrViewStatus[]): Map<GroupOrViewStatus, string> {
+export function inferNameTemplates(all: readonly GroupOrViewStatus[]): Map<GroupOrViewStatus, string> {
   const readings = all.filter(isView).flatMap((view) => {
     if (view.tenant === undefined) return [];
     const { name, tenant } = view;

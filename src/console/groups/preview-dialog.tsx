@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import type { FilterDefinition, GroupStatus } from '../../client/client.js';
 import { definitionOf, optionsText } from '../deliver/definition.js';
 import { ShownDiff } from '../deliver/filter-diff.js';
-import { DraftEditor, isShownInEditor, lackOf, useTrial } from '../deliver/filter-draft.js';
+import { DraftEditor, isShownInEditor, describeIncompleteDraft, useTrial } from '../deliver/filter-draft.js';
 import { Outlook } from '../deliver/sample.js';
 import { Dialog } from '../parts/dialog.js';
 import { Problem } from '../parts/states.js';
@@ -14,7 +14,7 @@ export function PreviewDialog({ status, onClose }: { status: GroupStatus; onClos
   const place = placeOfStatus(status);
   const before = status.revision && definitionOf(status.revision);
   const [after, setAfter] = useState<FilterDefinition>(before ?? { dialect: 'cel', filter: '' });
-  const lack = lackOf(after);
+  const lack = describeIncompleteDraft(after);
   const { check, diff, preview } = useTrial(place, before, after, !lack);
   const options = optionsText(after);
   return (

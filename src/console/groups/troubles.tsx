@@ -7,7 +7,7 @@ import { conditionsOf } from '../../api/view-health.js';
 import { definitionOf, withoutLists } from '../deliver/definition.js';
 import { go, type Params } from '../parts/address.js';
 import { agoText, counted } from '../parts/format.js';
-import { membersOf, paramsOf } from '../parts/place.js';
+import { toRequestFields, paramsOf } from '../parts/place.js';
 import { inOwnWords } from '../parts/own-words.js';
 import { useSession } from '../parts/session.js';
 import { Message, Notes } from '../parts/states.js';
@@ -64,7 +64,7 @@ function Stuck({ ask, fault, isFirst, ...asked }: Watched & { fault: GroupFault;
   const place = placeOfStatus(status);
   // There is no record to show or skip for damaged bytes, an offset from a replaced log, or a stalled read.
   const isRecord = !isDamage(fault) && reason !== 'stalled';
-  const mayLook = isRecord && place !== undefined && me.maySearch(membersOf(place));
+  const mayLook = isRecord && place !== undefined && me.maySearch(toRequestFields(place));
   const [offset, setOffset] = useState(isFirst ? fault.offset : undefined);
   const whyHidden = place ? 'You may not search the topic.' : "Its broker or store isn't known.";
   const title = `Stuck at offset ${fault.offset} of partition ${partition}`;

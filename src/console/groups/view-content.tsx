@@ -8,7 +8,7 @@ import { tenantText } from '../deliver/target.js';
 import { hrefOf } from '../parts/address.js';
 import { CopyButton } from '../parts/copy.js';
 import { bytesText } from '../parts/format.js';
-import { membersOf, searchHref, type ShownPlace } from '../parts/place.js';
+import { toRequestFields, searchHref, type ShownPlace } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Notes, Remark } from '../parts/states.js';
 import { Visible } from '../records/value-text.js';
@@ -69,7 +69,7 @@ export function RecordsLink({ view }: { view: ViewStatus }): VNode | null {
   const { me } = useSession();
   const placeAt = (topic: string): ShownPlace => ({ kind: 'broker', name: view.stream, stream: view.stream, topic });
   const needed = view.private ? [view.name] : [view.name, view.topic];
-  if (!needed.every((topic) => me.maySearch(membersOf(placeAt(topic))))) return null;
+  if (!needed.every((topic) => me.maySearch(toRequestFields(placeAt(topic))))) return null;
   return (
     <a class="button" href={searchHref(placeAt(view.name))}>
       Show its records

@@ -17,7 +17,7 @@ interface PlaceMembers {
   readonly store?: string;
 }
 
-export function membersOf({ kind, name, stream, topic }: ShownPlace): PlaceMembers {
+export function toRequestFields({ kind, name, stream, topic }: ShownPlace): PlaceMembers {
   return { source: { stream, topic }, [kind]: name };
 }
 

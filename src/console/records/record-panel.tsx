@@ -8,7 +8,7 @@ import { currentAddress } from '../parts/address.js';
 import { SignButton, Tabs } from '../parts/controls.js';
 import { CopyButton } from '../parts/copy.js';
 import { bytesText, zonedTimeText } from '../parts/format.js';
-import { membersOf, type ShownPlace, recordText, searchHref } from '../parts/place.js';
+import { toRequestFields, type ShownPlace, recordText, searchHref } from '../parts/place.js';
 import { saveFile } from '../parts/save-file.js';
 import { useSession } from '../parts/session.js';
 import { Empty, Loaded, Problem } from '../parts/states.js';
@@ -173,7 +173,13 @@ function Facts({ record, place }: { record: SearchRecord; place: ShownPlace }): 
 
 function Why({ place, partition, offset, filter }: Position & { place: ShownPlace; filter: FilterDefinition }): VNode {
   const { winnow } = useSession();
-  const range = { ...membersOf(place), partition_id: partition, from_offset: offset, max_examined: 1, explain: true };
+  const range = {
+    ...toRequestFields(place),
+    partition_id: partition,
+    from_offset: offset,
+    max_examined: 1,
+    explain: true,
+  };
   const load = useLoad(() => winnow.filters.preview(filter, range), [JSON.stringify([filter, range])]);
   return (
     <Loaded load={load}>

@@ -1,6 +1,6 @@
 /** Asks the service about single records of a topic. */
 import type { FilterDefinition, SearchOptions, SearchProblem, SearchRecord, Winnow } from '../../client/client.js';
-import { membersOf, type ShownPlace } from '../parts/place.js';
+import { toRequestFields, type ShownPlace } from '../parts/place.js';
 import { listOf } from '../parts/use-load.js';
 
 export interface Position {
@@ -48,7 +48,7 @@ export class TopicReader {
   private async first(partition: number, condition: string, options: Partial<SearchOptions>): Promise<Lookup> {
     const problems: SearchProblem[] = [];
     const search = this.winnow.search({
-      ...membersOf(this.place),
+      ...toRequestFields(this.place),
       filter: { ...this.decoding, dialect: 'cel', filter: condition, validate: 'all' },
       partitions: [partition],
       limit: 1,

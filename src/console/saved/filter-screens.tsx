@@ -10,7 +10,7 @@ import { FilterReport } from '../explain/filter-report.js';
 import { go, type Params } from '../parts/address.js';
 import { Dialog } from '../parts/dialog.js';
 import { counted, UNAVAILABLE } from '../parts/format.js';
-import { membersOf, paramsOf, type ShownPlace, placeOf, searchHref } from '../parts/place.js';
+import { toRequestFields, paramsOf, type ShownPlace, placeOf, searchHref } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Empty, Loaded, Problem } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -63,7 +63,7 @@ function SavedFilter({ filter, latest, place, reload }: SavedFilterProps): VNode
   const { winnow, me } = useSession();
   const [dialog, setDialog] = useState<VNode>();
   const { id, name, state, group_count: groupCount = 0, view_count: viewCount = 0 } = filter;
-  const searchable = place && me.maySearch(membersOf(place)) ? place : undefined;
+  const searchable = place && me.maySearch(toRequestFields(place)) ? place : undefined;
   const onClose = (): void => setDialog(undefined);
   const asking = (verb: string, what: string, effect: string, change: () => Promise<unknown>): VNode => {
     const isRisky = verb === 'Delete';

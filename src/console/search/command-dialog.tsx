@@ -23,7 +23,7 @@ export function CommandDialog({ question, isLive, onClose }: CommandDialogProps)
   const session = useSession();
   const [tool, setTool] = useState('winnow grep');
   const load = useLoad(async () => {
-    const setting = await settingOf(session, question, isLive);
+    const setting = await loadGrepSetting(session, question, isLive);
     return { ...grepOf(question, setting), isDirect: serverOf(question, setting) !== undefined };
   }, [question]);
   return (
@@ -49,7 +49,7 @@ export function CommandDialog({ question, isLive, onClose }: CommandDialogProps)
   );
 }
 
-export async function settingOf(
+export async function loadGrepSetting(
   { winnow, me, address }: Session,
   question: SearchQuestion,
   isLive: boolean,

@@ -1,7 +1,7 @@
 /** What a search covers: one topic, or the topics of a stream that some names and patterns fit. */
 import type { SearchOptions } from '../../client/client.js';
 import type { Params } from '../parts/address.js';
-import { membersOf, placeOf, type ShownPlace } from '../parts/place.js';
+import { toRequestFields, placeOf, type ShownPlace } from '../parts/place.js';
 
 export type ShownStream = Omit<ShownPlace, 'topic'>;
 
@@ -26,7 +26,7 @@ export function scopeText(scope: SearchScope): string {
 }
 
 export function scopeMembers(scope: SearchScope): Pick<SearchOptions, 'source' | 'topics' | 'broker' | 'store'> {
-  if ('topic' in scope) return membersOf(scope);
+  if ('topic' in scope) return toRequestFields(scope);
   return { source: { stream: scope.stream }, topics: [...scope.topics], [scope.kind]: scope.name };
 }
 

@@ -23,7 +23,7 @@ import { FilterEditor } from '../editor/filter-editor.js';
 import { rememberFilter } from '../editor/recent-filters.js';
 import { FilterReport } from '../explain/filter-report.js';
 import { currentAddress, go, hrefOf, type Params } from '../parts/address.js';
-import { membersOf, type ShownPlace, recordText } from '../parts/place.js';
+import { toRequestFields, type ShownPlace, recordText } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Empty, Problem } from '../parts/states.js';
 import { errorOf, listOf, useLoad } from '../parts/use-load.js';
@@ -69,7 +69,10 @@ export function SearchScreen({ params }: { params: Params }): VNode {
   const scope = useMemo(() => scopeOf(params), [named]);
   if (scope !== undefined && params['switched']) return <SwitchedSearch key={named} scope={scope} params={params} />;
   const partitions = params['partitions']?.split(',').map(Number);
-  if (scope !== undefined && ('topics' in scope ? me.mayBrowse() : me.maySearch({ ...membersOf(scope), partitions })))
+  if (
+    scope !== undefined &&
+    ('topics' in scope ? me.mayBrowse() : me.maySearch({ ...toRequestFields(scope), partitions }))
+  )
     return <ScopeSearch key={named} scope={scope} params={params} />;
   return (
     <Empty title={scope === undefined ? 'This link names no topic' : `You may not search ${namesOf(scope).join(', ')}`}>

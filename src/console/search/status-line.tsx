@@ -7,7 +7,7 @@ import { recordText } from '../parts/place.js';
 import { Message } from '../parts/states.js';
 import type { SearchReader } from './reading.js';
 import type { SearchRun } from './run.js';
-import { gapsOf, isMistake, isPlaceLost, type StatusText, troublesOf } from './status.js';
+import { describeSkipped, isMistake, isPlaceLost, type StatusText, troublesOf } from './status.js';
 
 export function StatusLine({
   run,
@@ -29,7 +29,7 @@ export function StatusLine({
       <div class="row">
         <p role="status" aria-busy={isBusy} class="grow" tabIndex={-1}>
           <Message text={status.text} />
-          <span class="unseen"> {gapsOf(readings).join(', ')}</span>
+          <span class="unseen"> {describeSkipped(readings).join(', ')}</span>
         </p>
         {(isBusy || canGoOn) && (
           <button onClick={() => (isBusy ? run.stop() : isLost ? onAgain() : run.resume())}>
@@ -49,7 +49,7 @@ export function Gaps({
   readings: readonly SearchReader[];
   isOpen?: boolean;
 }): VNode | null {
-  const gaps = gapsOf(readings);
+  const gaps = describeSkipped(readings);
   if (gaps.length === 0) return null;
   const places = readings.flatMap((reading) => reading.places);
   const hrefTo = (record: string, topic: string | undefined): string =>

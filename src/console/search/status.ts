@@ -69,13 +69,16 @@ function overlapOf(past: SearchReader, live: SearchReader): number {
 /** `whyFull` replaces the usual reason for an early end. `overlap` is subtracted from the records read. */
 export function statusOfReading(reading: SearchReader, whyFull?: string, overlap: number = 0): StatusText {
   const status = statusOfRecords(reading, whyFull, overlap);
-  const doubts = [...doubtsOf(reading), ...(reading.progress?.warnings ?? []).map(({ hint }) => hint)];
+  const doubts = [
+    ...listIncompletenessWarnings(reading),
+    ...(reading.progress?.warnings ?? []).map(({ hint }) => hint),
+  ];
   if (doubts.length === 0) return status;
   return { text: [status.text, ...doubts].join(' '), tone: status.tone === 'bad' ? 'bad' : 'warn' };
 }
 
 /** Says why there may be matches that the search can't give. */
-function doubtsOf({ heldBack, unsure }: SearchReader): string[] {
+function listIncompletenessWarnings({ heldBack, unsure }: SearchReader): string[] {
   const disorder = `Times are out of order in ${counted(unsure.length, 'partition')}, so more records of the time range may follow its end. To be sure, leave "To" empty.`;
   return [
     ...(heldBack === null ? ["The broker didn't tell whether an open transaction hides newer ones."] : []),
@@ -88,7 +91,7 @@ function statusOfRecords(reading: SearchReader, whyFull: string | undefined, ove
   const { phase, matches, broken, error, progress, options } = reading;
   const examined = Math.max(reading.examined - overlap, matches + broken);
   const found = counted(matches, 'match', 'matches');
-  if (phase === 'ended' && reading.deleted === 0 && doubtsOf(reading).length > 0)
+  if (phase === 'ended' && reading.deleted === 0 && listIncompletenessWarnings(reading).length > 0)
     return { text: `${found} so far in ${counted(examined, 'record')}.`, tone: 'warn' };
   if (phase === 'ended' && progress?.warnings?.some(({ reason }) => reason === 'partitions_skipped'))
     return { text: `${found} in ${counted(examined, 'record')}.`, tone: 'plain' };
@@ -201,7 +204,7 @@ function whereBroken(readings: readonly SearchReader[]): string {
 }
 
 /** Describes, with counts, all that was skipped without being rejected by the filter, such as unreadable records. */
-export function gapsOf(readings: readonly SearchReader[]): string[] {
+export function describeSkipped(readings: readonly SearchReader[]): string[] {
   const sum = (count: (reading: SearchReader) => number): number => sumOf(readings.map(count));
   const reasons = new Set(readings.flatMap(({ leftOut }) => Object.keys(leftOut)));
   const troubles = troublesOf(readings);

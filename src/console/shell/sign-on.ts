@@ -102,7 +102,7 @@ async function finish({ setup, secrets, subject }: Trip, reply: URLSearchParams)
   // Another person doesn't get the last one's key or recent filters.
   if (sub !== subject) keepKey(undefined);
   const shown = [email, preferred_username, name].find((one) => typeof one === 'string' && one !== '');
-  const held = { setup, subject: sub, name: String(shown ?? sub), ...heldOf(bearer, tokens) };
+  const held = { setup, subject: sub, name: String(shown ?? sub), ...toStoredTokens(bearer, tokens) };
   store(HELD, held);
   return new SignOn(held);
 }
@@ -190,13 +190,16 @@ export class SignOn {
   #keep(tokens: Tokens): boolean {
     const { subject } = this.#held;
     if (tokens.bearer === undefined || (tokens.claims?.sub ?? subject) !== subject) return false;
-    this.#held = { ...this.#held, ...heldOf(tokens.bearer, tokens) };
+    this.#held = { ...this.#held, ...toStoredTokens(tokens.bearer, tokens) };
     if (!this.#over.signal.aborted) store(HELD, this.#held);
     return true;
   }
 }
 
-function heldOf(bearer: string, { access, refresh, hint, lifeMs }: Tokens): Omit<Held, 'setup' | 'subject' | 'name'> {
+function toStoredTokens(
+  bearer: string,
+  { access, refresh, hint, lifeMs }: Tokens,
+): Omit<Held, 'setup' | 'subject' | 'name'> {
   const gotAtMs = Date.now();
   return { bearer, access, refresh, ...(hint && { hint }), gotAtMs, renewAtMs: gotAtMs + renewalAgeMs(lifeMs) };
 }

@@ -3,7 +3,7 @@ import type { SchemaFinder } from '../codec/schema-source.js';
 import { UNKNOWN_SCHEMA } from '../../core/record/verdict.js';
 
 /** A null in `schemas` stands for a JSON Schema. `guids` maps the GUID of a schema to its id. */
-export function finderOf<Schema>(
+export function createSchemaFinder<Schema>(
   schemas: ReadonlyMap<number, Schema | null>,
   idBytes: 4 | 8 = 4,
   guids: ReadonlyMap<string, number> = new Map(),

@@ -11,7 +11,7 @@ import type { CompareLeaf, Leaf, Predicate, Undecided } from './ir.js';
 import { loneSearchOf, makesEntries, operandsOf, type Term } from './term.js';
 
 /** Returns a predicate that matches the records that meet the requirement. It reads nothing that `root` doesn't. */
-export function requirementOf(root: Predicate): Predicate {
+export function deriveRequirement(root: Predicate): Predicate {
   const values = conjunctsOf(root).flatMap((leaf) => (leaf.node === 'compare' ? valueTestOf(leaf) : []));
   return { node: 'all', children: [...requiredTexts(root), ...values] };
 }

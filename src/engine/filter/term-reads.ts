@@ -21,12 +21,12 @@ const KNOWN = new WeakMap<Leaf, { readonly reads: readonly LeafRead[]; readonly 
 
 /** Returns the leaf's reads. They are cached, so callers may compare them by identity. */
 export function readsOf(leaf: Leaf): readonly LeafRead[] {
-  return knownOf(leaf).reads;
+  return analyzeLeaf(leaf).reads;
 }
 
 /** Returns the leaf's lookups: the paths of its inputs, and the paths inside those that it tests for null. */
 export function lookupsOf(leaf: Leaf): readonly LeafRead[] {
-  return knownOf(leaf).lookups;
+  return analyzeLeaf(leaf).lookups;
 }
 
 /** Returns the reads and the lookups in the payload. */
@@ -36,7 +36,7 @@ export function payloadReadsOf(predicate: Predicate): LeafRead[] {
   return reads.filter(({ part }) => part === 'payload');
 }
 
-function knownOf(leaf: Leaf) {
+function analyzeLeaf(leaf: Leaf) {
   if (!KNOWN.has(leaf)) {
     const inputs = sourcesOf(leaf).flatMap((source): LeafRead[] => {
       if (source.from === 'key') return [lookupAt({ part: 'key', path: source.keyPath })];

@@ -14,7 +14,7 @@ export function runChunksTask(runner: SliceRunner, { kind: _kind, jobs, ...task 
   for (const job of jobs) {
     const { chunk, state } = job;
     const ofJob = { kind: 'slice', ...task, chunk, epochs: chunk.epochs, state } as const;
-    const reply = runner.run(ofJob, undefined, (scan) => scanOf(scan, job));
+    const reply = runner.run(ofJob, undefined, (scan) => createScanForJob(scan, job));
     const wantsSchema = runner.compiler.schemaCache.takeWanted().length > 0;
     const isUsual = 'ok' in reply && !wantsSchema && reply.ok.wanted === undefined && reply.ok.damage === undefined;
     slices.push(isUsual ? reply.ok : null);
@@ -23,7 +23,10 @@ export function runChunksTask(runner: SliceRunner, { kind: _kind, jobs, ...task 
   return { slices };
 }
 
-function scanOf(scan: CompiledScan, { topic, partitionId, budgets, log, search, from }: ChunkJob): CompiledScan {
+function createScanForJob(
+  scan: CompiledScan,
+  { topic, partitionId, budgets, log, search, from }: ChunkJob,
+): CompiledScan {
   const filter = scan.spec.filters[0]!;
   const filters = [{ ...filter, start: { at: 'offset', offset: from, pointer: filter.start.pointer } as const }];
   return { ...scan, spec: { ...scan.spec, topic, partitionId, budgets, log, search, filters } };

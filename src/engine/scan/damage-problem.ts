@@ -5,7 +5,7 @@ import { describeFrameFault } from '../segment/frame-fault.js';
 import type { FrameFault } from '../segment/frame.js';
 import { isKafka } from '../segment/kafka/recognise.js';
 import { describeUnknown } from '../segment/unknown-file.js';
-import { headOf } from '../source/segment-head.js';
+import { readSegmentHead } from '../source/segment-head.js';
 import type { SegmentSource } from '../source/segment-source.js';
 import type { SegmentSpec } from './plan/spec.js';
 
@@ -52,7 +52,7 @@ export function damageProblem(
   const name = 'path' in stored ? `File ${stored.path}` : `Segment ${place.segment}`;
   const after = place.offset_before === undefined ? '' : `, after offset ${place.offset_before}`;
   const hint = fault === 'version' ? NEWER_FILE : place.position === 0 ? hintIfNoLog(source) : '';
-  const mayBeFetch = fault === 'torn' && 'inline' in stored && isKafka(headOf(source));
+  const mayBeFetch = fault === 'torn' && 'inline' in stored && isKafka(readSegmentHead(source));
   const mayBeEdited = fault === 'checksum' && mayLackChecksums === true;
   const advice = mayBeFetch ? CUT_FETCH : hint + (mayBeEdited ? OWN_CHECKSUMS : '');
   const detail = `${name} cannot be read at byte ${place.position}${after}: ${why}${advice}`;
@@ -61,6 +61,6 @@ export function damageProblem(
 
 /** If the very first bytes are wrong, the file may not be a log at all. Says what it looks like instead. */
 function hintIfNoLog(source: SegmentSource): string {
-  const head = headOf(source);
+  const head = readSegmentHead(source);
   return recogniseFormat(head) === undefined ? ` It may not be a log: ${describeUnknown(head)}` : '';
 }

@@ -9,7 +9,7 @@ import type { Cause } from '../../core/record/diagnosis.js';
 import { maySkip, schemaMembers } from '../../core/record/fault-advice.js';
 import { MALFORMED } from '../../core/record/verdict.js';
 import type { EvaluationLimits, LoweredFilter } from '../filter/ir.js';
-import { faultCauseOf } from '../filter/reference/fault-cause.js';
+import { findFaultCause } from '../filter/reference/fault-cause.js';
 import { type EvaluatedRecord, type RecordValues, readRecord } from '../filter/reference/record-values.js';
 import type { RecordPart } from '../rewrite/field-rule.js';
 import type { Frame } from '../segment/frame.js';
@@ -64,7 +64,7 @@ export function faultFacts(
     decodersOf ??= sharedDecoders(schemas);
     try {
       const reading = readRecord(filter, decodersOf(filter), last.record, limits);
-      const found = faultCauseOf(reading, part);
+      const found = findFaultCause(reading, part);
       const { detail, cause, schema } = found;
       if (detail === undefined) return { schema };
       const facts: FaultFacts = !isLarge || holdsForWhole(cause, reading!) ? found : { schema };

@@ -25,7 +25,12 @@ export function needsProof({ format, identity }: OpenedSegment, position: number
 }
 
 /** Returns 48 bits that say: in this file, the record with `offset` starts at `position`. */
-export function proofOf(source: SegmentSource, { baseOffset }: SegmentSpec, position: number, offset: number): number {
+export function computeHintProof(
+  source: SegmentSource,
+  { baseOffset }: SegmentSpec,
+  position: number,
+  offset: number,
+): number {
   const before = new Uint8Array(HINT_PROOF_BYTES);
   source.read(position - before.length, before, 0, before.length);
   const claim = Buffer.from(`${source.identity} ${baseOffset} ${position} ${offset}\n`);
@@ -39,7 +44,7 @@ export function provenMark(
   { position, proof }: ContinuationHint,
   next: number,
 ): CursorMark | undefined {
-  const offset = [next - 1, next].find((one) => proofOf(source, segment, position, one) === proof);
+  const offset = [next - 1, next].find((one) => computeHintProof(source, segment, position, one) === proof);
   return offset === undefined
     ? undefined
     : { position, ordinal: offset - segment.baseOffset, previousOffset: offset - 1 };

@@ -18,7 +18,7 @@ import {
 import { describeUnknown } from '../segment/unknown-file.js';
 import type { CursorMark } from '../source/cursor-place.js';
 import type { FrameCursor } from '../source/frame-cursor.js';
-import { headOf } from '../source/segment-head.js';
+import { readSegmentHead } from '../source/segment-head.js';
 import type { SegmentSource } from '../source/segment-source.js';
 import type { ScanSpec, SegmentSpec } from './plan/spec.js';
 import type { OpenedSegment } from './task.js';
@@ -31,12 +31,12 @@ export function identifySegment(source: SegmentSource, spec: ScanSpec, index: nu
   const format =
     segment.format !== undefined && isNamedFile && spec.isRestricted === true
       ? confirmedFormat(source, segment.format, index)
-      : (segment.format ?? recogniseFormat(headOf(source)));
+      : (segment.format ?? recogniseFormat(readSegmentHead(source)));
   if (format !== undefined) {
     if (segment.format !== undefined || length > 0) checkAborted(segment, format, index);
     return { length, identity, format };
   }
-  return refuse('unsupported', `Segment ${index} is not a log: ${describeUnknown(headOf(source))}`, {
+  return refuse('unsupported', `Segment ${index} is not a log: ${describeUnknown(readSegmentHead(source))}`, {
     field: `/segments/${index}`,
   });
 }
@@ -46,7 +46,7 @@ export function identifySegment(source: SegmentSource, spec: ScanSpec, index: nu
  * several tenants, and a group's filter might select them.
  */
 function confirmedFormat(source: SegmentSource, named: SegmentFormatName, index: number): SegmentFormatName {
-  const found = recogniseFormat(headOf(source));
+  const found = recogniseFormat(readSegmentHead(source));
   if (found !== undefined && SEGMENT_FORMATS[found].frameFormat === SEGMENT_FORMATS[named].frameFormat) return found;
   return refuse(
     'forbidden',
@@ -123,7 +123,9 @@ export function openCursor(
   };
   // A chunk from a broker normally starts with a prefix that its format adds, but an empty chunk has none.
   const isBare = 'broker' in segment.place && source.length === 0;
-  const reader = createReader(isBare ? SEGMENT_FORMATS[format].frameFormat : format, options, () => headOf(source));
+  const reader = createReader(isBare ? SEGMENT_FORMATS[format].frameFormat : format, options, () =>
+    readSegmentHead(source),
+  );
   const mayBeTorn = index === spec.segments.length - 1 && !sealed;
   const named =
     firstOffset === undefined

@@ -20,7 +20,7 @@ import { isMemoryExhausted } from '../../core/limits/memory-exhausted.js';
 import { HELD_PAGES_BYTES_MAX } from '../../core/limits/page-limits.js';
 import { SLICE_BYTES_DEFAULT, SLICE_RECORDS_DEFAULT } from '../../core/limits/service-limits.js';
 import type { PageMemory } from '../../core/page-memory.js';
-import { boundsOf } from '../filter/advice/bounds.js';
+import { findBounds } from '../filter/advice/bounds.js';
 import type { Program } from '../filter/compiled/program.js';
 import type { RegexEngine } from '../filter/text/regex.js';
 import type { FrameFormat } from '../segment/formats.js';
@@ -36,10 +36,10 @@ import { OPEN_RUNS_MAX } from './count/limits.js';
 import { decoderOfScan } from './count/scan-decoder.js';
 import { noCounters, addTo } from './counters.js';
 import { faultFacts } from './fault-detail.js';
-import { continuationOf, type SliceContext } from './pages/filter-pager.js';
+import { buildContinuation, type SliceContext } from './pages/filter-pager.js';
 import { ScanBudgets } from './budgets.js';
 import { checkRestricted } from './compile/restricted-scan.js';
-import { needsProof, proofOf, provenMark } from './hint-proof.js';
+import { needsProof, computeHintProof, provenMark } from './hint-proof.js';
 import { dropVoidHints, HintSampler, type SampledSlice } from './hints/sampler.js';
 import { frameFormatOf, identifySegment, openCursor } from './open-segment.js';
 import { PageBuffers } from './pages/page-buffers.js';
@@ -379,7 +379,7 @@ export class SliceRunner {
     const policies = this.warnings.policiesAtStart(scan, hints);
     if (verdict === undefined) return policies;
     return policies.map((policy, filter) =>
-      Object.assign(policy, { bounds: boundsOf(scan.entries[filter]!.lowered, verdict === 'rejected') }),
+      Object.assign(policy, { bounds: findBounds(scan.entries[filter]!.lowered, verdict === 'rejected') }),
     );
   }
 
@@ -420,7 +420,7 @@ export class SliceRunner {
     );
     const key = this.deps.continuationKeys[0]!;
     const starts = entries.flatMap((entry, filter) =>
-      signed.has(filter) ? [] : { filter, continuation: continuationOf(spec, table, filter, entry, key) },
+      signed.has(filter) ? [] : { filter, continuation: buildContinuation(spec, table, filter, entry, key) },
     );
     return [...starts, ...changes];
   }
@@ -514,7 +514,8 @@ export class SliceRunner {
       const before = opened[segment] ?? null;
       if (before === null || !needsProof(before, position)) return undefined;
       if (proofs.has(offset)) return proofs.get(offset);
-      const prove = (source: SegmentSource): number => proofOf(source, scan.spec.segments[segment]!, position, offset);
+      const prove = (source: SegmentSource): number =>
+        computeHintProof(source, scan.spec.segments[segment]!, position, offset);
       const open = findOpenSource(segment);
       const proof = open === null ? sources.look(segment, before, prove) : prove(open);
       proofs.set(offset, proof);

@@ -33,8 +33,8 @@ export function findStarts(
   const starts = scan.entries.map(({ refusal }, filter) => {
     try {
       if (refusal === undefined && startSpecOf(scan.spec, filter) === scan.spec.start)
-        return (shared ??= startOf(scan, filter, keys));
-      if (refusal === undefined) return startOf(scan, filter, keys);
+        return (shared ??= findFilterStart(scan, filter, keys));
+      if (refusal === undefined) return findFilterStart(scan, filter, keys);
       refused.push({ filter, problem: refusal });
     } catch (thrown) {
       if (scan.spec.isSparse !== true || !isRefusalOfEntry(thrown, filter)) throw thrown;
@@ -68,7 +68,7 @@ export function checkStartTimes(
 }
 
 /** Returns where a filter starts. Throws `invalid_request`, `conflict` or `source_changed` for a bad continuation. */
-function startOf(scan: CompiledScan, index: number, keys: readonly Uint8Array[]): RowStart {
+function findFilterStart(scan: CompiledScan, index: number, keys: readonly Uint8Array[]): RowStart {
   const spec = startSpecOf(scan.spec, index);
   const { start, hint, logIdentity } = resolved(scan, index, spec, keys);
   const { log } = scan.spec;

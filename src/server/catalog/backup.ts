@@ -174,7 +174,7 @@ async function writeBackup(sql: Sql, write: (text: string) => Promise<void>): Pr
   await writeLines([{ format: FORMAT, schema }]);
   for (const [table, key] of Object.entries(TABLES)) {
     if (schema < (ADDED_IN[table] ?? 1)) continue;
-    for await (const rows of pagesOf(sql, table, key)) {
+    for await (const rows of readTablePages(sql, table, key)) {
       await writeLines(rows.map((row) => [table, row]));
       count += rows.length;
     }
@@ -188,7 +188,7 @@ function exactly(_key: string, value: unknown): unknown {
   return typeof value === 'bigint' ? String(value) : value;
 }
 
-async function* pagesOf(sql: Sql, table: string, key: readonly string[]): AsyncGenerator<readonly SqlRow[]> {
+async function* readTablePages(sql: Sql, table: string, key: readonly string[]): AsyncGenerator<readonly SqlRow[]> {
   const columns = key.join(', ');
   const marks = key.map(() => '?').join(', ');
   let rows = await sql.rows(`SELECT * FROM ${table} ORDER BY ${columns} LIMIT ${ROWS_READ_MAX}`);
@@ -245,7 +245,8 @@ async function restoreRows(sql: Sql, rows: AsyncIterable<TableRow>, paused: read
 async function* viewRows(sql: Sql): AsyncGenerator<TableRow> {
   if ((await readVersion(sql)) < VIEWS_SCHEMA) return;
   for (const table of VIEW_TABLES) {
-    for await (const rows of pagesOf(sql, table, TABLES[table]!)) yield* rows.map((row) => [table, row] as const);
+    for await (const rows of readTablePages(sql, table, TABLES[table]!))
+      yield* rows.map((row) => [table, row] as const);
   }
 }
 

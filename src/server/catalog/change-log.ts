@@ -18,7 +18,7 @@ const SELECT_TEXT = `SELECT f.name, r.filter_id, r.revision, r.dialect, r.filter
 
 /** Call this before a mutation. It returns the filter that the mutation would remove. */
 export async function removedBy(sql: Sql, mutation: Mutation): Promise<SqlRow | undefined> {
-  return REMOVALS.has(mutation.kind) ? filterOf(sql, mutation) : undefined;
+  return REMOVALS.has(mutation.kind) ? readAffectedFilter(sql, mutation) : undefined;
 }
 
 export async function changeLine(
@@ -34,7 +34,7 @@ export async function changeLine(
     return [{ ...fields, ...result.reset, stored_before, stored_offset }, 'offset reset'];
   }
   const saved = 'id' in result ? { filter_id: result.id } : {};
-  const filter = removed ?? (await filterOf(sql, { ...mutation, ...saved }));
+  const filter = removed ?? (await readAffectedFilter(sql, { ...mutation, ...saved }));
   const details = Object.entries(mutation).filter(([name]) =>
     /^(description|enabled|paused|forget|topic|private|byte_rate)$/.test(name),
   );
@@ -47,7 +47,7 @@ function keyOf(mutation: Mutation): ReturnType<typeof viewKey> | undefined {
 }
 
 /** Returns no row for a damaged binding, rather than throw: the change may be what repairs it. */
-async function filterOf(sql: Sql, mutation: Mutation): Promise<SqlRow | undefined> {
+async function readAffectedFilter(sql: Sql, mutation: Mutation): Promise<SqlRow | undefined> {
   const key = keyOf(mutation);
   if (key !== undefined) {
     const bound = `${SELECT_TEXT} JOIN group_identities g ON g.filter_id = r.filter_id AND g.revision = r.revision

@@ -12,8 +12,8 @@ export function ownerKey({ owner, owner_view: view }: FilterObject): GroupKey | 
 
 /** Adds the groups and views that are bound to any revision of the filter, paused ones included. */
 export async function withGroups(sql: Sql, filter: FilterObject): Promise<FilterWithGroups> {
-  const [groups, group_count] = await usersOf(sql, filter.id, `group_name <> ''`);
-  const [views, view_count] = await usersOf(sql, filter.id, `group_name = ''`);
+  const [groups, group_count] = await readUsers(sql, filter.id, `group_name <> ''`);
+  const [views, view_count] = await readUsers(sql, filter.id, `group_name = ''`);
   return {
     ...filter,
     ...(group_count > 0 && { groups, group_count }),
@@ -22,7 +22,7 @@ export async function withGroups(sql: Sql, filter: FilterObject): Promise<Filter
 }
 
 /** Returns the oldest keys that meet the condition, and how many there are in all. */
-async function usersOf(sql: Sql, filterId: number, condition: string): Promise<[GroupKey[], number]> {
+async function readUsers(sql: Sql, filterId: number, condition: string): Promise<[GroupKey[], number]> {
   const from = `FROM group_identities WHERE filter_id = ? AND ${condition}`;
   const rows = await sql.rows(
     `SELECT stream, topic, group_name ${from} ORDER BY identity LIMIT ?`,

@@ -108,8 +108,8 @@ export function scanStreamForm(accept: Accept): ScanReplyForm | undefined {
 export type FormChoice = typeof scanReplyForm;
 
 /** True if the client accepts at least one form of scan reply. This can be checked before the body is read. */
-export function acceptsAnyScanReply(accept: Accept, formOf: FormChoice = scanReplyForm): boolean {
-  return (formOf(accept, true) ?? formOf(accept, false)) !== undefined;
+export function acceptsAnyScanReply(accept: Accept, chooseForm: FormChoice = scanReplyForm): boolean {
+  return (chooseForm(accept, true) ?? chooseForm(accept, false)) !== undefined;
 }
 
 /**

@@ -11,7 +11,7 @@ import { checkLogName } from '../run/logs/logs.js';
 import type { Runner } from '../run/runner.js';
 import { expressionEntry } from '../../engine/scan/plan/expression-entry.js';
 import { planFields } from '../../engine/scan/plan/plan-fields.js';
-import { offsetOf } from '../../engine/scan/plan/plan-offset.js';
+import { parseRequestOffset } from '../../engine/scan/plan/plan-offset.js';
 import { type ExplainPlan, planDiff, planPreview, type RangeInput } from '../../engine/scan/plan/plan-preview.js';
 import type { RemoteView } from '../../connectors/remote/remote-log.js';
 import type { FieldsReply } from '../../api/browse/fields.js';
@@ -92,7 +92,10 @@ async function explainTopic<Answer extends RangeRead>(
   const ranges = await rangesOf(runner, { ...log, partitions }, { wantsVisibleEnd: true }, asker, disconnected);
   if (from_offset === undefined) await readNewest(sample, tailsOf(sample, log, ranges));
   else {
-    const [origin, from] = [sample.cover({ partition: partition_id! }), offsetOf(from_offset, '/from_offset')];
+    const [origin, from] = [
+      sample.cover({ partition: partition_id! }),
+      parseRequestOffset(from_offset, '/from_offset'),
+    ];
     sample.noteHeldBack(origin, ranges.partitions[0]!);
     const end = endOffset !== undefined && { end: Math.min(endOffset, from + sample.recordsLeft) };
     await sample.read([

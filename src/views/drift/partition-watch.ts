@@ -91,7 +91,11 @@ export class PartitionWatch {
     let sample: readonly SampledRecord[] = kept.filter(({ offset }) => offset < range.end);
     const isFirst = sample.length === 0;
     if (keys !== this.#keys) this.#firstEnd = range.end;
-    const newest = Math.max(range.start, range.end - reachOf(sample), isFirst && !this.isBlind ? 0 : this.#next);
+    const newest = Math.max(
+      range.start,
+      range.end - lookbackOffsets(sample),
+      isFirst && !this.isBlind ? 0 : this.#next,
+    );
     const chunks = [];
     for (const share of isFirst ? EARLIER_SHARES : []) {
       const from = Math.floor(range.end - share * (range.end - range.start));
@@ -159,7 +163,7 @@ export class PartitionWatch {
 }
 
 /** How many offsets before the end a look begins. Fewer for large records, so that one fetch reaches the end. */
-function reachOf(sample: readonly SampledRecord[]): number {
+function lookbackOffsets(sample: readonly SampledRecord[]): number {
   const fitting = sample.length === 0 ? Infinity : Math.ceil((DRIFT_WINDOW_BYTES * sample.length) / bytesOf(sample));
   return Math.min(Math.max(fitting, DRIFT_SAMPLE_RECORDS.min / 2), DRIFT_WINDOW_RECORDS);
 }

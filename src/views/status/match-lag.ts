@@ -140,7 +140,7 @@ export class MatchLag {
       await share.yieldIfDue();
       for (const { length } of one.unread.values()) partitions += length;
       isFull ||= readers.length + one.unread.size > MATCH_GROUPS_MAX || partitions > MATCH_PARTITIONS_MAX;
-      const found = isFull ? undefined : await this.#readersOf(one).catch(asRefusal);
+      const found = isFull ? undefined : await this.#prepareReaders(one).catch(asRefusal);
       if (Array.isArray(found)) for (const reader of found) readers.push(reader);
       else fail(namesOf(one.key), one.view, one.unread.keys(), found?.problem ?? TOO_MANY);
     }
@@ -163,7 +163,7 @@ export class MatchLag {
   }
 
   /** Returns the status fields with the result of {@link lastOf}, or with the reason why there is none. */
-  membersOf(
+  statusFieldsOf(
     view: StoredView,
     group: string,
     unread: readonly Range[],
@@ -188,7 +188,7 @@ export class MatchLag {
   }
 
   /** Moves the cursors to the current commits. A changed filter gets new cursors, which begin at the commits. */
-  async #readersOf({ key, view, generation, topic, hasFaults, unread }: FilteredTopic): Promise<Reader[]> {
+  async #prepareReaders({ key, view, generation, topic, hasFaults, unread }: FilteredTopic): Promise<Reader[]> {
     if (unread.size === 0) return [];
     const { catalog, clock } = this.#options;
     const saved = (view && this.#entries.get(view)) ?? toResolvedEntry(key, await catalog.policy(key, generation), '');

@@ -24,7 +24,7 @@ export type AskedBases = Map<string, Promise<BaseAnswer>>;
 type BaseAnswer = GuardedBase & Pick<AclAnswer, 'error'> & { isEnforced(): Promise<boolean> };
 
 /** Pass the view's `base` only for a caller who may learn of its ACLs. */
-export async function accessOf(
+export async function describeViewAccess(
   admin: TopicAdmin,
   name: string,
   base: string | undefined,

@@ -58,14 +58,14 @@ const BEYOND_ANY_END = 2n ** 62n;
 const CANDIDATES_MAX = 20;
 
 /** `bases` are the topics to test with, if the login sees one of them. Throws a `BrokerFault` if the cluster fails. */
-export async function featuresOf(
+export async function probeFeatures(
   cluster: Cluster,
   broker: BrokerSettings,
   bases: readonly string[],
 ): Promise<ClusterFeatures> {
   const admin = new TopicAdmin(cluster, broker, new AbortController().signal);
   const versions = await cluster.send(undefined, VERSIONS);
-  const sample = (await sampleOf(cluster, bases)) ?? (await sampleOf(cluster, await listedNames(cluster)));
+  const sample = (await pickTestTopic(cluster, bases)) ?? (await pickTestTopic(cluster, await listedNames(cluster)));
   const onSample = async (apis: readonly Api[], test: (topic: Sample) => Promise<Verdict>): Promise<Verdict> =>
     lacking(versions, apis) ?? (sample === undefined ? NO_SAMPLE : test(sample).catch(untested));
 
@@ -100,7 +100,7 @@ async function listedNames(cluster: Cluster): Promise<string[]> {
 }
 
 /** Picks the topic to test with. It avoids a view's write-locked topic, where the login has other rights. */
-async function sampleOf(cluster: Cluster, names: readonly string[]): Promise<Sample | undefined> {
+async function pickTestTopic(cluster: Cluster, names: readonly string[]): Promise<Sample | undefined> {
   const some = [...new Set(names)].slice(0, CANDIDATES_MAX);
   const topics = await Promise.all(some.map(async (name) => ({ ...(await cluster.jointTopic(name)), name })));
   const seen = topics.filter(({ error, leaders }) => !error && leaders[0] !== undefined);

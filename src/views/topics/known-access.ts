@@ -5,7 +5,7 @@
 import type { StoredView } from '../../server/catalog/views/view.js';
 import type { Clock } from '../../core/clock.js';
 import type { ViewAccess } from '../../api/views.js';
-import { accessOf, type AskedBases } from './acls.js';
+import { describeViewAccess, type AskedBases } from './acls.js';
 import type { TopicAdmin } from './topic-admin.js';
 
 /** How long a result is cached. The reconciler checks the write locks of views' topics at the same interval. */
@@ -50,7 +50,8 @@ export class KnownAccess {
     const sinceMs = this.#clock.nowMs() - TRUSTED_MS;
     const due = guarded.filter((view) => (this.#known.get(keyOf(view))?.atMs ?? -Infinity) <= sinceMs);
     const bases: AskedBases = new Map();
-    const ask = async (view: StoredView) => this.note(view, await accessOf(this.#admin, view.name, view.topic, bases));
+    const ask = async (view: StoredView) =>
+      this.note(view, await describeViewAccess(this.#admin, view.name, view.topic, bases));
     for (let at = 0; at < due.length; at += VIEWS_PER_TURN)
       await Promise.all(due.slice(at, at + VIEWS_PER_TURN).map(ask));
   }

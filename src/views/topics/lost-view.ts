@@ -18,7 +18,7 @@ export async function wrongBaseWarnings(
   base: string,
   lookup: KafkaOffsetLookup,
 ): Promise<Warning[]> {
-  const misfit = await misfitOf(admin, name, base, lookup).catch(asRefusal);
+  const misfit = await findMismatch(admin, name, base, lookup).catch(asRefusal);
   if (misfit === undefined) return [];
   if (misfit instanceof Refusal) {
     const hint = `Couldn't check that the offsets on ${name} fit ${base}. ${misfit.problem.detail}`;
@@ -32,7 +32,7 @@ export async function wrongBaseWarnings(
 }
 
 /** Describes the mismatch, if there is one. Throws a `Refusal` if the check can't be made. */
-async function misfitOf(
+async function findMismatch(
   admin: TopicAdmin,
   name: string,
   base: string,

@@ -7,7 +7,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import { BrokerConnection } from '../../../src/connectors/kafka/client/connection.js';
-import { chunkOf } from '../../../src/connectors/kafka/client/log-chunk.js';
+import { buildChunk } from '../../../src/connectors/kafka/client/log-chunk.js';
 import { batchesFrom, OUTLINE, topicsNamed } from '../../../src/connectors/kafka/client/requests.js';
 import { METADATA } from '../../../src/connectors/kafka/protocol/messages.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
@@ -127,7 +127,7 @@ describe('a reply', () => {
         () => topicsNamed(['orders']).read(bytes, 12),
         () => {
           const fetched = fetch.read(bytes, 13);
-          if ('records' in fetched) chunkOf(fetched, 0, true);
+          if ('records' in fetched) buildChunk(fetched, 0, true);
         },
       ]) {
         try {

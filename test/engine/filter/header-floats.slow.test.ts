@@ -3,7 +3,7 @@ import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { pageOf } from '../../../src/client/page.js';
+import { parsePage } from '../../../src/client/page.js';
 import { SELECTED, verdictOf } from '../../../src/core/record/verdict.js';
 import type { LoweredFilter } from '../../../src/engine/filter/ir.js';
 import { FilterGuard } from '../../../src/guard/filter-guard.js';
@@ -114,7 +114,7 @@ it('a reply has the value of the bits and no width, and the guard accepts what s
   const request = requestOf([SEGMENT], { filters: [{ id: 'f', ...cel(text) }] });
   const [replied] = scanned([newRunner()], request, { encoding: 'json' }).pages;
   expect(JSON.stringify(replied)).toContain(`{"key":"price","key_kind":2,"value":{"kind":"float","value":${BITS}}}`);
-  const page = pageOf(replied!, { partitionId: 0, generation: 'g' });
+  const page = parsePage(replied!, { partitionId: 0, generation: 'g' });
   expect(page.records.map(({ offset }) => offset)).toEqual([0, 1]);
   const guard = new FilterGuard(cachedRegexEngine, { filter: { dialect: 'cel', filter: text } });
   const judge = await guard.judgeOf(page.policy, () => Promise.reject(new Error('the guard has its own filter')));

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { SchemaSource } from '../../../src/engine/codec/schema-source.js';
 import type { FilterOptions } from '../../../src/engine/filter/dialect/compiled-filter.js';
-import { faultCauseOf } from '../../../src/engine/filter/reference/fault-cause.js';
+import { findFaultCause } from '../../../src/engine/filter/reference/fault-cause.js';
 import { readableJson } from '../../../src/engine/filter/typed-values.js';
 import { COMPRESSORS, XZ } from '../../support/compressors.js';
 import { loweredIn } from '../../support/filter/languages.js';
@@ -40,7 +40,7 @@ function verdict(text: string, given: Given, options: Partial<FilterOptions> = {
 }
 
 function detail(text: string, given: Given): string | undefined {
-  return faultCauseOf(readingIn(WORLD, loweredIn('cel', text), recordOf(given))).detail;
+  return findFaultCause(readingIn(WORLD, loweredIn('cel', text), recordOf(given))).detail;
 }
 
 function varint(value: number): string {

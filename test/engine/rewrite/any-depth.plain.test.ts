@@ -3,7 +3,7 @@ import avsc from 'avsc';
 import { describe, expect, it } from 'vitest';
 import { compileAvro } from '../../../src/engine/codec/avro/schema.js';
 import { compileProtoText } from '../../../src/engine/codec/protobuf/proto-text.js';
-import { shapeOf } from '../../../src/engine/rewrite/json/json-schema.js';
+import { createRootShape } from '../../../src/engine/rewrite/json/json-schema.js';
 import { ANY_DEPTH } from '../../../src/engine/rewrite/listed-path.js';
 import { covers, listedText, pathsOf } from '../../../src/engine/scan/plan/field-lists.js';
 import { ProtobufBytes } from '../../support/random/random-protobuf-bytes.js';
@@ -138,7 +138,7 @@ describe('JSON', () => {
     const text = JSON.stringify({ properties: { pin: { type: 'integer' }, next: { $ref: '#' } }, required: ['pin'] });
     const chain = (pin: number): object => ({ pin, next: { pin, next: { pin } } });
     expect(json(PIN, chain(7), text)).toEqual(chain(0));
-    const second = shapeOf({ text }).member('next')!;
+    const second = createRootShape({ text }).member('next')!;
     expect(second.member('next')).toBe(second);
   });
 

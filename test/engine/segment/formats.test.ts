@@ -7,14 +7,14 @@ import { checkSegmentFormat, recogniseFormat, SEGMENT_FORMAT_NAMES } from '../..
 import { describeUnknown } from '../../../src/engine/segment/unknown-file.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { inlineSource } from '../../../src/engine/source/inline.js';
-import { headOf } from '../../../src/engine/source/segment-head.js';
+import { readSegmentHead } from '../../../src/engine/source/segment-head.js';
 import { recordedPartitions, recordedReplies } from '../../support/segment/iggy-fixtures.js';
 import { KAFKA_PARTITIONS } from '../../support/kafka/kafka-fixtures.js';
 import { problemFrom } from '../../support/refused.js';
 import { Seeded } from '../../support/random/seeded.js';
 
 function formatOf(bytes: Uint8Array | string) {
-  return recogniseFormat(headOf(inlineSource(Buffer.from(bytes))));
+  return recogniseFormat(readSegmentHead(inlineSource(Buffer.from(bytes))));
 }
 
 describe('the name of a format', () => {
@@ -74,7 +74,7 @@ describe('the format of a segment', () => {
     ];
     for (const [bytes, text] of files) {
       expect(formatOf(bytes), text).toBeUndefined();
-      expect(describeUnknown(headOf(inlineSource(bytes)))).toContain(text);
+      expect(describeUnknown(readSegmentHead(inlineSource(bytes)))).toContain(text);
     }
   });
 });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { otherThan, presenceOf } from '../../../src/console/cel/paths.js';
-import { findingsOf } from '../../../src/console/editor/findings.js';
+import { fetchFindings } from '../../../src/console/editor/findings.js';
 import type { KafkaRecordInput } from '../../support/kafka/kafka-writer.js';
 import { RECORDED_RECORDS, startRecordedRegistry, writeTopic } from '../../support/kafka/recorded-topics.js';
 import { expectAccessible, expectSoon, retype, shoot, Stage } from './stage.js';
@@ -160,7 +160,7 @@ describe('the editor', () => {
     ['status in ["OPEN", "PAYD"]', 'status in ["OPEN", "PAID"]'],
     ['total >', undefined],
   ])('the fix of %s is %s', async (text, fixed) => {
-    const findings = await findingsOf(stage.winnow, text, {
+    const findings = await fetchFindings(stage.winnow, text, {
       kind: 'store',
       name: 'shop',
       stream: 'shop',

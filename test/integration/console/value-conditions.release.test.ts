@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { celField, type SearchRecord } from '../../../src/client/client.js';
 import { listOf } from '../../../src/console/parts/use-load.js';
-import { membersOf, type ShownPlace } from '../../../src/console/parts/place.js';
+import { toRequestFields, type ShownPlace } from '../../../src/console/parts/place.js';
 import { conditionsFor } from '../../../src/console/records/conditions.js';
 import { childrenOf, type Json } from '../../../src/core/json/json-levels.js';
 import { TopicReader } from '../../../src/console/records/topic-reader.js';
@@ -27,7 +27,7 @@ const placeOf = (topic: string): ShownPlace => ({ kind: 'store', name: 'shop', s
 
 function search(topic: string, filter: string): Promise<SearchRecord[]> {
   return listOf(
-    stage.winnow.search({ ...membersOf(placeOf(topic)), filter: { dialect: 'cel', filter }, onProblem() {} }),
+    stage.winnow.search({ ...toRequestFields(placeOf(topic)), filter: { dialect: 'cel', filter }, onProblem() {} }),
   );
 }
 

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import { brokerOf } from '../../../src/cli/input/broker-argument.js';
+import { parseBrokerArgument } from '../../../src/cli/input/broker-argument.js';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { winnow } from '../../support/command.js';
 import { serviceWith, stopServices } from '../../support/http-service.js';
@@ -59,6 +59,6 @@ it('names the group that a purge stops, resets all its partitions, and says why 
 it('finds the files of an address on the command line from the working folder', () => {
   const tokenFile = join(newFolder(), 'token');
   writeFileSync(tokenFile, 'a+b');
-  const { brokers } = brokerOf(`iggy://localhost/shop?token_file=${relative('.', tokenFile)}`)!;
+  const { brokers } = parseBrokerArgument(`iggy://localhost/shop?token_file=${relative('.', tokenFile)}`)!;
   expect(brokers).toMatchObject({ iggy: { login: { tokenFile } } });
 });

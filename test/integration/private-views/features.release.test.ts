@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
 import { topicList } from '../../../src/connectors/kafka/client/requests.js';
-import { featuresOf } from '../../../src/views/topics/cluster-features.js';
+import { probeFeatures } from '../../../src/views/topics/cluster-features.js';
 import { BASE, loginOf, Stage } from './stage.js';
 
 let stage: Stage;
@@ -21,7 +21,7 @@ async function check(user = 'winnow'): Promise<string[]> {
   const cluster = new Cluster('kafka.broker', broker);
   try {
     const before = await cluster.send(undefined, topicList());
-    const { features, warning } = await featuresOf(cluster, broker, [BASE]);
+    const { features, warning } = await probeFeatures(cluster, broker, [BASE]);
     expect([warning, await cluster.send(undefined, topicList())]).toEqual([undefined, before]);
     return features.map(({ works, detail = '' }) => `${works} ${detail}`.trim());
   } finally {

@@ -3,7 +3,7 @@ import { type SchemaSource, schemaHash } from '../../../src/engine/codec/schema-
 import type { RecordDecoders } from '../../../src/engine/codec/schema-decoders.js';
 import { compileSchema, type WriterSchema } from '../../../src/engine/codec/codecs.js';
 import type { LoweredFilter } from '../../../src/engine/filter/ir.js';
-import { finderOf } from '../../../src/engine/filter/listed-schemas.js';
+import { createSchemaFinder } from '../../../src/engine/filter/listed-schemas.js';
 import { sharedDecoders } from '../../../src/engine/scan/compile/payload-decoders.js';
 
 export type Sources = ReadonlyMap<number, SchemaSource>;
@@ -26,5 +26,5 @@ function compiledOnce(source: SchemaSource): WriterSchema {
 
 /** The decoders of a filter's codec. */
 export function decodersOf(filter: LoweredFilter, sources: Sources): RecordDecoders {
-  return sharedDecoders(finderOf(compiledSchemas(sources)))(filter);
+  return sharedDecoders(createSchemaFinder(compiledSchemas(sources)))(filter);
 }

@@ -11,7 +11,7 @@ import { inlineSource } from '../../../src/engine/source/inline.js';
 import type { LogChunk } from '../../../src/engine/source/log-chunk.js';
 import { LogReading } from '../../../src/connectors/remote/log-reading.js';
 import type { RemotePartition } from '../../../src/connectors/remote/remote-log.js';
-import { headOf } from '../../../src/engine/source/segment-head.js';
+import { readSegmentHead } from '../../../src/engine/source/segment-head.js';
 import { ReadBuffer } from '../../../src/engine/source/read-buffer.js';
 import { FIRST_BATCHES } from './fleet-records.js';
 import { IggyStandIn, type StandInOptions } from './stand-in.js';
@@ -74,7 +74,7 @@ export function recordsOf(bytes: Uint8Array): { frame: string; payload: string }
   const source = inlineSource(bytes);
   const options = { partitionId: 0, baseOffset: 0, sealed: true, verifyChecksums: true };
   const cursor = new FrameCursor(new ReadBuffer(4096));
-  const reader = createReader('iggy_polled', options, () => headOf(source));
+  const reader = createReader('iggy_polled', options, () => readSegmentHead(source));
   cursor.open(source, reader, { lastOffset: Infinity, mayBeTorn: false }, startMark());
   const text = (start: number, end: number): string =>
     Buffer.from(cursor.bytes.subarray(start, end)).toString('latin1');

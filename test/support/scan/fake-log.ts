@@ -2,7 +2,7 @@
  * An in-memory Kafka partition that answers like a broker. It returns one or more whole batches, starting with the one
  * that contains the offset, and the aborted transactions that overlap them.
  */
-import { chunkOf, placeOfLast } from '../../../src/connectors/kafka/client/log-chunk.js';
+import { buildChunk, placeOfLast } from '../../../src/connectors/kafka/client/log-chunk.js';
 import type { LogChunk } from '../../../src/engine/source/log-chunk.js';
 import type { RemotePartition } from '../../../src/connectors/remote/remote-log.js';
 import { kafkaBatch, type KafkaRecordInput } from '../kafka/kafka-writer.js';
@@ -105,7 +105,7 @@ export class FakeLog implements Omit<RemotePartition, 'stateFor'> {
     records.set(Buffer.concat(parts));
     const aborted = this.aborted.filter(({ firstOffset, lastOffset }) => lastOffset >= from && firstOffset <= last);
     const ends = { logStart: 0, highWatermark: this.next, lastStableOffset: this.next };
-    const chunk = chunkOf({ error: 0, ...ends, aborted, records }, from, true);
+    const chunk = buildChunk({ error: 0, ...ends, aborted, records }, from, true);
     return Promise.resolve(bytes === 0 ? { ...chunk, nextOffset: this.next } : chunk);
   }
 

@@ -8,7 +8,7 @@ import { type CursorMark, startMark } from '../../../src/engine/source/cursor-pl
 import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED, CURSOR_TORN } from '../../../src/engine/source/cursor-status.js';
 import { FrameCursor } from '../../../src/engine/source/frame-cursor.js';
 import { inlineSource } from '../../../src/engine/source/inline.js';
-import { headOf } from '../../../src/engine/source/segment-head.js';
+import { readSegmentHead } from '../../../src/engine/source/segment-head.js';
 import type { SegmentSource } from '../../../src/engine/source/segment-source.js';
 import { ReadBuffer } from '../../../src/engine/source/read-buffer.js';
 import { latin1 } from './iggy-drain.js';
@@ -48,7 +48,7 @@ export function readIggyFiles(files: readonly IggyFile[], options: ReadOptions =
     const sealed = index < files.length - 1 || isLastSealed;
     const source = open(bytes);
     const rules = { partitionId: 0, baseOffset: 0, sealed, verifyChecksums: true, isGapless: true, kernel };
-    const reader = createReader('iggy', rules, () => headOf(source));
+    const reader = createReader('iggy', rules, () => readSegmentHead(source));
     const visibility = { lastOffset: Infinity, mayBeTorn: !sealed, isGapless: true, firstOffset: baseOffset };
     cursor.open(source, reader, visibility, mark);
     let status = cursor.next();

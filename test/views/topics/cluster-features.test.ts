@@ -5,7 +5,7 @@ import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
 import type { ApiName } from '../../../src/connectors/kafka/protocol/apis.js';
 import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import { NO_UUID } from '../../../src/connectors/kafka/protocol/fields.js';
-import { featuresOf } from '../../../src/views/topics/cluster-features.js';
+import { probeFeatures } from '../../../src/views/topics/cluster-features.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
 
 const IAM = '?sasl=aws-iam&region=eu-west-1';
@@ -32,7 +32,7 @@ async function check(query = '?sasl=plain', bases: string[] = []): Promise<Recor
   const settings = readBrokerUrl(`kafka://${query === IAM ? '' : 'me:secret@'}${broker.address}${query}`);
   const cluster = new Cluster('kafka.broker', settings as BrokerSettings);
   try {
-    const { features, warning } = await featuresOf(cluster, settings as BrokerSettings, bases);
+    const { features, warning } = await probeFeatures(cluster, settings as BrokerSettings, bases);
     const rows = features.map(({ name, works, detail = '' }) => [name, `${works} ${detail}`.trim()]);
     return { ...Object.fromEntries(rows), warning };
   } finally {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
-import { accessOf, type AskedBases } from '../../../src/views/topics/acls.js';
+import { describeViewAccess, type AskedBases } from '../../../src/views/topics/acls.js';
 import { ownPrincipal } from '../../../src/views/topics/own-principal.js';
 import type { TopicAdmin } from '../../../src/views/topics/topic-admin.js';
 import { makeIdentity } from '../../support/certificates.js';
@@ -64,19 +64,21 @@ it.each<[Kind, string]>([
   ['certificate', 'CN=winnow'],
   ['token', '1f3a'],
 ])("Winnow's own %s is no reader, and the commands have its name", async (kind, user) => {
-  const { warnings, commands } = (await accessOf(adminOf(kind, [user]), 'eu', 'orders'))!;
+  const { warnings, commands } = (await describeViewAccess(adminOf(kind, [user]), 'eu', 'orders'))!;
   expect(warnings).toEqual([]);
   expect(commands[0]).toContain(`User:${user}`);
 });
 
 it('a list of readers says so if the login may be among them', async () => {
   const note = { reason: 'wide_acl', hint: expect.stringContaining("may be Winnow's own principal") };
-  expect(await accessOf(adminOf('opaque', ['sa-1']), 'eu', 'orders')).toMatchObject({ warnings: [note, note] });
+  expect(await describeViewAccess(adminOf('opaque', ['sa-1']), 'eu', 'orders')).toMatchObject({
+    warnings: [note, note],
+  });
 });
 
 it("the views of one request ask once for their base's ACLs", async () => {
   const [asked, bases]: [string[], AskedBases] = [[], new Map()];
   const admin = adminOf('password', ['me'], asked);
-  await Promise.all(['eu', 'us'].map((view) => accessOf(admin, view, 'orders', bases)));
+  await Promise.all(['eu', 'us'].map((view) => describeViewAccess(admin, view, 'orders', bases)));
   expect(asked).toEqual(['eu', 'us', 'orders']);
 });

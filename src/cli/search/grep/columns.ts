@@ -6,7 +6,7 @@ import type { HintLine } from '../../../engine/filter/advice/hints.js';
 import { EXPRESSIONS } from '../../../engine/filter/dialect/dialects.js';
 import { nearestWord } from '../../../engine/filter/dialect/nearest-word.js';
 import { type CountedRun, type FieldMisses, forEachRow } from '../../../engine/scan/pages/plain-page.js';
-import { RECORD_FIELDS, rowFieldOf } from '../../../engine/scan/count/fields.js';
+import { RECORD_FIELDS, parseRowField } from '../../../engine/scan/count/fields.js';
 import { RECORD_ROWS } from '../../../engine/scan/count/limits.js';
 import { PrintedValue } from '../../../engine/scan/count/printed-value.js';
 import {
@@ -58,7 +58,7 @@ export class Columns {
     const paths = pathsIn(list ?? '');
     // An empty list is refused as an empty path is.
     if (list !== undefined && paths.length === 0) paths.push('');
-    const fields = paths.map((path) => rowFieldOf(path, option));
+    const fields = paths.map((path) => parseRowField(path, option));
     this.names = everyMs === undefined ? paths : ['time', ...paths];
     this.columns = fields.map((field, at) => ({ ...field, name: paths[at]!, isSeen: false }));
     this.root = fields.some(startsInList) ? 'lists' : 'objects';

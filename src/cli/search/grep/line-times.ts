@@ -6,7 +6,7 @@ import { shellWord } from '../../../core/shell-word.js';
 import { EXPRESSIONS } from '../../../engine/filter/dialect/dialects.js';
 import { shown } from '../../../engine/filter/dialect/filter-reader.js';
 import { type Nanos, parseTime, timeOfCount } from '../../../engine/filter/term-times.js';
-import { rowFieldOf } from '../../../engine/scan/count/fields.js';
+import { parseRowField } from '../../../engine/scan/count/fields.js';
 import type { GrepArguments } from './arguments.js';
 
 /** The time field in Winnow's audit and service logs, and in those of pino and Go's slog. */
@@ -31,7 +31,7 @@ export function timePathOf({ since, until, every, timeField }: GrepArguments): P
     return undefined;
   }
   if (timeField !== undefined && /^@\w+$/.test(timeField)) return [timeField];
-  const { root, path, inner } = rowFieldOf(timeField ?? DEFAULT_TIME_FIELD, '--time-field');
+  const { root, path, inner } = parseRowField(timeField ?? DEFAULT_TIME_FIELD, '--time-field');
   if (root === 'payload' && inner === undefined) return path;
   return refuse('invalid_request', `--time-field takes one field of the payload, such as meta.ts, not "${timeField}".`);
 }

@@ -16,7 +16,7 @@ import { InputList } from '../../input/list.js';
 import { brokerIn, topicOf } from '../../input/topic.js';
 import { type LocalDeps, withLocalEngine } from '../../local-engine.js';
 import { schemaDepsOf } from '../../schemas-option.js';
-import { warnOf } from '../../warnings.js';
+import { printFilterWarnings } from '../../warnings.js';
 import { withTopics } from './addresses.js';
 import type { GrepArguments } from './arguments.js';
 import { columnsOf } from './columns.js';
@@ -82,7 +82,7 @@ export async function runGrep(
     ).catch((thrown: unknown) => refuseExpression(thrown, question, options, hasNoInput));
     const inputs = remote?.inputs ?? (await Promise.all(given.map((input) => withTopics(engine, input))));
     const topic = inputs.some((input) => 'topics' in input) ? undefined : topicOf(list.inputs);
-    if (!remote) await warnOf(engine, filter, topic, WARNINGS_OUTPUT, given.map(brokerIn));
+    if (!remote) await printFilterWarnings(engine, filter, topic, WARNINGS_OUTPUT, given.map(brokerIn));
     // A name such as `a.json` is a valid expression, so without this hint the command would silently wait for input.
     const slip = hasNoInput ? missingExpression(filter.filter_text, options, true) : undefined;
     if (slip !== undefined) WARNINGS_OUTPUT.error(slip);

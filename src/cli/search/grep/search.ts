@@ -3,7 +3,7 @@
  * (can't be evaluated). `-v` takes the rejected ones. Negating the expression would lose those whose result is unknown.
  */
 import { Refusal, refuse } from '../../../core/error-codes.js';
-import { type LogRecord, undecodedOf } from '../../../engine/scan/describe/record-decoder.js';
+import { type LogRecord, splitDeliveredRecord } from '../../../engine/scan/describe/record-decoder.js';
 import { type CountedRun, type PlainPage, recordsOf, timestampOf } from '../../../engine/scan/pages/plain-page.js';
 import type { ScanQuery } from '../../../engine/scan/plan/query.js';
 import type { RowSpec } from '../../../engine/scan/plan/spec.js';
@@ -151,7 +151,7 @@ function* deliveredLines(chunk: LineChunk, pages: readonly PlainPage[]): Generat
   for (const delivered of pages.flatMap(recordsOf)) {
     const { offset, fault } = delivered;
     const stored = chunk.record(offset - chunk.firstOffset);
-    const payload = undecodedOf(delivered).payload!;
+    const payload = splitDeliveredRecord(delivered).payload!;
     const isText = fault === undefined && stored.schemas === undefined;
     yield { ...stored, payload: isText ? withLineEndOf(stored.payload, payload) : payload, offset, fault };
   }
@@ -168,7 +168,7 @@ export function refuseEarly(stop: string): never {
 }
 
 export function foundOf(delivered: FoundRecord, { source, segments, broker }: GrepLog): GrepMatch {
-  const { record, payload } = undecodedOf(delivered);
+  const { record, payload } = splitDeliveredRecord(delivered);
   // A single file has no topic.
   const topic = delivered.topic ?? (segments === undefined ? source.topic : undefined);
   return { record, payload, broker, topic, partition: delivered.partition, fault: delivered.fault };

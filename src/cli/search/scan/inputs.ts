@@ -20,7 +20,7 @@ import { schemaDepsOf } from '../../schemas-option.js';
 import type { SegmentArguments } from '../../input/segment-argument.js';
 import { shown } from '../../terminal-text.js';
 import { textKindForScan } from '../../input/text-kind.js';
-import { warnOf } from '../../warnings.js';
+import { printFilterWarnings } from '../../warnings.js';
 
 export interface InputsScan {
   readonly options: SegmentArguments &
@@ -42,7 +42,7 @@ export async function scanInputs(files: readonly string[], scan: InputsScan, out
     // Scan an empty list of segments first, so that an invalid filter is rejected even if no input has a record.
     const nothing = scan.queryAt({ place: placeOfSegments([]) });
     await readOnce(engine, { query: { ...nothing, registry: names[0] } }, { page: () => undefined });
-    await warnOf(engine, filter, topicOf(inputs), output, names);
+    await printFilterWarnings(engine, filter, topicOf(inputs), output, names);
     const payloads = await Payloads.of(engine, filter, deps.schemas, names);
     let left = limit;
     let hasTrouble = false;

@@ -6,7 +6,7 @@
 import { type Problem, Refusal } from '../../../core/error-codes.js';
 import { brokenOf } from '../../../core/record/fault-advice.js';
 import type { FilterEnd, ScanStatus } from '../../../server/run/sink.js';
-import { undecodedOf } from '../../../engine/scan/describe/record-decoder.js';
+import { splitDeliveredRecord } from '../../../engine/scan/describe/record-decoder.js';
 import { type PlainPage, recordsOf } from '../../../engine/scan/pages/plain-page.js';
 import type { LeftOut } from '../../../api/page.js';
 import {
@@ -165,7 +165,7 @@ export class PageSink implements ReadSink {
     const { printer, payloads, broker, report } = this;
     await earlier;
     for (const delivered of printer === undefined ? [] : recordsOf(page)) {
-      const found = undecodedOf({ ...delivered, offset: delivered.offset + shift });
+      const found = splitDeliveredRecord({ ...delivered, offset: delivered.offset + shift });
       const decodings = payloads && (await decodingsOf({ ...found, broker }, payloads));
       this.progressLine.clear();
       printer!.print(found, delivered.fault, decodings);

@@ -7,7 +7,7 @@ import { usableProcessors } from '../../../server/pool/processors.js';
 import { recogniseFormat } from '../../../engine/segment/formats.js';
 import { openFile } from '../../../engine/source/files/stored-file.js';
 import { placeOfSegments, type ScanQuery } from '../../../engine/scan/plan/query.js';
-import { type BrokerArgument, brokerOf } from '../../input/broker-argument.js';
+import { type BrokerArgument, parseBrokerArgument } from '../../input/broker-argument.js';
 import type { ClusterArguments } from '../../input/cluster-option.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE } from '../../command-output.js';
 import { rethrowWithHints } from '../../input/file-hints.js';
@@ -18,7 +18,7 @@ import { localAdviser } from '../../faults.js';
 import { namedClusters } from '../../input/named-clusters.js';
 import { topicOfPath } from '../../input/topic.js';
 import { type CompilingEngine, type LocalDeps, withLocalEngine } from '../../local-engine.js';
-import { warnOf } from '../../warnings.js';
+import { printFilterWarnings } from '../../warnings.js';
 import type { Payloads } from '../payloads.js';
 import { hintsFor } from './hints.js';
 import { PageSink, readToTheEnd } from './pages.js';
@@ -59,14 +59,14 @@ export async function runScanCommand(
   }
   const filter = filterOf(options.filter, options);
   const limit = options.limit === undefined ? EVERYTHING : countOf(options.limit, '--limit');
-  const threads = threadsOf(options.threads);
+  const threads = parseThreads(options.threads);
   for (const note of timeNotes(options)) output.error(note);
   if (files.length > 1 || !isOneLog(file, options)) {
     const { scanInputs } = await import('./inputs.js');
     const queryAt = (records: Records): ScanQuery => queryFor(records, options, filter);
     return scanInputs(files, { options, filter, limit, queryAt }, output);
   }
-  const broker = brokerOf(file, options);
+  const broker = parseBrokerArgument(file, options);
   const query = queryFor({ place: broker ? partitionPlace(broker) : filePlace(file, options) }, options, filter);
   const printer: RecordPrinter = options.json === true ? new NdjsonPrinter(output) : new TablePrinter(output);
   const progress = new ProgressLine(process.stderr);
@@ -75,7 +75,7 @@ export async function runScanCommand(
   const deps = { ...sources, ...schemaDepsOf(options) };
   let payloads: Payloads | undefined;
   const begin = async (engine: CompilingEngine): Promise<PageSink> => {
-    await warnOf(engine, filter, broker?.topic ?? topicOfPath(file), output, [query.place.broker]);
+    await printFilterWarnings(engine, filter, broker?.topic ?? topicOfPath(file), output, [query.place.broker]);
     if (options.count === true) return new PageSink(limit, undefined, progress);
     payloads = await (await import('../payloads.js')).Payloads.of(engine, filter, deps.schemas, [query.place.broker]);
     return new PageSink(limit, printer, progress, payloads);
@@ -94,7 +94,7 @@ export async function runScanCommand(
 
 /** True for a plain file and for a partition on a broker, which the workers read themselves. */
 function isOneLog(file: string, options: ScanArguments): boolean {
-  const broker = brokerOf(file, options);
+  const broker = parseBrokerArgument(file, options);
   if (file === '-' || broker !== undefined) return broker?.partition !== undefined;
   if (!existsSync(file)) return namedClusters(options).adviceOn(file) === undefined;
   if (!statSync(file).isFile()) return false;
@@ -123,7 +123,7 @@ function queryFor(records: Records, options: ScanArguments, filter: GivenFilter)
   };
 }
 
-function threadsOf(option: string | undefined): number {
+function parseThreads(option: string | undefined): number {
   if (option === undefined) return Math.min(usableProcessors(), SCAN_THREADS_MAX);
   const threads = Number(option);
   if (/^\d+$/.test(option) && threads >= 1 && threads <= SCAN_THREADS_MAX) return threads;

@@ -13,7 +13,7 @@ import { Cluster } from './cluster.js';
 import { PartitionLog } from './partition-log.js';
 import { isNoTopic, topicList } from './requests.js';
 import { KafkaOffsetLookup } from './offset-lookup.js';
-import { storageOf } from './topic-storage.js';
+import { fetchStorage } from './topic-storage.js';
 import { areViewTopics, markedViews, type ViewTopicAnswer, writtenTopics } from './view-topics.js';
 
 export class KafkaLog extends Cluster implements RemoteLog {
@@ -76,7 +76,7 @@ export class KafkaLog extends Cluster implements RemoteLog {
 
   storage(topics: readonly TopicName[], until: AbortSignal): Promise<Storage[]> {
     const names = topics.map(({ topic }) => topic);
-    return storageOf(this, names, until);
+    return fetchStorage(this, names, until);
   }
 
   wait(topic: RemoteTopic, ends: ReadonlyMap<number, number>, signal: AbortSignal): Promise<void> {

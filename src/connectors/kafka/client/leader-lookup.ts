@@ -26,14 +26,14 @@ export class LeaderLookup {
     this.#clock = clock;
   }
 
-  idOf(topic: string): Promise<string | undefined> {
+  fetchTopicId(topic: string): Promise<string | undefined> {
     return this.#shared(topic, async () => {
       const { id, error } = await this.#cluster.jointTopic(topic);
       return error === KAFKA_ERRORS.none && id !== NO_UUID ? id : undefined;
     });
   }
 
-  logOf(topic: string, partition: number, epoch: number): Promise<LeadersLog | undefined> {
+  fetchLeadersLog(topic: string, partition: number, epoch: number): Promise<LeadersLog | undefined> {
     return this.#shared(`${topic} ${partition} ${epoch}`, async () => {
       const { id, leaders, leaderEpochs } = await this.#cluster.jointTopic(topic);
       const [leader, leaderEpoch = -1] = [leaders[partition], leaderEpochs?.[partition]];

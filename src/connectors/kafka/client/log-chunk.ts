@@ -11,7 +11,7 @@ import type { Fetched } from './requests.js';
 const LOOK_BACK_GROWTH = 16;
 
 /** Builds the chunk for a fetch from `fromOffset`. Throws a `BrokerFault` if the batches are invalid. */
-export function chunkOf(fetched: Fetched, fromOffset: number, isCommitted: boolean): LogChunk {
+export function buildChunk(fetched: Fetched, fromOffset: number, isCommitted: boolean): LogChunk {
   const { records, logStart, highWatermark } = fetched;
   const end = readableEnd(fetched, isCommitted);
   const batches = new FetchedBatches(records, fetched.aborted);

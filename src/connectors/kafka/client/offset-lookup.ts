@@ -33,7 +33,7 @@ import { describeGroups, type KafkaGroup } from './group-members.js';
 import {
   type SendRequest,
   type Commits,
-  commitsOf,
+  createOffsetFetchRequest,
   coordinatorOf,
   type Floors,
   GROUP_LIST,
@@ -161,7 +161,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
   async places(group: string, topic: string): Promise<StoredGroupOffsets> {
     const coordinator = await this.#send(undefined, coordinatorOf(group));
     this.#coordinators.set(group, coordinator.error ? this.#refusal(coordinator.error) : coordinator);
-    const [answer] = coordinator.error ? [] : await this.#send(coordinator, commitsOf([group]));
+    const [answer] = coordinator.error ? [] : await this.#send(coordinator, createOffsetFetchRequest([group]));
     const error = coordinator.error || (answer?.error ?? KAFKA_ERRORS.unknownServerError);
     if (error === KAFKA_ERRORS.none)
       return {
@@ -310,7 +310,10 @@ export class KafkaOffsetLookup implements OffsetLookup {
     const readers: TopicReaders = { commits: new Map(), floors: new Map(), resets: new Map(), hasOldFloor: new Map() };
     const failed = new Map<string, number>();
     const query = async (node: BrokerAddress, names: readonly string[]): Promise<void> => {
-      for (const { group, error, topics, floors, resets, hasOldFloor } of await this.#send(node, commitsOf(names))) {
+      for (const { group, error, topics, floors, resets, hasOldFloor } of await this.#send(
+        node,
+        createOffsetFetchRequest(names),
+      )) {
         if (error !== KAFKA_ERRORS.none) {
           readers.refusal ??= this.#refusal(error);
           failed.set(group, error);

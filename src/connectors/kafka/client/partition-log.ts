@@ -25,7 +25,7 @@ import { faultOf, HELD_BACK } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
 import { isBlank } from './fetch-ends.js';
 import { FetchPace } from './fetch-pace.js';
-import { chunkOf, placeOfLast, restOfChunk } from './log-chunk.js';
+import { buildChunk, placeOfLast, restOfChunk } from './log-chunk.js';
 import {
   batchesFrom,
   epochEnd,
@@ -115,7 +115,7 @@ export class PartitionLog implements RemotePartition {
     const ends = new Map<number, EpochEnd | undefined>();
     for (const run of runs)
       if (!ends.has(run.epoch))
-        ends.set(run.epoch, await this.sendToLeader(signal, (leader) => this.endOf(leader, run)));
+        ends.set(run.epoch, await this.sendToLeader(signal, (leader) => this.fetchEpochEnd(leader, run)));
     this.remember(
       runs.flatMap((run) => {
         const found = ends.get(run.epoch);
@@ -203,7 +203,7 @@ export class PartitionLog implements RemotePartition {
     const fetch = { topicId, fromOffset, bytesMax, leaderEpoch: leader.epoch, signal: ending, ...name };
     const outcome = cluster.jointFetches
       .fetch(leader.address, fetch)
-      .then((answer) => (namesReplica(answer) ? undefined : this.outcomeOf(answer, leader, fromOffset)))
+      .then((answer) => (namesReplica(answer) ? undefined : this.toFetchOutcome(answer, leader, fromOffset)))
       .catch(() => undefined);
     return {
       tookMs: outcome.then(() => PROCESS_CLOCK.nowMs() - startedAtMs),
@@ -269,7 +269,7 @@ export class PartitionLog implements RemotePartition {
     if (insistsOnLeader) this.checkSameTopic(printedId(await this.idAt(leader)));
     // After a blank reply, the retry gives the broker a longer wait.
     if ('records' in answer && isBlank(answer) && !isSlowed) this.pace.noteEmpty(bytesMax);
-    return this.outcomeOf(answer, leader, fromOffset);
+    return this.toFetchOutcome(answer, leader, fromOffset);
   }
 
   /** Gets the topic's id from the leader. Another broker may not know yet that the topic was recreated. */
@@ -279,21 +279,21 @@ export class PartitionLog implements RemotePartition {
     return outline!.id;
   }
 
-  private outcomeOf(fetched: FetchAnswer, leader: Leader, fromOffset: number): FetchOutcome {
+  private toFetchOutcome(fetched: FetchAnswer, leader: Leader, fromOffset: number): FetchOutcome {
     if (fetched.error === KAFKA_ERRORS.offsetOutOfRange) return undefined;
     const isEmpty = !('records' in fetched) || (fetched.error === KAFKA_ERRORS.none && fetched.records.length === 0);
     if (fetched.throttleMs > 0 && isEmpty) return { throttleMs: fetched.throttleMs };
     if (fetched.error !== KAFKA_ERRORS.none || !('records' in fetched)) throw faultOf(fetched.error);
     // If this blank reply were treated as an empty log, the scan would wrongly report "no match".
     if (isBlank(fetched)) throw new BrokerFault(BLANK);
-    const chunk = chunkOf(fetched, fromOffset, this.name.isCommitted);
+    const chunk = buildChunk(fetched, fromOffset, this.name.isCommitted);
     // Files that were copied from another cluster may have epochs that this leader has never reached.
     return { ...chunk, epochs: (chunk.epochs ?? []).filter(({ epoch }) => epoch <= leader.epoch) };
   }
 
   private async checkUncut(leader: Leader): Promise<void> {
     const run = this.epochs.at(-1);
-    const found = run && (await this.endOf(leader, run));
+    const found = run && (await this.fetchEpochEnd(leader, run));
     if (run === undefined || found === undefined) return;
     const cut = cutOf(run, found);
     if (cut > run.last) return;
@@ -304,7 +304,7 @@ export class PartitionLog implements RemotePartition {
   }
 
   /** Asks the leader where an epoch ends. Undefined if it is the current epoch, or the leader can't tell. */
-  private async endOf(leader: Leader, { epoch, first }: EpochRun): Promise<EpochEnd | undefined> {
+  private async fetchEpochEnd(leader: Leader, { epoch, first }: EpochRun): Promise<EpochEnd | undefined> {
     const { address, epoch: current, ends } = leader;
     if (current < 0 || current === epoch) return undefined;
     if (current < epoch) {

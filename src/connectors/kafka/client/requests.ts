@@ -389,7 +389,7 @@ export interface GroupCommits {
 }
 
 /** An OffsetFetch request for a coordinator. Topics that we may not describe are omitted. An unknown group has none. */
-export function commitsOf(groups: readonly string[]): BrokerRequest<readonly GroupCommits[]> {
+export function createOffsetFetchRequest(groups: readonly string[]): BrokerRequest<readonly GroupCommits[]> {
   const one = (group: string) =>
     OFFSET_FETCH_OF_ONE.createRequest({ group }, (reply) => groupCommits({ ...reply, group }));
   return {

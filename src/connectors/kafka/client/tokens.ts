@@ -135,7 +135,7 @@ async function postEitherWay(endpoint: TokenEndpoint): ReturnType<typeof post> {
 }
 
 /** Returns the headers and the form's members that prove who the client is. */
-async function proofOf(endpoint: TokenEndpoint): Promise<[Record<string, string>, Record<string, string>]> {
+async function clientCredentials(endpoint: TokenEndpoint): Promise<[Record<string, string>, Record<string, string>]> {
   const { client } = endpoint;
   if ('secret' in endpoint) {
     const pair = [client, endpoint.secret].map((text) => (endpoint.isVerbatim ? text : encodeURIComponent(text)));
@@ -148,7 +148,7 @@ async function proofOf(endpoint: TokenEndpoint): Promise<[Record<string, string>
 /** Requests a token, and returns the status and JSON body. A non-JSON body, as from a proxy, gives `{}`. */
 async function post(endpoint: TokenEndpoint): Promise<[number, Record<string, unknown>]> {
   const { url, form } = endpoint;
-  const [proofHeaders, proofForm] = await proofOf(endpoint);
+  const [proofHeaders, proofForm] = await clientCredentials(endpoint);
   const tls = await currentTls(endpoint.tls && followedTls('Token endpoint', endpoint.tls));
   const signal = AbortSignal.timeout(TOKEN_ANSWER_MS_MAX);
   const headers = { accept: 'application/json', 'content-type': 'application/x-www-form-urlencoded', ...proofHeaders };

@@ -46,7 +46,7 @@ export function isCompacted(cluster: Cluster, name: string, signal: AbortSignal)
 }
 
 /** Returns each topic's storage, in the order of `names`, as far as it is known when `until` aborts. No retries. */
-export async function storageOf(cluster: Cluster, names: readonly string[], until: AbortSignal): Promise<Storage[]> {
+export async function fetchStorage(cluster: Cluster, names: readonly string[], until: AbortSignal): Promise<Storage[]> {
   const outlines = await ifTold(until, () => cluster.send(undefined, topicsNamed(names)));
   if (outlines === undefined) return names.map(() => ({}));
   const [settings, sizes] = await Promise.all([

@@ -12,7 +12,7 @@ import { MIRRORED, type Relation } from '../term-values.js';
 import type { ExpressionLeaf, Term } from '../term.js';
 
 /** Returns undefined if any record may be selected or, with `isInverted`, rejected. */
-export function boundsOf({ root, validate }: LoweredFilter, isInverted: boolean): Bounds | undefined {
+export function findBounds({ root, validate }: LoweredFilter, isInverted: boolean): Bounds | undefined {
   /** Returns bounds outside of which the node is certainly the opposite of `wanted`, never unknown. */
   const visit = (node: Predicate, wanted: boolean): Bounds | undefined => {
     if (node.node === 'not') return visit(node.child, !wanted);

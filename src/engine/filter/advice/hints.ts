@@ -154,7 +154,7 @@ export class Hints {
     this.mayQuote = mayQuote;
     this.suspects = suspects;
     this.regex = regex;
-    this.state = state ?? { records: 0, cases: suspects.map(() => caseOf({ stage: -1 })) };
+    this.state = state ?? { records: 0, cases: suspects.map(() => newEvidence({ stage: -1 })) };
   }
 
   /** True if no record can lead to a hint any more. */
@@ -193,14 +193,14 @@ export class Hints {
     // If records show several wrong types, report the first that has a hint.
     if (symptom?.isAdvisory && !isSame) {
       if (isWorthTelling(known)) return;
-      Object.assign(known, caseOf({ stage: -1 }));
+      Object.assign(known, newEvidence({ stage: -1 }));
     }
     // A field that is text here and a number there is left to an advisory suspect.
     if (symptom === undefined || (!isSame && symptom.stage === known.symptom.stage)) {
       cases[at] = null;
       return;
     }
-    if (symptom.stage > known.symptom.stage) Object.assign(known, isSame ? { symptom } : caseOf(symptom));
+    if (symptom.stage > known.symptom.stage) Object.assign(known, isSame ? { symptom } : newEvidence(symptom));
     else if (!isSame) return;
     else if (known.symptom.isExpected && !symptom.isExpected && symptom.stage === known.symptom.stage)
       Object.assign(known, { symptom });
@@ -318,7 +318,7 @@ export class Hints {
   }
 }
 
-function caseOf(symptom: Symptom): Case {
+function newEvidence(symptom: Symptom): Case {
   return { symptom, count: 0, fixes: [], forms: [], isProven: false };
 }
 

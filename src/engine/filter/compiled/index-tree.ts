@@ -203,12 +203,12 @@ export class IndexBuilder {
     // If only one of the two can be used, the header stays unless it would leave far more candidates.
     if (
       header === undefined ||
-      (!fitsBelow && this.crowdOf(index, header) > PLACES_BELOW_MAX * this.crowdOf(index, second!))
+      (!fitsBelow && this.sharingCount(index, header) > PLACES_BELOW_MAX * this.sharingCount(index, second!))
     ) {
       this.placeBelow(index, this.root, second, !facts.judgesHeaders);
       return;
     }
-    const below = fitsBelow && this.crowdOf(index, header) > 1 ? second : undefined;
+    const below = fitsBelow && this.sharingCount(index, header) > 1 ? second : undefined;
     const branch = this.joinBranch(index, this.root, 'headers', header, facts.headerUndecided);
     for (const literal of header.literals)
       this.placeBelow(index, branch.nodeOf(literal), below, facts.headerLeaves === 1);
@@ -280,14 +280,14 @@ export class IndexBuilder {
         best = equality;
         continue;
       }
-      const fewer = this.crowdOf(index, best) - this.crowdOf(index, equality);
+      const fewer = this.sharingCount(index, best) - this.sharingCount(index, equality);
       // On a tie, prefer fewer literals, because fewer records will match them.
       if (fewer > 0 || (fewer === 0 && equality.literals.length < best.literals.length)) best = equality;
     }
     return best;
   }
 
-  private crowdOf(index: number, equality: AnyEquality): number {
+  private sharingCount(index: number, equality: AnyEquality): number {
     const crowds = (this.crowds ??= this.countCrowds());
     return Math.max(...this.crowdKeys(index, equality).map((key) => crowds.get(key)!));
   }

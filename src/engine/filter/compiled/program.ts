@@ -46,8 +46,8 @@ import {
   unpacks,
   type ValueLeaf,
 } from '../ir.js';
-import { finderOf } from '../listed-schemas.js';
-import { requirementOf } from '../requirement.js';
+import { createSchemaFinder } from '../listed-schemas.js';
+import { deriveRequirement } from '../requirement.js';
 import { compareTest } from './compare-tests.js';
 import type { FamilySchema, ProgramDeps } from './deps.js';
 import { isQuickOnHeaders } from './equality.js';
@@ -179,7 +179,7 @@ export function compileProgram<Schema extends FamilySchema>(
   deps: ProgramDeps<Schema>,
   {
     schemas = new Map(),
-    finder = finderOf(schemas),
+    finder = createSchemaFinder(schemas),
     isIndexed = true,
     kernel,
     isCounting = false,
@@ -231,7 +231,7 @@ export function compileProgram<Schema extends FamilySchema>(
       compileNode(filter.root, (leaf) => guardedTest(filter, leaf, leafTest(leaf), parts)),
     );
     const mayHideMismatch = isCounting && filter.mismatchPolicy === 'reject';
-    const requirement = mayHideMismatch ? lazyTest(() => compile(requirementOf(filter.root))) : null;
+    const requirement = mayHideMismatch ? lazyTest(() => compile(deriveRequirement(filter.root))) : null;
     const payload = unpacks(filter) && readsPayload(filter.root) ? payloadOf(filter) : null;
     const lacksTenant = lacksTenantTest(filter, leafTest, parts);
     return new RunnableFilter(filter, compile(filter.root), guarded, requirement, payload, lacksTenant);

@@ -166,7 +166,7 @@ export function elementAt(tape: ValueTape, array: number, index: number): number
   let element: number | undefined = array + 1;
   let left = index;
   if (index >= WIDE_MEMBERS && end - array > WIDE_MEMBERS) {
-    element = waymarksOf(tape, array)[Math.floor(index / WIDE_MEMBERS)];
+    element = sparseIndexOf(tape, array)[Math.floor(index / WIDE_MEMBERS)];
     if (element === undefined) return NOWHERE;
     left = index % WIDE_MEMBERS;
   }
@@ -175,7 +175,7 @@ export function elementAt(tape: ValueTape, array: number, index: number): number
 }
 
 /** The cells of every WIDE_MEMBERS-th element of an array, from the first on. */
-function waymarksOf(tape: ValueTape, array: number): readonly number[] {
+function sparseIndexOf(tape: ValueTape, array: number): readonly number[] {
   const { past, wideArrays } = tape;
   const kept = wideArrays.get(array);
   if (kept !== undefined) return kept;

@@ -17,7 +17,7 @@ export interface Call {
 }
 
 /** Creates a call site. `count` is the number of arguments before the keyword arguments `words`. */
-export function callOf(callee: Callee, count: number, words: readonly string[] = []): Call {
+export function createCall(callee: Callee, count: number, words: readonly string[] = []): Call {
   return { callee, overloads: overloadsFor(callee.overloads, count, words), words };
 }
 
@@ -46,7 +46,7 @@ export function parametersAt(overloads: readonly Signature[], at: number): Param
  * Runs the first overload that accepts `values`; returns undefined if none does. The values must be `unwrapped`.
  * `spend` charges the work that depends on the values to the record's work budget, and throws if that is used up.
  */
-export function resultOf(call: Call, values: readonly TermValue[], spend: (work: number) => void): Result | undefined {
+export function applyCall(call: Call, values: readonly TermValue[], spend: (work: number) => void): Result | undefined {
   values.forEach((value, at) => spendOnEntries(call, value, at, spend));
   const given = [...values, ...call.words];
   for (const { takes, body, work } of call.overloads) {

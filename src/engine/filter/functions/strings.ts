@@ -202,7 +202,7 @@ function replace(text: string, part: string, instead: string, count: bigint = -1
 }
 
 function replaceWork(text: string, part: string, instead: string, count: bigint = -1n): number {
-  return countOf(text, part, count) * (PIECE_WORK + Buffer.byteLength(instead));
+  return countOccurrences(text, part, count) * (PIECE_WORK + Buffer.byteLength(instead));
 }
 
 /** A negative count means all. Otherwise the last part is the rest. The empty separator gives the characters. */
@@ -214,7 +214,7 @@ function split(text: string, separator: string, count: bigint = -1n): string[] {
 }
 
 function splitWork(text: string, separator: string, count: bigint = -1n): number {
-  return countOf(text, separator, count) * PIECE_WORK;
+  return countOccurrences(text, separator, count) * PIECE_WORK;
 }
 
 function join(list: readonly Value[], separator: string = ''): string | undefined {
@@ -235,7 +235,7 @@ function piecesOf(text: string, part: string, count: bigint): string[] {
   return pieces;
 }
 
-function countOf(text: string, part: string, count: bigint): number {
+function countOccurrences(text: string, part: string, count: bigint): number {
   let found = 0;
   forEachOccurrence(Buffer.from(text), Buffer.from(part), count, () => (found += 1));
   return found;

@@ -7,7 +7,7 @@ import { HOLD_WORK, TERM_WORK } from '../../../core/limits/expression-limits.js'
 import { SPANS, TIME_KINDS } from '../../../core/record/meaning.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
 import { Fault, type Reason, TOO_LARGE } from '../../../core/record/verdict.js';
-import { resultOf } from '../functions/call.js';
+import { applyCall } from '../functions/call.js';
 import { BYTES, LIST } from '../functions/parameters.js';
 import { ComputedPatterns } from '../text/computed-pattern.js';
 import { subjectBytesMaxOf } from '../text/pattern-bound.js';
@@ -173,7 +173,7 @@ class Evaluation {
         if (typeof a === 'string') return Buffer.from(a);
         return Array.isArray(a) && a.map(plainOf).every(isByte) ? Uint8Array.from(a.map(plainOf), Number) : first;
       case 'call':
-        return resultOf(term, values.map(unwrapped), (work) => this.#spend(work));
+        return applyCall(term, values.map(unwrapped), (work) => this.#spend(work));
       case 'arithmetic':
         return calculated(term.op, first, second);
       case 'join':

@@ -44,7 +44,7 @@ import {
   readsPayload,
   unpacks,
 } from '../ir.js';
-import { requirementOf } from '../requirement.js';
+import { deriveRequirement } from '../requirement.js';
 import { packedCause } from '../term-packed.js';
 import { readsOf } from '../term-reads.js';
 import { type ExpressionLeaf, loneSearchOf, needsValidPayload } from '../term.js';
@@ -85,7 +85,7 @@ export class Evaluator {
   constructor(filter: LoweredFilter, decoders: PayloadDecoders, regex: RegexEngine) {
     this.filter = filter;
     this.#decoders = recordDecodersOf(decoders);
-    this.#requirement = requirementOf(filter.root);
+    this.#requirement = deriveRequirement(filter.root);
     // Each leaf gets its judge now, so that a bad pattern is refused before any record is read.
     forEachLeaf({ node: 'all', children: [filter.root, this.#requirement] }, (leaf) => {
       if (leaf.node === 'expression') this.#expressions.set(leaf, expressionJudge(leaf, regex));

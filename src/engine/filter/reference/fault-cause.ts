@@ -25,7 +25,7 @@ export interface FaultCause {
  * `values` is undefined if the header block is malformed, about which there is no more to say. `alsoRead` is a part of
  * the record that counts even if the filter doesn't read it.
  */
-export function faultCauseOf(values: RecordValues | undefined, alsoRead?: 'payload' | 'key' | 'headers'): FaultCause {
+export function findFaultCause(values: RecordValues | undefined, alsoRead?: 'payload' | 'key' | 'headers'): FaultCause {
   if (values === undefined) return { detail: undefined, schema: undefined };
   const { root } = values.filter;
   const payload = readsPayload(root) || alsoRead === 'payload' ? values.datum : null;
@@ -62,7 +62,7 @@ function packedDetail(values: RecordValues): string | undefined {
 
 function compressedCause({ unpacked, compression }: RecordValues): FaultCause {
   if (unpacked === undefined || 'detail' in unpacked) return { detail: undefined, ...unpacked, schema: undefined };
-  const inner = faultCauseOf(unpacked);
+  const inner = findFaultCause(unpacked);
   if (inner.detail !== undefined) return { ...inner, detail: `after ${compression} is decompressed, ${inner.detail}` };
   const detail = `the payload is compressed with ${compression}, and the filter can't evaluate what it holds`;
   return { detail, cause: 'compressed', schema: inner.schema };

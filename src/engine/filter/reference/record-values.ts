@@ -44,7 +44,7 @@ import {
   unpacks,
 } from '../ir.js';
 import type { EvaluationLimits, LoweredFilter, ValueSource } from '../ir.js';
-import { finderOf } from '../listed-schemas.js';
+import { createSchemaFinder } from '../listed-schemas.js';
 import { wholePacked } from '../term-packed.js';
 import type { LeafRead } from '../term-reads.js';
 import type { TermInput } from '../term.js';
@@ -392,7 +392,7 @@ export class RecordValues {
 export function recordDecodersOf(decoders: PayloadDecoders): RecordDecoders {
   if ('plain' in decoders) return decoders;
   const isPlain = typeof decoders === 'function';
-  const finder = finderOf(isPlain ? new Map() : decoders);
+  const finder = createSchemaFinder(isPlain ? new Map() : decoders);
   return { plain: isPlain ? decoders : decodeJson, ofPayloads: finder, ofKeys: finder };
 }
 

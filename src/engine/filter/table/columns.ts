@@ -72,7 +72,7 @@ export interface Condition {
 export type Logic = number | { readonly isAny: boolean; readonly children: readonly Logic[] };
 
 /** Splits a filter into its conditions. With `ofEvents` (Debezium's events), only `before` and `after` are rows. */
-export function conditionsOf(root: Predicate, ofEvents: boolean): { logic: Logic; conditions: Condition[] } {
+export function splitConditions(root: Predicate, ofEvents: boolean): { logic: Logic; conditions: Condition[] } {
   const conditions: Condition[] = [];
   const optional = new Set(askedColumns(root).map(pathKey));
   const literals = literalsByColumn(root);
@@ -100,8 +100,8 @@ export function conditionsOf(root: Predicate, ofEvents: boolean): { logic: Logic
     }
     const computes = leaf.node === 'expression' && columns.length > 0 && !looksInside(leaf, ofEvents);
     const test: Predicate = isNegated ? { node: 'not', child: leaf } : leaf;
-    const misfit = computes ? misfitOf(leaf) : undefined;
-    const infinity = leaf.node === 'expression' ? infinityOf(leaf) : undefined;
+    const misfit = computes ? buildMisfitTest(leaf) : undefined;
+    const infinity = leaf.node === 'expression' ? buildInfinityTest(leaf) : undefined;
     return { name: `condition ${isNegated} ${textOf(leaf)}`, test, columns, asked, doubts, computes, misfit, infinity };
   };
 
@@ -125,7 +125,7 @@ export function conditionsOf(root: Predicate, ofEvents: boolean): { logic: Logic
 }
 
 /** Builds one quick predicate that matches if any of the doubts might apply to a record. */
-export function suspicionOf(doubts: readonly Doubt[]): Predicate {
+export function buildQuickDoubtTest(doubts: readonly Doubt[]): Predicate {
   const texts = doubts.filter(({ kind }) => kind === 'no string').map(({ column }) => column);
   const isOfText = ({ column, result }: Doubt): boolean =>
     result !== UNSURE && texts.some((text) => pathKey(text) === pathKey(column));
@@ -188,7 +188,7 @@ function kindsOf(leaf: Leaf): Literal['kind'][] {
 }
 
 /** Builds `Condition.misfit`: matches if a function or operator gets a column of a type or format that it rejects. */
-function misfitOf({ term: root, inputs }: ExpressionLeaf): Predicate | undefined {
+function buildMisfitTest({ term: root, inputs }: ExpressionLeaf): Predicate | undefined {
   const children: Predicate[] = [];
   let mayFailByValue = false;
   forEachTerm(root, (term) => {
@@ -207,7 +207,7 @@ function misfitOf({ term: root, inputs }: ExpressionLeaf): Predicate | undefined
   return mayFailByValue ? { node: 'any', children } : undefined;
 }
 
-function infinityOf(leaf: ExpressionLeaf): Predicate | undefined {
+function buildInfinityTest(leaf: ExpressionLeaf): Predicate | undefined {
   const paths = new Map(payloadReadsOf(leaf).map(({ path }) => [JSON.stringify(path), path]));
   return paths.size === 0 ? undefined : { node: 'any', children: [...paths.values()].map(infiniteTimeTest) };
 }

@@ -15,10 +15,10 @@ import type { LoweredFilter, Predicate } from '../ir.js';
 import {
   CHANGED,
   type Condition,
-  conditionsOf,
+  splitConditions,
   type Doubt,
   type Logic,
-  suspicionOf,
+  buildQuickDoubtTest,
   UNAVAILABLE,
   UNSURE,
 } from './columns.js';
@@ -56,7 +56,7 @@ export const OLDER = outcome(REJECTED, OLDER_ROW);
 
 /** Cached per filter, because the Kafka proxy rebuilds its combined filter program whenever a view is added. */
 const derivedOf = onceForEach((filter: LoweredFilter) => {
-  const { logic, conditions } = conditionsOf(filter.root, filter.asTable === 'debezium');
+  const { logic, conditions } = splitConditions(filter.root, filter.asTable === 'debezium');
   const doubts = [...new Map(conditions.flatMap((one) => one.doubts).map((one) => [one.name, one])).values()];
   // Inside `any`, a condition has no requirement (`../requirement.ts`), so every mismatch is reported.
   const tests = conditions.map(({ test }) => validating(filter, { node: 'any', children: [test] }));
@@ -101,7 +101,7 @@ export class RowJudge {
     this.computes = conditions.map((one) => (one.computes ? this.retypeTest(one) : () => false));
     this.readsInfinity = conditions.map((one) => this.infinityTest(one));
     ({ suspect: this.suspect, holds: this.holds } = maker.shared(name, () => {
-      const suspect = doubts.length === 0 ? () => NO : maker.part(validating(filter, suspicionOf(doubts)));
+      const suspect = doubts.length === 0 ? () => NO : maker.part(validating(filter, buildQuickDoubtTest(doubts)));
       return { suspect, holds: new Map(doubts.map((doubt) => [doubt.name, this.doubtTest(doubt)])) };
     }));
   }

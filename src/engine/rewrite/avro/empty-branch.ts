@@ -9,7 +9,7 @@ import { DEPTH_CEILING } from '../../../core/limits/limits.js';
 import { onceForEach } from '../../../core/once-for-each.js';
 
 /** Returns the branch's index, or −1 if no branch has a value that any depth limit allows. */
-export function emptyBranchOf({ branches }: AvroUnion): number {
+export function chooseEmptyBranch({ branches }: AvroUnion): number {
   let index = branches.findIndex(isNull);
   if (index < 0) index = branches.findIndex((branch) => endsWithin(branch, DEPTH_CEILING) && !containsItself(branch));
   for (let levels = 0; index < 0 && levels <= DEPTH_CEILING; levels++)

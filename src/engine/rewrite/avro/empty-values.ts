@@ -13,7 +13,7 @@ import { writeVarint, writeZeros } from '../binary-cursor.js';
 import { emptyMembersOf, emptyTextOf, NIL_UUID } from '../connect-types.js';
 import { RewriteFault, tooDeep } from '../fault.js';
 import type { RewriteTools } from '../value-rewriter.js';
-import { emptyBranchOf } from './empty-branch.js';
+import { chooseEmptyBranch } from './empty-branch.js';
 
 /** The empty value for `bytes`. It has one byte, because Java can't build a decimal from zero bytes. */
 const ZERO_BYTE = Uint8Array.of(0);
@@ -75,7 +75,7 @@ function membersOf(type: AvroType): Partial<EmptyValue> {
     case 'null':
       return {};
     case 'union': {
-      const index = emptyBranchOf(type);
+      const index = chooseEmptyBranch(type);
       return { integer: index, parts: [type.branches[index] ?? tooDeep()] };
     }
     case 'record':

@@ -11,7 +11,7 @@ import { EmptyValue } from './empty-value.js';
 import { itemsOf, otherMembersOf, propertiesOf, requiredBy, SchemaFiles } from './schema-files.js';
 
 /** Returns the shape of a whole record. */
-export function shapeOf(texts: JsonSchemaTexts): Shape {
+export function createRootShape(texts: JsonSchemaTexts): Shape {
   const files = new SchemaFiles(texts);
   return new Shape(files, [files.root]);
 }

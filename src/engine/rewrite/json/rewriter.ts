@@ -6,7 +6,7 @@ import type { FieldRule } from '../field-rule.js';
 import type { ValueRewriter } from '../value-rewriter.js';
 import { ConnectEnvelopes } from './connect.js';
 import { JsonEdit, type JsonTools } from './edit.js';
-import { shapeOf } from './json-schema.js';
+import { createRootShape } from './json-schema.js';
 import { JsonTokens } from './tokens.js';
 
 /** `jsonSchema` is the schema that the records name. */
@@ -15,7 +15,7 @@ export function jsonRewriter(
   rule: FieldRule,
   tools: JsonTools,
 ): ValueRewriter {
-  const shape = jsonSchema === undefined ? undefined : shapeOf(jsonSchema);
+  const shape = jsonSchema === undefined ? undefined : createRootShape(jsonSchema);
   const envelopes = shape === undefined && rule.action === 'enter' ? new ConnectEnvelopes(rule, tools) : undefined;
   return {
     rewrite(bytes, start, end) {

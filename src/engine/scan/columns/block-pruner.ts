@@ -155,7 +155,7 @@ class BlockPruner {
     const selected = new Int32Array(candidates.length);
     for (const [filter, tree] of this.plan.trees.entries()) {
       if (this.isLate) return { candidates: this.everyRow, filters: filters.fill(ANY_FILTER), openShare: 1 };
-      const { yes } = this.truthsOf(tree, this.everyRow);
+      const { yes } = this.evaluateTree(tree, this.everyRow);
       for (let word = 0; word < yes.length; word++) {
         candidates[word]! |= selected[word]! & yes[word]!;
         selected[word]! |= yes[word]!;
@@ -174,7 +174,7 @@ class BlockPruner {
   }
 
   /** The result holds for the rows in `reached` that aren't candidates. */
-  private truthsOf(tree: ConditionTree, reached: RowSet): Truths {
+  private evaluateTree(tree: ConditionTree, reached: RowSet): Truths {
     switch (tree.node) {
       case 'condition':
         return this.test(tree.index, reached);
@@ -182,7 +182,7 @@ class BlockPruner {
         for (let word = 0; word < reached.length; word++) this.candidates[word]! |= reached[word]!;
         return { yes: this.noRows(), no: this.noRows() };
       case 'not':
-        return negated(this.truthsOf(tree.child, reached));
+        return negated(this.evaluateTree(tree.child, reached));
       case 'all':
         return this.allOf(tree.children, reached, (truths) => truths);
       case 'any':
@@ -196,7 +196,7 @@ class BlockPruner {
     undecided.set(reached);
     yes.set(reached);
     for (const child of children) {
-      const truths = turn(this.truthsOf(child, undecided));
+      const truths = turn(this.evaluateTree(child, undecided));
       for (let word = 0; word < undecided.length; word++) {
         yes[word]! &= truths.yes[word]!;
         no[word]! |= undecided[word]! & truths.no[word]!;
@@ -221,7 +221,7 @@ class BlockPruner {
         const bit = 1 << place;
         const code = codes[word * 32 + place]!;
         const classes = (answers.classes ??= unasked(column));
-        if (classes[code] === UNASKED) classes[code] = this.classOf(condition, column, code);
+        if (classes[code] === UNASKED) classes[code] = this.classifyValue(condition, column, code);
         const found = classes[code] ?? FAULTED;
         if (found === NO_MATCH) no[word]! |= bit;
         else if (found === MATCH) yes[word]! |= bit;
@@ -246,8 +246,8 @@ class BlockPruner {
     answers.tested.set(all);
     // PERF: all rows get the class of the longest run, and only those of other classes are touched one by one.
     let usual: RowSet | undefined;
-    for (const [place, run] of order.runsOf(borders).entries()) {
-      const found = this.classOf(condition, column, column.codes[run[0]!]!);
+    for (const [place, run] of order.splitIntoRuns(borders).entries()) {
+      const found = this.classifyValue(condition, column, column.codes[run[0]!]!);
       const rows =
         found === NO_MATCH ? answers.no : found === MATCH ? answers.yes : found === FAULTED ? answers.open : undefined;
       if (place === 0) (usual = rows)?.set(all);
@@ -258,7 +258,7 @@ class BlockPruner {
     return answers;
   }
 
-  private classOf(condition: number, { values, starts }: LoadedColumn, code: number): number {
+  private classifyValue(condition: number, { values, starts }: LoadedColumn, code: number): number {
     const wasSlow = this.program.work > QUICK_WORK_MAX || unpackedSoFar() > this.unpackedBefore;
     this.unpackedBefore = unpackedSoFar();
     const isDue = ++this.asked % EVALUATIONS_BETWEEN_CHECKS === 0 || wasSlow;

@@ -77,7 +77,7 @@ function hasWholeParts({ offsetSteps, positionSteps, frameLengths, columns }: Bl
   );
 }
 
-export function rowsOf(block: Block): BlockRows {
+export function unpackRows(block: Block): BlockRows {
   const frameStarts = startsOf(block.frameLengths);
   return {
     count: block.frameLengths.count,

@@ -29,7 +29,7 @@ export class Dictionary {
 
   /** Returns the code of `value[0, length)`, or CODE_NOT_KEPT. */
   codeOf(value: Uint8Array, length: number): number {
-    const cell = length > COLUMN_VALUE_BYTES_MAX ? -1 : this.cellOf(value, 0, length);
+    const cell = length > COLUMN_VALUE_BYTES_MAX ? -1 : this.findCell(value, 0, length);
     if (cell < 0) return CODE_NOT_KEPT;
     return this.cells[cell] === EMPTY ? this.add(cell, value, length) : this.cells[cell]!;
   }
@@ -39,7 +39,7 @@ export class Dictionary {
   }
 
   /** Returns the cell that has the value or is free for it, or −1. */
-  private cellOf(from: Uint8Array, start: number, length: number): number {
+  private findCell(from: Uint8Array, start: number, length: number): number {
     const { cells, bytes } = this;
     let hash = 0;
     for (let at = 0; at < length; at++) hash = Math.imul(hash ^ from[start + at]!, 0x2c1b3c6d);
@@ -77,7 +77,7 @@ export class Dictionary {
   private spread(): void {
     this.cells = new Int32Array(this.cells.length * 4);
     for (let code = CODE_NOT_KEPT + 1; code < this.size; code++) {
-      const cell = this.cellOf(this.bytes, this.starts.values[code]!, this.lengths.values[code]!);
+      const cell = this.findCell(this.bytes, this.starts.values[code]!, this.lengths.values[code]!);
       if (cell >= 0) this.cells[cell] = code;
     }
   }

@@ -25,7 +25,7 @@ import {
   schemaIdsOf,
   sourcesOf,
 } from '../../filter/ir.js';
-import { type Border, bordersOf, type Scale, scaleOf } from './ranked-rows.js';
+import { type Border, findBorders, type Scale, scaleOf } from './ranked-rows.js';
 import type { Detail } from './value-bytes.js';
 
 export interface PlannedColumn {
@@ -94,10 +94,10 @@ export function planColumns(
     return columns.indexOf(name, { name, filter, source, detail });
   }
 
-  function treeOf(filter: LoweredFilter, node: Predicate): ConditionTree {
-    if (node.node === 'not') return { node: 'not', child: treeOf(filter, node.child) };
+  function buildTree(filter: LoweredFilter, node: Predicate): ConditionTree {
+    if (node.node === 'not') return { node: 'not', child: buildTree(filter, node.child) };
     if (node.node === 'all' || node.node === 'any') {
-      return { node: node.node, children: headerFirst(node.children).map((child) => treeOf(filter, child)) };
+      return { node: node.node, children: headerFirst(node.children).map((child) => buildTree(filter, child)) };
     }
     const source = sourceToRead(node);
     if (source === undefined) {
@@ -114,12 +114,12 @@ export function planColumns(
       index: conditions.indexOf(key, {
         column,
         filter: { ...rest, ...OVER_KEPT_VALUES, root },
-        borders: bordersOf(root),
+        borders: findBorders(root),
       }),
     };
   }
 
-  const trees = filters.map((filter) => treeOf(filter, filter.root));
+  const trees = filters.map((filter) => buildTree(filter, filter.root));
   const unranked = conditions.items.filter(({ borders }) => borders === undefined);
   const isSmall = columns.items.length <= BLOCK_COLUMNS_MAX && unranked.length <= UNRANKED_CONDITIONS_MAX;
   if (!isSmall || !trees.every(startsWithCondition)) return null;

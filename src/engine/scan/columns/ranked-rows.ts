@@ -23,7 +23,7 @@ export interface Scale {
 const KINDS: readonly number[] = [SLOT_INTEGER, SLOT_DOUBLE, SLOT_STRING];
 
 /** Returns the only values at which the leaf's result may change within a kind, or undefined if they aren't known. */
-export function bordersOf(leaf: Leaf): Border[] | undefined {
+export function findBorders(leaf: Leaf): Border[] | undefined {
   if (leaf.node === 'text' && (leaf.kind === 'equals' || leaf.kind === 'prefix') && !leaf.caseInsensitive)
     return textBorders(leaf.pattern);
   if (leaf.node !== 'compare' || leaf.op === 'contains' || needsTape(leaf)) return undefined;
@@ -81,7 +81,7 @@ export class RankedRows {
   }
 
   /** Splits `rows` into runs, in each of which a condition with these borders has one answer. Longest first. */
-  runsOf(borders: readonly Border[]): Int32Array[] {
+  splitIntoRuns(borders: readonly Border[]): Int32Array[] {
     const { starts, rows } = this;
     const cuts = [rows.length];
     for (let kind = 0; kind < KINDS.length; kind++) {

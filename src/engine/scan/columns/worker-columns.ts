@@ -5,7 +5,7 @@
  * Invariant: a segment's key covers the file's version and everything that decides which records a reader finds in it.
  * A changed file has a new key, so its old blocks are never looked up again.
  */
-import { type Block, BLOCK_FORMAT, type BlockRows, decodeBlock, rowsOf } from './block.js';
+import { type Block, BLOCK_FORMAT, type BlockRows, decodeBlock, unpackRows } from './block.js';
 import type { BlockName, BlockReader, MadeBlock } from './exchange.js';
 import type { FilterColumns } from './filter-columns.js';
 import type { BlockRecorder } from './recorder.js';
@@ -96,7 +96,7 @@ export class WorkerColumns {
     const block = this.stored(name);
     const found = block && prune(block, filters.plan()!, filters.conditions(), this.clock);
     if (block === undefined || found === undefined) return undefined;
-    const rows = rowsOf(block);
+    const rows = unpackRows(block);
     const pruned = { ...found, rows };
     this.pruned.set(key, pruned, PRUNED_ROW_BYTES * rows.count);
     return pruned;

@@ -34,7 +34,7 @@ import { TableProgram } from '../../filter/compiled/table-program.js';
 import type { RegexEngine } from '../../filter/text/regex.js';
 import { decodeFromThread } from '../../../api/msgpack.js';
 import type { ResolvedPolicy, PagePolicy } from '../../../api/policy.js';
-import { readerOf, SlotRows } from '../count/slot-rows.js';
+import { createSlotReader, SlotRows } from '../count/slot-rows.js';
 import { noCounters } from '../counters.js';
 import type { FilterEntrySpec, FilterSetSpec, FilterSpec, FilterTextSpec, ScanSpec } from '../plan/spec.js';
 import { StageClock } from '../stage-clock.js';
@@ -306,7 +306,7 @@ export class ScanCompiler {
     const stages = new StageClock(this.clock);
     const inputs = programInputs(this.patterns, limits, this.kernel, this.tape);
     const lowered = filters.map(asJudged);
-    const reader = countBy && readerOf(lowered[0]!, countBy);
+    const reader = countBy && createSlotReader(lowered[0]!, countBy);
     const timed: typeof inputs = {
       ...inputs,
       makeWalker: (...wanted) => stages.timed(inputs.makeWalker(...wanted)),

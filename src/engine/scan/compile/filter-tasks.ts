@@ -17,7 +17,7 @@ import {
   verdictOf,
 } from '../../../core/record/verdict.js';
 import { Evaluator } from '../../filter/reference/evaluate.js';
-import { faultCauseOf } from '../../filter/reference/fault-cause.js';
+import { findFaultCause } from '../../filter/reference/fault-cause.js';
 import type { EvaluatedRecord, RecordValues } from '../../filter/reference/record-values.js';
 import { explain, type ExplainedNode } from '../../filter/advice/explain.js';
 import type { FilterWarning } from '../../filter/dialect/compiled-filter.js';
@@ -112,7 +112,7 @@ export function explanationOf(
 export function verdictMembers(outcome: Outcome, read: () => RecordValues | undefined): Omit<ExplanationReply, 'root'> {
   const reason = reasonOf(outcome);
   const reading = reason === NO_REASON ? undefined : read();
-  const { detail, cause, schema } = faultCauseOf(reading);
+  const { detail, cause, schema } = findFaultCause(reading);
   return {
     verdict: VERDICT_NAMES[verdictOf(outcome)],
     ...(reason === NO_REASON ? {} : { fault: REASON_NAMES[reason] }),

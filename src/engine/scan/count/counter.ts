@@ -12,7 +12,7 @@ import type { FrameFormat } from '../../segment/formats.js';
 import type { Frame } from '../../segment/frame.js';
 import type { SchemaCache } from '../compile/schema-cache.js';
 import type { SliceControl } from '../control.js';
-import { type RecordDecoder, undecodedOf } from '../describe/record-decoder.js';
+import { type RecordDecoder, splitDeliveredRecord } from '../describe/record-decoder.js';
 import type { Counted, MatchCounter } from '../output.js';
 import type { RowField, RowSpec } from '../plan/spec.js';
 import type { CountedRun } from '../pages/plain-page.js';
@@ -153,7 +153,7 @@ export class Counter implements MatchCounter {
       return { payload, line: offset, offset, topic, partition: topic === undefined ? undefined : partition };
     }
     const copy = Buffer.from(bytes.subarray(frame.frameStart, frame.frameEnd));
-    const { payload, record } = undecodedOf({ offset, format, hasPayload: true, frame: copy });
+    const { payload, record } = splitDeliveredRecord({ offset, format, hasPayload: true, frame: copy });
     return { payload, record, topic, partition };
   }
 }

@@ -17,7 +17,7 @@ export const RECORD_FIELDS: readonly string[] = [
 ];
 
 /** Refuses an invalid path. `option` names the option for the message, and `pointer` locates it in a request. */
-export function rowFieldOf(text: string, option: string, pointer?: string): RowField {
+export function parseRowField(text: string, option: string, pointer?: string): RowField {
   const field = nestedFieldOf(text);
   if (field !== undefined && (field.root !== 'record' || RECORD_FIELDS.includes(String(field.path[0])))) return field;
   const detail = `${option} takes paths such as user.id or items[0], not "${text}". ${adviceFor(text)}`;

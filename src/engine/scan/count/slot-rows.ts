@@ -61,7 +61,7 @@ const SCALAR_MEANINGS: readonly Meaning['kind'][] = ['decimal', 'Decimal', 'Time
 const REPLACEMENT = '\uFFFD';
 
 /** Returns a filter that reads all the slots that the rows need, or undefined if slots can't give them. */
-export function readerOf(filter: LoweredFilter, { fields, each = [] }: RowSpec): LoweredFilter | undefined {
+export function createSlotReader(filter: LoweredFilter, { fields, each = [] }: RowSpec): LoweredFilter | undefined {
   if (fields.length === 0 || each.length > 0 || fields.some(({ inner }) => inner !== undefined)) return undefined;
   // An `Any` is printed with other members than a filter sees.
   const haveSlots = fields.every(
@@ -84,7 +84,7 @@ export class SlotRows {
   /** The rows by dictionary code. Null if the encoding is ambiguous, so that the record must be decoded. */
   private known: (CountedRow | null)[] = [];
 
-  /** `reader` is the filter from `readerOf`. It must be compiled into the program. */
+  /** `reader` is the filter from `createSlotReader`. It must be compiled into the program. */
   constructor(places: ProgramPlaces, reader: LoweredFilter, { fields }: RowSpec) {
     const slotOf = (path: Path): ValueReader => new ValueReader(places, reader, { from: 'payload', path });
     this.payload = new ValueReader(places, reader, null);

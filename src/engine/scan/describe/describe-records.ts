@@ -11,7 +11,7 @@ import { OpenRun } from '../count/open-run.js';
 import { valuesMember } from '../count/row-text.js';
 import { allFields, needsKey, needsPayload, RecordRows, UNREAD } from '../count/row.js';
 import type { DescribeReply, DescribeTask, FoundRecord } from '../task.js';
-import { type ReadableKey, type RecordDecoder, undecodedOf } from './record-decoder.js';
+import { type ReadableKey, type RecordDecoder, splitDeliveredRecord } from './record-decoder.js';
 import { objectText, type WrittenMembers } from '../../../core/json/object-text.js';
 import { describe, storedMembers } from './record-text.js';
 import { decoderOfTask } from './task-decoder.js';
@@ -69,7 +69,7 @@ export function describeRecords(compiler: ScanCompiler, task: DescribeTask, cloc
   }
   const write = (found: Found, at: number): string =>
     select === undefined || found.fault !== undefined
-      ? frameOf(found, keys[at], decoder, task)
+      ? writeRecordFrame(found, keys[at], decoder, task)
       : selectedFrame(found, rowsOf(found, at), task);
   const lines: string[] = [];
   const done = pass('payloads', keys.length, write, (frame) => lines.push(`${frame}\n`));
@@ -79,11 +79,11 @@ export function describeRecords(compiler: ScanCompiler, task: DescribeTask, cloc
 export type Found = ReturnType<typeof foundOf>;
 
 export function foundOf(delivered: FoundRecord, topic?: string) {
-  const { record, payload } = undecodedOf(delivered);
+  const { record, payload } = splitDeliveredRecord(delivered);
   return { record, payload, topic: delivered.topic ?? topic, partition: delivered.partition, fault: delivered.fault };
 }
 
-export function frameOf(
+export function writeRecordFrame(
   found: Found,
   readableKey: ReadableKey | undefined,
   decoder: RecordDecoder,

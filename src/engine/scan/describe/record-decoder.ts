@@ -19,7 +19,7 @@ import { SCHEMA_ID_KEY } from '../../../core/record/header-value.js';
 import { type KeyWindow, windowedTextEnd, windowOf } from '../../../core/record/key-window.js';
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../../core/record/schema-headers.js';
 import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../../filter/ir.js';
-import { faultCauseOf } from '../../filter/reference/fault-cause.js';
+import { findFaultCause } from '../../filter/reference/fault-cause.js';
 import { RecordValues } from '../../filter/reference/record-values.js';
 import { readableJson } from '../../filter/typed-values.js';
 import { textHeaders } from '../../segment/header-block.js';
@@ -51,7 +51,7 @@ export interface LogRecord extends Omit<RecordParts, 'payload'> {
 }
 
 /** Takes a delivered record apart. Nothing is copied. */
-export function undecodedOf(delivered: DeliveredRecord): { payload: Buffer | null; record: LogRecord } {
+export function splitDeliveredRecord(delivered: DeliveredRecord): { payload: Buffer | null; record: LogRecord } {
   const { id, timestamp, originTimestamp, key, headerBlock, hasOddHeaders, payload = null } = partsOf(delivered);
   const record = { offset: delivered.offset, id, timestamp, originTimestamp, key, headerBlock, hasOddHeaders };
   return { payload: payload && bufferOf(payload), record };
@@ -166,7 +166,7 @@ export class RecordDecoder {
     const isOfSize = reason === 'too_large' && (isLong || reading.decoded?.ok === true);
     // This second decoding has its own limit on registry requests, so it can find a schema that the scan didn't get.
     const isFoundNow = reason === 'unknown_schema' && !isRegistryDown && reading.decoded?.ok !== false;
-    const fault = { reason, ...faultMembers(faultCauseOf(reading)) };
+    const fault = { reason, ...faultMembers(findFaultCause(reading)) };
     if (fault.detail !== undefined) return fault;
     if (isOfSize) return { ...fault, detail: size };
     return isFoundNow ? { ...fault, detail: `its schema ${NOT_LOOKED_UP}`, cause: 'not_looked_up' } : fault;

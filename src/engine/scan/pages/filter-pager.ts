@@ -320,7 +320,7 @@ export class FilterPager {
     if (stoppedAt >= 0 || last >= 0) offsets.next_scan_offset = nextScanOffset;
     if (last >= 0 && !spec.diagnostic) offsets.safe_ack_offset = last;
     table.proveHint(index, (hint) => context.proofOf(hint, Math.max(stoppedAt, last)));
-    const continuation = continuationOf(spec, table, index, entry, context.signingKey);
+    const continuation = buildContinuation(spec, table, index, entry, context.signingKey);
     const logIdentity = offsets.safe_ack_offset === undefined ? undefined : logIdentityOf(spec, table, index);
     const skipped = table.pageSkipped(index);
     const torn = tornBytes === 0 ? {} : { torn_bytes: tornBytes };
@@ -367,7 +367,7 @@ export class FilterPager {
 export const OVERHEAD_PER_RECORD = 64;
 
 /** Returns the token from which a filter resumes. If it hasn't classified a record yet, that is its original start. */
-export function continuationOf(
+export function buildContinuation(
   spec: ScanSpec,
   table: ProgressTable,
   filter: number,

@@ -10,7 +10,7 @@ import { FetchedBatches } from '../../segment/kafka/fetched-batches.js';
 import type { AbortedFrom } from '../../segment/kafka/transactions.js';
 import type { SegmentInput } from '../../../api/scan-request.js';
 import type { Warning } from '../../../api/warnings.js';
-import { offsetOf } from './plan-offset.js';
+import { parseRequestOffset } from './plan-offset.js';
 import type { SegmentSpec } from './spec.js';
 
 /** As in a `.txnindex` file, or without its end as in a Fetch reply. */
@@ -22,7 +22,7 @@ const PRODUCER_ID_MAX = 2n ** 63n - 1n;
 export function listedAborted(inputs: NonNullable<SegmentInput['aborted']>, field: string): Listed[] {
   return inputs.map((input, index) => {
     const producerId = BigInt(input.producer_id);
-    const firstOffset = offsetOf(input.first_offset, `${field}/${index}/first_offset`);
+    const firstOffset = parseRequestOffset(input.first_offset, `${field}/${index}/first_offset`);
     if (producerId > PRODUCER_ID_MAX) {
       refuse('invalid_request', `\`producer_id\` ${producerId} is too large. Kafka's highest is ${PRODUCER_ID_MAX}.`, {
         field: `${field}/${index}/producer_id`,
@@ -31,7 +31,7 @@ export function listedAborted(inputs: NonNullable<SegmentInput['aborted']>, fiel
       });
     }
     if (input.last_offset === undefined) return { producerId, firstOffset };
-    const lastOffset = offsetOf(input.last_offset, `${field}/${index}/last_offset`);
+    const lastOffset = parseRequestOffset(input.last_offset, `${field}/${index}/last_offset`);
     if (lastOffset < firstOffset) {
       refuse(
         'invalid_request',

@@ -10,7 +10,7 @@ import { type Problem, Refusal, refuse } from '../../../core/error-codes.js';
 import { FILTER_TEXTS_BYTES_MAX } from '../../../core/limits/limits.js';
 import type { StartInput } from '../../../api/scan-request.js';
 import { planFilterText } from './plan-filter.js';
-import { offsetOf } from './plan-offset.js';
+import { parseRequestOffset } from './plan-offset.js';
 import { catalogNameOf, nextStart, planResolvedFilter, type ResolvedEntry, startInputOf } from './plan-resolved.js';
 import { planTime } from './plan-times.js';
 import type { QueryFilter, ScanQuery } from './query.js';
@@ -225,7 +225,8 @@ function resolvedStart(
 function planStart(start: StartInput, field: string, segments: readonly SegmentSpec[]): StartSpec {
   if (start === 'next') throw new Error('the next record was not looked up');
   if (start === 'first' || start === 'last') return { at: start, pointer: field };
-  if ('offset' in start) return { at: 'offset', offset: offsetOf(start.offset, `${field}/offset`), pointer: field };
+  if ('offset' in start)
+    return { at: 'offset', offset: parseRequestOffset(start.offset, `${field}/offset`), pointer: field };
   if ('continue' in start) return { at: 'continue', token: start.continue, pointer: `${field}/continue` };
   const timestamp = planTime(start.timestamp, segments[0]?.format, `${field}/timestamp`);
   return { at: 'timestamp', timestamp, pointer: field };

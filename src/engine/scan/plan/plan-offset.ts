@@ -5,7 +5,7 @@ import { refuse } from '../../../core/error-codes.js';
 import { OFFSET_MAX } from '../../../core/limits/limits.js';
 
 /** Returns the offset as a number. Refuses one above OFFSET_MAX. */
-export function offsetOf(input: number | string, field: string): number {
+export function parseRequestOffset(input: number | string, field: string): number {
   const offset = Number(input);
   if (offset > OFFSET_MAX) {
     refuse('invalid_request', `Offset ${input} is too large. The highest supported offset is ${OFFSET_MAX}.`, {

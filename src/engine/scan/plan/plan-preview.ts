@@ -10,7 +10,7 @@ import { PREVIEW_EXAMINED_DEFAULT, PREVIEW_RECORDS_DEFAULT } from '../../../core
 import type { DiffRequest, PreviewEntry, PreviewRequest, RangeRequest } from '../../../api/preview.js';
 import type { DiffTask, ExplainJob, PreviewTask } from '../task.js';
 import { planFilterText } from './plan-filter.js';
-import { offsetOf } from './plan-offset.js';
+import { parseRequestOffset } from './plan-offset.js';
 import { planSegments } from './plan-segments.js';
 import { planSchemas } from './plan-schemas.js';
 import { planSource, type ScanPlan } from './plan.js';
@@ -69,7 +69,7 @@ export function planRange(
     max_examined_bytes: Math.min(MAX_EXAMINED_BYTES_DEFAULT, caps.max_examined_bytes),
     deadline_ms: deadlineMs ?? Math.min(DEADLINE_MS_DEFAULT, caps.deadline_ms),
   };
-  const offset = request.from_offset === undefined ? 0 : offsetOf(request.from_offset, '/from_offset');
+  const offset = request.from_offset === undefined ? 0 : parseRequestOffset(request.from_offset, '/from_offset');
   return {
     spec: {
       requestId,

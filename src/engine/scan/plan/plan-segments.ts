@@ -8,7 +8,7 @@ import { isKafka } from '../../segment/kafka/recognise.js';
 import { type FramedList, isFramed } from '../../segment/list/record-lists.js';
 import type { SegmentInput } from '../../../api/scan-request.js';
 import { checkAbortedCount, EarlierSegments, listedAborted, planAborted } from './plan-aborted.js';
-import { offsetOf } from './plan-offset.js';
+import { parseRequestOffset } from './plan-offset.js';
 import type { TopicPlace } from './query.js';
 import type { SegmentSpec } from './spec.js';
 
@@ -68,11 +68,13 @@ function planSegment(input: SegmentInput, field: string, inline: Uint8Array[]): 
     ...(list && doubtOfTime(list.firstTime, field)),
     ...(list && list.doubted.length > 0 && { doubted: list.doubted }),
     // Only NDJSON lines are numbered from a base. Frames in other formats carry their own offsets.
-    baseOffset: input.base_offset === undefined ? 0 : offsetOf(input.base_offset, `${field}/base_offset`),
-    ...(input.last_offset === undefined ? {} : { lastOffset: offsetOf(input.last_offset, `${field}/last_offset`) }),
+    baseOffset: input.base_offset === undefined ? 0 : parseRequestOffset(input.base_offset, `${field}/base_offset`),
+    ...(input.last_offset === undefined
+      ? {}
+      : { lastOffset: parseRequestOffset(input.last_offset, `${field}/last_offset`) }),
     sealed,
     verifyChecksums: input.verify_checksums ?? false,
-    ...(input.log_start === undefined ? {} : { logStart: offsetOf(input.log_start, `${field}/log_start`) }),
+    ...(input.log_start === undefined ? {} : { logStart: parseRequestOffset(input.log_start, `${field}/log_start`) }),
   };
 }
 

@@ -19,7 +19,7 @@ import {
   SCHEMA_PENDING,
   SELECTED,
 } from '../../../core/record/verdict.js';
-import { faultCauseOf } from '../../filter/reference/fault-cause.js';
+import { findFaultCause } from '../../filter/reference/fault-cause.js';
 import type { EvaluationLimits } from '../../filter/ir.js';
 import { Evaluator } from '../../filter/reference/evaluate.js';
 import { addExample } from '../../filter/advice/funnel.js';
@@ -136,7 +136,7 @@ class DiffProgram extends ExplainingProgram {
   }
 
   private faultOfB(result: Outcome): PageFault {
-    const facts = faultCauseOf(this.b.read(this.record, this.limits));
+    const facts = findFaultCause(this.b.read(this.record, this.limits));
     const fault = { offset: this.cursor.frame.offset, reason: REASON_NAMES[reasonOf(result)] };
     return { ...fault, ...faultMembers(facts) };
   }

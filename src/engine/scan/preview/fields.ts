@@ -11,7 +11,7 @@ import { FAULT, MALFORMED, NO_REASON, type Outcome, outcome, REASON_NAMES } from
 import { type Reason, SCHEMA_PENDING, SELECTED } from '../../../core/record/verdict.js';
 import { type EvaluationLimits, limitsFor, type LoweredFilter } from '../../filter/ir.js';
 import type { Datum } from '../../filter/reference/decode-by-schema.js';
-import { faultCauseOf } from '../../filter/reference/fault-cause.js';
+import { findFaultCause } from '../../filter/reference/fault-cause.js';
 import { RecordValues } from '../../filter/reference/record-values.js';
 import { RECORD_KEY_HEADER } from '../../../core/record/record-marks.js';
 import type { FieldsReply } from '../../../api/browse/fields.js';
@@ -123,7 +123,8 @@ class FieldsProgram extends ExplainingProgram {
     if (isPending(key)) found.keySchemas.add(key!.name);
     if (isPending(datum) || isPending(key)) return outcome(FAULT, SCHEMA_PENDING);
     const values = new Map<string, Value | Uint8Array | undefined>();
-    if (datum?.decoded.ok === false) this.noteUndecoded(datum.decoded.reason, faultCauseOf(reading).detail, datum.name);
+    if (datum?.decoded.ok === false)
+      this.noteUndecoded(datum.decoded.reason, findFaultCause(reading).detail, datum.name);
     else values.set('payload', datum && datum.decoded.value).set('record.schema', datum?.writer?.typeName);
     const header = (name: string) => (reading.find({ from: 'header', key: name }) as { subject: Value }).subject;
     const names = [...headers.keys()].filter((name) => name !== RECORD_KEY_HEADER || !record.key);

@@ -39,7 +39,7 @@ import type {
 } from '../task.js';
 import { ExplainingProgram } from './explaining-program.js';
 import { copyOf } from './explained-record.js';
-import { type JudgedRecord, rejectionOf } from './rejection.js';
+import { type JudgedRecord, explainRejection } from './rejection.js';
 import { TenantCounter } from './tenant-counts.js';
 
 /** Runs one slice of a preview. Never throws. */
@@ -219,7 +219,7 @@ class PreviewProgram extends ExplainingProgram {
     const reading = this.tenants && this.evaluator.read(this.record, this.limits);
     if (reading) this.tenants?.add(reading, this.task.origin?.partition ?? 0, verdictOf(outcome) === SELECTED);
     const { record, limits, evaluatorOf, task } = this;
-    if (task.why) this.rejection ??= rejectionOf({ filter, record, limits, evaluatorOf }, task.why);
+    if (task.why) this.rejection ??= explainRejection({ filter, record, limits, evaluatorOf }, task.why);
     this.keep(classOf(outcome, filter), outcome);
     return this.evaluator.counted(outcome, this.record, this.limits);
   }

@@ -34,12 +34,12 @@ export interface JudgedRecord {
   evaluatorOf(root: Predicate): Evaluator;
 }
 
-export function rejectionOf(judged: JudgedRecord, { asTable, mayQuote }: RejectionQuestion): Rejection {
+export function explainRejection(judged: JudgedRecord, { asTable, mayQuote }: RejectionQuestion): Rejection {
   const { filter, record, limits } = judged;
-  const kind = asTable === 'debezium' ? kindOf(judged) : 'create';
+  const kind = asTable === 'debezium' ? findEventKind(judged) : 'create';
   const isRemoval = kind === 'delete' || kind === 'truncate';
   if (kind === 'tombstone' || kind === 'message') return { isRemoval };
-  const written = conditionsOf(filter, filter.root);
+  const written = splitConditions(filter, filter.root);
   // With `upsert`, only a condition on the key rejects a record. Failing any other turns the record into a tombstone.
   if (asTable === 'upsert') written.sort((a, b) => scopeOf(b).length - scopeOf(a).length);
   const tested = written.map((condition) => asTested(condition, kind, filter.root));
@@ -47,17 +47,17 @@ export function rejectionOf(judged: JudgedRecord, { asTable, mayQuote }: Rejecti
   const evaluator = judged.evaluatorOf(asTable === undefined ? root : withInfiniteTimes({ ...filter, root }).root);
   const at = explain(evaluator, record, limits).root.children!.findIndex(({ truth = MATCH }) => truth !== MATCH);
   if (at < 0) return { isRemoval };
-  const fields = fieldsOf(tested[at]!, evaluator.read(record, limits)!, mayQuote);
+  const fields = listTestedFields(tested[at]!, evaluator.read(record, limits)!, mayQuote);
   return { isRemoval, failed: { condition: conditionText(filter, written[at]!), fields } };
 }
 
 /** Splits the filter at each `&&` that the user wrote. A condition that only the compiler has split stays whole. */
-function conditionsOf(filter: LoweredFilter, node: Predicate): Predicate[] {
+function splitConditions(filter: LoweredFilter, node: Predicate): Predicate[] {
   const isWritten = node.node === 'all' && node.children.every((child) => filter.spans?.has(child) ?? true);
-  return isWritten ? node.children.flatMap((child) => conditionsOf(filter, child)) : [node];
+  return isWritten ? node.children.flatMap((child) => splitConditions(filter, child)) : [node];
 }
 
-function kindOf({ filter, record, limits, evaluatorOf }: JudgedRecord): EventKind | 'tombstone' | undefined {
+function findEventKind({ filter, record, limits, evaluatorOf }: JudgedRecord): EventKind | 'tombstone' | undefined {
   if (record.payload === null) return 'tombstone';
   const children = eventPathsOf(filter.root).flatMap((event) => EVENT_KINDS.map((kind) => kindTest(kind, event)));
   const tests = explain(evaluatorOf({ node: 'any', children }), record, limits).root.children!;
@@ -75,7 +75,7 @@ function asTested(condition: Predicate, kind: EventKind | undefined, root: Predi
   return kind !== 'truncate' && scopeOf(condition).length > 0 ? condition : onTable(condition, event);
 }
 
-function fieldsOf(condition: Predicate, reading: RecordValues, mayQuote: boolean): TestedField[] {
+function listTestedFields(condition: Predicate, reading: RecordValues, mayQuote: boolean): TestedField[] {
   const isCel = reading.filter.spans !== undefined;
   const named = new Map(inputsOf(condition).map((input) => [nameOf(input, isCel), input]));
   named.delete('');

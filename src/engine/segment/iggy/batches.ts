@@ -98,7 +98,7 @@ class IggyBatchReader implements CountableReader, RecordFinder {
   #onWrongChecksum: ReaderOptions['onWrongChecksum'];
   /** Where the unpacked batch starts. */
   #batchStart = 0;
-  /** Offset deltas of the first and last record of the batch that `#faultOf` checked last. */
+  /** Offset deltas of the first and last record of the batch that `#findFault` checked last. */
   #firstDelta = 0;
   #lastDelta = 0;
   /** Where the last frame of that batch starts. */
@@ -163,7 +163,7 @@ class IggyBatchReader implements CountableReader, RecordFinder {
   }
 
   isWhole(view: DataView, bytes: Uint8Array, at: number, end: number): boolean {
-    return this.#faultOf(view, bytes, at, end, true) === '';
+    return this.#findFault(view, bytes, at, end, true) === '';
   }
 
   #parse(view: DataView, bytes: Uint8Array, at: number, end: number, left: number, batch: Batch): FrameStatus {
@@ -177,7 +177,7 @@ class IggyBatchReader implements CountableReader, RecordFinder {
     if (size > this.#bytesMax) return corrupt(batch, isUncutHeader(view, at) ? 'unpacked_size' : 'length');
     if (size > left) return FRAME_TORN;
     if (size > end - at) return needs(batch, size);
-    const fault = this.#faultOf(view, bytes, at, at + size, this.#checks === CHECK_SET || this.#checks === CHECK_ALL);
+    const fault = this.#findFault(view, bytes, at, at + size, this.#checks === CHECK_SET || this.#checks === CHECK_ALL);
     if (fault !== '') return corrupt(batch, fault);
     const baseOffset = readU53(view, at + 8);
     batch.next = at + size;
@@ -190,7 +190,7 @@ class IggyBatchReader implements CountableReader, RecordFinder {
     // A batch that was cut anywhere has lost its last frame.
     const mayBeCut = isAtSeam && !this.#matches(view, bytes, this.#lastFrame, this.#lastFrame + 8, batch.next);
     const status = mayBeCut ? judgeChanged(this, view, at, end, left, batch) : FRAME_OK;
-    if (status === FRAME_OK && this.#onWrongChecksum && this.#faultOf(view, bytes, at, at + size, true) !== '') {
+    if (status === FRAME_OK && this.#onWrongChecksum && this.#findFault(view, bytes, at, at + size, true) !== '') {
       this.#onWrongChecksum();
       this.#onWrongChecksum = undefined;
     }
@@ -198,7 +198,7 @@ class IggyBatchReader implements CountableReader, RecordFinder {
   }
 
   /** What is wrong with the batch that fills `bytes[at, end)`, or ''. */
-  #faultOf(view: DataView, bytes: Uint8Array, at: number, end: number, isChecked: boolean): FrameFault {
+  #findFault(view: DataView, bytes: Uint8Array, at: number, end: number, isChecked: boolean): FrameFault {
     let records = 0;
     let delta = -1;
     for (let frame = at + BATCH_HEADER_BYTES; frame < end;) {

@@ -77,13 +77,13 @@ function unpackFrames(
     const kernelCapacity = Math.min(capacity, into.length);
     const length = kernel.exports.unpackLz4(bytes.byteOffset + start, end - start, into.byteOffset, kernelCapacity);
     // Fall back to JavaScript only if the output doesn't fit in the WebAssembly kernel's memory.
-    if (length !== LZ4_NO_ROOM || kernelCapacity === capacity) return faultOf(length, into, unpacked);
+    if (length !== LZ4_NO_ROOM || kernelCapacity === capacity) return finishLz4(length, into, unpacked);
   }
   const into = unpacked.reserve(capacity);
-  return faultOf(unpackLz4(bytes, start, end, into, capacity), into, unpacked);
+  return finishLz4(unpackLz4(bytes, start, end, into, capacity), into, unpacked);
 }
 
-function faultOf(length: number, into: Uint8Array, unpacked: UnpackedBytes): FrameFault {
+function finishLz4(length: number, into: Uint8Array, unpacked: UnpackedBytes): FrameFault {
   if (length >= 0) {
     unpacked.fill(into, length);
     return '';

@@ -12,7 +12,7 @@ const CHUNK_BYTES_MIN = 16 * 1024;
 /** The word "sample", packed. */
 const SAMPLE = '1f8b08000000000000032b4ecc2dc8490500c3760bf106000000';
 
-const unpacker = handleOf(() => createGunzip());
+const unpacker = createHandle(() => createGunzip());
 /** By level. */
 const packers: ZlibHandle[] = [];
 
@@ -68,7 +68,7 @@ export function unpackGzipByCopy(
 
 /** Compresses to one gzip member. The result is valid until the next use of a codec. */
 export function packGzip(bytes: Uint8Array, level: number): Uint8Array {
-  return (packers[level] ??= handleOf(() => createGzip({ level }))).pack(bytes) ?? gzipSync(bytes, { level });
+  return (packers[level] ??= createHandle(() => createGzip({ level }))).pack(bytes) ?? gzipSync(bytes, { level });
 }
 
 /** The last four bytes claim the length of the last member's output. */
@@ -76,7 +76,7 @@ function claimedBytes(bytes: Uint8Array, start: number, end: number): number {
   return end - start < 4 ? 0 : Math.min(readU32(bytes, end - 4), RATIO_MAX * (end - start));
 }
 
-function handleOf(open: ZlibJob['open']): ZlibHandle {
+function createHandle(open: ZlibJob['open']): ZlibHandle {
   return new ZlibHandle(() => ({
     open,
     finish: constants.Z_FINISH,

@@ -25,7 +25,7 @@ const SAMPLE = '28b52ffd240631000073616d706c6547db4211';
 
 const nodeZlib = lazyModule<NodeZstd>('node:zlib');
 
-const unpacker = handleOf((zlib) => zlib.createZstdDecompress());
+const unpacker = createHandle((zlib) => zlib.createZstdDecompress());
 /** By level. */
 const packers: ZlibHandle[] = [];
 
@@ -58,14 +58,14 @@ export function unpackZstd(
 
 /** Returns one frame, which is valid until the next use of a codec, or undefined if it would be larger than `bytes`. */
 export function packZstd(bytes: Uint8Array, level: number): Uint8Array | undefined {
-  const packer = (packers[level] ??= handleOf((zlib) =>
+  const packer = (packers[level] ??= createHandle((zlib) =>
     zlib.createZstdCompress({ params: { [zlib.constants.ZSTD_c_compressionLevel]: level } }),
   ));
   const packed = packer.pack(bytes) ?? packZstdInWasm(bytes, level);
   return packed !== undefined && packed.length <= bytes.length ? packed : undefined;
 }
 
-function handleOf(open: (zlib: NodeZstd) => Transform): ZlibHandle {
+function createHandle(open: (zlib: NodeZstd) => Transform): ZlibHandle {
   return new ZlibHandle(() => {
     const zlib = nodeZlib();
     if (zlib.createZstdDecompress === undefined) return undefined;

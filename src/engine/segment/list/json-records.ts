@@ -19,7 +19,7 @@ import {
   QUOTE,
 } from './json-cursor.js';
 import { JsonStrings } from './json-strings.js';
-import { listedHeaderOf, type ListReader, type UsualRecord } from './record-lists.js';
+import { parseListedHeader, type ListReader, type UsualRecord } from './record-lists.js';
 
 /** A string that is recognised by its bytes, which include its quotes. */
 interface Word {
@@ -113,7 +113,7 @@ export class JsonRecords implements ListReader {
     cursor.values = values;
     const given = cursor.plain(HEADER_DEPTH);
     (this.#givenHeaders ??= []).push(given);
-    return listedHeaderOf(given, 0);
+    return parseListedHeader(given, 0);
   }
 
   /** Reads a header whose key is text, and whose `kind` comes before its value. Returns undefined for any other. */

@@ -71,7 +71,7 @@ export class RecordLists {
       const usual = reader.usual?.();
       const given = usual === undefined ? reader.plain(index) : usual.given;
       try {
-        const record = usual ?? recordOf(given);
+        const record = usual ?? parseRecord(given);
         if (given !== undefined) unencoded.note(given as Members);
         this.#follow(record.offset);
         firstTime ||= Number(record.timestamp);
@@ -100,7 +100,7 @@ export class RecordLists {
 }
 
 /** Validates a record. The `field` of a refusal is a JSON pointer relative to the record. */
-function recordOf(given: unknown): ListedRecord {
+function parseRecord(given: unknown): ListedRecord {
   const record = members(given, '', RECORD_MEMBERS);
   const payload = contentOf(record, '', 'payload', 'payload_text');
   if (payload === undefined)
@@ -109,13 +109,13 @@ function recordOf(given: unknown): ListedRecord {
     offset: Number(integerOf(record['offset'], 0n, HIGHEST_OFFSET, '/offset', 'offset')),
     timestamp: integerOf(record['timestamp'] ?? 0n, 0n, U64_MAX, '/timestamp', 'timestamp'),
     key: contentOf(record, '', 'key', 'key_text') ?? null,
-    headers: headersIn(record, '').map(listedHeaderOf),
+    headers: headersIn(record, '').map(parseListedHeader),
     payload,
   };
 }
 
 /** Validates a header. It accepts `key_kind`, so that the records of a scan's reply can be sent back unchanged. */
-export function listedHeaderOf(given: unknown, index: number): ListedHeader {
+export function parseListedHeader(given: unknown, index: number): ListedHeader {
   const field = `/headers/${index}`;
   const header = members(given, field, HEADER_MEMBERS);
   const [key, value] = headerOf(header, field);

@@ -65,7 +65,7 @@ export function listPartitionFolder(
   { wanted, seen, isOver, cursor }: ListingRequest,
   field: string,
 ): PartitionListing {
-  const layout = attempt(field, () => layoutOf(store, partition));
+  const layout = attempt(field, () => detectLayout(store, partition));
   const folder = folderOf(store, layout, partition);
   const path = partitionPath(store, layout, folder, field);
   checkReached(store, layout, partition, path, field);
@@ -158,7 +158,7 @@ function begunAtStamp(
 }
 
 /** If the partition exists in Winnow's own layout, that layout wins, so that no other folder can hide the partition. */
-function layoutOf({ folder, layout }: OpenStore, partition: PartitionName): StoreLayout {
+function detectLayout({ folder, layout }: OpenStore, partition: PartitionName): StoreLayout {
   if (layout !== undefined) return layout;
   const own = join(folder, partition.stream, partition.topic, String(partition.partition));
   return isFolder(own) ? 'winnow' : recognisedLayout(folder);

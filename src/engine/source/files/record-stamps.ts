@@ -14,7 +14,7 @@ import { CURSOR_DAMAGED, CURSOR_FRAME, CURSOR_SKIPPED } from '../cursor-status.j
 import type { FileFolder } from './file-folder.js';
 import type { FrameCursor } from '../frame-cursor.js';
 import type { SegmentFile, StampSearch, WantedStamp } from './listed-partition.js';
-import { headOf } from '../segment-head.js';
+import { readSegmentHead } from '../segment-head.js';
 import { fileNameOf } from './segment-name.js';
 import type { SegmentSource } from '../segment-source.js';
 
@@ -128,7 +128,7 @@ function openAt(
 ): void {
   const { kernel } = cursor;
   const rules = { partitionId: 0, baseOffset: 0, sealed: !isLast, verifyChecksums: isGapless, isGapless, kernel };
-  const reader = createReader('iggy', rules, () => headOf(source));
+  const reader = createReader('iggy', rules, () => readSegmentHead(source));
   const named = isGapless ? { firstOffset: baseOffset } : {};
   cursor.open(
     source,

@@ -86,7 +86,7 @@ export function planPostgres(url: string, env: Environment = process.env, follow
   };
   const routes = modes.map((mode): ConnectAttempt => {
     if (mode === 'disable') return { url: urlWith(mode), warning: warn('is in clear text') };
-    const files = filesOf(given, env, wanted);
+    const files = findTlsFiles(given, env, wanted);
     if (files.has('sslrootcert')) return { ...withTls(mode, files), warning: undefined };
     if (mode === 'require') return { ...withTls(mode, files), warning: warn('accepts any certificate') };
     // Anybody can get a certificate from a public authority, so it proves nothing without the host's name.
@@ -125,7 +125,7 @@ function sslModeOf(given: ReadonlyMap<string, string>, env: Environment): string
 }
 
 /** Finds each file in the URL, the environment or `~/.postgresql`. */
-function filesOf(given: ReadonlyMap<string, string>, env: Environment, mode: string): ReadonlyMap<string, string> {
+function findTlsFiles(given: ReadonlyMap<string, string>, env: Environment, mode: string): ReadonlyMap<string, string> {
   const files = new Map<string, string>();
   for (const [name, usualName] of Object.entries(FILES)) {
     const path = given.get(name) || env[`PG${name.toUpperCase()}`];

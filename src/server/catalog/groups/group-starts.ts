@@ -20,7 +20,7 @@ import type {
   Start,
   StartNote,
 } from './start-note.js';
-import { afterAsking, afterStart, goesBack, hasSkipped, isResuming, notesOf, sentBack } from './start-rules.js';
+import { afterAsking, afterStart, goesBack, hasSkipped, isResuming, createNotes, sentBack } from './start-rules.js';
 
 const REMOVE_OLDEST = `DELETE FROM group_starts
   WHERE until_ms < (SELECT until_ms FROM group_starts ORDER BY until_ms DESC LIMIT 1 OFFSET ?)`;
@@ -61,7 +61,7 @@ export class SqlGroupStarts implements GroupStarts {
         if (withdrawn?.aborted || before.some((note) => note.id === id)) return { notes: before, isShared: false };
         const open = table.openOf(assignee, topic);
         const isOthers = (note: StartNote): boolean => note.owner !== owner && isResuming(note, table.nowMs);
-        const notes = notesOf(assignment, new Map(before.map((note) => [note.partition, note])), table.nowMs);
+        const notes = createNotes(assignment, new Map(before.map((note) => [note.partition, note])), table.nowMs);
         for (const note of before) table.remove(note);
         for (const note of notes) table.put(note);
         return { notes, isShared: [...assigned].some((partition) => open.get(partition)?.some(isOthers)) };

@@ -68,7 +68,7 @@ export class Leases {
     const held = new Set(heldIn(own).filter((id) => claimed.has(id)));
     const lost = [...claimed].filter((id) => !held.has(id));
     const self = { member, held: [...held] };
-    const share = partitions === undefined ? self.held : shareOf(self, others, partitions, lost, hasExpired);
+    const share = partitions === undefined ? self.held : assignPartitions(self, others, partitions, lost, hasExpired);
     for (const id of share) held.add(id);
     const stamp = randomUUID();
     await sql.run(SAVE_MEMBER, identity, member, sequence, stamp, lease_ms, JSON.stringify([...held]));
@@ -129,7 +129,7 @@ export class Leases {
  * After a lease ran out, the member takes all free partitions and passes the surplus on later. They have been idle for
  * a whole lease, and the members that should get them may be dead too.
  */
-function shareOf(
+function assignPartitions(
   self: Holder,
   others: readonly Holder[],
   partitions: readonly number[],

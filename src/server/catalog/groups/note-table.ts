@@ -7,7 +7,7 @@ import type { Sql, SqlRow, SqlValue } from '../db/database.js';
 import { rowsIn } from '../db/rows-in.js';
 import { integerOf, textOf } from '../rows.js';
 import { type NotedClient, START_STATES, type StartNote } from './start-note.js';
-import { mayBeOf, openUntilMs, startsBelow } from './start-rules.js';
+import { mayBelongToLibrary, openUntilMs, startsBelow } from './start-rules.js';
 
 const COLUMNS = `owner, topic, partition_id, id, client, software, state, floor_offset, end_offset, is_hint, is_asked,
   until_ms, open_ms, facts`.split(/,\s+/);
@@ -56,7 +56,7 @@ export class NoteTable {
   openOf({ client, software }: NotedClient, topic: string): Map<number, StartNote[]> {
     const open = new Map<number, StartNote[]>();
     for (const note of this.#on(topic).values()) {
-      if (note.client !== client || !mayBeOf(note, software) || openUntilMs(note) <= this.nowMs) continue;
+      if (note.client !== client || !mayBelongToLibrary(note, software) || openUntilMs(note) <= this.nowMs) continue;
       if (!open.has(note.partition)) open.set(note.partition, []);
       open.get(note.partition)!.push(note);
     }

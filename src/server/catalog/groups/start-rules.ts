@@ -38,7 +38,7 @@ import {
  * floor without a note gets a resume offset, because the catalog may have been down at the group's first run. A floor
  * at or below the log's start needs no resume offset: `earliest` leads there too.
  */
-export function notesOf(
+export function createNotes(
   { assignee, uncommitted: all, committed, isNewcomer }: NotedAssignment,
   before: ReadonlyMap<number, StartNote>,
   nowMs: number,
@@ -152,7 +152,7 @@ export function isResuming({ resumes, untilMs }: StartNote, nowMs: number): bool
 }
 
 /** True if the note may belong to this client library. Some send their name only on their first connection. */
-export function mayBeOf(note: StartNote, software: string): boolean {
+export function mayBelongToLibrary(note: StartNote, software: string): boolean {
   return note.software === '' || software === '' || note.software === software;
 }
 

@@ -19,7 +19,7 @@ import type { WallClock } from '../../../core/clock.js';
 import { problemOf, refuse } from '../../../core/error-codes.js';
 import type { IdentityProvider } from './identity-provider.js';
 import type { KeyRing } from './key-ring.js';
-import { memberOf, namesIssuer, whyNoRights } from './provider-tokens.js';
+import { verifyProviderToken, namesIssuer, whyNoRights } from './provider-tokens.js';
 import { TokenReader } from './tokens.js';
 
 /**
@@ -100,12 +100,12 @@ export class Guard {
   }
 
   private async callerOf(shown: string): Promise<Caller> {
-    const holder = this.keys.holderOf(shown);
+    const holder = this.keys.findKey(shown);
     if (holder !== undefined) return holder;
     const { provider } = this;
     const { tokens } = this.keys;
     if (provider !== undefined && namesIssuer(shown, provider.settings.issuer)) {
-      return this.keys.withRights(await memberOf(shown, provider, this.clock, this.keys.clients));
+      return this.keys.withRights(await verifyProviderToken(shown, provider, this.clock, this.keys.clients));
     }
     if (tokens !== undefined && TOKEN_PATTERN.test(shown)) return tokens.callerOf(shown);
     const hint =

@@ -49,7 +49,7 @@ export class KeyRing {
   }
 
   /** Returns the entry for a key, or `undefined` if the key is unknown. */
-  holderOf(shown: string): ApiKey | undefined {
+  findKey(shown: string): ApiKey | undefined {
     const sha256 = createHash('sha256').update(shown).digest();
     let holder: ApiKey | undefined;
     // Don't stop at a match, so that the timing doesn't reveal which entry it was.

@@ -58,7 +58,7 @@ export function namesIssuer(token: string, issuer: string): boolean {
 }
 
 /** Verifies a token and returns its sender. Throws `unauthenticated`, or `unavailable` if the keys can't be fetched. */
-export async function memberOf(
+export async function verifyProviderToken(
   token: string,
   provider: IdentityProvider,
   clock: WallClock,

@@ -204,10 +204,11 @@ async function readKeys({ algorithm, key: text }: JwtSettings): Promise<{ keys: 
       const open = (): Promise<CryptoKey | Uint8Array> => importJWK({ ...jwk, alg: algorithm, key_ops: ['verify'] });
       if (jwk['kty'] !== 'oct' && 'd' in jwk)
         faults.push(`key ${place} is a private key: configure only the public key`);
-      else if (lackOf(jwk, algorithm) === undefined) await add(`key ${place}`, open, jwk['kid']);
+      else if (findMissingProperty(jwk, algorithm) === undefined) await add(`key ${place}`, open, jwk['kid']);
     }
     if (keys.length + faults.length === 0) {
-      const why = jwks[0] === undefined ? 'the set is empty' : `key 0 must have ${lackOf(jwks[0], algorithm)}`;
+      const why =
+        jwks[0] === undefined ? 'the set is empty' : `key 0 must have ${findMissingProperty(jwks[0], algorithm)}`;
       faults.push(`expected 1 to ${KEYS_MAX} keys for ${algorithm}, given none: ${why}`);
     }
   } else if (algorithm === 'HS256') keys.push({ kid: undefined, key: new TextEncoder().encode(text) });
@@ -235,7 +236,7 @@ function isJwkSet(text: string): boolean {
  * Returns what a key would need to verify this algorithm's signatures, or `undefined` if it can (RFC 7517 §4). Identity
  * providers publish all their keys in one set, so keys for other purposes are normal.
  */
-function lackOf(jwk: Record<string, unknown>, algorithm: JwtSettings['algorithm']): string | undefined {
+function findMissingProperty(jwk: Record<string, unknown>, algorithm: JwtSettings['algorithm']): string | undefined {
   const { kty, crv, use = 'sig', key_ops = ['verify'], alg = algorithm } = jwk;
   if (kty !== KINDS[algorithm]) return `"kty": "${KINDS[algorithm]}"`;
   if (algorithm === 'ES256' && crv !== 'P-256') return '"crv": "P-256"';

@@ -60,7 +60,7 @@ export function change(
 }
 
 /** Returns the log fields that say who made a change. */
-export function whoOf({ trace }: Pick<RouteCall, 'trace'>): { request_id: string; caller: string } {
+export function authorFields({ trace }: Pick<RouteCall, 'trace'>): { request_id: string; caller: string } {
   return { request_id: trace.requestId, caller: trace.caller?.name ?? 'anybody' };
 }
 
@@ -90,7 +90,7 @@ export async function applyChange(
       ...(checkedAgainst === undefined ? {} : { checked_against: checkedAgainst }),
       ...(isNew ? { located: await locate() } : {}),
     };
-    const who = whoOf(call);
+    const who = authorFields(call);
     const log = (fields: object, message: string): void => call.log.info({ ...who, ...fields }, message);
     const permit = (): void => {
       trace.permit(actions, resource);

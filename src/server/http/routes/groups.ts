@@ -344,7 +344,12 @@ async function listGroups(
     const status = one && (await lags.measure(one));
     if (status !== undefined) {
       const members = isOne && (await membersOf(status));
-      groups.push({ ...status, ...driftMembers(call, group, status), ...(await runningOf(call, one)), ...members });
+      groups.push({
+        ...status,
+        ...driftMembers(call, group, status),
+        ...(await readRunningFilter(call, one)),
+        ...members,
+      });
     }
     lastId = identity;
   }
@@ -352,7 +357,7 @@ async function listGroups(
 }
 
 /** Returns the filter that a group or view runs, if the caller may read it. */
-async function runningOf(
+async function readRunningFilter(
   { trace: { caller }, catalog }: RouteCall,
   progress: Progress | undefined,
 ): Promise<Pick<GroupStatus, 'revision' | 'saved_filter'>> {
@@ -417,7 +422,7 @@ async function configurationOf(
       field: '/rebind',
     });
   }
-  const { use, ...named } = await filterUseOf(call, wanted, { stream: group.stream });
+  const { use, ...named } = await resolveFilterUse(call, wanted, { stream: group.stream });
   if (rebind !== true || !('revision' in use))
     return { kind: 'configure_group', group, use, ...named, ...flags, ...(expected_identity && { expected_identity }) };
   if (flags.replace || flags.create)
@@ -435,7 +440,7 @@ async function configurationOf(
 }
 
 /** Returns the filter that the request gives a group or a view: a saved revision or a newly compiled definition. */
-export async function filterUseOf(
+export async function resolveFilterUse(
   { runner, trace }: RouteCall,
   { filter_id, revision, ...entry }: Omit<wire.ConfigureGroupRequest, 'operation_id' | 'expected_identity'>,
   place: DefinePlace,

@@ -18,7 +18,7 @@ import {
 import { scanAccess } from '../../../core/access/scan-access.js';
 import { notedOffsets } from '../audit/scan-audit.js';
 import { route, type GroupCall, type RouteGroup } from '../route.js';
-import { applyChange, change, whoOf } from './catalog-change.js';
+import { applyChange, change, authorFields } from './catalog-change.js';
 import { BINDING, FREE_GROUP_EXAMPLE, groupExample } from './catalog-examples.js';
 import { GROUP } from './catalog-request.js';
 import { logOf } from './group-log.js';
@@ -169,7 +169,7 @@ export const OFFSETS: RouteGroup = {
             permitOf(call),
           );
         const stored = isNew === undefined ? await skipStored() : { offset, isMoved: isNew };
-        if (stored.isMoved) log.info({ ...whoOf(call), ...group, partition_id, offset }, 'record skipped');
+        if (stored.isMoved) log.info({ ...authorFields(call), ...group, partition_id, offset }, 'record skipped');
         return { offset: stored.offset };
       },
     }),

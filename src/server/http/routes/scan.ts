@@ -120,7 +120,10 @@ export const SCANS: RouteGroup = {
   ],
 };
 
-function scanRoute(formOf: FormChoice, own: Pick<Route, 'id' | 'url' | 'summary' | 'description' | 'reply'>): Route {
+function scanRoute(
+  chooseForm: FormChoice,
+  own: Pick<Route, 'id' | 'url' | 'summary' | 'description' | 'reply'>,
+): Route {
   return route({
     ...own,
     method: 'POST',
@@ -136,7 +139,7 @@ function scanRoute(formOf: FormChoice, own: Pick<Route, 'id' | 'url' | 'summary'
       { ...SCAN_EXAMPLE, filters: [...SCAN_EXAMPLE.filters, { id: 'deleted', ...DELETIONS, start: { offset: 1 } }] },
       { ...SCAN_EXAMPLE, filters: OTHER_LANGUAGES.map((entry) => ({ id: entry.dialect, ...entry })) },
     ],
-    before: (call) => admitScan(call, formOf),
+    before: (call) => admitScan(call, chooseForm),
     // Only `prepareScan` gets the body (up to 65 MiB), so that the body can be freed while the scan runs. For the same
     // reason this handler isn't async: an async function keeps its arguments until it ends.
     handle: ({ body, ...call }) => {
@@ -145,7 +148,7 @@ function scanRoute(formOf: FormChoice, own: Pick<Route, 'id' | 'url' | 'summary'
       // Take over the slot. It must be released when the worker has stopped, not when the client disconnects.
       call.trace.slot = null;
       const cleanup: Cleanup = { slot };
-      return sendReply(call, prepareScan(call, dropUnset(body), cleanup, formOf), cleanup);
+      return sendReply(call, prepareScan(call, dropUnset(body), cleanup, chooseForm), cleanup);
     },
   });
 }
@@ -162,9 +165,9 @@ interface ReadyScan {
   readonly observers: readonly ScanObserver[];
 }
 
-async function admitScan({ request, reply, trace, runner }: RouteCall, formOf: FormChoice): Promise<void> {
+async function admitScan({ request, reply, trace, runner }: RouteCall, chooseForm: FormChoice): Promise<void> {
   const accept = new Accept(request.headers.accept);
-  if (!acceptsAnyScanReply(accept, formOf)) refuseAccept(accept);
+  if (!acceptsAnyScanReply(accept, chooseForm)) refuseAccept(accept);
   trace.slot = await runner().admit(trace.shard, trace.arrivedAtMs, trace.disconnected, trace.callerId);
   // The client disconnected while it was queued, so send no reply.
   if (trace.slot === null) reply.hijack();
@@ -174,7 +177,7 @@ async function prepareScan(
   call: RouteCall,
   body: ScanRequest,
   cleanup: Cleanup,
-  formOf: FormChoice,
+  chooseForm: FormChoice,
 ): Promise<ReadyScan> {
   const { request, trace, runner, groupMonitor, config, metrics } = call;
   const summary = (trace.scan = new ScanSummary(body, metrics, trace.shard));
@@ -182,7 +185,7 @@ async function prepareScan(
   const mayRead = scanAccess(trace, body);
   const accept = new Accept(request.headers.accept);
   const isSinglePage = body.sparse !== true && body.filters.length === 1 && Number(body.pages ?? PAGES_DEFAULT) === 1;
-  const form = formOf(accept, isSinglePage) ?? refuseAccept(accept);
+  const form = chooseForm(accept, isSinglePage) ?? refuseAccept(accept);
   const { encoding, framed } = form;
   const query = queryOf(body);
   const run: RunRequest = {

@@ -29,7 +29,7 @@ export interface Clearance {
 const NO_MARK = '';
 
 /** Throws `conflict` with the findings if `views.strict` refuses the change. */
-export async function clearanceOf(call: RouteCall, request: ViewRequest, use: ViewUse): Promise<Clearance> {
+export async function checkMaySave(call: RouteCall, request: ViewRequest, use: ViewUse): Promise<Clearance> {
   if (!call.config.views.strict) {
     // The catalog rejects a revision that doesn't exist, and that outcome is stored.
     const definition = await ifThere(() => definitionIn(call, use.use));

@@ -26,7 +26,7 @@ import type { Trial } from '../../../api/trial.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { explained } from '../../../server/http/routes/filters.js';
 import { PartitionCounts } from './idle-partitions.js';
-import { gapOf, RECORDS_MIN, trialGapOf } from './sample-gap.js';
+import { whySampleIncomplete, RECORDS_MIN, whyTrialIncomplete } from './sample-gap.js';
 import type { FoundLog } from '../../../server/http/routes/find-log.js';
 import { planTrial } from '../../tasks/plan-trial.js';
 
@@ -85,7 +85,7 @@ export async function checkRecords(
       optional_hints: optional = [],
       advisory_hints: advisory = [],
     } = presence === undefined ? (trial ?? whole) : await preview(presence);
-    const gap = gapOf(whole) ?? (trial && trialGapOf(trial));
+    const gap = whySampleIncomplete(whole) ?? (trial && whyTrialIncomplete(trial));
     const findings = [
       ...(gap === undefined ? [] : [notChecked(gap)]),
       ...hints.map((hint, at) => {

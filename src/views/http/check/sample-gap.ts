@@ -8,7 +8,7 @@ export const RECORDS_MIN = 100;
 const TRY_AGAIN = 'Try again when the service and the broker are less busy.';
 
 /** Returns why the sample is incomplete, or undefined if it is good enough. */
-export function gapOf({ sample, stop, fault, examined }: RangeRead): string | undefined {
+export function whySampleIncomplete({ sample, stop, fault, examined }: RangeRead): string | undefined {
   const [problem] = sample?.problems ?? [];
   if (problem !== undefined) return `Partition ${problem.partition}: ${problem.detail}`;
   if (fault?.reason === 'schema_pending')
@@ -19,9 +19,12 @@ export function gapOf({ sample, stop, fault, examined }: RangeRead): string | un
   return `None was read in time. ${TRY_AGAIN}`;
 }
 
-/** Like {@link gapOf}, but a trial of a view looks for rare leaks, so it also needs RECORDS_MIN records. */
-export function trialGapOf(trial: RangeRead): string | undefined {
+/** Like {@link whySampleIncomplete}, but a trial of a view looks for rare leaks, so it also needs RECORDS_MIN records. */
+export function whyTrialIncomplete(trial: RangeRead): string | undefined {
   const { stop, examined } = trial;
   const isCutShort = (stop === 'deadline' || stop === 'cancelled') && examined < RECORDS_MIN;
-  return gapOf(trial) ?? (isCutShort ? `The time ran out after only ${examined} of them. ${TRY_AGAIN}` : undefined);
+  return (
+    whySampleIncomplete(trial) ??
+    (isCutShort ? `The time ran out after only ${examined} of them. ${TRY_AGAIN}` : undefined)
+  );
 }

@@ -22,7 +22,7 @@ import { TENANT_LENGTH_MAX, type TenantMatches } from '../../../api/tenant-sampl
 import type { RouteCall } from '../../../server/http/route.js';
 import { explained } from '../../../server/http/routes/filters.js';
 import { PartitionCounts } from './idle-partitions.js';
-import { gapOf } from './sample-gap.js';
+import { whySampleIncomplete } from './sample-gap.js';
 import { namesSample, oncePerSample } from './shared-sample.js';
 import type { FoundLog } from '../../../server/http/routes/find-log.js';
 
@@ -95,7 +95,7 @@ async function sampledTenants(
       hasMatches: reply.matched > 0,
       inLowerCase: new Set(Array.from(reply.tenants.keys(), (name) => name.toLowerCase())),
       partitions,
-      lacksField: (root.children?.[0] ?? root).match === 0 && gapOf(reply) === undefined,
+      lacksField: (root.children?.[0] ?? root).match === 0 && whySampleIncomplete(reply) === undefined,
     };
   });
 }

@@ -93,11 +93,13 @@ function wasGuarded({ state, delivery }: LastDelivery): boolean {
  * True if an existing view's definition is unchanged. The hash secret is ignored, since saving again is how it rotates.
  */
 function repeats({ state, delivery }: LastDelivery, next: Delivery): boolean {
-  return state === 'living' && delivery !== undefined && isDeepStrictEqual(essenceOf(delivery), essenceOf(next));
+  return (
+    state === 'living' && delivery !== undefined && isDeepStrictEqual(comparedParts(delivery), comparedParts(next))
+  );
 }
 
 /** The parts that are compared. `validate` is left out, because it never changes which records are selected. */
-function essenceOf({ topic, private: isPrivate, definition }: Delivery): unknown[] {
+function comparedParts({ topic, private: isPrivate, definition }: Delivery): unknown[] {
   const { dialect, digest, options, beside } = definition;
   const parts = JSON.parse(options) as unknown[];
   const withoutSecret = secretMarkIn(options) === undefined ? parts : parts.slice(0, -1);

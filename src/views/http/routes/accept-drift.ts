@@ -4,7 +4,7 @@ import { SEE_VIEW } from '../../../core/access/caller.js';
 import { namesOf, viewKey } from '../../../core/view-key.js';
 import { AcceptDriftSchema } from '../../../api/group-status.js';
 import { route, type RouteCall } from '../../../server/http/route.js';
-import { whoOf } from '../../../server/http/routes/catalog-change.js';
+import { authorFields } from '../../../server/http/routes/catalog-change.js';
 import { VIEW } from '../../../server/http/routes/catalog-examples.js';
 import { GROUP } from '../../../server/http/routes/catalog-request.js';
 import { ADMIN, kafkaOf, livingView, permit, viewOf } from './view-call.js';
@@ -55,7 +55,7 @@ async function accept(call: RouteCall, key: GroupKey, topic: string, fields: rea
   call.trace.permit(['filter:read'], key);
   call.trace.permit(SEE_VIEW, viewKey(key.stream, topic));
   const accepted = await kafkaOf(call).drift.stored.accept(key, fields);
-  const facts = { ...whoOf(call), ...namesOf(key), fields: accepted };
+  const facts = { ...authorFields(call), ...namesOf(key), fields: accepted };
   if (accepted.length > 0) call.log.info(facts, 'schema drift accepted');
   return { fields: accepted };
 }

@@ -8,7 +8,7 @@ import { MANAGE_VIEW, maySeeView } from '../../../core/access/caller.js';
 import { checkTopics, copyOffsets, sidesOf } from '../../positions/copy.js';
 import type { CopyOffsetsRequest, OffsetCopy } from '../../../api/offset-copy.js';
 import type { RouteCall } from '../../../server/http/route.js';
-import { whoOf } from '../../../server/http/routes/catalog-change.js';
+import { authorFields } from '../../../server/http/routes/catalog-change.js';
 import { kafkaOf, livingView, MOVE, permit, storedView, viewOf } from './view-call.js';
 
 export async function copyViewOffsets(call: RouteCall, request: CopyOffsetsRequest): Promise<OffsetCopy> {
@@ -25,6 +25,6 @@ export async function copyViewOffsets(call: RouteCall, request: CopyOffsetsReque
   const { admin } = kafkaOf(call);
   await checkTopics(admin, view, to);
   return copyOffsets({ admin, catalog: call.catalog(), stream }, view, request, (partitions) =>
-    call.log.info({ ...whoOf(call), stream, view: name, from, to, partitions }, 'offsets copied'),
+    call.log.info({ ...authorFields(call), stream, view: name, from, to, partitions }, 'offsets copied'),
   );
 }

@@ -10,7 +10,7 @@ import { checkGivable, giveBack, giveBackIfUnused, givenBack, type Giving } from
 import { removedOffsets } from '../../positions/removed-offsets.js';
 import type { Warning } from '../../../api/warnings.js';
 import type { RouteCall } from '../../../server/http/route.js';
-import { firstOutcome, whoOf } from '../../../server/http/routes/catalog-change.js';
+import { firstOutcome, authorFields } from '../../../server/http/routes/catalog-change.js';
 import { operationIdOf } from '../../../server/http/routes/catalog-request.js';
 import { changeView, DELETE, kafkaOf, storedView, viewOf } from './view-call.js';
 import { withMoreWarnings } from '../../../server/http/routes/warnings.js';
@@ -43,7 +43,7 @@ export async function deleteView(
   const giving = givingOf(call);
   if (fate === 'unsaid') return warned(await giveBackIfUnused(giving, view));
   const removed = await removedOffsets(giving, view, (group, offsets) =>
-    call.log.info({ ...whoOf(call), stream: view.stream, view: view.name, group, offsets }, 'removing offsets'),
+    call.log.info({ ...authorFields(call), stream: view.stream, view: view.name, group, offsets }, 'removing offsets'),
   );
   if (fate === 'give_back') return warned([...(await giveBack(giving, view)), ...removed]);
   await checkDeletable(admin, view);
@@ -52,7 +52,7 @@ export async function deleteView(
   return warned(removed);
 }
 
-export function fateOf(deletes: boolean, givesBack: boolean): TopicFate {
+export function chooseTopicAction(deletes: boolean, givesBack: boolean): TopicFate {
   if (deletes && givesBack) refuse('invalid_request', "A view's topic can be deleted or given back, but not both.");
   return deletes ? 'delete' : givesBack ? 'give_back' : 'unsaid';
 }
@@ -69,7 +69,7 @@ function givingOf(call: RouteCall): Giving {
     },
     onMoved: (group, before) => {
       const partitions = Array.from(before, ([partition_id, offset]) => ({ partition_id, offset }));
-      call.log.info({ ...whoOf(call), stream, view: name, group, partitions }, 'group moved to offset 0');
+      call.log.info({ ...authorFields(call), stream, view: name, group, partitions }, 'group moved to offset 0');
     },
   };
 }

@@ -23,7 +23,7 @@ import { compareChange, type PlannedView } from '../check/view-change.js';
 import { checkViewChange, readingOf } from '../check/view-findings.js';
 import { type RouteCall, type RouteGroup, route } from '../../../server/http/route.js';
 import { ifThere } from '../../../server/http/routes/catalog-change.js';
-import { definitionIn, filterUseOf } from '../../../server/http/routes/groups.js';
+import { definitionIn, resolveFilterUse } from '../../../server/http/routes/groups.js';
 import { SATELLITES } from '../../../server/http/routes/openapi-examples.js';
 import { viewToFollow, viewUseOf, type WantedFilter, withTableForm, withText } from './view-filter.js';
 import { conditionFor, tenantAfter } from './view-tenant.js';
@@ -108,7 +108,7 @@ async function checkOfOthers(call: RouteCall, request: CheckRequest): Promise<Fi
       : consumersOfSaved(call, saved, topic);
   const wanted = filterIn(request);
   // Compile the filter, so that an invalid one gets the same error as it would in the real change.
-  if (wanted !== undefined) await filterUseOf(call, wanted, { stream });
+  if (wanted !== undefined) await resolveFilterUse(call, wanted, { stream });
   return { findings: [...(await checkFilter(call, wanted, readings)).findings, ...findings] };
 }
 

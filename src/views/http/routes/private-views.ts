@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import { topicAccess } from '../../../core/access/scan-access.js';
 import { asRefusal, refuse } from '../../../core/error-codes.js';
-import { accessOf, type AskedBases, unlistedAccess } from '../../topics/acls.js';
+import { describeViewAccess, type AskedBases, unlistedAccess } from '../../topics/acls.js';
 import { missingRights } from '../../topics/missing-rights.js';
 import type { ViewAccess, ViewProblem } from '../../../api/views.js';
 import type { KafkaSide } from '../../../server/http/app-options.js';
@@ -46,7 +46,7 @@ export async function checkGuarded(
   const lack = await missingRights(admin, name, topic);
   if (lack !== undefined) refuse('conflict', lack);
   refuseFor(problems[0]);
-  return (await accessOf(admin, name, topic)) ?? { warnings: [] };
+  return (await describeViewAccess(admin, name, topic)) ?? { warnings: [] };
 }
 
 /** Throws if the brokers are too old for private views. Call it before advising to recreate a view as a private one. */
@@ -66,7 +66,7 @@ export async function accessInStatus(
   asked?: AskedBases,
 ): Promise<ViewAccess | undefined> {
   if (!view.private || view.state === 'deleted') return undefined;
-  const access = accessOf(admin, view.name, mayManageBase ? view.topic : undefined, asked);
+  const access = describeViewAccess(admin, view.name, mayManageBase ? view.topic : undefined, asked);
   const answer = await Promise.race([access, pause(ANSWER_MS_MAX, 'late' as const, { ref: false })]);
   if (answer === 'late') return unlistedAccess(admin, view.name, "The broker doesn't answer in time.");
   if (mayManageBase) knownAccess.note(view, answer);

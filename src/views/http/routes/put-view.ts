@@ -24,7 +24,7 @@ import type { PutViewRequest } from '../../../api/views.js';
 import type { Warning } from '../../../api/warnings.js';
 import { baseGroupNotes } from '../check/base-groups.js';
 import { checkNames } from '../check/name-findings.js';
-import { clearanceOf, clearanceOfRetry } from '../check/clearance.js';
+import { checkMaySave, clearanceOfRetry } from '../check/clearance.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { appliedOutcome, firstOutcome, ifThere } from '../../../server/http/routes/catalog-change.js';
 import { operationIdOf } from '../../../server/http/routes/catalog-request.js';
@@ -89,7 +89,7 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
   const loss = problems.find(({ code }) => LOSSES.has(code));
   if (loss !== undefined) refuse('conflict', loss.detail, loss.remedy && { remedy: loss.remedy });
   const request = { view: { ...view, topic, private: isPrivate }, given, wanted, widen, isReplacing };
-  const clearance = first ? clearanceOfRetry(call, request) : await clearanceOf(call, request, use).catch(asRefusal);
+  const clearance = first ? clearanceOfRetry(call, request) : await checkMaySave(call, request, use).catch(asRefusal);
   if (clearance instanceof Refusal) {
     // An earlier try of this operation may have been applied during the checks. Its outcome stands.
     if ((await firstOutcome(call, operationId)) !== undefined) return putView(call, body, isReplacing);

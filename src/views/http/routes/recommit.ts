@@ -7,7 +7,7 @@ import { type FilteredGroup, filteredGroupsIn, filtersOf, placeKey } from '../..
 import { recommit } from '../../positions/recommit.js';
 import * as wire from '../../../api/recommit.js';
 import { route, type RouteCall } from '../../../server/http/route.js';
-import { whoOf } from '../../../server/http/routes/catalog-change.js';
+import { authorFields } from '../../../server/http/routes/catalog-change.js';
 import { kafkaOf, MOVE } from './view-call.js';
 
 export const RECOMMIT_ROUTE = route({
@@ -43,7 +43,7 @@ async function recommitGroups(call: RouteCall, request: wire.RecommitRequest): P
   const recommitOne = async (target: FilteredGroup): Promise<wire.RecommittedGroup> => {
     const done = await recommit({ admin, catalog: call.catalog(), stream }, target, { ...request, mayUpgrade });
     if (request.dry_run === true || done.partitions.length === 0) return done;
-    call.log.info({ ...whoOf(call), stream, action, ...done }, 'offsets recommitted');
+    call.log.info({ ...authorFields(call), stream, action, ...done }, 'offsets recommitted');
     if (action === 'renew_offsets' && done.obstacle === undefined)
       await call.catalog().topicNotes.dropAges(stream, placeKey(target));
     return done;

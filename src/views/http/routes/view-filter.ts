@@ -13,7 +13,7 @@ import { expressionEntry, withTenantFirst } from '../../../server/run/definition
 import type { PutViewRequest } from '../../../api/views.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { ifThere } from '../../../server/http/routes/catalog-change.js';
-import { filterUseOf } from '../../../server/http/routes/groups.js';
+import { resolveFilterUse } from '../../../server/http/routes/groups.js';
 
 export type WantedFilter = Omit<
   PutViewRequest,
@@ -66,12 +66,12 @@ export async function viewUseOf(
   const isSaved = wanted.filter_id !== undefined;
   if (isSaved) hiding.checkListsOfSaved(wanted);
   const place = { broker: listenersCluster(call.config), isPrivate };
-  let use = await filterUseOf(call, isSaved ? hiding.withoutLists(wanted) : wanted, place);
+  let use = await resolveFilterUse(call, isSaved ? hiding.withoutLists(wanted) : wanted, place);
   if (condition !== undefined && 'definition' in use.use) {
     const filter_text = withTenantFirst(use.use.definition, condition);
     const { filter: _filter, ...options } = wanted;
     if (filter_text !== use.use.definition.filter_text)
-      use = await filterUseOf(call, { ...options, filter_text }, place);
+      use = await resolveFilterUse(call, { ...options, filter_text }, place);
   }
   return {
     ...use,

@@ -7,7 +7,7 @@ import { rewindGroups, type Rewinding } from '../../positions/rewind.js';
 import { warning } from '../../../api/findings.js';
 import * as wire from '../../../api/view-rewind.js';
 import { route, type RouteCall } from '../../../server/http/route.js';
-import { whoOf } from '../../../server/http/routes/catalog-change.js';
+import { authorFields } from '../../../server/http/routes/catalog-change.js';
 import { VIEW } from '../../../server/http/routes/catalog-examples.js';
 import { COUNTING_MS_MAX, countRewind } from './rewind-counts.js';
 import { kafkaOf, livingView, MOVE, permit, viewOf } from './view-call.js';
@@ -67,7 +67,7 @@ async function rewindView(call: RouteCall, request: wire.RewindRequest): Promise
     request,
     author: call.trace.caller?.name,
     warn: (reason, hint) => void warnings.push(warning(reason, hint)),
-    log: (fields) => call.log.info({ ...whoOf(call), stream, view: name, ...fields }, 'group rewound'),
+    log: (fields) => call.log.info({ ...authorFields(call), stream, view: name, ...fields }, 'group rewound'),
   };
   const { plans, obstacles } = await rewindGroups(job);
   const groups: wire.RewoundGroup[] = [];

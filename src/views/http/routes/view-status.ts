@@ -58,7 +58,7 @@ export async function statusesOf(
     const unread = await kafkaLag.unreadOf(view.stream, view.topic, hasMatchLag ? figures.groups : [], view.name);
     const groups = figures.groups.map((reader, at) => {
       const ranges = unread.get(reader.group);
-      return { ...reader, ...members[at], ...(ranges && kafka.matchLag.membersOf(view, reader.group, ranges)) };
+      return { ...reader, ...members[at], ...(ranges && kafka.matchLag.statusFieldsOf(view, reader.group, ranges)) };
     });
     const topic_warning = deletionWarning(
       view.name,

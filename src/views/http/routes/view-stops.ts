@@ -10,7 +10,7 @@ import { viewKey } from '../../../core/view-key.js';
 import type { GroupFault, PartitionStatus } from '../../../api/group-status.js';
 import type { ViewStatus } from '../../../api/views.js';
 import type { RouteCall } from '../../../server/http/route.js';
-import { whoOf } from '../../../server/http/routes/catalog-change.js';
+import { authorFields } from '../../../server/http/routes/catalog-change.js';
 import { kafkaOf, livingView, MOVE, permit } from './view-call.js';
 
 /** Gives `other_views` to each fault at which several views are stuck. */
@@ -55,6 +55,6 @@ export async function skipViewRecord(
   await call.groupMonitor?.saved();
   const isNew = await call.catalog().progress.skipInListener(viewKey(stream, name), record, authorize, others);
   const reach = all_views ? { views: others.length + 1 } : {};
-  if (isNew) call.log.info({ ...whoOf(call), stream, view: name, ...record, ...reach }, 'record skipped');
+  if (isNew) call.log.info({ ...authorFields(call), stream, view: name, ...record, ...reach }, 'record skipped');
   return { offset: record.offset, ...reach };
 }

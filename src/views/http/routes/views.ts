@@ -15,7 +15,7 @@ import { change } from '../../../server/http/routes/catalog-change.js';
 import { PAST_VIEW, VIEW, VIEW_STATUS } from '../../../server/http/routes/catalog-examples.js';
 import { flagOf, listQueryOf } from '../../../server/http/routes/catalog-request.js';
 import { copyViewOffsets } from './copy-offsets.js';
-import { deleteView, fateOf } from './delete-view.js';
+import { deleteView, chooseTopicAction } from './delete-view.js';
 import { KAFKA_LOAD_ROUTE } from './kafka-load.js';
 import { KAFKA_ROUTE } from './kafka.js';
 import { RECOMMIT_ROUTE } from './recommit.js';
@@ -180,7 +180,7 @@ export const VIEWS: RouteGroup = {
         deleteView(
           call,
           body.operation_id,
-          fateOf(flagOf('delete_topic', delete_topic), flagOf('give_back', give_back)),
+          chooseTopicAction(flagOf('delete_topic', delete_topic), flagOf('give_back', give_back)),
         ),
     }),
     REWIND_ROUTE,

@@ -60,7 +60,7 @@ import { FRUITLESS_MS, PollPace } from './poll-pace.js';
 import { needsOwnWatermark } from '../libraries.js';
 import { RejectedRanges } from './progress.js';
 import { hasNotice, ReadOn } from './read-on.js';
-import { routeOf } from './routes.js';
+import { resolveRoute } from './routes.js';
 import { type Fetching, FetchServing, type Served } from './serving.js';
 import { Silence } from './silence.js';
 import { Throttle } from './throttle.js';
@@ -433,7 +433,7 @@ export class Fetches {
     const known = this.#connectionOf(call).lastGate.routesOf(names, topics);
     if (known !== undefined) return known;
     const routes = new Map<string, Route | ClosedRoute>();
-    for (const name of names) routes.set(name, routeOf(name, call, topics, settings));
+    for (const name of names) routes.set(name, resolveRoute(name, call, topics, settings));
     return routes;
   }
 

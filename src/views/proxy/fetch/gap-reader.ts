@@ -78,7 +78,7 @@ export class GapReader {
     const reach = ready?.reach ?? new FetchedBatches(fetched.records, []).lastOffset + 1;
     if (Math.min(known.next, Number(readableEnd(fetched, isCommitted))) <= reach) return undefined;
     const leaderEpoch = leaderEpochOf(chunk);
-    if (sureIdOf(step, chunk) !== undefined && holdsIn({ leaderEpoch, epochEnd: -1 }, known))
+    if (verifiedTopicId(step, chunk) !== undefined && holdsIn({ leaderEpoch, epochEnd: -1 }, known))
       return Promise.resolve(jumpOver(known, step, fetched, leaderEpoch));
     return this.#gaps
       .confirm(place, isCommitted, Number(sent.offset))
@@ -109,7 +109,7 @@ export class GapReader {
   #placeOf(step: FetchStep, chunk: Chunk, selection: Selection): FilteredPartition | undefined {
     if (selection.is !== 'filtered') return undefined;
     const { topic, entry } = selection.common;
-    const id = sureIdOf(step, chunk) ?? this.#gaps.idBefore(topic, step.startedAtMs);
+    const id = verifiedTopicId(step, chunk) ?? this.#gaps.idBefore(topic, step.startedAtMs);
     return id === undefined ? undefined : { entry, topic, id, partition: chunk.asked.index };
   }
 }
@@ -130,7 +130,7 @@ function jumpOver(
 }
 
 /** The id of the topic that answered, if certain. After a Fetch by name, a view's source topic id is checked anyway. */
-function sureIdOf({ call }: FetchStep, { route }: Chunk): string | undefined {
+function verifiedTopicId({ call }: FetchStep, { route }: Chunk): string | undefined {
   return viewOf(route)?.base_id ?? (call.version >= FETCH_TOPIC_IDS_FROM ? route.source : undefined);
 }
 

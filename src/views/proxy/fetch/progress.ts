@@ -38,7 +38,7 @@ export class RejectedRanges {
   ahead(asked: AskedPartition, request: FetchRequest): AskedPartition {
     if (this.#rejectedRanges.size === 0) return asked;
     const range = this.#rejectedRanges.get(keyOf(asked));
-    if (range?.position !== asked.offset || range.terms !== termsOf(asked, request)) {
+    if (range?.position !== asked.offset || range.terms !== fetchTermsKeyOf(asked, request)) {
       this.forget(asked);
       return asked;
     }
@@ -55,7 +55,7 @@ export class RejectedRanges {
     const batches = new FetchedBatches(records, []);
     // A new leader may have cut the log, and written other records at those offsets.
     const leaderEpoch = Math.max(range.leaderEpoch, batches.bytes.length > 0 ? batches.leaderEpochOf(0) : logEpoch);
-    const holds = selection.is === 'filtered' && judgeOf(selection) === range.judge;
+    const holds = selection.is === 'filtered' && filterKeyOf(selection) === range.judge;
     if (holds && leaderEpoch === range.leaderEpoch) return true;
     // The epoch is kept, or the client would be sent back each time that it gets here.
     this.#rejectedRanges.set(keyOf(asked), { ...range, next: range.position, leaderEpoch }, 0);
@@ -72,8 +72,8 @@ export class RejectedRanges {
     const range = {
       position: filtered.lastKept < 0 ? asked.offset : BigInt(filtered.lastKept + 1),
       next: BigInt(filtered.lastOffset + 1),
-      judge: judgeOf(selection),
-      terms: termsOf(asked, request),
+      judge: filterKeyOf(selection),
+      terms: fetchTermsKeyOf(asked, request),
       leaderEpoch: Math.max(filtered.leaderEpoch, logEpoch, this.#rejectedRanges.get(keyOf(asked))?.leaderEpoch ?? -1),
     };
     this.#rejectedRanges.set(keyOf(asked), range, 0);
@@ -85,10 +85,10 @@ export class RejectedRanges {
 }
 
 /** A restored catalog can give the same ids to another filter. Skips don't count: a range ends before any stop. */
-function judgeOf({ common: { entry } }: FilteredSelection): string {
+function filterKeyOf({ common: { entry } }: FilteredSelection): string {
   return JSON.stringify([entry.policy, entry.definition?.digest]);
 }
 
-function termsOf({ leaderEpoch }: AskedPartition, { isCommitted }: FetchRequest): string {
+function fetchTermsKeyOf({ leaderEpoch }: AskedPartition, { isCommitted }: FetchRequest): string {
   return `${leaderEpoch} ${isCommitted}`;
 }

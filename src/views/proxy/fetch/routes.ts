@@ -13,7 +13,7 @@ import type { FilteringOptions } from '../fetch-options.js';
 import { closed, type ClosedRoute, type Route } from './gate.js';
 
 /** `topic` is a name or an id, as the client sent it. `topics` is undefined until the catalog has answered once. */
-export function routeOf(
+export function resolveRoute(
   topic: string,
   call: FetchCall,
   topics: KafkaTopics | undefined,

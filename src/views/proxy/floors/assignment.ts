@@ -20,7 +20,7 @@
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import type { GroupStarts, NotedClient, StartNote, Uncommitted } from '../../../server/catalog/groups/start-note.js';
-import { becomesCommit, mayBeMirrored, notesOf, startsBelow } from '../../../server/catalog/groups/start-rules.js';
+import { becomesCommit, mayBeMirrored, createNotes, startsBelow } from '../../../server/catalog/groups/start-rules.js';
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import { WALL_CLOCK } from '../../../core/clock.js';
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
@@ -334,7 +334,7 @@ async function noteAssignment(
       'another group with the same client id has just returned to these partitions. Give each its own client.id';
     floors.options.warn("a group may be told another group's floor as the end", why, fieldsOf(preparing));
   }
-  return written?.notes ?? notesOf(assignment, new Map(), WALL_CLOCK.unixMs());
+  return written?.notes ?? createNotes(assignment, new Map(), WALL_CLOCK.unixMs());
 }
 
 type Reported = Pick<Preparing, 'floors' | 'client' | 'member' | 'topic'>;

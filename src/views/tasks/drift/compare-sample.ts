@@ -15,7 +15,7 @@ import type { SliceRunner } from '../../../engine/scan/slice.js';
 import { isAt } from '../trial/field-tree.js';
 import { DecodedRecord, textOf } from './decoded-record.js';
 import type { DriftReply, DriftTask, FieldVerdicts, Place, SampledRecord, Verdict } from './drift-task.js';
-import { mayHaveDrifted, sightsOf, type SoughtField, verdictOf } from './field-drift.js';
+import { mayHaveDrifted, observeField, type SoughtField, decideVerdict } from './field-drift.js';
 import { findTenants, judgeTenants, type TenantOf } from './tenant-verdicts.js';
 
 /** After this time a task leaves its other fields to the next, so that fetches get their turn. */
@@ -28,7 +28,7 @@ const [SEARCHED_RECORDS, SEARCHED_DEPTH, HIDDEN_PLACES_MAX] = [8, 8, 4];
 
 export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner, task: DriftTask): DriftReply {
   const startedAtMs = clock.nowMs();
-  const windows = task.chunks.map((chunk) => windowOf(cursor, chunk));
+  const windows = task.chunks.map((chunk) => sampleChunk(cursor, chunk));
   const byOffset = new Map(windows.flatMap(({ records }) => records.map((one) => [one.offset, one])));
   for (const { offset } of task.sample) byOffset.delete(offset);
   const added = [...byOffset.values()];
@@ -65,7 +65,7 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
     }
     const [records, { kinds }] = [sample.map(decoded), task];
     if (tenantAt === undefined)
-      return [{ verdict: verdictOf(sightsOf(records, field), { ...field, kinds, earlier: records }) }];
+      return [{ verdict: decideVerdict(observeField(records, field), { ...field, kinds, earlier: records }) }];
     const key = JSON.stringify(tenantAt);
     if (!tenantsAt.has(key)) tenantsAt.set(key, findTenants(records, tenantAt));
     return judgeTenants(records, field, kinds, [tenantAt, tenantsAt.get(key)!]);
@@ -107,7 +107,7 @@ function isHiddenBy(path: RecordPath, [part, ...steps]: Place): boolean {
 }
 
 /** Samples the records of one chunk. It stops silently at corrupt data, which the view's readers report. */
-function windowOf(cursor: FrameCursor, { bytes, aborted, from, nextOffset }: DriftTask['chunks'][number]) {
+function sampleChunk(cursor: FrameCursor, { bytes, aborted, from, nextOffset }: DriftTask['chunks'][number]) {
   const { kernel, unpacked, batchBytesMax } = cursor;
   const options = { partitionId: 0, baseOffset: 0, sealed: true, verifyChecksums: true, aborted };
   const reader = kafkaReader({ ...options, kernel, unpacked, batchBytesMax });

@@ -23,7 +23,7 @@ export interface SoughtField extends TestedField {
   readonly hiddenNames?: Place;
 }
 
-/** What `verdictOf` needs to know besides each record's `Sight`. */
+/** What `decideVerdict` needs to know besides each record's `Sight`. */
 interface Terms extends Pick<SoughtField, 'place' | 'types' | 'isHidden' | 'hiddenNames'> {
   readonly kinds: readonly Place[];
   /** The records that can show that a name isn't new. */
@@ -72,7 +72,7 @@ const OTHER_NAMES_MAX = 7;
 const IMAGES: Place = ['before', 'after'];
 
 /** Leaves out records that show nothing about the field, such as tombstones, or a null or empty list along its path. */
-export function sightsOf(
+export function observeField(
   records: readonly DecodedRecord[],
   { place, types, isOptional, isHidden }: SoughtField,
 ): Sight[] {
@@ -102,7 +102,7 @@ export function sightsOf(
 
 /** False if each record has the field, or leaves it unset without any member that could be a successor. */
 export function mayHaveDrifted(records: readonly DecodedRecord[], field: SoughtField): boolean {
-  const [sights, { place }] = [sightsOf(records, field), field];
+  const [sights, { place }] = [observeField(records, field), field];
   if (!sights.some(({ fault }) => fault)) return false;
   const holder = place.slice(0, -1);
   const usual = new Set(sights.flatMap(({ record, fault }) => (fault ? [] : record.namesAt(holder))));
@@ -114,7 +114,7 @@ export function mayHaveDrifted(records: readonly DecodedRecord[], field: SoughtF
   return sights.some((sight) => sight.fault && !isOnlyUnset(sight));
 }
 
-export function verdictOf(all: readonly Sight[], field: Terms, alike = alikeAmong(all, field)): Verdict {
+export function decideVerdict(all: readonly Sight[], field: Terms, alike = alikeAmong(all, field)): Verdict {
   const { place } = field;
   const { sights, successors, oldValues } = alike;
   if (sights.length === 0) return all.length > 0 && all.at(-1)!.fault === undefined ? 'fits' : 'unsure';
@@ -143,8 +143,8 @@ export function verdictOf(all: readonly Sight[], field: Terms, alike = alikeAmon
   const was = sights.slice(0, split).findLast(({ record }) => typeOf(record.at(place)))?.record ?? old;
   const { isProven, ...change } =
     newest.fault === 'missing'
-      ? absenceOf(place, newest, successors.get(newest)!, recursAt)
-      : otherFormOf(place, was, newest, recursAt);
+      ? describeAbsence(place, newest, successors.get(newest)!, recursAt)
+      : describeOtherForm(place, was, newest, recursAt);
   // A field that is only absent from some records has become optional.
   const isGone = newest.fault === 'missing' && change.successor === undefined;
   if (isGone && later.slice(-RUN_RECORDS).some(({ fault }) => !fault)) return 'unsure';
@@ -168,7 +168,7 @@ export function verdictOf(all: readonly Sight[], field: Terms, alike = alikeAmon
     .filter(({ place: to }) => lacking[0]!.record.at(to) !== undefined)
     .slice(0, OTHER_NAMES_MAX)
     .map((other) => {
-      const absence = absenceOf(place, newest, [other], recursAt);
+      const absence = describeAbsence(place, newest, [other], recursAt);
       return { ...drift, change: absence.change, successor: absence.successor, isMoved: absence.isMoved };
     });
   return { ...drift, otherLeaks };
@@ -254,7 +254,7 @@ function compareShapes(
 
 type Change = Pick<Drift, 'change' | 'successor' | 'either' | 'isMoved'> & { readonly isProven: boolean };
 
-function absenceOf(
+function describeAbsence(
   place: Place,
   { record, depth }: Sight,
   found: Successor[],
@@ -279,7 +279,7 @@ function absenceOf(
   return { change, successor, either: isWritable ? either : undefined, isMoved, isProven: proven.length > 0 };
 }
 
-function otherFormOf(
+function describeOtherForm(
   place: Place,
   old: DecodedRecord,
   { record, fault }: Sight,

@@ -7,7 +7,7 @@
 import { type DecodedRecord, isFilled, textOf } from './decoded-record.js';
 import type { FieldVerdicts, Place } from './drift-task.js';
 import { keepSharedKinds } from './event-kinds.js';
-import { alikeAmong, type Sight, sightsOf, type SoughtField, verdictOf } from './field-drift.js';
+import { alikeAmong, type Sight, observeField, type SoughtField, decideVerdict } from './field-drift.js';
 
 /** If this many tenants drift, all are assumed to share one producer, even those with too few records in the sample. */
 const TENANTS_FOR_ALL = 16;
@@ -17,7 +17,7 @@ export type TenantOf = (record: DecodedRecord) => string | undefined;
 /** Returns a function that gives a record's tenant. It follows the tenant field if that was renamed or moved. */
 export function findTenants(records: readonly DecodedRecord[], place: Place): TenantOf {
   const nameAt = (record: DecodedRecord, at: Place) => (isFilled(record.at(at)) ? textOf(record.at(at)) : undefined);
-  const sights = sightsOf(records, { place, types: [], isOptional: false });
+  const sights = observeField(records, { place, types: [], isOptional: false });
   const names = new Set(records.flatMap((record) => nameAt(record, place) ?? []));
   const moved = new Map<DecodedRecord, string | undefined>();
   for (const [{ record, fault }, found] of alikeAmong(sights, { place, kinds: [], earlier: records }).successors)
@@ -35,10 +35,10 @@ export function judgeTenants(
   kinds: readonly Place[],
   [tenantAt, tenantOf]: readonly [Place, TenantOf],
 ): FieldVerdicts {
-  const all = sightsOf(records, field);
+  const all = observeField(records, field);
   const terms = { ...field, kinds: kinds.filter((kind) => String(kind) !== String(tenantAt)), earlier: records };
   const alike = alikeAmong(all, terms);
-  const common = verdictOf(all, terms, alike);
+  const common = decideVerdict(all, terms, alike);
   const changed = alike.sights.filter(({ fault }) => fault);
   if (typeof common === 'object') {
     const tenants = new Set(changed.flatMap(({ record }) => (record.offset < common.offset ? [] : [tenantOf(record)])));
@@ -59,7 +59,7 @@ export function judgeTenants(
       ? own.filter((sight) => !sight.fault || isChanged.has(sight))
       : [];
     const sights = keepSharedKinds(candidates, field.place, terms.kinds, alike.movedTo);
-    return { tenant, verdict: verdictOf(own, { ...terms, isOfTenant: true }, { ...alike, sights }) };
+    return { tenant, verdict: decideVerdict(own, { ...terms, isOfTenant: true }, { ...alike, sights }) };
   });
   return [{ verdict: common === 'fits' ? common : 'unsure' }, ...verdicts];
 }

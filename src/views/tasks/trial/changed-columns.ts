@@ -20,7 +20,7 @@ import type { LoweredFilter } from '../../../engine/filter/ir.js';
 import type { Datum } from '../../../engine/filter/reference/decode-by-schema.js';
 import { leafJudge } from '../../../engine/filter/reference/evaluate-leaf.js';
 import type { EvaluatedRecord } from '../../../engine/filter/reference/record-values.js';
-import { CHANGED, type Condition, conditionsOf, UNSURE } from '../../../engine/filter/table/columns.js';
+import { CHANGED, type Condition, splitConditions, UNSURE } from '../../../engine/filter/table/columns.js';
 import { eventPathsOf } from '../../../engine/filter/table/conditions.js';
 import { INFINITY } from '../../../engine/filter/table/infinite-times.js';
 import type { RegexEngine } from '../../../engine/filter/text/regex.js';
@@ -72,7 +72,7 @@ export function columnNoter(
   schemas: SchemaFinder<WriterSchema>,
   regex: RegexEngine,
 ): (sample: ColumnSample, row: JudgedRow) => void {
-  const { conditions } = conditionsOf(root, asTable === 'debezium');
+  const { conditions } = splitConditions(root, asTable === 'debezium');
   const event = eventPathsOf(root)[0]!;
   const tested = conditions.flatMap(({ columns }) => columns);
   const askedAbsent = conditions.flatMap(({ test, asked }) => (test.node === 'not' ? asked : []));

@@ -10,7 +10,7 @@ import { onceForEach } from '../../../core/once-for-each.js';
 import { isUnfitForHash } from '../../../engine/rewrite/connect-types.js';
 import { HASH_TEXT_BYTES } from '../../../engine/rewrite/hash.js';
 import { refusesUuid } from '../../../engine/rewrite/json/empty-value.js';
-import { Shape, shapeOf } from '../../../engine/rewrite/json/json-schema.js';
+import { Shape, createRootShape } from '../../../engine/rewrite/json/json-schema.js';
 import { memberOf, textIn, textsIn } from '../../../engine/rewrite/json/nodes.js';
 import { isColumn, itemsOf, keywordsIn } from '../../../engine/rewrite/json/schema-files.js';
 import type { Field } from './field-tree.js';
@@ -27,7 +27,7 @@ export interface Needs {
 /** Returns a function that gives the `Needs` of a field of this schema. Throws if the schema can't be used. */
 export function needsBy({ source, jsonSchema: text = '', jsonReferences }: RegistrySchema): (field: Field) => Needs {
   if (source === null) {
-    const root = shapeOf({ text, references: jsonReferences });
+    const root = createRootShape({ text, references: jsonReferences });
     return (field) => jsonNeeds(root, field);
   }
   const schema = compileSchema(source);

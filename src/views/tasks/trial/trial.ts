@@ -27,7 +27,7 @@ import type { Trial } from '../../../api/trial.js';
 import type { CompiledScan, ScanCompiler } from '../../../engine/scan/compile/compile.js';
 import { pathsOf, type RecordPath, rulesOf } from '../../../engine/scan/plan/field-lists.js';
 import { sharedDecoders } from '../../../engine/scan/compile/payload-decoders.js';
-import { type Found, foundOf, frameOf } from '../../../engine/scan/describe/describe-records.js';
+import { type Found, foundOf, writeRecordFrame } from '../../../engine/scan/describe/describe-records.js';
 import { RecordDecoder } from '../../../engine/scan/describe/record-decoder.js';
 import { faultFacts, faultMembers } from '../../../engine/scan/fault-detail.js';
 import { type Fate, Output } from '../../../engine/scan/output.js';
@@ -293,7 +293,7 @@ class TrialProgram extends ExplainingProgram {
     noteEffects(effects, this.paths, before, after);
     noteEmptied(found.traps, after, tree.encrypted ?? {});
     if (effects !== found.ofMatches || found.records.length >= this.task.maxRecords) return;
-    const textOf = (one: Found): string => frameOf(one, decoder.readableKey(one), decoder, FORM);
+    const textOf = (one: Found): string => writeRecordFrame(one, decoder.readableKey(one), decoder, FORM);
     found.records.push(`{"before":${textOf(stored)},"after":${textOf(rewritten)}}`);
   }
 

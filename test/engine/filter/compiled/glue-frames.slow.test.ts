@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { SchemaSource } from '../../../../src/engine/codec/schema-source.js';
 import { causeOf } from '../../../../src/core/record/fault-advice.js';
 import type { FilterOptions } from '../../../../src/engine/filter/dialect/compiled-filter.js';
-import { faultCauseOf } from '../../../../src/engine/filter/reference/fault-cause.js';
+import { findFaultCause } from '../../../../src/engine/filter/reference/fault-cause.js';
 import { loweredIn } from '../../../support/filter/languages.js';
 import {
   agreedIn,
@@ -83,7 +83,7 @@ describe.each([
     // The number is in the record, but not as text.
     expect(verdict(world, frame(RANDOM, ORDER), 'search("7")')).toMatch(/^(fault malformed|rejected packed)$/);
     expect(verdict(world, keyed(frame(RANDOM, '`{"city":"K\\u00f6ln"}`')), 'search("Köln")')).toBe('selected');
-    const { detail } = faultCauseOf(readingIn(world, loweredIn('cel', 'qty == 7'), recordOf(frame(1, ORDER))));
+    const { detail } = findFaultCause(readingIn(world, loweredIn('cel', 'qty == 7'), recordOf(frame(1, ORDER))));
     expect(detail).toContain('give glue://REGION');
     expect(causeOf({ reason: 'malformed', detail })).toBe('glue');
   });

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { fingerprintOf } from '../../../../src/engine/codec/avro/fingerprint.js';
 import { compileAvro } from '../../../../src/engine/codec/avro/schema.js';
 import { causeInDetail } from '../../../../src/core/older-services.js';
-import { faultCauseOf } from '../../../../src/engine/filter/reference/fault-cause.js';
+import { findFaultCause } from '../../../../src/engine/filter/reference/fault-cause.js';
 import type { FilterOptions } from '../../../../src/engine/filter/dialect/compiled-filter.js';
 import { loweredIn } from '../../../support/filter/languages.js';
 import {
@@ -225,7 +225,7 @@ describe("a fault's detail", () => {
     ["Reader schema 8 can't read", REGISTRY, prefixed(2, ORDER), { readerSchema: 8 }, 2],
   ])('says: %s', (words, world, given, options, schema = undefined) => {
     const reading = readingIn(world, loweredIn('cel', 'qty == 7', options), recordOf(given));
-    const cause = faultCauseOf(reading);
+    const cause = findFaultCause(reading);
     expect(cause.detail).toContain(words);
     expect(cause.schema).toBe(schema);
     // An older service sends only the detail, which must lead to the same cause.

@@ -8,7 +8,7 @@ import { FAST_BODIES } from '../../../../src/engine/filter/compiled/expression/f
 import { obviousBody } from '../../../../src/engine/filter/compiled/expression/obvious-body.js';
 import { ABSENT, LIST, Operand } from '../../../../src/engine/filter/compiled/expression/operand.js';
 import { TermRun } from '../../../../src/engine/filter/compiled/expression/term-run.js';
-import { type Call, callOf, resultOf } from '../../../../src/engine/filter/functions/call.js';
+import { type Call, createCall, applyCall } from '../../../../src/engine/filter/functions/call.js';
 import { NEGATE, STRING_OF_ATOM } from '../../../../src/engine/filter/functions/conversions.js';
 import type { Callee, Result } from '../../../../src/engine/filter/functions/declaration.js';
 import { calleeNamed, FUNCTIONS } from '../../../../src/engine/filter/functions/table.js';
@@ -51,7 +51,7 @@ function* trialsOf(callee: Callee): Generator<[Call, (Atom | null)[]]> {
     const count = takes.filter(({ words }) => words === undefined).length;
     for (const first of [...VALUES, ...Array.from({ length: fuzzScale(2000, 40_000) }, any)]) {
       const words = takes.slice(count).map((parameter) => random.pick(parameter.words!));
-      yield [callOf(callee, count, words), Array.from({ length: count }, (_, at) => (at === 0 ? first : any()))];
+      yield [createCall(callee, count, words), Array.from({ length: count }, (_, at) => (at === 0 ? first : any()))];
     }
   }
 }
@@ -77,7 +77,7 @@ it.each([...FUNCTIONS.values()])(
 
 it.each(CALLEES)('$name gives only the types that it declares', (callee) => {
   for (const [call, values] of trialsOf(callee)) {
-    const result = resultOf(call, values, () => {});
+    const result = applyCall(call, values, () => {});
     if (result !== undefined) expect(call.overloads.flatMap(({ gives }) => gives)).toContain(typeOf(result));
   }
 });

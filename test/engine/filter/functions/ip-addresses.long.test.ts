@@ -1,7 +1,7 @@
 /** IP addresses and ranges follow Kubernetes' rules, and agree with Python's `ipaddress` on random texts. */
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { callOf, resultOf } from '../../../../src/engine/filter/functions/call.js';
+import { createCall, applyCall } from '../../../../src/engine/filter/functions/call.js';
 import { calleeNamed } from '../../../../src/engine/filter/functions/table.js';
 import { agreedVerdict } from '../../../support/filter/function-examples.js';
 import { loweredIn } from '../../../support/filter/languages.js';
@@ -74,7 +74,7 @@ it("agrees with Python's ipaddress on random texts", { timeout: 60_000 }, () => 
   const output = execFileSync('python3', ['-c', PYTHON], { input: JSON.stringify(calls), maxBuffer: 2 ** 28 });
   const expected: unknown[] = JSON.parse(output.toString());
   const differing = calls.filter(([name, ...args], at) => {
-    const result = resultOf(callOf(calleeNamed(name!)!, args.length), args, () => {}) ?? null;
+    const result = applyCall(createCall(calleeNamed(name!)!, args.length), args, () => {}) ?? null;
     return (typeof result === 'bigint' ? Number(result) : result) !== expected[at];
   });
   expect(differing.slice(0, 10)).toEqual([]);

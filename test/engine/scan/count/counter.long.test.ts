@@ -4,7 +4,7 @@ import { Columns } from '../../../../src/cli/search/grep/columns.js';
 import { KNOWN_BYTES_MAX, OPEN_RUNS_MAX, RUN_BYTES_MAX } from '../../../../src/engine/scan/count/limits.js';
 import { needsPayload, noMisses, RecordRows, UNREAD } from '../../../../src/engine/scan/count/row.js';
 import { rowText } from '../../../../src/engine/scan/count/row-text.js';
-import { RecordDecoder, undecodedOf } from '../../../../src/engine/scan/describe/record-decoder.js';
+import { RecordDecoder, splitDeliveredRecord } from '../../../../src/engine/scan/describe/record-decoder.js';
 import { forEachRow, recordsOf, runBytes } from '../../../../src/engine/scan/pages/plain-page.js';
 import type { RowSpec } from '../../../../src/engine/scan/plan/spec.js';
 import { breakJson, randomJson, randomScalar } from '../../../support/random/random-json.js';
@@ -22,7 +22,7 @@ function readPlainly(payloads: readonly Payload[], where: string, rows: RowSpec)
   const decoder = new RecordDecoder(runner.compiler, spec.filters[0]!, []);
   const [counts, misses, sent] = [{} as Record<string, number>, noMisses(rows), [] as number[]];
   for (const record of pages.flatMap(recordsOf)) {
-    const found = undecodedOf(record);
+    const found = splitDeliveredRecord(record);
     const { json, names } = rows.fields.some(needsPayload) ? decoder.readable(found, rows.padsTimes) : UNREAD;
     if (record.fault !== undefined || json === undefined) {
       sent.push(record.offset);

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { PROCESS_CLOCK } from '../../../../src/core/clock.js';
 import type { CodecName } from '../../../../src/core/codecs.js';
 import { Counts } from '../../../../src/engine/scan/count/counts.js';
-import { rowFieldOf } from '../../../../src/engine/scan/count/fields.js';
+import { parseRowField } from '../../../../src/engine/scan/count/fields.js';
 import {
   LISTED_VALUE_LENGTH_MAX,
   LISTED_VALUES_MAX,
@@ -22,7 +22,7 @@ import { type Payload, runner, scan, someAvro, someProtobuf, timeMsAt } from './
 
 type Scanned = ReturnType<typeof scan>;
 
-const fieldsOf = (paths: readonly string[]): RowField[] => paths.map((path) => rowFieldOf(path, 'count_by'));
+const fieldsOf = (paths: readonly string[]): RowField[] => paths.map((path) => parseRowField(path, 'count_by'));
 const selecting = (names: string[]) => ({ select: { names, fields: fieldsOf(names) } });
 
 function specOf(paths: string[], each: string[] = [], everyMs?: number): RowSpec {
@@ -240,7 +240,7 @@ describe('a path', () => {
   it.each(['[]', 'json()', 'json("1")', 'json(a, b)', 'size(a)', 'a[b[]]', 'json(record)', 'record[]'])(
     'is not %s',
     (text) => {
-      expect(problemFrom(() => rowFieldOf(text, 'select', '/select/0'))).toMatchObject({
+      expect(problemFrom(() => parseRowField(text, 'select', '/select/0'))).toMatchObject({
         code: 'invalid_request',
         field: '/select/0',
       });

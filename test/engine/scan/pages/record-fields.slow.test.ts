@@ -1,6 +1,6 @@
 /** Everything that runs a filter gives it the record's own key, offset and time. */
 import { describe, expect, it } from 'vitest';
-import { pageOf } from '../../../../src/client/page.js';
+import { parsePage } from '../../../../src/client/page.js';
 import { FilterGuard } from '../../../../src/guard/filter-guard.js';
 import { testFilter } from '../../../../src/engine/scan/compile/filter-tasks.js';
 import { planTest } from '../../../../src/engine/scan/plan/plan-filter.js';
@@ -35,7 +35,7 @@ describe.each([
     const { pages } = scanned([runner], requestOf(segments, { filters: [{ id: 'f', ...entry }] }), {
       encoding: 'json',
     });
-    const page = pageOf(pages[0]!, { partitionId: 0, generation: 'g' });
+    const page = parsePage(pages[0]!, { partitionId: 0, generation: 'g' });
     expect(page.records.map(({ offset }) => offset)).toEqual(offsets);
     const guard = new FilterGuard(cachedRegexEngine, { filter: { dialect: 'cel', filter: text } });
     const judge = await guard.judgeOf(page.policy, () => expect.unreachable());

@@ -16,7 +16,7 @@ import {
   KEYS_AGE_MS_MAX,
 } from '../../../../src/server/http/auth/identity-provider.js';
 import { KeyRing } from '../../../../src/server/http/auth/key-ring.js';
-import { memberOf, whyNoRights } from '../../../../src/server/http/auth/provider-tokens.js';
+import { verifyProviderToken, whyNoRights } from '../../../../src/server/http/auth/provider-tokens.js';
 import {
   AUDIENCE,
   type Claims,
@@ -39,7 +39,7 @@ function follower(settings: Record<string, string> = {}) {
     log: { info: () => undefined, warn: (_fields: object, message: string) => void warnings.push(message) },
     wait: async (ms) => void (time.ms += ms),
   });
-  const read = (token: string) => memberOf(token, provider, WALL_CLOCK, new Map());
+  const read = (token: string) => verifyProviderToken(token, provider, WALL_CLOCK, new Map());
   const outcome = (token: string) =>
     read(token).then(
       () => 'ok',

@@ -1,10 +1,10 @@
 /** When a check has read too little of its sample to count as one. */
 import { expect, it } from 'vitest';
-import { trialGapOf } from '../../../../src/views/http/check/sample-gap.js';
+import { whyTrialIncomplete } from '../../../../src/views/http/check/sample-gap.js';
 import type { RangeRead } from '../../../../src/api/preview.js';
 
 const gapAfter = (stop: RangeRead['stop'], examined: number): string | undefined =>
-  trialGapOf({ stop, examined } as RangeRead);
+  whyTrialIncomplete({ stop, examined } as RangeRead);
 
 it('takes a trial that is cut short before 100 records for no check', () => {
   expect(gapAfter('deadline', 0)).toMatch(/^None was read in time/);

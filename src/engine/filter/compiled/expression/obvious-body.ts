@@ -14,7 +14,7 @@ import {
   SLOT_TRUE,
 } from '../../../../core/record/slots.js';
 import { Fault, TOO_DEEP, TOO_LARGE } from '../../../../core/record/verdict.js';
-import { type Call, parametersAt, resultOf } from '../../functions/call.js';
+import { type Call, parametersAt, applyCall } from '../../functions/call.js';
 import type { ContainedValue, Parameter, Result } from '../../functions/declaration.js';
 import { copyWork } from '../../functions/parameters.js';
 import { isContainer, type TermValue } from '../../typed-values.js';
@@ -29,7 +29,7 @@ export function obviousBody(run: TermRun, out: Operand, call: Call): Body {
   return (...args) => {
     try {
       const values = args.map((arg, at) => readers[at]!(asBytes(arg)));
-      const result = resultOf(call, values, run.spendOrThrow);
+      const result = applyCall(call, values, run.spendOrThrow);
       if (result !== undefined) return operandOf(run, result, out);
       return args.some(({ kind }) => kind === NULL) ? IS_ABSENT : IS_MISMATCH;
     } catch (thrown) {

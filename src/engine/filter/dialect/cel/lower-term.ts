@@ -1,7 +1,7 @@
 /** Lowers any checked condition to one `expression` leaf of the IR. Constant parts are folded here, once. */
 import { CEL_LIMITS, EXPRESSION_WORK_MAX } from '../../../../core/limits/expression-limits.js';
 import { PATH_BYTES_MAX, PATH_INDEX_MAX, PATH_SEGMENTS_MAX } from '../../../../core/limits/limits.js';
-import { callOf, countBeforeWords, parametersAt, resultOf } from '../../functions/call.js';
+import { createCall, countBeforeWords, parametersAt, applyCall } from '../../functions/call.js';
 import { NEGATE, STRING_OF_ATOM } from '../../functions/conversions.js';
 import type { Callee } from '../../functions/declaration.js';
 import { calleeNamed } from '../../functions/table.js';
@@ -230,7 +230,7 @@ function calleeOf({ name, args: [first] }: NodeOf<'call'>): Callee | undefined {
 }
 
 function callTerm(callee: Callee, given: readonly Term[], words: readonly string[] = []): Term {
-  const call = callOf(callee, given.length, words);
+  const call = createCall(callee, given.length, words);
   const args = given.map((arg, at): Term => {
     const makesBytes = parametersAt(call.overloads, at).some((parameter) => parameter.makesBytes);
     return makesBytes ? { term: 'bytes', of: arg } : arg;
@@ -246,7 +246,7 @@ function folded(term: Term): Term {
   if (term.term !== 'arithmetic' && (term.term !== 'call' || term.callee.isConversion !== true)) return term;
   const values = operandsOf(term).map((operand) => (operand.term === 'constant' ? operand.value : null));
   if (values.includes(null)) return term;
-  const value = term.term === 'call' ? resultOf(term, values, () => {}) : calculate(term.op, values[0]!, values[1]!);
+  const value = term.term === 'call' ? applyCall(term, values, () => {}) : calculate(term.op, values[0]!, values[1]!);
   return value === undefined || isScaled(value) || isContainer(value) ? term : { term: 'constant', value };
 }
 

@@ -77,7 +77,7 @@ export function readLogFacts(
   if (isTailBroken && tail.mayBeUnfinished) refuseShortTail(files, tail, replicatedEnd);
   const isDamaged = tail.isDamaged || isTailBroken;
   const end = isTailBroken ? replicatedEnd : tail.end;
-  const topicId = topicIdOf(files);
+  const topicId = readPartitionTopicId(files);
   const facts = {
     ...(topicId === undefined ? {} : { topicId }),
     end,
@@ -104,7 +104,7 @@ function refuseShortTail({ segments }: KafkaFiles, { end, wholeBytes }: Tail, hi
   );
 }
 
-function topicIdOf({ folder }: KafkaFiles): string | undefined {
+function readPartitionTopicId({ folder }: KafkaFiles): string | undefined {
   const text = folder.readText('partition.metadata', CHECKPOINT_BYTES_MAX);
   return text === undefined ? undefined : (readTopicId(text) ?? folder.refuseFile('partition.metadata', UNREADABLE));
 }

@@ -74,7 +74,7 @@ function schemaOfStep(schema: Value, step: string | number): Value | undefined {
 }
 
 /** Says how the site's condition fits its column. Returns undefined if the column's type doesn't matter to it. */
-export function readingOf(record: Specimen, site: Site, column: Column, value: TermValue): Reading | undefined {
+export function checkColumnTest(record: Specimen, site: Site, column: Column, value: TermValue): Reading | undefined {
   const calls: NodeOf<'call'>[] = [];
   let test: NodeOf<'call'> | undefined;
   for (const one of site.above.toReversed()) {

@@ -97,7 +97,7 @@ export function ofSearch(record: Specimen, input: SearchInput, read: Read, holds
     .flatMap(([field]) => [...partsIn(record, [`json(${field})`, unlessFault(() => read(`json(${field})`)) ?? null])]);
   if (line && hiddenIn(['payload', line], input)?.evidence === 'found') return ofBinaryPayload(read);
   const cells = line ? cellsIn(line) : [];
-  const sightingOf = (hidden: readonly Hidden[], symptom: Symptom): Sighting => {
+  const findingOf = (hidden: readonly Hidden[], symptom: Symptom): Sighting => {
     const test = hidden.map((one) => one.test).join(' || ');
     const codec = cells.includes(hidden[0]!.part) && !record.isText ? ' with --codec text' : '';
     const others = input.texts.length > 1 ? ', and likewise for the other texts,' : '';
@@ -109,14 +109,14 @@ export function ofSearch(record: Specimen, input: SearchInput, read: Read, holds
     .flatMap((part) => hiddenIn(part, input) ?? [])
     .filter(({ test }) => test.length <= FIX_LENGTH_MAX);
   const found = hidden.find(({ evidence }) => evidence === 'found');
-  if (found) return sightingOf([found], { stage: 1, start: 'a record has this text in another encoding' });
+  if (found) return findingOf([found], { stage: 1, start: 'a record has this text in another encoding' });
   const lengthOf = ({ part: [, value] }: Hidden): number => bytesOf(value).length;
   const longest = hidden.toSorted((a, b) => lengthOf(b) - lengthOf(a)).slice(0, GUESSED_FIELDS_MAX);
   const isLikely = (one: Hidden): boolean =>
     one.evidence === 'likely' &&
     (one.part[0] === 'record.key' || lengthOf(one) >= GUESSED_SHARE_MIN * (record.payload?.length ?? 0));
   if (!longest.some(isLikely)) return { symptom: { stage: -1 } };
-  return sightingOf(longest, { stage: 0, start: 'the text may be in another encoding', isGuess: true });
+  return findingOf(longest, { stage: 0, start: 'the text may be in another encoding', isGuess: true });
 }
 
 /** No expression reads the raw bytes of a payload, so the fix selects the record by its partition and offset. */

@@ -8,7 +8,7 @@ import { type Compression, compressionOf, isCompressedField } from '../../../../
 import type { Path } from '../../../../../core/record/path.js';
 import { uuidBytes } from '../../../../../core/record/uuid.js';
 import type { Fix, Specimen } from '../../../advice/hints.js';
-import { callOf, parametersAt, resultOf } from '../../../functions/call.js';
+import { createCall, parametersAt, applyCall } from '../../../functions/call.js';
 import { TIME } from '../../../functions/parameters.js';
 import { calleeNamed, textTestOf } from '../../../functions/table.js';
 import { isScaled } from '../../../term-decimals.js';
@@ -423,7 +423,7 @@ export function isNoTime(value: TermValue): boolean {
 }
 
 export function convert(to: 'int' | 'double', text: string): TermValue | undefined {
-  return resultOf(callOf(calleeNamed(to)!, 1), [text], () => {});
+  return applyCall(createCall(calleeNamed(to)!, 1), [text], () => {});
 }
 
 /** True from 1980 to 2200. The units are a thousand apart, so a count is such a time in at most one of them. */

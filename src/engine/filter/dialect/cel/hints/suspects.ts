@@ -33,7 +33,7 @@ import { parseCel } from '../parse.js';
 import { parseTextList } from '../text-list.js';
 import { Patterns } from '../patterns.js';
 import { type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, textOf } from '../tree.js';
-import { columnOf, CONVERSION, NUMERIC_SETTINGS, readingOf } from './connect-columns.js';
+import { columnOf, CONVERSION, NUMERIC_SETTINGS, checkColumnTest } from './connect-columns.js';
 import { keyFixes, ofSearch, otherEncodingOf } from './encodings.js';
 import {
   areTimes,
@@ -337,7 +337,7 @@ function isInBranch({ above }: Site): boolean {
 function ofColumn(record: Specimen, site: Site, value: TermValue, name: string): Sighting {
   const column = isInBranch(site) ? undefined : columnOf(record, site, site.node);
   if (column === undefined) return undefined;
-  const { fixes, ...reading } = readingOf(record, site, column, value) ?? {};
+  const { fixes, ...reading } = checkColumnTest(record, site, column, value) ?? {};
   if (fixes === undefined) return value === null ? NULL_IN_COLUMN : undefined;
   const form = { ...(reading as Form), test: fixes[0]?.text, decides: value !== null && site.decides(record) };
   const symptom = {
