@@ -374,19 +374,19 @@ function macOf(key: Uint8Array, bytes: Uint8Array): Buffer {
  * Caches recent name hashes. A scan with thousands of filters writes thousands of tokens with the same names, and
  * hashing the four names costs four times as much as signing.
  */
-const kept = new Map<string, Buffer>();
-const KEPT_MAX = 64;
+const nameHashCache = new Map<string, Buffer>();
+const NAME_HASHES_MAX = 64;
 
 function nameHash(label: string, name: string): Buffer {
   const key = `${label} ${name}`;
-  const known = kept.get(key);
+  const known = nameHashCache.get(key);
   if (known !== undefined) return known;
   const hash = createHash('sha256')
     .update(`winnow.continuation.${label}\0`)
     .update(name)
     .digest()
     .subarray(0, NAME_HASH_BYTES);
-  if (kept.size >= KEPT_MAX) kept.clear();
-  kept.set(key, hash);
+  if (nameHashCache.size >= NAME_HASHES_MAX) nameHashCache.clear();
+  nameHashCache.set(key, hash);
   return hash;
 }

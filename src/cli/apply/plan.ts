@@ -138,11 +138,14 @@ export class Planner {
       if (tenant) this.#validTables.add(tenant.pattern);
     }
     const checked = { ...entry, registry, definition: definition ?? latest };
-    this.#wanted.set(heading, section === 'views' && tenant === undefined ? this.#keptToTenant(checked) : checked);
+    this.#wanted.set(
+      heading,
+      section === 'views' && tenant === undefined ? this.#withTenantCondition(checked) : checked,
+    );
   }
 
   /** Returns a view's entry with the text that the service will store, so that the next run finds no difference. */
-  #keptToTenant(entry: ApplyEntry): ApplyEntry {
+  #withTenantCondition(entry: ApplyEntry): ApplyEntry {
     const { names, saved, definition, tenantCondition } = entry;
     const present = this.#held.views.get(names[0]!)?.tenant?.condition;
     const condition = tenantCondition ?? present;

@@ -19,14 +19,14 @@ export interface HeldKeys {
   drop(): boolean;
 }
 
-interface Kept {
+interface CachedKeys {
   readonly keys: AwsKeys;
   /** On the wall clock, like the keys' expiry. */
   renewAtMs: number;
 }
 
 /** The cache, by region, because keys of one AWS partition, such as China, are invalid in another. */
-const SHARED = new Map<string, { kept?: Kept | undefined; next?: Promise<Kept> | undefined }>();
+const SHARED = new Map<string, { kept?: CachedKeys | undefined; next?: Promise<CachedKeys> | undefined }>();
 
 /** Throws an {@link AwsKeysFault}. */
 export async function awsKeys(region: string): Promise<HeldKeys> {
@@ -50,7 +50,7 @@ export function lifeMsOf({ expiration }: AwsKeys): number {
   return (expiration?.getTime() ?? Infinity) - WALL_CLOCK.unixMs();
 }
 
-async function renew(region: string, old: Kept | undefined): Promise<Kept> {
+async function renew(region: string, old: CachedKeys | undefined): Promise<CachedKeys> {
   try {
     const keys = await lookUpKeys(region);
     const lifeMs = lifeMsOf(keys);

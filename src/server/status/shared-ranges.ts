@@ -30,13 +30,13 @@ export class SharedRanges {
     const log = this.#logs.of(topic);
     const key = JSON.stringify(topic);
     let isOfOtherGroup = this.#topics.has(key);
-    let measured = await kept(this.#topics, key, () => this.#measure(log, topic));
+    let measured = await getOrCreate(this.#topics, key, () => this.#measure(log, topic));
     const rangeOf: GroupRanges['rangeOf'] = async (partition, done) => {
       // The group may have read records that arrived after the range was found for another group.
       if (isOfOtherGroup && done > (await measured.rangeOf(partition)).end) {
         isOfOtherGroup = false;
         this.#topics.delete(key);
-        measured = await kept(this.#topics, key, () => this.#measure(log, topic));
+        measured = await getOrCreate(this.#topics, key, () => this.#measure(log, topic));
       }
       return { ...(await measured.rangeOf(partition)), state: measured.state };
     };
@@ -44,14 +44,14 @@ export class SharedRanges {
   }
 
   async #measure(log: Log, topic: TopicPlace): Promise<MeasuredTopic> {
-    const measure = kept(this.#measures, log, () => this.#logs.measure(log, this.#call));
+    const measure = getOrCreate(this.#measures, log, () => this.#logs.measure(log, this.#call));
     const measured = await measure(topic);
     const ranges = new Map<number, Promise<Range>>();
-    return { ...measured, rangeOf: (partition) => kept(ranges, partition, () => measured.rangeOf(partition)) };
+    return { ...measured, rangeOf: (partition) => getOrCreate(ranges, partition, () => measured.rangeOf(partition)) };
   }
 }
 
-function kept<Key, Value>(known: Map<Key, Value>, key: Key, find: () => Value): Value {
+function getOrCreate<Key, Value>(known: Map<Key, Value>, key: Key, find: () => Value): Value {
   if (!known.has(key)) known.set(key, find());
   return known.get(key)!;
 }

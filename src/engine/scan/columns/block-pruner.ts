@@ -10,7 +10,7 @@
  * column never selects anything, and never gives the reason for which a record is left out.
  */
 import type { Clock } from '../../../core/clock.js';
-import { ANSWERS_KEPT_MAX, BLOCK_WORK_MS_MAX } from './limits.js';
+import { CONDITION_RESULTS_CACHED_MAX, BLOCK_WORK_MS_MAX } from './limits.js';
 import { QUICK_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { EVALUATIONS_BETWEEN_CHECKS } from '../../../core/limits/limits.js';
 import { MATCH, NO_MATCH } from '../../../core/record/truth.js';
@@ -22,7 +22,7 @@ import { type Block, CODE_BROKEN_HEADERS, CODE_NOT_KEPT, startsOf } from './bloc
 import { unpackIntegers } from './packed-integers.js';
 import type { ColumnPlan, ConditionTree } from './plan.js';
 import { RankedRows } from './ranked-rows.js';
-import { KeptValues } from './value-bytes.js';
+import { CachedValueWalker } from './value-bytes.js';
 
 /** A set of rows. Row `r` is bit `r & 31` of word `r >> 5`. */
 export type RowSet = Int32Array;
@@ -57,7 +57,7 @@ export function compileConditions<Schema extends FamilySchema>(
   { conditions }: ColumnPlan,
   deps: ProgramDeps<Schema>,
 ): InspectableProgram {
-  const overValues = { ...deps, limits: { maxPayloadBytes: Infinity }, makeWalker: () => new KeptValues() };
+  const overValues = { ...deps, limits: { maxPayloadBytes: Infinity }, makeWalker: () => new CachedValueWalker() };
   return compileProgram(
     conditions.map(({ filter }) => filter),
     overValues,
@@ -211,7 +211,7 @@ class BlockPruner {
     const column = this.columns[this.plan.conditions[condition]!.column]!;
     const { codes } = column;
     const answers = this.answers[condition] ?? this.firstAnswers(condition, column);
-    if (condition < ANSWERS_KEPT_MAX) this.answers[condition] = answers;
+    if (condition < CONDITION_RESULTS_CACHED_MAX) this.answers[condition] = answers;
     const { yes, no, open, tested } = answers;
     for (let word = 0; word < reached.length; word++) {
       let bits = reached[word]! & ~tested[word]! & ~candidates[word]!;

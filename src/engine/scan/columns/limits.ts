@@ -32,7 +32,7 @@ export const DICTIONARY_TRIES_MAX = 64;
 export const UNRANKED_CONDITIONS_MAX = 256;
 
 /** The most condition results, of up to 128 KiB each, that are cached per block for filters that share a condition. */
-export const ANSWERS_KEPT_MAX = 256;
+export const CONDITION_RESULTS_CACHED_MAX = 256;
 
 /**
  * How long a file must have been unchanged before it gets columns. File systems count change times in steps of up to

@@ -9,7 +9,7 @@ import { SLOT_DOUBLE, SLOT_INTEGER, SLOT_STRING } from '../../../core/record/slo
 import { needsTape } from '../../filter/compiled/tape-tests.js';
 import type { Leaf } from '../../filter/ir.js';
 import { CODE_NOT_KEPT, firstRow } from './block.js';
-import { KeptValues } from './value-bytes.js';
+import { CachedValueWalker } from './value-bytes.js';
 
 /** A number, or UTF-8 with one character for each byte, so that `<` orders texts as the engine does. */
 export type Border = number | string;
@@ -62,7 +62,7 @@ export class RankedRows {
     this.ranksPerKind = 2 * Math.max(scale.numbers.length, scale.texts.length) + 1;
     const unranked = KINDS.length * this.ranksPerKind;
     const ranks = new Int32Array(valueStarts.length - 1).fill(unranked);
-    const reader = new KeptValues();
+    const reader = new CachedValueWalker();
     const { kinds, numbers, starts, ends } = reader.slots;
     const text = Buffer.from(values.buffer, values.byteOffset, values.length);
     for (let code = CODE_NOT_KEPT + 1; code < ranks.length; code++) {

@@ -7,7 +7,7 @@
  *             | unset | TYPED kind:u8 scale:u8 text* END value    a logical type with its names, then the stored value
  *     text    = string length:u8 bytes
  *
- * `KeptValues` reads this encoding as if it were a codec, so the normal filter engine can run on cached values.
+ * `CachedValueWalker` reads this encoding as if it were a codec, so the normal filter engine can run on cached values.
  */
 import type { PayloadWalker } from '../../codec/walker.js';
 import { COLUMN_VALUE_BYTES_MAX } from './limits.js';
@@ -150,7 +150,7 @@ function needsShared(tape: ValueTape, cell: number, texts: Texts): boolean {
 }
 
 /** A `PayloadWalker` (parser) for one encoded value. Its only slot (extracted value) is that whole value. */
-export class KeptValues implements PayloadWalker {
+export class CachedValueWalker implements PayloadWalker {
   readonly slots = new Slots(1);
   readonly memberOrder = 'lost';
   readonly unescaped = new Uint8Array(0);

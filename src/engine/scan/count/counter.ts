@@ -17,7 +17,7 @@ import type { Counted, MatchCounter } from '../output.js';
 import type { RowField, RowSpec } from '../plan/spec.js';
 import type { CountedRun } from '../pages/plain-page.js';
 import { OpenRun } from './open-run.js';
-import { keptText, rowOfText, rowText } from './row-text.js';
+import { copyText, rowOfText, rowText } from './row-text.js';
 import {
   allFields,
   intervalOf,
@@ -138,7 +138,7 @@ export class Counter implements MatchCounter {
     if (schemaCache.hasWanted) return 'record' in found ? 'pending' : 'declined';
     if (json === undefined) return 'declined';
     const rows = new RecordRows(found, { payload: json, names, key }, spec.padsTimes);
-    if (known !== null) known.text = keptText(rowText(rows.selected(spec.fields)));
+    if (known !== null) known.text = copyText(rowText(rows.selected(spec.fields)));
     this.run.add(rows);
     return this.noteMatch(frame);
   }

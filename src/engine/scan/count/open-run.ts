@@ -7,7 +7,7 @@
 import type { CountedRows, FieldMisses, RowCounts } from '../pages/plain-page.js';
 import type { RowSpec } from '../plan/spec.js';
 import { LISTED_VALUE_LENGTH_MAX, ROW_BYTES, RUN_BYTES_MAX } from './limits.js';
-import { keptText, type Row, rowText } from './row-text.js';
+import { copyText, type Row, rowText } from './row-text.js';
 import { noMisses, type RecordRows, withInterval } from './row.js';
 import type { CountedRow } from './slot-rows.js';
 
@@ -22,7 +22,7 @@ class Grouping {
     const text = rowText(values);
     const known = this.byText.get(text);
     if (known !== undefined) return known;
-    const row = { text: keptText(text), count: 0 };
+    const row = { text: copyText(text), count: 0 };
     this.byText.set(row.text, row);
     return row;
   }

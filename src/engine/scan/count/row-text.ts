@@ -34,6 +34,6 @@ export function valuesMember(names: readonly string[], row: Row, isText: boolean
 }
 
 /** Copies a string before it is stored. In V8, a substring would keep the whole record's text in memory. */
-export function keptText(text: string): string {
+export function copyText(text: string): string {
   return Buffer.from(text).toString();
 }

@@ -6,7 +6,7 @@
  */
 import { forEachRow, type RowCounts } from '../pages/plain-page.js';
 import type { TallyBounds } from './limits.js';
-import { hasNoValue, keptText, type Row, rowOfText, rowText } from './row-text.js';
+import { hasNoValue, copyText, type Row, rowOfText, rowText } from './row-text.js';
 
 export interface TalliedRow {
   readonly count: number;
@@ -60,7 +60,7 @@ export class RowTally {
     const entry = this.entries.get(text);
     if (entry !== undefined) return void (entry.count += count);
     while (this.entries.size >= this.bounds.values || this.characters > this.bounds.characters) this.forget();
-    this.entries.set(keptText(text), { count, before: this.error });
+    this.entries.set(copyText(text), { count, before: this.error });
     this.characters += text.length;
   }
 
