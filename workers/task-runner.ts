@@ -15,7 +15,7 @@ import { filterFields } from '../src/views/tasks/drift/filter-fields.js';
 import { listPartition } from '../src/engine/scan/list-partition.js';
 import { defineFilter, testFilter, validateFilter } from '../src/engine/scan/compile/filter-tasks.js';
 import { stringsEmptied } from '../src/engine/scan/counters.js';
-import { openPlace } from '../src/engine/scan/segment-place.js';
+import { openSegmentSource } from '../src/engine/scan/segment-place.js';
 import { fieldsSlice } from '../src/engine/scan/preview/fields.js';
 import { previewSlice } from '../src/engine/scan/preview/preview.js';
 import { trialSlice } from '../src/views/tasks/trial/trial.js';
@@ -50,7 +50,7 @@ export function newTaskRunner(
     ...(setup.batchBytesMax === undefined ? {} : { batchBytesMax: setup.batchBytesMax }),
     payloadBytesMax: setup.payloadBytesMax,
     hashSecrets: setup.hashSecrets,
-    openSegment: (...segment) => openPlace(stores, ...segment),
+    openSegment: (...segment) => openSegmentSource(stores, ...segment),
     ...(turns && {
       isAwaited: () => Atomics.load(turns, TURNS_AWAITED) > 0,
       isUrgentlyAwaited: () => Atomics.load(turns, TURNS_URGENT) > 0,

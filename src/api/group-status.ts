@@ -159,9 +159,9 @@ const MembershipSchema = Type.Object({
   kafka_state: Type.Optional(Type.String({ description: "Kafka's word, such as `Stable` or `Empty`." })),
 });
 
-const PLACE_MEMBERS = { partitions: Type.Array(Uint53), detail: Type.String() } as const;
+const RISK_MEMBERS = { partitions: Type.Array(Uint53), detail: Type.String() } as const;
 
-const PlaceRiskSchema = Type.Object({
+const OffsetRiskSchema = Type.Object({
   reason: words(
     [
       'no_commit',
@@ -174,18 +174,18 @@ const PlaceRiskSchema = Type.Object({
     ],
     '`detail` explains each. With `_unassigned`, no member is known to have these partitions.',
   ),
-  ...PLACE_MEMBERS,
+  ...RISK_MEMBERS,
 });
 
 /** Partitions in which the group may skip matches. Only for a Kafka group that reads a view or has a filter. */
-const PlaceRisksSchema = Type.Object({
+const OffsetRisksSchema = Type.Object({
   may_miss: Type.Optional(
-    Type.Array(PlaceRiskSchema, {
+    Type.Array(OffsetRiskSchema, {
       description: 'Where the group can skip matches at its next start or rebalance, unless it resets to `earliest`.',
     }),
   ),
   overtaken: Type.Optional(
-    Type.Object(PLACE_MEMBERS, {
+    Type.Object(RISK_MEMBERS, {
       description: "Where retention has passed the commit, and the group will go on at the log's start.",
     }),
   ),
@@ -199,7 +199,7 @@ export const RUNNING_MEMBERS = {
   ),
 } as const;
 
-const PlaceSchema = Type.Object(
+const MeasuredLogSchema = Type.Object(
   {
     store: Type.Optional(Type.String()),
     broker: Type.Optional(Type.String()),
@@ -212,12 +212,12 @@ const GroupStatusSchema = Type.Object({
   ...GroupObjectSchema.properties,
   ...SHARED_MEMBERS,
   ...RUNNING_MEMBERS,
-  place: Type.Optional(PlaceSchema),
+  place: Type.Optional(MeasuredLogSchema),
   partitions: Type.Array(PartitionStatusSchema),
   offsets_in_kafka: Type.Optional(
     Type.Literal(true, { description: 'The group reads through the Kafka listener, so its offsets are its commits.' }),
   ),
-  ...PlaceRisksSchema.properties,
+  ...OffsetRisksSchema.properties,
   ...MembershipSchema.properties,
   ...REPLICA_MEMBERS,
   ...DriftMembersSchema.properties,
@@ -241,7 +241,7 @@ const ViewReaderSchema = Type.Object({
   ),
   problem,
   partitions: Type.Array(Type.Object({ ...OFFSET_MEMBERS, lag, problem })),
-  ...PlaceRisksSchema.properties,
+  ...OffsetRisksSchema.properties,
   ...MembershipSchema.properties,
 });
 
@@ -279,8 +279,8 @@ export type PartitionWait = Type.Static<typeof PartitionWaitSchema>;
 export type PartitionStatus = Type.Static<typeof PartitionStatusSchema>;
 export type GroupMember = Type.Static<typeof GroupMemberSchema>;
 export type Membership = Type.Static<typeof MembershipSchema>;
-export type PlaceRisk = Type.Static<typeof PlaceRiskSchema>;
-export type PlaceRisks = Type.Static<typeof PlaceRisksSchema>;
+export type OffsetRisk = Type.Static<typeof OffsetRiskSchema>;
+export type OffsetRisks = Type.Static<typeof OffsetRisksSchema>;
 export type GroupStatus = Type.Static<typeof GroupStatusSchema>;
 export type ViewReader = Type.Static<typeof ViewReaderSchema>;
 export type ViewFigures = Type.Static<typeof ViewFiguresSchema>;

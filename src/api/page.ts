@@ -176,7 +176,7 @@ export const COUNT_MEMBERS = {
 } as const;
 
 /** A filter's progress in the partition: where to resume, and which offset can be acknowledged. */
-export const PLACE_MEMBERS = {
+export const RESUME_OFFSET_MEMBERS = {
   next_scan_offset: Type.Optional(uint53('Where to go on. Absent if there was no progress.')),
   safe_ack_offset: Type.Optional(uint53('The offset to acknowledge once every record up to it is handled.')),
 } as const;
@@ -195,7 +195,7 @@ const PAGE_MEMBERS = {
   generation: Type.String(),
   policy: PagePolicySchema,
   ...COUNT_MEMBERS,
-  ...PLACE_MEMBERS,
+  ...RESUME_OFFSET_MEMBERS,
   log_identity: Type.Optional(
     Type.String({
       description: 'Distinguishes this log from a recreated one with the same name. Send it with the acknowledgment.',

@@ -90,10 +90,10 @@ const Examples = Type.Array(Type.Integer({ minimum: 0, maximum: OFFSET_MAX }), {
 const ORIGIN_MEMBERS = { partition: Type.Optional(Uint53), input: Type.Optional(Type.String()) };
 export type Origin = Type.Static<Type.TObject<typeof ORIGIN_MEMBERS>>;
 
-const ExamplePlaces = Type.Array(Type.Object({ ...ORIGIN_MEMBERS, offset: Uint53 }), {
+const ExampleLocations = Type.Array(Type.Object({ ...ORIGIN_MEMBERS, offset: Uint53 }), {
   description: 'In a sample: the same records as `examples`, each with its partition.',
 });
-const EXAMPLE_MEMBERS = { examples: Examples, example_places: Type.Optional(ExamplePlaces) };
+const EXAMPLE_MEMBERS = { examples: Examples, example_places: Type.Optional(ExampleLocations) };
 
 const SampleSchema = Type.Object(
   {
@@ -143,7 +143,7 @@ export interface FunnelNodeReply {
   readonly not_reached: number;
   readonly rejected: number;
   readonly examples: readonly number[];
-  readonly example_places?: Type.Static<typeof ExamplePlaces>;
+  readonly example_places?: Type.Static<typeof ExampleLocations>;
   readonly children?: readonly FunnelNodeReply[];
 }
 
@@ -174,7 +174,7 @@ export const FunnelSchema = Type.Object({
           'first, in evaluation order, whose result alone ruled out a match.',
       ),
       examples: { ...Examples, description: 'Offsets of the first records it rejected, at most 10.' },
-      example_places: ExamplePlaces,
+      example_places: ExampleLocations,
       children: { type: 'array', items: { type: 'object' } },
     },
   }),

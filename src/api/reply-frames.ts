@@ -17,7 +17,7 @@ import {
   HELD_BACK_MEMBER,
   PageFaultSchema,
   PageFrameSchema,
-  PLACE_MEMBERS,
+  RESUME_OFFSET_MEMBERS,
 } from './page.js';
 import { anyFrameOf, Uint53, uint53, words } from './primitives.js';
 import { ProblemSchema } from './problem.js';
@@ -43,7 +43,7 @@ export const ProgressFrameSchema = Type.Object(
     bytes_scanned: Uint53,
     filters: Type.Array(
       Type.Object(
-        { id: Type.String(), matched: Uint53, next_scan_offset: PLACE_MEMBERS.next_scan_offset },
+        { id: Type.String(), matched: Uint53, next_scan_offset: RESUME_OFFSET_MEMBERS.next_scan_offset },
         { $id: 'FilterProgress' },
       ),
     ),
@@ -76,7 +76,7 @@ export type LeftOutFrame = Type.Static<typeof LeftOutFrameSchema>;
 const OtherFiltersSchema = Type.Object(
   {
     count: uint53('How many filters these are. Each has examined all its records, and has no page.'),
-    next_scan_offset: PLACE_MEMBERS.next_scan_offset,
+    next_scan_offset: RESUME_OFFSET_MEMBERS.next_scan_offset,
     frontier: Type.Optional(FrontierSchema),
     matches: Type.Array(
       Type.Object(
@@ -115,7 +115,7 @@ export const EndFrameSchema = Type.Object(
           frontier: Type.Optional(FrontierSchema),
           ...HELD_BACK_MEMBER,
           totals: TotalsSchema,
-          ...PLACE_MEMBERS,
+          ...RESUME_OFFSET_MEMBERS,
           continuation: ContinuationSchema,
         },
         { $id: 'FilterEnd' },
@@ -137,7 +137,10 @@ export const ErrorFrameSchema = Type.Object(
     frame: Type.Literal('error'),
     problem: ProblemSchema,
     filters: Type.Array(
-      Type.Object({ id: Type.String(), ...PLACE_MEMBERS, continuation: ContinuationSchema }, { $id: 'FilterFailure' }),
+      Type.Object(
+        { id: Type.String(), ...RESUME_OFFSET_MEMBERS, continuation: ContinuationSchema },
+        { $id: 'FilterFailure' },
+      ),
     ),
   },
   { $id: 'ErrorFrame' },

@@ -31,7 +31,7 @@ import type { FilteredTopic } from '../views/status/match-lag.js';
 import { STOPPED } from '../server/status/reader-waits.js';
 import { RunningGroups } from '../views/status/running-groups.js';
 import type { AppOptions, GaugeRounds, KafkaSide } from '../server/http/app-options.js';
-import { faultPlace } from '../server/http/log.js';
+import { stackWithoutMessage } from '../server/http/log.js';
 import { lagMeasurementOf } from '../server/http/routes/group-log.js';
 import { byTopicAndGroup, type KnownGroups, warningsInStatus, withFalls } from '../views/http/routes/view-status.js';
 
@@ -127,7 +127,7 @@ export class GroupGauges implements GaugeRounds {
   #logIfFault(thrown: unknown): void {
     const { runner, log } = this.#options;
     if (!(thrown instanceof Refusal) && !runner().stopped.aborted)
-      log.error({ fault: faultPlace(thrown) }, 'internal fault');
+      log.error({ fault: stackWithoutMessage(thrown) }, 'internal fault');
   }
 
   #beginIfDue(catalog: Catalog): void {

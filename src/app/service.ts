@@ -38,7 +38,7 @@ import { KeyRing } from '../server/http/auth/key-ring.js';
 import { RenewedAccess } from '../server/http/auth/renewed-access.js';
 import { createCatalogProbe, GroupGauges } from './group-gauges.js';
 import { HttpListener } from '../server/http/listen.js';
-import { faultPlace, type Logger } from '../server/http/log.js';
+import { stackWithoutMessage, type Logger } from '../server/http/log.js';
 import { readinessOf } from '../server/http/readiness.js';
 import { RESOURCES, ROUTE_LABELS } from './resources.js';
 import { TlsPort } from '../server/http/tls-port.js';
@@ -228,7 +228,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     continuationKeys: continuationKeys(config, log),
     onThrottle: (ms) => metrics.recordThrottle(ms),
     cacheBytesMax: config.kafka?.cache_max,
-    onFetchFault: (fault) => log.error({ fault: faultPlace(fault) }, 'Kafka listener fault'),
+    onFetchFault: (fault) => log.error({ fault: stackWithoutMessage(fault) }, 'Kafka listener fault'),
     metrics,
     columns: cache.setup,
     inputs: options.inputs,
@@ -243,7 +243,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
             metrics.recordWorkerRestart(reason);
             log.error({ reason }, 'a worker was replaced');
           },
-          onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'worker fault'),
+          onFault: (fault) => log.error({ fault: stackWithoutMessage(fault) }, 'worker fault'),
           ...(options.workerUrl === undefined ? {} : { workerUrl: options.workerUrl }),
           ...(options.threadUrl === undefined ? {} : { threadUrl: options.threadUrl }),
         },
@@ -291,7 +291,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   }
   const socketThreads = new SocketThreads({
     workers,
-    onLost: (fault) => log.error({ fault: faultPlace(fault) }, 'a socket thread was lost'),
+    onLost: (fault) => log.error({ fault: stackWithoutMessage(fault) }, 'a socket thread was lost'),
   });
   const listener = new HttpListener(app, log);
   const stop = async (graceMs: number): Promise<void> => {
@@ -355,7 +355,7 @@ function liveFiguresOf(
 }
 
 function policiesOf(catalog: Catalog, config: Config, metrics: Metrics, log: Logger): Policies {
-  const onFault = (fault: unknown): void => log.error({ fault: faultPlace(fault) }, 'catalog fault');
+  const onFault = (fault: unknown): void => log.error({ fault: stackWithoutMessage(fault) }, 'catalog fault');
   return new Policies({ catalog, metrics, clock: PROCESS_CLOCK, cache: config.policies, onFault });
 }
 
@@ -373,7 +373,7 @@ function groupMonitorOf(
     clock: PROCESS_CLOCK,
     onEvent: (event) => faults.write(event),
     warn: (fields, message) => log.warn(fields, message),
-    onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'catalog fault'),
+    onFault: (fault) => log.error({ fault: stackWithoutMessage(fault) }, 'catalog fault'),
   });
 }
 

@@ -8,7 +8,7 @@ import { createRequire } from 'node:module';
 const MANIFEST: { version: string } = createRequire(import.meta.url)('winnow/package.json');
 
 /** Each pattern matches only the version itself, and not that of a dependency or of an earlier release. */
-const PLACES: Readonly<Record<string, RegExp>> = {
+const VERSION_PATTERNS: Readonly<Record<string, RegExp>> = {
   'config/deploy/Dockerfile': /(?<= -t winnow:)\S+/g,
   'config/deploy/helm/Chart.yaml': /(?<=^(?:version|appVersion): ).+/gm,
   'docs/operating/deploy.md': /(?<=registry\.example\/winnow:)\d[\w.+-]*\w/g,
@@ -21,7 +21,7 @@ const PLACES: Readonly<Record<string, RegExp>> = {
 
 /** Returns the entries of these files for `GENERATED_FILES`. Each throws if its file no longer names a version. */
 export function versionFiles(version: string = MANIFEST.version): Record<string, (present: string) => string> {
-  const entries = Object.entries(PLACES).map(([path, place]) => {
+  const entries = Object.entries(VERSION_PATTERNS).map(([path, place]) => {
     const update = (present: string): string => {
       if (present.search(place) < 0)
         throw new Error(`${path} names no version. Change its pattern in src/build/version-files.ts.`);

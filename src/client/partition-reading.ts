@@ -229,9 +229,15 @@ export class PartitionReading {
     await checkPolicy(page.policy, this.joined, this.group);
     const { localGuard } = this.budgets;
     if (localGuard !== undefined) await guardPage(localGuard, page, this.joined, this.connection, this.group);
-    const place = { stream: this.group.stream, topic: this.group.topic, group: await this.name(), partitionId };
-    if (page.skippedOffsets !== undefined) this.connection.noteSkipped({ ...place, count: page.skippedOffsets });
-    if (page.leftOut !== undefined) this.connection.noteLeftOut({ ...place, counts: page.leftOut });
+    const partitionAddress = {
+      stream: this.group.stream,
+      topic: this.group.topic,
+      group: await this.name(),
+      partitionId,
+    };
+    if (page.skippedOffsets !== undefined)
+      this.connection.noteSkipped({ ...partitionAddress, count: page.skippedOffsets });
+    if (page.leftOut !== undefined) this.connection.noteLeftOut({ ...partitionAddress, counts: page.leftOut });
     for (const hint of wire.warnings ?? []) if (hint.reason === 'no_record_fits') this.connection.noteWarning(hint);
     this.continuation = page.continuation;
     this.readMark = readMarkOf(wire) ?? this.readMark;

@@ -19,7 +19,7 @@ import { readRegistry, type RegistrySettings } from './registry-url.js';
 import { isFault, shown } from './setting.js';
 import type { Settings } from './settings.js';
 import { readServerTls, type ServerTls } from './tls-settings.js';
-import { placeOfTomlError } from './toml.js';
+import { locateTomlError } from './toml.js';
 
 /** The values of `settings.ts`, and objects built from several, such as `http.tls` (undefined if TLS is off). */
 export interface Config extends Omit<Settings, 'kafka'> {
@@ -58,7 +58,7 @@ export function givenIn(text: string, env: Variables, file?: string): GivenSetti
     given.addFile(parse(text), file);
   } catch (thrown) {
     // The parser's message quotes the lines around the fault, and a line may hold a key: only the place is repeated.
-    const at = thrown instanceof TomlError ? ` at line ${placeOfTomlError(text, thrown)}` : '';
+    const at = thrown instanceof TomlError ? ` at line ${locateTomlError(text, thrown)}` : '';
     given.faults.push(`the file is not valid TOML${at}`);
   }
   return given.addVariables(env);

@@ -29,7 +29,7 @@ import { absolutePath } from './setting.js';
 import { respelled, subjectOf } from './subject.js';
 import { type ReadFile, readLoginFile, readTlsFiles } from './tls-files.js';
 import { tomlValue } from './toml.js';
-import { placeOfTomlError } from './toml.js';
+import { locateTomlError } from './toml.js';
 
 export interface MappedLogin {
   /** The name that the broker gets: the SASL user, or else the subject of `cert`. */
@@ -146,7 +146,7 @@ function parseFile(content: Buffer): Record<string, unknown> | string {
     if (!(thrown instanceof TomlError)) throw thrown;
     // The parser's message quotes the lines around the fault, which may hold a password.
     return (
-      `is not valid TOML at line ${placeOfTomlError(text, thrown)}. Each subject stands once, ` +
+      `is not valid TOML at line ${locateTomlError(text, thrown)}. Each subject stands once, ` +
       `in quotes, as in ["CN=billing,O=Example"]. One with a backslash needs single quotes.`
     );
   }

@@ -12,12 +12,12 @@ export function parseToml(text: string): Record<string, unknown> {
     return parse(text.replace(/^\uFEFF/, '').replaceAll('\r\n', '\n'), { integersAsBigInt: 'asNeeded' });
   } catch (thrown) {
     if (!(thrown instanceof TomlError)) throw thrown;
-    return refuse('invalid_request', `Line ${placeOfTomlError(text, thrown)}: ${thrown.message.trimEnd()}`);
+    return refuse('invalid_request', `Line ${locateTomlError(text, thrown)}: ${thrown.message.trimEnd()}`);
   }
 }
 
 /** Returns what follows the word "line", such as `3, column 7`. It repeats nothing of the line, which may be secret. */
-export function placeOfTomlError(text: string, { line, column }: TomlError): string {
+export function locateTomlError(text: string, { line, column }: TomlError): string {
   const invisible = findInvisible(text.replace(/^\uFEFF/, '').split('\n')[line - 1] ?? '');
   return `${line}, column ${column}${invisible === undefined ? '' : `, on a line with ${invisible}`}`;
 }

@@ -12,69 +12,69 @@ import { ValueTape } from './record/value-tape.js';
 import { ShapeStates } from './shape-states.js';
 
 /** An exported constant of the module. */
-export interface KernelPlace {
+export interface KernelConstant {
   readonly value: number;
 }
 
 /**
- * What the module exports. A `KernelPlace` named `…_AT` is a byte offset from the start of the memory. A *position* is
+ * What the module exports. A `KernelConstant` named `…_AT` is a byte offset from the start of the memory. A *position* is
  * a byte offset from `READ_BUFFER_AT`. An *image* is a table that TypeScript writes for the kernel, such as the paths
  * to find. *Slots* receive the values found. The *tape* holds a whole decoded value as a flat list of cells.
  */
 export interface KernelExports {
   readonly memory: WebAssembly.Memory;
-  readonly FRAME_ROWS: KernelPlace;
-  readonly FRAMES_AT: KernelPlace;
-  readonly HEADER_IMAGE_AT: KernelPlace;
-  readonly HEADER_IMAGE_BYTES: KernelPlace;
-  readonly HEADER_SLOTS_AT: KernelPlace;
-  readonly HEADER_SLOTS_BYTES: KernelPlace;
-  readonly JSON_TEXT_AT: KernelPlace;
-  readonly JSON_TEXT_BYTES: KernelPlace;
-  readonly PATH_IMAGE_AT: KernelPlace;
-  readonly PATH_IMAGE_BYTES: KernelPlace;
-  readonly PATH_SLOTS_AT: KernelPlace;
-  readonly PATH_SLOTS_BYTES: KernelPlace;
-  readonly ROW_IMAGE_AT: KernelPlace;
-  readonly ROW_IMAGE_BYTES: KernelPlace;
-  readonly ROW_ANSWERS_AT: KernelPlace;
-  readonly ROW_ANSWERS_BYTES: KernelPlace;
-  readonly CBOR_IMAGE_AT: KernelPlace;
-  readonly CBOR_IMAGE_BYTES: KernelPlace;
-  readonly CBOR_SLOTS_AT: KernelPlace;
-  readonly CBOR_SLOTS_BYTES: KernelPlace;
-  readonly AVRO_IMAGE_AT: KernelPlace;
-  readonly AVRO_IMAGE_BYTES: KernelPlace;
-  readonly AVRO_SLOTS_AT: KernelPlace;
-  readonly AVRO_SLOTS_BYTES: KernelPlace;
-  readonly PROTOBUF_IMAGE_AT: KernelPlace;
-  readonly PROTOBUF_IMAGE_BYTES: KernelPlace;
-  readonly PROTOBUF_GROUPS_BYTES: KernelPlace;
-  readonly PROTOBUF_KEY_AT: KernelPlace;
-  readonly PROTOBUF_KEY_BYTES: KernelPlace;
-  readonly PROTOBUF_SLOTS_AT: KernelPlace;
-  readonly PROTOBUF_SLOTS_BYTES: KernelPlace;
-  readonly TAPE_AT: KernelPlace;
-  readonly TAPE_CELLS: KernelPlace;
-  readonly PART_AT: KernelPlace;
-  readonly PART_CELLS: KernelPlace;
-  readonly PART_ENDS_AT: KernelPlace;
-  readonly PART_ENDS_BYTES: KernelPlace;
-  readonly PREFILTER_AT: KernelPlace;
-  readonly PREFILTER_BYTES: KernelPlace;
-  readonly PREFILTER_SHAPES_AT: KernelPlace;
-  readonly PREFILTER_SHAPES_BYTES: KernelPlace;
-  readonly WALKER_SHAPES_AT: KernelPlace;
-  readonly WALKER_SHAPES_BYTES: KernelPlace;
-  readonly NAMES_AT: KernelPlace;
-  readonly PACKED_AT: KernelPlace;
-  readonly PACKED_BYTES: KernelPlace;
-  readonly READ_BUFFER_AT: KernelPlace;
-  readonly READ_BUFFER_BYTES: KernelPlace;
-  readonly UNPACKED_AT: KernelPlace;
-  readonly UNPACKED_BYTES: KernelPlace;
-  readonly BATCH_FIELDS_AT: KernelPlace;
-  readonly BATCH_FIELDS_BYTES: KernelPlace;
+  readonly FRAME_ROWS: KernelConstant;
+  readonly FRAMES_AT: KernelConstant;
+  readonly HEADER_IMAGE_AT: KernelConstant;
+  readonly HEADER_IMAGE_BYTES: KernelConstant;
+  readonly HEADER_SLOTS_AT: KernelConstant;
+  readonly HEADER_SLOTS_BYTES: KernelConstant;
+  readonly JSON_TEXT_AT: KernelConstant;
+  readonly JSON_TEXT_BYTES: KernelConstant;
+  readonly PATH_IMAGE_AT: KernelConstant;
+  readonly PATH_IMAGE_BYTES: KernelConstant;
+  readonly PATH_SLOTS_AT: KernelConstant;
+  readonly PATH_SLOTS_BYTES: KernelConstant;
+  readonly ROW_IMAGE_AT: KernelConstant;
+  readonly ROW_IMAGE_BYTES: KernelConstant;
+  readonly ROW_ANSWERS_AT: KernelConstant;
+  readonly ROW_ANSWERS_BYTES: KernelConstant;
+  readonly CBOR_IMAGE_AT: KernelConstant;
+  readonly CBOR_IMAGE_BYTES: KernelConstant;
+  readonly CBOR_SLOTS_AT: KernelConstant;
+  readonly CBOR_SLOTS_BYTES: KernelConstant;
+  readonly AVRO_IMAGE_AT: KernelConstant;
+  readonly AVRO_IMAGE_BYTES: KernelConstant;
+  readonly AVRO_SLOTS_AT: KernelConstant;
+  readonly AVRO_SLOTS_BYTES: KernelConstant;
+  readonly PROTOBUF_IMAGE_AT: KernelConstant;
+  readonly PROTOBUF_IMAGE_BYTES: KernelConstant;
+  readonly PROTOBUF_GROUPS_BYTES: KernelConstant;
+  readonly PROTOBUF_KEY_AT: KernelConstant;
+  readonly PROTOBUF_KEY_BYTES: KernelConstant;
+  readonly PROTOBUF_SLOTS_AT: KernelConstant;
+  readonly PROTOBUF_SLOTS_BYTES: KernelConstant;
+  readonly TAPE_AT: KernelConstant;
+  readonly TAPE_CELLS: KernelConstant;
+  readonly PART_AT: KernelConstant;
+  readonly PART_CELLS: KernelConstant;
+  readonly PART_ENDS_AT: KernelConstant;
+  readonly PART_ENDS_BYTES: KernelConstant;
+  readonly PREFILTER_AT: KernelConstant;
+  readonly PREFILTER_BYTES: KernelConstant;
+  readonly PREFILTER_SHAPES_AT: KernelConstant;
+  readonly PREFILTER_SHAPES_BYTES: KernelConstant;
+  readonly WALKER_SHAPES_AT: KernelConstant;
+  readonly WALKER_SHAPES_BYTES: KernelConstant;
+  readonly NAMES_AT: KernelConstant;
+  readonly PACKED_AT: KernelConstant;
+  readonly PACKED_BYTES: KernelConstant;
+  readonly READ_BUFFER_AT: KernelConstant;
+  readonly READ_BUFFER_BYTES: KernelConstant;
+  readonly UNPACKED_AT: KernelConstant;
+  readonly UNPACKED_BYTES: KernelConstant;
+  readonly BATCH_FIELDS_AT: KernelConstant;
+  readonly BATCH_FIELDS_BYTES: KernelConstant;
   /**
    * Reads up to `most` frames from bytes `at`…`end` of the read buffer into the frame table, and returns how many.
    * `marks` are the marks that a frame may have (`segment/plain-frame.ts`). `checks` selects the checksums to verify

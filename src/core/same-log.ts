@@ -69,7 +69,7 @@ export function kafkaIdentityAt({ topicId, epochs = [] }: LogState, offset: numb
 }
 
 /** Where a reader left a log. */
-export interface ReaderPlace {
+export interface ReaderPosition {
   /** The last offset that it is done with; −1 for none. */
   readonly offset: number;
   readonly log_identity: string | null;
@@ -84,7 +84,7 @@ export function identityAt({ topicId, stamps, epochs }: LogState, offset: number
 }
 
 /** Refuses `source_changed` if a group's stored offset doesn't fit the log. */
-export function checkStoredOffset(log: LogState, stored: ReaderPlace, group: string, field: string): void {
+export function checkStoredOffset(log: LogState, stored: ReaderPosition, group: string, field: string): void {
   const change = changeOf(log, stored);
   if (change === undefined) return;
   const cut = cutBefore(log, stored);
@@ -97,7 +97,7 @@ export function checkStoredOffset(log: LogState, stored: ReaderPlace, group: str
 }
 
 /** Refuses `source_changed` if a continuation doesn't fit the log. */
-export function checkContinued(log: LogState, place: ReaderPlace, field: string): void {
+export function checkContinued(log: LogState, place: ReaderPosition, field: string): void {
   const change = changeOf(log, place);
   if (change === undefined) return;
   const from = place.offset < 0 ? 'is valid' : `resumes at offset ${place.offset + 1}`;
@@ -115,7 +115,7 @@ export function checkContinued(log: LogState, place: ReaderPlace, field: string)
  * Returns the offset at which the log was truncated, if the reader had read that far. The epoch range in the reader's
  * identity may end before or after the reader's offset.
  */
-function cutBefore({ epochEnds }: LogState, { offset, log_identity }: ReaderPlace): number | undefined {
+function cutBefore({ epochEnds }: LogState, { offset, log_identity }: ReaderPosition): number | undefined {
   const run = markOfIdentity(log_identity);
   const found = epochEnds?.find(({ asked }) => asked === run?.epoch);
   const cut = run && found ? cutOf(run, found) : Infinity;
@@ -123,7 +123,7 @@ function cutBefore({ epochEnds }: LogState, { offset, log_identity }: ReaderPlac
 }
 
 /** Says what has changed, as a part of a sentence. Undefined if nothing has. */
-export function changeOf(log: LogState, { offset, log_identity: known }: ReaderPlace): string | undefined {
+export function changeOf(log: LogState, { offset, log_identity: known }: ReaderPosition): string | undefined {
   const stamp = stampOfIdentity(known);
   const current = identityAt(log, stamp?.offset ?? offset);
   if (known !== null && current !== undefined && areOfTwoLogs(known, current)) {

@@ -228,8 +228,8 @@ function* narrowedHeaders(headers: GuardedRecord['headers']): Generator<GuardedR
   );
   for (let choice = 2 ** Math.min(floats.length, WIDTHS_TRIED_MAX) - 1; choice > 0; choice--) {
     const narrowed = [...headers];
-    for (const [place, { at, key, value }] of floats.entries()) {
-      const is32Bit = ((choice >> (place % WIDTHS_TRIED_MAX)) & 1) === 1;
+    for (const [floatIndex, { at, key, value }] of floats.entries()) {
+      const is32Bit = ((choice >> (floatIndex % WIDTHS_TRIED_MAX)) & 1) === 1;
       if (is32Bit) narrowed[at] = { key, value: { kind: 'float', value, is32Bit } };
     }
     yield narrowed;

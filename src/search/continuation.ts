@@ -21,7 +21,7 @@ import type { KeyChoice, Loss, SearchedTopic } from './searched-topic.js';
 
 export const CONTINUATION_FIELD = '/continuation';
 
-export interface SearchPlace<Topic> extends TimeRange {
+export interface SearchPosition<Topic> extends TimeRange {
   readonly scanToken: string;
   readonly topics: readonly Topic[];
 }
@@ -41,15 +41,15 @@ export interface SavedTopic {
 
 type OwnMembers = Pick<SavedTopic, 'view' | 'keySpread' | 'loss' | 'keyChoice' | 'rows'>;
 
-type Saved = Omit<SearchPlace<never>, 'topics'> & { readonly binding: string } & (
+type Saved = Omit<SearchPosition<never>, 'topics'> & { readonly binding: string } & (
     | OwnMembers
     | { readonly version: 2; readonly topics: readonly SavedTopic[] }
   );
 
-export function writePlace(
+export function writePosition(
   keys: readonly Uint8Array[],
   query: SearchQuery,
-  { topics: read, ...place }: SearchPlace<Partitions>,
+  { topics: read, ...place }: SearchPosition<Partitions>,
 ): string {
   const topics = read.map((one) => savedTopicOf(one, isLossTold(place.sinceUs, one.topic)));
   const own = query.topics === undefined ? ownMembersOf(topics[0]!) : ({ version: 2, topics } as const);
@@ -77,7 +77,11 @@ function savedTopicOf({ topic, allCursors }: Partitions, keepsLoss: boolean): Sa
 }
 
 /** Throws `invalid_request` for a token that we didn't sign, and `conflict` for that of another search. */
-export function readPlace(keys: readonly Uint8Array[], query: SearchQuery, token: string): SearchPlace<SavedTopic> {
+export function readPosition(
+  keys: readonly Uint8Array[],
+  query: SearchQuery,
+  token: string,
+): SearchPosition<SavedTopic> {
   const bytes = readSearchToken(keys, token, CONTINUATION_FIELD);
   const place = JSON.parse(inflateRawSync(bytes).toString()) as Saved;
   const { sinceUs = place.sinceUs, untilUs = place.untilUs } = query;

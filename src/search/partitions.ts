@@ -9,7 +9,7 @@ import { WALL_CLOCK } from '../core/clock.js';
 import { asRefusal, type Problem, Refusal } from '../core/error-codes.js';
 import { LOOKUP_ANSWER_MS_MAX } from '../core/limits/status-limits.js';
 import { areOfTwoLogs } from '../core/log-identity.js';
-import { changeOf, kafkaIdentityAt, type LogState, type ReaderPlace } from '../core/same-log.js';
+import { changeOf, kafkaIdentityAt, type LogState, type ReaderPosition } from '../core/same-log.js';
 import type { FindEnds, LogCall } from '../server/run/logs/log.js';
 import type { Logs } from '../server/run/logs/logs.js';
 import { ifTold } from '../connectors/remote/retries.js';
@@ -239,7 +239,7 @@ export class Partitions {
   /** Returns the state of the partition's log, or undefined if it isn't available. */
   async #stateOf(
     { partition }: Cursor,
-    stored: readonly ReaderPlace[],
+    stored: readonly ReaderPosition[],
     continued: readonly (string | undefined)[],
   ): Promise<LogState | undefined> {
     const [{ log, place }, { signal }] = [this.topic, this.#deps.call];

@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { PROCESS_CLOCK } from '../core/clock.js';
 import { type Problem, Refusal } from '../core/error-codes.js';
-import { changeOf, type LogState, type ReaderPlace } from '../core/same-log.js';
+import { changeOf, type LogState, type ReaderPosition } from '../core/same-log.js';
 import { refuseClientGone } from '../server/run/acquire.js';
 import { RETRY_MS } from './limits.js';
 
@@ -26,7 +26,7 @@ export function mayPass(problem: Problem): boolean {
 }
 
 /** Returns `source_changed` if the log was truncated or replaced since the position `place` was recorded. */
-export function changeProblem(log: LogState, place: ReaderPlace): Problem | undefined {
+export function changeProblem(log: LogState, place: ReaderPosition): Problem | undefined {
   const change = changeOf(log, place);
   return change === undefined
     ? undefined

@@ -84,10 +84,10 @@ interface SearchOptions {
   /** What `latest` may read for the keys, in all partitions. A search that needs more fails. Default: no bound. */
   keyBudgets: { readonly examined: number; readonly bytes: number };
   /** If set, no record is filtered. Instead this gets the keys of each scanned range once, with their partition. */
-  takeKeys: (slices: readonly SliceKeys[], place: KeysPlace) => void;
+  takeKeys: (slices: readonly SliceKeys[], place: KeysPartition) => void;
 }
 
-export interface KeysPlace {
+export interface KeysPartition {
   readonly topic: { readonly name: string };
   readonly partition: number;
   /** The log's identity (`core/log-identity.ts`) at the end of the scanned range. */

@@ -22,7 +22,7 @@ import type { Warning } from '../api/warnings.js';
 import { choiceWarnings } from './by-key/choice-warnings.js';
 import { chooseByKey } from './by-key/key-choice.js';
 import { WindowChunks } from './chunks/window-chunks.js';
-import { CONTINUATION_FIELD, readPlace, writePlace } from './continuation.js';
+import { CONTINUATION_FIELD, readPosition, writePosition } from './continuation.js';
 import type { Cursor } from './cursor/cursor.js';
 import type { WindowRead } from './cursor/span.js';
 import { eventBytesOf } from './event-weight.js';
@@ -55,7 +55,7 @@ export async function* search(
   if (given.follow === true && (given.order === 'newest' || given.offsets?.end !== undefined))
     refuse('invalid_request', 'A live search goes from old to new, and has no last offset.', { field: '/follow' });
   const { continuationKeys: keys, scansPerShard } = runner.settings;
-  const earlier = given.continuation === undefined ? undefined : readPlace(keys, given, given.continuation);
+  const earlier = given.continuation === undefined ? undefined : readPosition(keys, given, given.continuation);
   const { sinceUs, untilUs } = earlier ?? given;
   const query = { ...given, sinceUs, untilUs };
   const stop = abortedBy([signal, runner.stopped]);
@@ -99,7 +99,7 @@ export async function* search(
       tasksMax: Math.min(TASKS_AT_ONCE, Math.ceil(scansPerShard / 2)),
       deadlineAtMs: asker.arrivedAtMs + (query.budgets?.deadlineMs ?? Infinity),
       innerSearch,
-      continuation: () => writePlace(keys, query, { sinceUs, untilUs, scanToken: token, topics: topics.all }),
+      continuation: () => writePosition(keys, query, { sinceUs, untilUs, scanToken: token, topics: topics.all }),
     }).events();
   } finally {
     stop.abort();

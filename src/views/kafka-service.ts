@@ -14,7 +14,7 @@ import { PROCESS_CLOCK, WALL_CLOCK } from '../core/clock.js';
 import { ADMIN_ANSWER_MS_MAX } from '../core/limits/broker-limits.js';
 import { DriftWatch } from './drift/drift-watch.js';
 import type { KafkaSide, ViewReader } from '../server/http/app-options.js';
-import { faultPlace, type Logger } from '../server/http/log.js';
+import { stackWithoutMessage, type Logger } from '../server/http/log.js';
 import { Cluster } from '../connectors/kafka/client/cluster.js';
 import { LeaderLookup } from '../connectors/kafka/client/leader-lookup.js';
 import { KafkaOffsetLookup } from '../connectors/kafka/client/offset-lookup.js';
@@ -124,7 +124,7 @@ export class KafkaService implements KafkaSide {
     this.proxyState = new ProxyState(parts.groupMonitor, {
       clock: PROCESS_CLOCK,
       leaders: new LeaderLookup(this.cluster, PROCESS_CLOCK),
-      onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'catalog fault'),
+      onFault: (fault) => log.error({ fault: stackWithoutMessage(fault) }, 'catalog fault'),
     });
     this.privateProblems = new PrivateProblems(this.admin, settings.private_bases);
     this.knownAccess = new KnownAccess(this.admin, PROCESS_CLOCK);
@@ -133,7 +133,7 @@ export class KafkaService implements KafkaSide {
       catalog,
       views: async () => (await this.topics()).views,
       warn,
-      onFault: (fault: unknown) => log.error({ fault: faultPlace(fault) }, 'fault in the check of views'),
+      onFault: (fault: unknown) => log.error({ fault: stackWithoutMessage(fault) }, 'fault in the check of views'),
     };
     this.ages = new OffsetAges({ ...checks, settings, unixMs: WALL_CLOCK.unixMs });
     this.watch = new OffsetWatch({ ...checks, stream: settings.stream, ages: this.ages });
@@ -207,7 +207,7 @@ function graceOf({ catalogGraceMs, settings, catalog, policies, log }: KafkaServ
     policies,
     clock: PROCESS_CLOCK,
     log,
-    onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'catalog fault'),
+    onFault: (fault) => log.error({ fault: stackWithoutMessage(fault) }, 'catalog fault'),
   });
 }
 
@@ -262,7 +262,7 @@ function driftWatchOf(
     },
     onWork: (bytes, workerMs) => metrics.recordDriftWatch(bytes, workerMs),
     warn: (fields, message) => log.warn(fields, message),
-    onFault: (fault) => log.error({ fault: faultPlace(fault) }, 'fault in the watch for schema drift'),
+    onFault: (fault) => log.error({ fault: stackWithoutMessage(fault) }, 'fault in the watch for schema drift'),
   });
 }
 
@@ -283,7 +283,7 @@ async function openListener(
   const shared = {
     clock: PROCESS_CLOCK,
     warn: (fields: object, message: string) => log.warn(fields, message),
-    onFault: (fault: unknown) => log.error({ fault: faultPlace(fault) }, 'Kafka listener fault'),
+    onFault: (fault: unknown) => log.error({ fault: stackWithoutMessage(fault) }, 'Kafka listener fault'),
   };
   logProxyRights(settings, broker, log).catch(shared.onFault);
   const onWithheld = (clientId: string, view: string): void => {
@@ -315,9 +315,9 @@ async function openListener(
     places: {
       policies,
       rangesOf,
-      placesOf: (...asked) => new KafkaOffsetLookup(cluster, stopped).places(...asked),
+      placesOf: (...asked) => new KafkaOffsetLookup(cluster, stopped).fetchStoredOffsets(...asked),
       isRejected: rejectedRangeTest(fetching, settings.clients),
-      onLost: (why) => metrics.fetches.recordLostPlace(why),
+      onLost: (why) => metrics.fetches.recordLostPosition(why),
     },
     costOf: (entry) => fetchFilter.find(entry),
     handleFetch: createFetchHandler(fetching),

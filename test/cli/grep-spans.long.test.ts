@@ -3,7 +3,7 @@ import { appendFileSync, renameSync, truncateSync, writeFileSync } from 'node:fs
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { bytesFrom } from '../../src/cli/input/bytes.js';
-import { type LinePlace, lineChunks } from '../../src/cli/input/lines.js';
+import { type LinePosition, lineChunks } from '../../src/cli/input/lines.js';
 import { questionOf } from '../../src/cli/search/grep/question.js';
 import { type GrepResult, GrepSearch } from '../../src/cli/search/grep/search.js';
 import { grepSpans } from '../../src/cli/search/grep/spans.js';
@@ -48,7 +48,7 @@ async function grep(expression: string, given: object, { strideBytes, meanwhile,
     }
   };
   const source = openFile(file);
-  let rest: LinePlace = { position: 0, line: 1 };
+  let rest: LinePosition = { position: 0, line: 1 };
   if (strideBytes !== undefined) {
     const run = { options, question, search, workers: 2, limit: Infinity };
     const takePage = (findings: GrepResult) => take(findings).then(meanwhile);

@@ -4,7 +4,7 @@ import { logOf } from '../../src/cli/input/list.js';
 import { questionOf } from '../../src/cli/search/grep/question.js';
 import { GrepSearch } from '../../src/cli/search/grep/search.js';
 import { partsOf } from '../../src/engine/scan/pages/plain-page.js';
-import { placeOfSegments } from '../../src/engine/scan/plan/query.js';
+import { locateSegments } from '../../src/engine/scan/plan/query.js';
 import type { FoundRecord } from '../../src/search/query.js';
 import { headersOf } from '../../src/engine/segment/record-parts.js';
 import {
@@ -51,7 +51,7 @@ async function grep({ name, options }: HiddenCase, record: BytesRecord): Promise
   const flags = Object.entries(given).map(([flag, value]) => [flag, Array.isArray(value) ? value.join() : value]);
   const search = new GrepSearch(engines.get(secret)!.engine, questionOf(where, Object.fromEntries(flags)));
   writeUnder(folder, name, kafkaBatch({ records: [record, { value: null }] }));
-  const log = logOf(placeOfSegments([{ format: 'kafka', store: 'file', path: name }]));
+  const log = logOf(locateSegments([{ format: 'kafka', store: 'file', path: name }]));
   const found: FoundRecord[] = [];
   for await (const event of search.log(log, {}, new AbortController().signal)) {
     if ('problem' in event) throw new Error(event.problem!.detail);

@@ -7,7 +7,7 @@ import { Export } from '../../src/console/search/export.js';
 import { questionOf } from '../../src/console/search/question.js';
 import { SearchReader, UNASKED } from '../../src/console/search/reading.js';
 import { LIMITS, SearchRun } from '../../src/console/search/run.js';
-import { describeSkipped, isPlaceLost, statusOf } from '../../src/console/search/status.js';
+import { describeSkipped, cannotResume, statusOf } from '../../src/console/search/status.js';
 
 const QUESTION = questionOf({ kind: 'store', name: 'shop', stream: 'shop', topic: 'orders' }, { q: 'n > 1' }, 0);
 const PROBLEM = { code: 'unavailable', detail: 'The broker is gone.', retryable: false };
@@ -313,7 +313,7 @@ test('a search of a topic that was recreated can only start again', async () => 
     begin(0, 2),
     end('', {}, { frame: 'error', problem: { ...PROBLEM, code: 'source_changed' } }),
   );
-  expect(isPlaceLost(run.past.error)).toBe(true);
+  expect(cannotResume(run.past.error)).toBe(true);
 });
 
 test.each([

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { DEADLINE_MS_MAX } from '../../src/core/limits/limits.js';
 import { fileNameOf } from '../../src/engine/source/files/segment-name.js';
-import { writePlace } from '../../src/search/continuation.js';
+import { writePosition } from '../../src/search/continuation.js';
 import { Cursor, type SavedCursor } from '../../src/search/cursor/cursor.js';
 import type { SavedLookAhead } from '../../src/search/cursor/look-ahead.js';
 import { DISORDER_BYTES, DISORDER_RECORDS, PARTITIONS_MAX, TOPICS_MAX } from '../../src/search/limits.js';
@@ -267,7 +267,7 @@ describe('a continuation', () => {
         allCursors.push(Cursor.restore(topic, saved, { untilUs: large() }));
       }
       const query = { log: stage.topic([]), topics: { names: ['*'] }, filter: ALL };
-      const token = writePlace([new Uint8Array(32)], query, { scanToken: '', topics });
+      const token = writePosition([new Uint8Array(32)], query, { scanToken: '', topics });
       expect(token.length).toBeLessThan(SEARCH_CONTINUATION_CHARACTERS_MAX);
     },
   );

@@ -5,7 +5,7 @@
  * Exit codes: 0 success, 1 `check` found damage, 2 the command was refused or the catalog is unreachable.
  */
 import type { Command } from 'commander';
-import type { CatalogPlace } from '../../server/catalog/open-catalog.js';
+import type { CatalogLocation } from '../../server/catalog/open-catalog.js';
 import type { Config } from '../../config/load.js';
 import { checkOptions, widenOption } from '../check/check-first.js';
 import { guarded, STANDARD_OUTPUT } from '../command-output.js';
@@ -49,7 +49,7 @@ export function register(program: Command): void {
 async function run(
   name: string,
   options: ConfigArguments,
-  work: (place: CatalogPlace, config: Config) => Promise<number>,
+  work: (place: CatalogLocation, config: Config) => Promise<number>,
 ): Promise<void> {
   process.exitCode = await guarded(`catalog ${name}`, STANDARD_OUTPUT, async () => {
     const config = await readConfig(options);
@@ -59,13 +59,13 @@ async function run(
   });
 }
 
-async function backup(place: CatalogPlace, file: string): Promise<number> {
+async function backup(place: CatalogLocation, file: string): Promise<number> {
   const { backupCatalog } = await import('../../server/catalog/backup.js');
   STANDARD_OUTPUT.out(`${figure(await backupCatalog(place, file))} rows written to ${file}`);
   return EXIT_DONE;
 }
 
-async function check(place: CatalogPlace): Promise<number> {
+async function check(place: CatalogLocation): Promise<number> {
   const { checkCatalog } = await import('../../server/catalog/backup.js');
   const damage = await checkCatalog(place);
   for (const line of damage) STANDARD_OUTPUT.out(line);
@@ -73,7 +73,7 @@ async function check(place: CatalogPlace): Promise<number> {
   return damage.length === 0 ? EXIT_DONE : EXIT_DAMAGED;
 }
 
-async function newEpoch(place: CatalogPlace): Promise<number> {
+async function newEpoch(place: CatalogLocation): Promise<number> {
   const { beginCatalogEpoch } = await import('../../server/catalog/backup.js');
   const { epoch, kept_position } = await beginCatalogEpoch(place);
   STANDARD_OUTPUT.out(`epoch ${epoch} begins after position ${kept_position}`);

@@ -18,7 +18,7 @@ import type {
   GroupStatus,
   Membership,
   PartitionStatus,
-  PlaceRisks,
+  OffsetRisks,
   ViewFigures,
   ViewReader,
 } from '../../api/group-status.js';
@@ -137,7 +137,7 @@ export function lagText(reader: Omit<ViewReader, 'group'>): string {
 }
 
 /** Returns the warnings that a Kafka group may miss matches, and a related note. They are printed below its lag. */
-export function riskLines({ may_miss = [], overtaken }: PlaceRisks): PrintedMember[] {
+export function riskLines({ may_miss = [], overtaken }: OffsetRisks): PrintedMember[] {
   return [
     ...may_miss.map(({ reason, detail }): PrintedMember => [
       'warning',

@@ -328,7 +328,7 @@ async function offsets(access: ServiceAccess, names: Names, { json }: ServiceArg
 
 async function reset(access: ServiceAccess, names: Names, options: ResetArguments): Promise<number> {
   const { winnow, output } = access;
-  const to = placeOf(options.to);
+  const to = parseResetTarget(options.to);
   const isAll = options.partition === 'all';
   for (const partition of isAll ? await partitionsOf(access, names) : [countOf(options.partition, '--partition')]) {
     const done = await groupOf(winnow, names, options).reset(partition, to);
@@ -354,7 +354,7 @@ async function partitionsOf(access: ServiceAccess, names: Names): Promise<number
   return refuse('unavailable', `The group's partitions can't be listed, so give --partition ID. ${cause}`);
 }
 
-function placeOf(text: string): ResetTo {
+function parseResetTarget(text: string): ResetTo {
   if (text === 'earliest' || text === 'latest') return text;
   if (/^\d+$/.test(text)) return countOf(text, '--to');
   const time = new Date(TIME_PATTERN.test(text) ? text : NaN);

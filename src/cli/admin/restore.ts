@@ -1,7 +1,7 @@
 /** `winnow catalog restore`. It first says which views would expose more data (docs/contract/catalog.md "Restores"). */
 import { resolve } from 'node:path';
 import { restoreCatalog, viewsOfCatalog } from '../../server/catalog/backup.js';
-import type { CatalogPlace } from '../../server/catalog/open-catalog.js';
+import type { CatalogLocation } from '../../server/catalog/open-catalog.js';
 import type { SavedView } from '../../server/catalog/views/saved-views.js';
 import type { Config } from '../../config/load.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
@@ -25,7 +25,7 @@ export interface RestoreArguments extends ConfigArguments, CheckArguments {
 const PAUSE_ADVICE = 'To restore such views paused, add --pause. If readers are meant to get more, add --widen.';
 
 export async function restore(
-  place: CatalogPlace,
+  place: CatalogLocation,
   file: string,
   options: RestoreArguments,
   config: Config,

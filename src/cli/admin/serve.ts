@@ -55,12 +55,13 @@ async function serve(options: ConfigArguments): Promise<void> {
   // Register the SIGUSR2 handler first, because the signal kills a process that has no handler.
   const startRenewing = queueRenewals();
   // Loaded here, so that the other commands do not pay for the network and the router.
-  const [{ faultPlace, openLog }, { configFrom }, { startService }, { default: closeWithGrace }] = await Promise.all([
-    import('../../server/http/log.js'),
-    import('../../config/load.js'),
-    import('../../app/service.js'),
-    import('close-with-grace'),
-  ]);
+  const [{ stackWithoutMessage: faultPlace, openLog }, { configFrom }, { startService }, { default: closeWithGrace }] =
+    await Promise.all([
+      import('../../server/http/log.js'),
+      import('../../config/load.js'),
+      import('../../app/service.js'),
+      import('close-with-grace'),
+    ]);
   let given: GivenSettings;
   let config: Config;
   try {

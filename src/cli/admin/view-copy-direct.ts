@@ -35,7 +35,7 @@ export async function copyAtBroker(
   try {
     const admin = new TopicAdmin(cluster, settings, new AbortController().signal, 'your principal');
     await checkFit(admin, name, topic, request.group);
-    const { commits: reached } = await admin.offsetLookup().places(request.group, topic);
+    const { commits: reached } = await admin.offsetLookup().fetchStoredOffsets(request.group, topic);
     const copy = await copyOffsets({ admin, stream: given.broker }, { name, topic, reached }, request);
     return { ...copy, warnings: [...copy.warnings, ...doubtsOf(copy)] };
   } finally {
@@ -54,7 +54,7 @@ async function checkFit(admin: TopicAdmin, name: string, topic: string, group: s
   const hasRecords = own.partitions.some((range) => !(range instanceof Refusal) && range.end > 0);
   if (hasRecords && !isWriteLock((await admin.writeLimit(name)).limit))
     misfit("it has records of its own. Check the names, and that the address is the broker's");
-  const { commits, floors } = await lookup.places(group, name);
+  const { commits, floors } = await lookup.fetchStoredOffsets(group, name);
   // Request the end offsets after the commits, so that a commit made in between can't be beyond the end.
   const { partitions } = await lookup.ranges({ topic, isCommitted: false }, {});
   for (const [partition, offset] of [...commits, ...floors]) {

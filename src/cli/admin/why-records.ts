@@ -47,14 +47,14 @@ export async function askWhy(winnow: Winnow, question: WhyQuestion): Promise<Why
     );
   const { places, doubts } = isPlace
     ? { places: [{ partition_id: partition, offset }], doubts: [] }
-    : await findPlaces(winnow, question, filter!);
+    : await findRecordOffsets(winnow, question, filter!);
   const replies: WhyReply[] = [];
   for (const place of places)
     replies.push(await winnow.view(view).why({ ...place, ...(group !== undefined && { group }) }));
   return { replies, doubts };
 }
 
-async function findPlaces(
+async function findRecordOffsets(
   winnow: Winnow,
   { view, partition, since, deadlineMs }: WhyQuestion,
   filter: string,

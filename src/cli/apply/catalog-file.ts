@@ -21,7 +21,7 @@ import { FILTER_MEMBERS } from '../../api/scan-request.js';
 import { byteRateOf } from '../admin/byte-rate.js';
 import { jsonSchemasIn } from '../admin/json-schemas.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
-import { definitionOf, type ApplyEntry, type EntryTable, headingOf, isSame, placeOf } from './entry.js';
+import { definitionOf, type ApplyEntry, type EntryTable, headingOf, isSame, describeEntryLocation } from './entry.js';
 import { filledIn, hasTenants, tablesOfTenants } from './tenants.js';
 
 const TEXT = { type: 'string' };
@@ -84,11 +84,11 @@ export function entriesIn(text: string): Map<string, ApplyEntry> {
   return new Map(entries.map((entry) => [headingOf(entry.section, ...entry.names), entry]));
 }
 
-function at<Result>(place: string, read: () => Result): Result {
+function at<Result>(location: string, read: () => Result): Result {
   try {
     return read();
   } catch (thrown) {
-    throw placed(place, thrown);
+    throw withEntryLocation(location, thrown);
   }
 }
 
@@ -100,13 +100,19 @@ function checkDistinct(views: readonly ApplyEntry[]): void {
     const other = byTopic.get(topic);
     byTopic.set(topic, view);
     if (other === undefined) continue;
-    if (placeOf(other) === placeOf(view))
-      refuse('invalid_request', `${placeOf(view)}: The view ${name} is in the file twice. List each tenant once.`);
+    if (describeEntryLocation(other) === describeEntryLocation(view))
+      refuse(
+        'invalid_request',
+        `${describeEntryLocation(view)}: The view ${name} is in the file twice. List each tenant once.`,
+      );
     const clash =
       other.names[0] === name
-        ? `The view ${name} is in the file twice, also as ${placeOf(other)}.`
+        ? `The view ${name} is in the file twice, also as ${describeEntryLocation(other)}.`
         : `${name} collides with ${other.names[0]}, because Kafka takes . and _ in a topic's name for the same.`;
-    refuse('invalid_request', `${placeOf(view)}: ${clash} Remove one, or give it a table with another name.`);
+    refuse(
+      'invalid_request',
+      `${describeEntryLocation(view)}: ${clash} Remove one, or give it a table with another name.`,
+    );
   }
 }
 
@@ -142,8 +148,8 @@ function viewEntriesOf(name: string, { byte_rate, tenant_condition, ...table }: 
   if (tenantCondition !== undefined)
     refuse('invalid_request', `${heading}: tenant_condition is for one view. Remove it from a table with tenants.`);
   return at(heading, () => tablesOfTenants(name, table)).map(([tenant, own]) => {
-    const place = placeOf({ section: 'views', names: [name], tenant });
-    return { ...at(place, () => viewEntryOf(filledIn(name, tenant.value), own)), tenant, byteRate };
+    const location = describeEntryLocation({ section: 'views', names: [name], tenant });
+    return { ...at(location, () => viewEntryOf(filledIn(name, tenant.value), own)), tenant, byteRate };
   });
 }
 
@@ -198,12 +204,12 @@ function entryOf(section: ApplyEntry['section'], names: string[], table: EntryTa
 }
 
 /** Prefixes the message of a refusal, local or from the service, with the heading of the entry that caused it. */
-export function placed(heading: string, thrown: unknown): unknown {
+export function withEntryLocation(heading: string, thrown: unknown): unknown {
   if (!(thrown instanceof Refusal || thrown instanceof ServiceError) || thrown.code === 'backend') return thrown;
   const { code, detail, filter_field } = thrown.problem;
-  const place = filter_field ? `${heading} at ${filter_field}` : heading;
+  const location = filter_field ? `${heading} at ${filter_field}` : heading;
   const text = detail.startsWith(WHOLE_BODY) ? detail.replace(WHOLE_BODY, 'The table') : detail.replace(/^\//, '');
-  return new Refusal({ code, detail: `${place}: ${text}` });
+  return new Refusal({ code, detail: `${location}: ${text}` });
 }
 
 /** Saved filters come first, then groups, views and views of faults, each by name. */

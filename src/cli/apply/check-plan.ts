@@ -9,8 +9,8 @@ import { refuse } from '../../core/error-codes.js';
 import type { FilterCheck, Finding } from '../../api/filter-request.js';
 import { findingAt, mistake, note } from '../../api/findings.js';
 import { type CheckArguments, refusedByService } from '../check/check-first.js';
-import { placed } from './catalog-file.js';
-import { type ApplyEntry, type ApplyStep, headingOf, placeOf } from './entry.js';
+import { withEntryLocation } from './catalog-file.js';
+import { type ApplyEntry, type ApplyStep, headingOf, describeEntryLocation } from './entry.js';
 import type { ApplyAccess } from './plan.js';
 import { printProgress } from './printer.js';
 import { tenantFilterOf } from './tenants.js';
@@ -54,12 +54,12 @@ export async function checkPlan(
       known.get(key) ??
       (stream === undefined ? undefined : downByStream.get(stream)) ??
       (await filters.check('view' in target ? { ...target, widen } : target, definition).catch((thrown: unknown) => {
-        throw placed(placeOf(entry), thrown);
+        throw withEntryLocation(describeEntryLocation(entry), thrown);
       }));
     known.set(key, found);
     // For other new views the planner has already required the check of the name. For a tenant's, require it here.
     const ofName = entry.tenant && found.findings.find(({ reason }) => reason === 'name_not_checked');
-    if (ofName) refuse('conflict', `${placeOf(entry)}: ${ofName.hint}`);
+    if (ofName) refuse('conflict', `${describeEntryLocation(entry)}: ${ofName.hint}`);
     const failures = found.findings.filter(({ reason }) => reason === 'topic_not_checked');
     if (stream !== undefined && failures.length > 0) downByStream.set(stream, { findings: failures });
     findings.set(heading, found.findings);

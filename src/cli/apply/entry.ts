@@ -86,7 +86,11 @@ export function headingOf(section: string, ...names: readonly string[]): string 
 }
 
 /** Says where the file has an entry, such as `[views."orders-{tenant}"] for "acme"`. */
-export function placeOf({ section, names, tenant }: Pick<ApplyEntry, 'section' | 'names' | 'tenant'>): string {
+export function describeEntryLocation({
+  section,
+  names,
+  tenant,
+}: Pick<ApplyEntry, 'section' | 'names' | 'tenant'>): string {
   return tenant ? `${headingOf(section, tenant.pattern)} for ${tomlValue(tenant.value)}` : headingOf(section, ...names);
 }
 

@@ -24,7 +24,7 @@ import { everyFilter, everyRevision } from '../admin/saved-filter.js';
 import type { ServiceAccess } from '../admin/service-command.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
 import { remainingAcls } from './acl-advice.js';
-import { inOrder, placed } from './catalog-file.js';
+import { inOrder, withEntryLocation } from './catalog-file.js';
 import {
   type AppliedFilter,
   type ApplyEntry,
@@ -33,7 +33,7 @@ import {
   isSame,
   isSavedAs,
   needsSchemas,
-  placeOf,
+  describeEntryLocation,
 } from './entry.js';
 import { type Held, type HeldCatalog, listOf } from './read-catalog.js';
 
@@ -99,7 +99,7 @@ export class Planner {
           const step = await plan(heading, entry, this.#held.entries.get(heading));
           if (step) steps.push({ warnings: this.#warnings.get(heading), ...step });
         } catch (thrown) {
-          throw placed(placeOf(entry), thrown);
+          throw withEntryLocation(describeEntryLocation(entry), thrown);
         }
       }
       return steps;

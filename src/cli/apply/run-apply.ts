@@ -10,7 +10,7 @@ import { readText } from '../command-output.js';
 import { figure } from '../terminal-text.js';
 import { grantsOfNewTenants } from './acl-advice.js';
 import { adoptTenants } from './adopt-tenants.js';
-import { entriesIn, exported, inOrder, linesOf, placed, tableOf } from './catalog-file.js';
+import { entriesIn, exported, inOrder, linesOf, withEntryLocation, tableOf } from './catalog-file.js';
 import { checkPlan, refuseMisspeltMove } from './check-plan.js';
 import { type ApplyStep, headingOf } from './entry.js';
 import { Planner } from './plan.js';
@@ -100,7 +100,7 @@ export async function applyFile(service: ServiceAccess, file: string, options: A
       printer.flush();
       const advice = 'Once the cause is gone, the same command does the rest.';
       output.error(`winnow apply: Stopped at ${heading}, after ${done} of ${changesText(steps)}. ${advice}`);
-      throw placed(heading, thrown);
+      throw withEntryLocation(heading, thrown);
     });
     const hints = found.filter(({ reason }) => IN_THE_DIFFERENCE.includes(reason)).map(({ hint }) => hint);
     const note = [step.note, ...hints].filter(Boolean).join(' ') || undefined;

@@ -11,7 +11,7 @@ import { figure } from '../terminal-text.js';
 import type { ApplyEntry, ApplyStep } from './entry.js';
 import { tenantFilterOf } from './tenants.js';
 
-type Placed = [heading: string, Finding];
+type EntryFinding = [heading: string, Finding];
 
 type FieldType = Partial<DeclaredField>;
 
@@ -25,9 +25,13 @@ const FLOAT_EXACT_MAX = 2n ** 24n;
 const DOUBLE_EXACT_MAX = 2n ** 53n;
 
 /** Checks the tenants' views that get a filter in this run. `stream` is the Kafka cluster that all views are in. */
-export async function tableFindings(winnow: Winnow, stream: string, steps: readonly ApplyStep[]): Promise<Placed[]> {
+export async function tableFindings(
+  winnow: Winnow,
+  stream: string,
+  steps: readonly ApplyStep[],
+): Promise<EntryFinding[]> {
   const types = new Map<string, FieldType>();
-  const findings: Placed[] = [];
+  const findings: EntryFinding[] = [];
   for (const { heading, after, givesFilter } of steps) {
     if (!givesFilter || after?.tenant === undefined) continue;
     const { pattern, value } = after.tenant;
@@ -86,7 +90,7 @@ function typeFinding(type: FieldType, value: TenantValue): Finding | undefined {
 }
 
 /** Warns if the filters of `entries` exceed the cache of compiled filters. It names the longest filter of this run. */
-export function sizeFindings(entries: Iterable<ApplyEntry>, steps: readonly ApplyStep[]): Placed[] {
+export function sizeFindings(entries: Iterable<ApplyEntry>, steps: readonly ApplyStep[]): EntryFinding[] {
   const [longest] = steps
     .filter(({ after, givesFilter }) => givesFilter && after?.section === 'views')
     .sort((a, b) => lengthOf(b.after!) - lengthOf(a.after!));

@@ -82,7 +82,7 @@ async function runRemoteFields(
   names: readonly string[],
   options: RangeArguments & FilterArguments,
 ): Promise<number> {
-  const place = await (await import('../remote/places.js')).placeOfOneTopic(winnow, names);
+  const place = await (await import('../remote/places.js')).resolveOneTopic(winnow, names);
   const reply = await winnow.fields({ ...place, ...optionsFrom(options), ...boundsOf(options) });
   return printFields({ reply }, options, SERVICE_ADVISER);
 }

@@ -17,7 +17,7 @@ import type { Warning } from '../../api/warnings.js';
 import type { ServiceAccess } from '../admin/service-command.js';
 import { type CommandOutput, EXIT_TROUBLE } from '../command-output.js';
 import { EXIT_DELIVERS, EXIT_NONE } from '../explain/preview.js';
-import { placeText } from '../explain/range.js';
+import { formatRecordLocation } from '../explain/range.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
 import { SCHEMA_FOLDED, shown } from '../terminal-text.js';
 import { printWarnings } from '../warnings.js';
@@ -163,7 +163,7 @@ function recordLines(record: SearchRecord, fold: (json: string) => string): stri
   const lines = Object.entries(parts).flatMap(([name, text]) =>
     text === undefined ? [] : `  ${name.padEnd(8)} ${shown(text)}`,
   );
-  return [`offset ${placeText(record)}`, ...lines];
+  return [`offset ${formatRecordLocation(record)}`, ...lines];
 }
 
 function bytesText(base64: SearchRecord['key']): string | undefined {

@@ -18,7 +18,7 @@ import { funnelLines } from './funnel-text.js';
 import {
   boundsOf,
   checkStandardInput,
-  placeText,
+  formatRecordLocation,
   lateLines,
   problemLines,
   type RangeArguments,
@@ -150,7 +150,7 @@ function recordLines(record: PreviewRecord): string[] {
   const reason = fault === undefined ? '' : ` (${fault})${schemaText(record)}`;
   return [
     withDetail(
-      `offset ${placeText(record)}  ${verdict}${reason}  ${cut(text === null ? 'no payload' : shown(text), PAYLOAD_WIDTH)}`,
+      `offset ${formatRecordLocation(record)}  ${verdict}${reason}  ${cut(text === null ? 'no payload' : shown(text), PAYLOAD_WIDTH)}`,
       record.fault_detail,
     ),
     ...(explanation === undefined ? [] : explanationLines(explanation.root, 1)),

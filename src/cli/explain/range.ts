@@ -86,7 +86,7 @@ export function rangeLine(reply: RangeRead, unit = 'partition'): string {
 }
 
 /** For example `17`, or in a sample `2:17` for partition 2, or `17 in a.ndjson`. */
-export function placeText({ input, partition, offset }: Origin & { readonly offset: number }): string {
+export function formatRecordLocation({ input, partition, offset }: Origin & { readonly offset: number }): string {
   return `${partition === undefined ? '' : `${partition}:`}${offset}${input === undefined ? '' : ` in ${shown(input)}`}`;
 }
 
@@ -95,7 +95,7 @@ export function examplesText(
   { examples, example_places: places }: Pick<DiffPart, 'example_places'> & { readonly examples: readonly number[] },
   total: number,
 ): string {
-  const few = (places?.map(placeText) ?? examples).slice(0, EXAMPLES_SHOWN);
+  const few = (places?.map(formatRecordLocation) ?? examples).slice(0, EXAMPLES_SHOWN);
   return few.join(', ') + (total > few.length ? ', …' : '');
 }
 

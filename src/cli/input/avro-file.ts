@@ -16,7 +16,7 @@ import { compileAvro } from '../../engine/codec/avro/schema.js';
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
 import { SCHEMA_ID_MAX } from '../../core/record/header-value.js';
-import { placeOfSegments } from '../../engine/scan/plan/query.js';
+import { locateSegments } from '../../engine/scan/plan/query.js';
 import { crc32Of } from '../../engine/segment/checksum.js';
 import { unpackSnappy } from '../../engine/segment/kafka/snappy.js';
 import { Varints } from '../../engine/segment/kafka/varints.js';
@@ -63,7 +63,7 @@ function unpackedBy(unpack: typeof unpackZstd, packed: Buffer): Uint8Array | und
 
 class AvroChunk extends LineChunk {
   override get place(): LineChunk['place'] {
-    return placeOfSegments([{ format: 'iggy', bytes: this.bytes }]);
+    return locateSegments([{ format: 'iggy', bytes: this.bytes }]);
   }
 
   override text(index: number): Buffer {

@@ -7,13 +7,13 @@
 import { copyBytes } from '../../core/copy-bytes.js';
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
-import { placeOfSegments } from '../../engine/scan/plan/query.js';
+import { locateSegments } from '../../engine/scan/plan/query.js';
 import type { SchemaInput } from '../../api/scan-request.js';
 import { SharedBuffer } from './buffer-pool.js';
 import type { ByteChunks } from './bytes.js';
 import { documentAdvice } from './inner-list.js';
 import { STEP_BYTES } from './limits.js';
-import type { InputPlace, Records } from './list.js';
+import type { InputSource, Records } from './list.js';
 
 export const LINE_FEED = 0x0a;
 const NEWLINE = Buffer.of(LINE_FEED);
@@ -25,7 +25,7 @@ export type LineChunks = AsyncGenerator<LineChunk, void, void>;
 type OwnSchemas = { readonly schemas?: readonly SchemaInput[] };
 
 /** The start of a line in a stream. */
-export interface LinePlace {
+export interface LinePosition {
   readonly position: number;
   readonly line: number;
   /** True if long lines from here on may be parts that must be joined. */
@@ -39,7 +39,7 @@ export class LineChunk implements Records {
   /** The line of the input on which each record starts. Blank lines have a number, but aren't records. */
   readonly lines: readonly number[];
   /** Where the next line starts. Set only if `bytes` are the input's own lines. */
-  next: LinePlace | undefined;
+  next: LinePosition | undefined;
   /** The writer schemas that the input brings itself. */
   schemas: readonly SchemaInput[] | undefined;
   /**
@@ -56,8 +56,8 @@ export class LineChunk implements Records {
     this.starts = starts;
   }
 
-  get place(): InputPlace {
-    return placeOfSegments([{ format: 'ndjson', bytes: this.bytes, base_offset: this.firstOffset }]);
+  get place(): InputSource {
+    return locateSegments([{ format: 'ndjson', bytes: this.bytes, base_offset: this.firstOffset }]);
   }
 
   /** Returns the line of a record without its line feed. A carriage return stays. */
@@ -110,7 +110,7 @@ export async function* lineChunks(
   source: ByteChunks,
   baseOffset: number,
   isSealed: boolean,
-  { position, line }: LinePlace = { position: 0, line: 1 },
+  { position, line }: LinePosition = { position: 0, line: 1 },
 ): LineChunks {
   let offset = baseOffset;
   let open: Buffer[] = [];

@@ -6,7 +6,7 @@ import type { RegistrySettings } from '../../config/registry-url.js';
 import { hasStreams, type RemoteSettings } from '../../config/remote-url.js';
 import { refuse } from '../../core/error-codes.js';
 import type { StoreLayout, StoreRoot } from '../../core/store-root.js';
-import type { PartitionPlace, ScanQuery } from '../../engine/scan/plan/query.js';
+import type { PartitionLocation, ScanQuery } from '../../engine/scan/plan/query.js';
 import type { TopicChoice } from '../../search/query.js';
 import type { SearchedLog } from '../../server/samples/ranges.js';
 import { recognisedLayout } from '../../engine/source/files/store-layout.js';
@@ -17,7 +17,7 @@ import { namedClusters } from './named-clusters.js';
 import { partitionIn } from './partition-folder.js';
 import { troubleText } from './trouble.js';
 
-export type InputPlace = PartitionPlace;
+export type InputSource = PartitionLocation;
 
 /** Where some records are, and the writer schemas that come with them, as in an Avro file. */
 export type Records = Pick<ScanQuery, 'place' | 'schemas'>;
@@ -26,7 +26,7 @@ export type Input = { readonly name: string } & (
   | { readonly kind: 'file'; readonly path: string; readonly store: string; readonly bytes: number }
   /** Can be read only once. The path `-` is standard input. */
   | { readonly kind: 'pipe'; readonly path: string }
-  | { readonly kind: 'partition'; readonly place: InputPlace }
+  | { readonly kind: 'partition'; readonly place: InputSource }
   | { readonly kind: 'unreadable'; readonly why: string }
 );
 
@@ -210,7 +210,7 @@ export class InputList {
 }
 
 /** Converts one partition to the form that a search request takes. */
-export function logOf({ partition_id: id, ...log }: InputPlace): SearchedLog & Pick<InputPlace, 'segments'> {
+export function logOf({ partition_id: id, ...log }: InputSource): SearchedLog & Pick<InputSource, 'segments'> {
   return { ...log, partitions: [id] };
 }
 

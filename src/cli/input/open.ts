@@ -2,7 +2,7 @@
 import { closeSync, openSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { refuse } from '../../core/error-codes.js';
-import { placeOfSegments } from '../../engine/scan/plan/query.js';
+import { locateSegments } from '../../engine/scan/plan/query.js';
 import { recogniseFormat } from '../../engine/segment/formats.js';
 import { HEAD_BYTES, type SegmentHead } from '../../engine/segment/head.js';
 import { openFile } from '../../engine/source/files/stored-file.js';
@@ -17,7 +17,7 @@ import { gathered, inFullChunks } from './gather.js';
 import { detectJsonForm, type FormQuestion } from './json-form.js';
 import { valueChunks, ValueSplitter } from './json-values.js';
 import { type LineChunk, type LineChunks, lineChunks } from './lines.js';
-import { type Input, type InputPlace, SPOOL_STORE } from './list.js';
+import { type Input, type InputSource, SPOOL_STORE } from './list.js';
 import { withoutPrefixes } from './prefix.js';
 import { type InputArguments, segmentOf } from './segment-argument.js';
 import { headOfFile, MAGIC_BYTES, looksLikeText, refuseUnknown, wrappingOf } from './segment-format.js';
@@ -54,7 +54,7 @@ export interface InputReader {
   /** Called before a piped or compressed log is copied to a temporary file. `log` is called once the copy is done. */
   copying?(): void;
   /** `file` is the segment, if the log is a single one. */
-  log(place: InputPlace, about: { readonly mayGrow: boolean; readonly file?: string }): Promise<void>;
+  log(place: InputSource, about: { readonly mayGrow: boolean; readonly file?: string }): Promise<void>;
 }
 
 export type InputOptions = InputArguments & { readonly follow?: boolean; readonly codec?: string | undefined };
@@ -82,7 +82,10 @@ export async function readInput(
     if (isLog(stored, afterZeros, options, reader)) {
       refuseEach(options);
       const unsealed = options.unsealed === true || options.follow === true;
-      return reader.log(placeOf(path, { ...options, unsealed }, { store: input.store }), { mayGrow: true, file: path });
+      return reader.log(segmentFileSource(path, { ...options, unsealed }, { store: input.store }), {
+        mayGrow: true,
+        file: path,
+      });
     }
     if (options.follow !== true) {
       const source = openFile(path);
@@ -122,7 +125,10 @@ async function readStream(
   refuseEach(options);
   reader.copying?.();
   return withSpooled(withZeros(zeros, all), (file) => {
-    const place = placeOf(file, options, { store: SPOOL_STORE, path: `${basename(dirname(file))}/${basename(file)}` });
+    const place = segmentFileSource(file, options, {
+      store: SPOOL_STORE,
+      path: `${basename(dirname(file))}/${basename(file)}`,
+    });
     return reader.log(place, { mayGrow: false, file });
   });
 }
@@ -200,11 +206,11 @@ function isLog(
   return !looksLikeText(afterZeros) && (afterZeros[0] !== 0x1e || afterZeros.includes(0));
 }
 
-function placeOf(
+function segmentFileSource(
   file: string,
   options: InputOptions,
   where: { readonly store: string; readonly path?: string },
-): InputPlace {
+): InputSource {
   const { segment, partitionId } = segmentOf(file, options);
-  return placeOfSegments([{ ...segment, ...where }], partitionId);
+  return locateSegments([{ ...segment, ...where }], partitionId);
 }

@@ -1,6 +1,6 @@
 /** Warns an assistant when its matches come from a compacted topic, and so may be outdated values of their keys. */
 import type { Winnow } from '../../client/winnow.js';
-import type { PlacedTopic } from './topic-places.js';
+import type { LocatedTopic } from './topic-places.js';
 
 /** Beyond this many topics, the whole list takes fewer requests than asking about each. */
 const SINGLE_TOPICS_MAX = 20;
@@ -13,13 +13,13 @@ const NAMED_TOPICS_MAX = 10;
 
 /** It serves one search with all its continuations, and asks about a topic only once. */
 export class CompactedTopics {
-  readonly #candidates: readonly PlacedTopic[];
+  readonly #candidates: readonly LocatedTopic[];
   readonly #clientFor: (signal: AbortSignal) => Winnow;
   /** By topic name. A topic is absent until the service has answered about it. */
   readonly #isCompacted = new Map<string, boolean>();
 
   /** All topics must be of one source. */
-  constructor(topics: readonly PlacedTopic[], clientFor: (signal: AbortSignal) => Winnow) {
+  constructor(topics: readonly LocatedTopic[], clientFor: (signal: AbortSignal) => Winnow) {
     // The service reports no cleanup policy for a file or a view.
     this.#candidates = topics.filter(({ source, is_view }) => source.kind === 'broker' && !is_view);
     this.#clientFor = clientFor;
@@ -40,12 +40,12 @@ export class CompactedTopics {
     ].filter((note) => note !== false);
   }
 
-  #those(topics: readonly PlacedTopic[], isCompacted: boolean | undefined): PlacedTopic[] {
+  #those(topics: readonly LocatedTopic[], isCompacted: boolean | undefined): LocatedTopic[] {
     return topics.filter(({ topic }) => this.#isCompacted.get(topic) === isCompacted);
   }
 
   /** Errors are ignored: the topics stay unknown, and the search's result is still returned. */
-  async #lookUp(winnow: Winnow, topics: readonly PlacedTopic[]): Promise<void> {
+  async #lookUp(winnow: Winnow, topics: readonly LocatedTopic[]): Promise<void> {
     if (topics.length === 0) return;
     const { source, stream } = topics[0]!;
     const lists = topics.length > SINGLE_TOPICS_MAX ? [{ stream }] : topics.map(({ topic }) => ({ stream, topic }));
@@ -58,7 +58,7 @@ export class CompactedTopics {
   }
 }
 
-function namesOf(topics: readonly PlacedTopic[]): string {
+function namesOf(topics: readonly LocatedTopic[]): string {
   const names = topics.slice(0, NAMED_TOPICS_MAX).map(({ topic }) => topic);
   return names.join(', ') + (topics.length > names.length ? ` and ${topics.length - names.length} more` : '');
 }

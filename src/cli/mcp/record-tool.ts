@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { searchFindings } from './search-findings.js';
 import { CODEC, definitionOf, SELECT, SOURCE, type Tool, TOPIC } from './tool.js';
-import { placeOfTopic } from './topic-places.js';
+import { resolveTopic } from './topic-places.js';
 
 const INPUT = z.object({
   topic: TOPIC,
@@ -23,7 +23,7 @@ export const RECORD: Tool<typeof INPUT> = {
   async run(given, { clientFor, codec }, signal) {
     const { topic, source, partition, offset, select } = given;
     const options = {
-      ...(await placeOfTopic(clientFor(signal), topic, source)),
+      ...(await resolveTopic(clientFor(signal), topic, source)),
       filter: definitionOf('true', given.codec ?? codec),
       partitions: [partition],
       offsets: { start: offset, end: offset + 1 },

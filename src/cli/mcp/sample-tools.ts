@@ -4,7 +4,7 @@ import type { Field } from '../../api/browse/fields.js';
 import type { FunnelNodeReply, RangeRead } from '../../api/preview.js';
 import type { Findings } from './replies.js';
 import { CODEC, definitionOf, SOURCE, type Tool, TOPIC } from './tool.js';
-import { placeOfTopic } from './topic-places.js';
+import { resolveTopic } from './topic-places.js';
 
 const FIELDS_INPUT = z.object({ topic: TOPIC, source: SOURCE, codec: CODEC });
 
@@ -18,7 +18,7 @@ export const FIELDS: Tool<typeof FIELDS_INPUT> = {
   async run(given, { clientFor, codec: byDefault }, signal) {
     const winnow = clientFor(signal);
     const { topic, source, codec = byDefault } = given;
-    const reply = await winnow.fields({ ...(await placeOfTopic(winnow, topic, source)), ...(codec && { codec }) });
+    const reply = await winnow.fields({ ...(await resolveTopic(winnow, topic, source)), ...(codec && { codec }) });
     const gaps = reply.undecoded.map(
       ({ reason, records, detail = reason }) => `Records that don't decode: ${records} (${detail}).`,
     );
@@ -39,7 +39,7 @@ export const WHY_NO_MATCH: Tool<typeof WHY_INPUT> = {
   input: WHY_INPUT,
   async run(given, { clientFor, codec }, signal) {
     const winnow = clientFor(signal);
-    const place = await placeOfTopic(winnow, given.topic, given.source);
+    const place = await resolveTopic(winnow, given.topic, given.source);
     // A search goes on after a broken record, so its explanation must too.
     const filter = { ...definitionOf(given.filter, given.codec ?? codec), fault_policy: 'drop' } as const;
     const reply = await winnow.filters.preview(filter, { ...place, max_records: 0 });

@@ -7,7 +7,7 @@ import { intervalMsOf, microsOf } from '../search/time-options.js';
 import { CompactedTopics } from './compacted-topics.js';
 import { searchFindings } from './search-findings.js';
 import { CODEC, definitionOf, PATHS, SELECT, SOURCE, type Tool } from './tool.js';
-import { placeOfTopics } from './topic-places.js';
+import { resolveTopics } from './topic-places.js';
 
 const LIMIT_DEFAULT = 20;
 
@@ -83,7 +83,7 @@ export const SEARCH: Tool<typeof INPUT> = {
   async run(given, { clientFor, codec, hasOtherEncoding }, signal) {
     const { since, until, read_to_end, key, latest, order, limit, select, count_by, every } = given;
     const isCounting = count_by !== undefined || every !== undefined;
-    const { place, fits, viewsLeftOut } = await placeOfTopics(clientFor(signal), given.topics, given.source);
+    const { place, fits, viewsLeftOut } = await resolveTopics(clientFor(signal), given.topics, given.source);
     const options = {
       ...place,
       filter: definitionOf(given.filter, given.codec ?? codec),

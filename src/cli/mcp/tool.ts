@@ -3,7 +3,7 @@ import * as z from 'zod';
 import type { FilterDefinition, Winnow } from '../../client/client.js';
 import { EXPRESSION_DIALECT } from '../filter-options.js';
 import type { Findings } from './replies.js';
-import type { PlacedTopic } from './topic-places.js';
+import type { LocatedTopic } from './topic-places.js';
 
 export const CODEC = z
   .enum(['auto', 'json', 'text', 'cbor', 'msgpack'])
@@ -29,7 +29,7 @@ export interface ToolService {
   /** Runs before each call, and throws if nothing may be read. */
   readonly check?: (winnow: Winnow) => Promise<void>;
   /** True for a local input file with a line that isn't UTF-8. It is known only once the file was searched. */
-  readonly hasOtherEncoding?: (topic: PlacedTopic) => boolean;
+  readonly hasOtherEncoding?: (topic: LocatedTopic) => boolean;
   /** Connection checks for startup. Each tries one server, and throws a `Refusal` if it can't be used. */
   readonly visits: readonly (() => Promise<void>)[];
   /** True if the tools start even though a connection check finds a configuration error. */

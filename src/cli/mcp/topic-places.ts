@@ -10,7 +10,7 @@ import { regexHint } from '../../server/samples/topic-hint.js';
 import type { Source, TopicEntry } from '../../api/browse/topics.js';
 import { messageOf } from '../command-output.js';
 
-export interface PlacedTopic extends TopicEntry {
+export interface LocatedTopic extends TopicEntry {
   readonly source: Source;
   /** What the tools call a source: `broker:kafka`, or with a stream of another name, `broker:iggy/shop`. */
   readonly label: string;
@@ -19,13 +19,13 @@ export interface PlacedTopic extends TopicEntry {
 type Log = { readonly broker: string } | { readonly store: string };
 
 /** The members of a request that name several topics. */
-export type TopicsPlace = Log & { readonly source: { readonly stream: string }; readonly topics: string[] };
+export type TopicsSource = Log & { readonly source: { readonly stream: string }; readonly topics: string[] };
 
 /** Lists the topics that the caller may read, with a problem for each source that can't be listed. */
 export async function listTopics(
   winnow: Winnow,
   onlyLabel?: string,
-): Promise<{ topics: PlacedTopic[]; problems: string[] }> {
+): Promise<{ topics: LocatedTopic[]; problems: string[] }> {
   const sources = (await winnow.sources()).filter(
     (source) => onlyLabel === undefined || `${onlyLabel}/`.startsWith(`${labelOf(source)}/`),
   );
@@ -37,8 +37,8 @@ export async function listTopics(
   };
 }
 
-async function listSource(winnow: Winnow, source: Source): Promise<{ topics: PlacedTopic[]; problem?: string }> {
-  const topics: PlacedTopic[] = [];
+async function listSource(winnow: Winnow, source: Source): Promise<{ topics: LocatedTopic[]; problem?: string }> {
+  const topics: LocatedTopic[] = [];
   const head = labelOf(source);
   try {
     for await (const entry of winnow.topics(source, { offsets: false }))
@@ -54,14 +54,14 @@ function labelOf({ kind, name }: Source): string {
 }
 
 /** As in a search, `*` stands for any text, unless a topic has exactly this name. */
-export function fitting(topics: readonly PlacedTopic[], pattern: string): PlacedTopic[] {
+export function fitting(topics: readonly LocatedTopic[], pattern: string): LocatedTopic[] {
   const named = topics.filter(({ topic }) => topic === pattern);
   const parts = pattern.split('*');
   return named.length > 0 ? named : topics.filter(({ topic }) => matchesParts(parts, topic));
 }
 
 /** Returns the members of a request that name one topic. */
-export async function placeOfTopic(
+export async function resolveTopic(
   winnow: Winnow,
   name: string,
   label: string | undefined,
@@ -75,11 +75,11 @@ export async function placeOfTopic(
  * Returns the members of a request for several topics. The service leaves views out of a pattern, because their records
  * would count twice. A pattern that matches only views, as when the API key allows nothing else, becomes their names.
  */
-export async function placeOfTopics(
+export async function resolveTopics(
   winnow: Winnow,
   patterns: readonly string[],
   label: string | undefined,
-): Promise<{ place: TopicsPlace; fits: PlacedTopic[]; viewsLeftOut: string[] }> {
+): Promise<{ place: TopicsSource; fits: LocatedTopic[]; viewsLeftOut: string[] }> {
   const found = await find(winnow, patterns, label);
   const topics = new Set(
     found.flatMap((fits, at) =>
@@ -96,7 +96,7 @@ export async function placeOfTopics(
 }
 
 /** Returns the topics of each pattern. Refuses unless each has some, and one request can read them all. */
-async function find(winnow: Winnow, patterns: readonly string[], label: string | undefined): Promise<PlacedTopic[][]> {
+async function find(winnow: Winnow, patterns: readonly string[], label: string | undefined): Promise<LocatedTopic[][]> {
   const { topics, problems } = await listTopics(winnow, label);
   if (problems.length > 0)
     refuse(

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import type { Winnow } from '../../client/winnow.js';
 import { regexHint } from '../../server/samples/topic-hint.js';
 import type { Tool } from './tool.js';
-import { fitting, listTopics, type PlacedTopic } from './topic-places.js';
+import { fitting, listTopics, type LocatedTopic } from './topic-places.js';
 
 /** The most topics that get record counts. Each takes a request that queries every partition, or reads a file. */
 const MEASURED_TOPICS_MAX = 20;
@@ -37,7 +37,7 @@ export const TOPICS: Tool<typeof INPUT> = {
   },
 };
 
-async function figuresOf(winnow: Winnow, { source, stream, topic }: PlacedTopic): Promise<object> {
+async function figuresOf(winnow: Winnow, { source, stream, topic }: LocatedTopic): Promise<object> {
   const found = await winnow.topics(source, { stream, topic }).next();
   if (found.done) return {};
   const { records, newest_timestamp: newestUs, is_compacted, problem } = found.value;

@@ -8,7 +8,7 @@ import type { GrepQuestion } from '../search/grep/question.js';
 import type { GrepInput } from '../search/grep/run-share.js';
 import type { RemoteGrep } from '../search/grep/shared.js';
 import { RemotePayloads } from './payloads.js';
-import { LIST_ADVICE, placeOf, type RemotePlace } from './places.js';
+import { LIST_ADVICE, resolveRemotePath, type RemoteLocation } from './places.js';
 import { remoteProblem } from './problem.js';
 import { RemoteSearch } from './search.js';
 
@@ -24,7 +24,7 @@ export async function remoteGrep(
   const inputs: GrepInput[] = [];
   for (const name of names) {
     try {
-      inputs.push(inputOf(name.replace(/\/$/, ''), await placeOf(winnow, sources, name)));
+      inputs.push(inputOf(name.replace(/\/$/, ''), await resolveRemotePath(winnow, sources, name)));
     } catch (thrown) {
       inputs.push({ kind: 'unreadable', name, why: remoteProblem(thrown).detail });
     }
@@ -49,7 +49,7 @@ function adviserOf({ filter }: GrepQuestion): Adviser {
   };
 }
 
-function inputOf(name: string, place: RemotePlace): GrepInput {
+function inputOf(name: string, place: RemoteLocation): GrepInput {
   const { stream, topic = NO_TOPIC, partition } = place;
   if (stream === undefined) refuse('invalid_request', `Name a topic, as in ${name}/STREAM/TOPIC. ${LIST_ADVICE}`);
   const log = { ...place.log, source: { stream, topic } };

@@ -12,7 +12,7 @@ import { allOf } from '../admin/service-command.js';
 
 export const LIST_ADVICE = 'To list your topics, run "winnow topics" with the same --address.';
 
-export interface RemotePlace {
+export interface RemoteLocation {
   readonly source: Source;
   /** The member of a request that names the source. */
   readonly log: { readonly broker: string } | { readonly store: string };
@@ -25,7 +25,11 @@ export interface RemotePlace {
 }
 
 /** `sources` are those that the caller may read. */
-export async function placeOf(winnow: Winnow, sources: readonly Source[], argument: string): Promise<RemotePlace> {
+export async function resolveRemotePath(
+  winnow: Winnow,
+  sources: readonly Source[],
+  argument: string,
+): Promise<RemoteLocation> {
   const [first, ...rest] = argument.replace(/\/$/, '').split('/');
   const words = sources.map((one) => sourceWord(one, sources));
   const source = sources[words.indexOf(first!)];
@@ -43,8 +47,8 @@ export async function placeOf(winnow: Winnow, sources: readonly Source[], argume
 }
 
 /** Returns the members of a request for a sample. */
-export async function placeOfOneTopic(winnow: Winnow, names: readonly string[]): Promise<FieldsRequest> {
-  const place = names.length === 1 ? await placeOf(winnow, await winnow.sources(), names[0]!) : undefined;
+export async function resolveOneTopic(winnow: Winnow, names: readonly string[]): Promise<FieldsRequest> {
+  const place = names.length === 1 ? await resolveRemotePath(winnow, await winnow.sources(), names[0]!) : undefined;
   if (place?.topic === undefined) refuse('invalid_request', `With --address, name one SOURCE/TOPIC. ${LIST_ADVICE}`);
   const { log, stream, topic, partition } = place;
   return { ...log, source: { stream: stream!, topic }, ...(partition !== undefined && { partition_id: partition }) };

@@ -85,13 +85,13 @@ async function fill(queue: PassThrough, winnow: Winnow, options: SearchOptions, 
       const nowMs = PROCESS_CLOCK.nowMs();
       // Without a continuation a retry starts over, and may see newer records. That is safe if nothing was delivered,
       // or if the search reads oldest first without `latest`.
-      const hasPlace =
+      const canResume =
         search.progress !== undefined || repeats.isEmpty || (options.order !== 'newest' && options.latest !== true);
       if (lostAtMs !== undefined && problem.field === '/continuation')
         return void send({ kind: 'end', search, problem: { ...problem, detail: NEW_KEYS } });
       if (search.partitions.length > 0) futileReplies += 1;
       const isInVain = futileReplies > FUTILE_REPLIES_MAX || nowMs >= (lostAtMs ?? nowMs) + outageMsMax;
-      if (!isAway(thrown) || !hasPlace || signal?.aborted === true || isInVain)
+      if (!isAway(thrown) || !canResume || signal?.aborted === true || isInVain)
         return void send({ kind: 'end', search, problem });
       if (lostAtMs === undefined) send({ kind: 'waiting', search, problem });
       lostAtMs ??= nowMs;

@@ -4,7 +4,7 @@ import { refuse } from '../../core/error-codes.js';
 import { sourceWord } from '../../api/service-path.js';
 import { allOf } from '../admin/service-command.js';
 import type { TopicTable } from '../browse/topic-table.js';
-import { placeOf } from './places.js';
+import { resolveRemotePath } from './places.js';
 import { remoteProblem } from './problem.js';
 
 /** Without an `argument`, it lists all sources. Returns the exit code. */
@@ -17,7 +17,7 @@ export async function listRemoteTopics(
   const sources = await winnow.sources();
   for (const name of argument === undefined ? sources.map((one) => sourceWord(one, sources)) : [argument]) {
     try {
-      const { source, hasStreams, stream, topic } = await placeOf(winnow, sources, name);
+      const { source, hasStreams, stream, topic } = await resolveRemotePath(winnow, sources, name);
       const entries = await allOf(
         winnow.topics(source, { ...(stream && { stream }), ...(topic && { topic }), internal }),
       );

@@ -24,7 +24,7 @@ import { transactionNotes } from '../input/file-hints.js';
 import { documentAdvice } from '../input/inner-list.js';
 import { STEP_BYTES } from '../input/limits.js';
 import { LINE_FEED, type LineChunk } from '../input/lines.js';
-import { type Input, type InputPlace, SPOOL_STORE } from '../input/list.js';
+import { type Input, type InputSource, SPOOL_STORE } from '../input/list.js';
 import { type InputOptions, type InputReader, readInput } from '../input/open.js';
 import { headOfFile, wrappingOf } from '../input/segment-format.js';
 import { checkRoom, freeBytesIn } from '../input/spool.js';
@@ -62,7 +62,7 @@ export class FileLog implements InputReader {
   /** True if a line isn't UTF-8, so that only ASCII is found there. */
   hasOtherEncoding = false;
   /** Set if the input is a broker's segment. */
-  segment: InputPlace | undefined;
+  segment: InputSource | undefined;
   private readonly input: Exclude<Input, { kind: 'partition' }>;
   private readonly around: Surroundings;
   private readonly copyName = randomUUID();
@@ -188,7 +188,7 @@ export class FileLog implements InputReader {
     this.around.warn(`${this.input.name}: ${text}`);
   }
 
-  async log(place: InputPlace, { file }: { readonly file?: string }): Promise<void> {
+  async log(place: InputSource, { file }: { readonly file?: string }): Promise<void> {
     const segment = place.segments![0]!;
     if (segment.format === 'kafka' && !this.follows)
       for (const note of await transactionNotes(file!, 0, Infinity)) this.around.warn(`${this.input.name}: ${note}`);

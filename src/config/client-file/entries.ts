@@ -132,22 +132,22 @@ export class Entries {
     for (const key of this.unread(pattern)) this.#unread.delete(key);
   }
 
-  refuseUnread(pattern: RegExp, place = ''): void {
+  refuseUnread(pattern: RegExp, where = ''): void {
     for (const key of this.unread(pattern)) {
       const advice = ADVICE.find(([keys]) => keys.test(key))?.[1] ?? 'Use a copy of the file without it';
-      this.findings.add(shownKey(key) + place, `is a security setting that Winnow can't honour. ${advice}`);
+      this.findings.add(shownKey(key) + where, `is a security setting that Winnow can't honour. ${advice}`);
     }
     this.ignore(pattern);
   }
 
   /** Warns of unread keys. Skips prefixed copies of a setting, such as a Kafka Connect worker's `producer.ssl.…`. */
-  warnOfUnread(pattern: RegExp, place = ''): void {
+  warnOfUnread(pattern: RegExp, where = ''): void {
     const isCopy = (key: string): boolean => {
       const [, plain] = /\.((?:security|ssl|sasl)\..*)/.exec(key) ?? [];
       return plain !== undefined && this.#values.get(plain) === this.#values.get(key);
     };
     const names = new Set(this.unread(pattern).flatMap((key) => (isCopy(key) ? [] : shownKey(key))));
-    if (names.size > 0) this.findings.warnings.push(`ignored as unknown or unused${place}: ${[...names].join(', ')}`);
+    if (names.size > 0) this.findings.warnings.push(`ignored as unknown or unused${where}: ${[...names].join(', ')}`);
   }
 }
 

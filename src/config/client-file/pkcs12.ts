@@ -113,7 +113,7 @@ function members({ value }: Asn1): Asn1[] {
 
 function at(value: Asn1, ...path: readonly number[]): Asn1 {
   // SAFETY: a missing member throws where it is used, which counts as damage.
-  return path.reduce((outer, place) => members(outer)[place]!, value);
+  return path.reduce((outer, index) => members(outer)[index]!, value);
 }
 
 /** BER may split an octet string into parts. */

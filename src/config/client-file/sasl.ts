@@ -53,11 +53,11 @@ export function saslOf(entries: Entries, isKcat: boolean): UrlLogin {
   const hasPassword = MODULES[mechanism] === PASSWORD_MODULES;
   let entry = line === undefined ? undefined : parseJaas(line);
   if (hasPassword && !entries.has('sasl.username')) entry ??= jaasFileEntry(entries.locate);
-  const place = line === undefined ? 'the JAAS file of KAFKA_OPTS' : 'sasl.jaas.config';
+  const origin = line === undefined ? 'the JAAS file of KAFKA_OPTS' : 'sasl.jaas.config';
   // Flink and Spark put a prefix before the names of Kafka's classes.
   if (entry && !MODULES[mechanism]!.some((module) => entry.module.endsWith(module)))
     refuseKey(
-      place,
+      origin,
       `has a login module that Winnow can't honour. For ${mechanism}, use ${MODULES[mechanism]!.join(' or ')}`,
     );
   const jaas = new Entries(entry?.options ?? new Map(), entries);
@@ -67,9 +67,9 @@ export function saslOf(entries: Entries, isKcat: boolean): UrlLogin {
   entries.refuseUnread(/^sasl\.(login|(login|client)\.callback\.handler)\.class$/);
   if (!hasPassword) {
     entries.refuseUnread(/^sasl\.oauthbearer\.(assertion|config|jwt\.)/);
-    jaas.refuseUnread(/^(aws|oauth\.|ssl\.|unsecured)/, ` in ${place}`);
+    jaas.refuseUnread(/^(aws|oauth\.|ssl\.|unsecured)/, ` in ${origin}`);
   }
-  jaas.warnOfUnread(/^/, ` in ${place}`);
+  jaas.warnOfUnread(/^/, ` in ${origin}`);
   return login;
 }
 

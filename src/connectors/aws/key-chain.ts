@@ -53,7 +53,12 @@ export async function lookUpKeys(region: string): Promise<AwsKeys> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => {
-      reject(new AwsKeysFault(`the lookup took more than ${LOOKUP_MS_MAX} ms. Winnow looks in ${places()}`, false));
+      reject(
+        new AwsKeysFault(
+          `the lookup took more than ${LOOKUP_MS_MAX} ms. Winnow looks in ${describeKeySources()}`,
+          false,
+        ),
+      );
       over.abort();
     }, LOOKUP_MS_MAX);
   });
@@ -101,13 +106,13 @@ function toKeysFault(thrown: unknown): AwsKeysFault {
   const { name, code, message, $fault } = thrown as NodeJS.ErrnoException & { $fault?: string };
   if (code === NO_TUNNEL) return new AwsKeysFault(`AWS ${message}`, false);
   // The SDK says the same if the agent that serves a container's role is down for a moment.
-  if (message === NO_KEYS) return new AwsKeysFault(`Winnow got none from ${places()}`, !isContainer());
+  if (message === NO_KEYS) return new AwsKeysFault(`Winnow got none from ${describeKeySources()}`, !isContainer());
   if (/\bSSO\b/i.test(message) && name.endsWith('ProviderError'))
     return new AwsKeysFault(`the profile's SSO session is missing or has expired. Run "aws sso login"`, true);
   const kind = /^\w{1,64}$/.exec(code ?? name)?.[0] ?? 'an error';
   const check = `"aws sts get-caller-identity" with the same settings tells more`;
   const isFinal = $fault === 'client' && !kind.startsWith('Throttl');
-  return new AwsKeysFault(`the lookup failed with ${kind}. Winnow looks in ${places()}. ${check}`, isFinal);
+  return new AwsKeysFault(`the lookup failed with ${kind}. Winnow looks in ${describeKeySources()}. ${check}`, isFinal);
 }
 
 function isContainer(): boolean {
@@ -116,7 +121,7 @@ function isContainer(): boolean {
 }
 
 /** Lists, for error messages, where the chain looks with the current environment variables, in order. */
-function places(): string {
+function describeKeySources(): string {
   const { env } = process;
   const files = "in AWS's credentials and config files";
   const named = env['AWS_PROFILE']

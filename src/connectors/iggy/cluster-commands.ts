@@ -12,7 +12,7 @@ import { OFFSET_MAX } from '../../core/limits/limits.js';
 import type { PartitionName } from '../../engine/source/files/listed-partition.js';
 import { BrokerFault } from '../remote/retries.js';
 import { type BodyReader, type Command, CONTEXT_BYTES, routeOf } from './messages.js';
-import { placeText, poll } from './poll.js';
+import { partitionText, poll } from './poll.js';
 
 /** A cluster's name and its nodes. */
 export interface Roster {
@@ -55,15 +55,15 @@ export const LEADER_ID: Command<number | undefined> = {
 };
 
 /** The id of the primary, as the asked node knows it. It is undefined if that node has another incarnation. */
-export function primaryId(place: PartitionName, incarnation: bigint): Command<number | undefined> {
-  const route = routeOf(place);
+export function primaryId(partitionName: PartitionName, incarnation: bigint): Command<number | undefined> {
+  const route = routeOf(partitionName);
   return {
     ...route,
     read(fields, protocol) {
       const { context, primary } = route.read(fields, protocol)!;
       return contextOf(incarnation).compare(context, 0, 8, 0, 8) === 0 ? primary : undefined;
     },
-    refused: (status) => refuseForNow(status, place),
+    refused: (status) => refuseForNow(status, partitionName),
   };
 }
 
@@ -71,18 +71,18 @@ export function primaryId(place: PartitionName, incarnation: bigint): Command<nu
  * Succeeds only at a primary that has applied every write that earlier primaries confirmed. Iggy checks that for a long
  * poll but not for a plain poll. So this is a long poll that asks for no record and waits for 0 µs.
  */
-export function readiness(place: PartitionName, incarnation: bigint): Command<void> {
+export function readiness(partitionName: PartitionName, incarnation: bigint): Command<void> {
   const limits = Buffer.alloc(24);
   limits.writeUInt32LE(1, 8);
   limits.writeUInt32LE(BROKER_FIRST_CHUNK_BYTES, 12);
   limits.writeUInt32LE(BROKER_CONNECT_MS_MAX * 1000, 16);
   return {
     code: 106,
-    what: placeText(place),
-    body: Buffer.concat([poll(place, { offset: OFFSET_MAX }, 1, 0).body, limits]),
+    what: partitionText(partitionName),
+    body: Buffer.concat([poll(partitionName, { offset: OFFSET_MAX }, 1, 0).body, limits]),
     context: contextOf(incarnation),
     read: () => undefined,
-    refused: (status) => refuseForNow(status, place),
+    refused: (status) => refuseForNow(status, partitionName),
   };
 }
 
@@ -94,8 +94,9 @@ export function contextOf(incarnation: bigint): Buffer {
 }
 
 /** Throws a retryable error for a NOT_NOW status. Unlike other errors, it leaves the connection open. */
-function refuseForNow(status: number, place: PartitionName): undefined {
-  if (NOT_NOW.includes(status)) throw new BrokerFault(`can't serve ${placeText(place)} now (Iggy's error ${status})`);
+function refuseForNow(status: number, partitionName: PartitionName): undefined {
+  if (NOT_NOW.includes(status))
+    throw new BrokerFault(`can't serve ${partitionText(partitionName)} now (Iggy's error ${status})`);
 }
 
 function readNode(fields: BodyReader): Roster['nodes'][number] & { role: number } {

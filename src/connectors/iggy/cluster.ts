@@ -18,7 +18,7 @@ import { contextOf, LEADER_ID, primaryId, readiness, type Roster } from './clust
 import type { IggyConnection } from './connection.js';
 import { type Command, type PartitionSize, partitionsOf, PING } from './messages.js';
 import { type Connect, IggyNode } from './node.js';
-import { placeText } from './poll.js';
+import { partitionText } from './poll.js';
 
 const ADDRESS_ADVICE =
   "The cluster gave this address. If it is wrong, set the node's advertised_address in Iggy's [[cluster.nodes]]";
@@ -48,17 +48,17 @@ export class IggyCluster {
   }
 
   /** Sends a command to the partition's primary. Returns null if there is no such partition. */
-  async sendToPrimary<Answer>(place: PartitionName, command: Command<Answer>): Promise<Answer | null> {
-    const key = JSON.stringify([place.stream, place.topic]);
-    let listed = this.#topics.get(key)?.[place.partition];
+  async sendToPrimary<Answer>(partitionName: PartitionName, command: Command<Answer>): Promise<Answer | null> {
+    const key = JSON.stringify([partitionName.stream, partitionName.topic]);
+    let listed = this.#topics.get(key)?.[partitionName.partition];
     if (listed === undefined) {
-      const partitions = (await this.send(partitionsOf(place))) ?? [];
+      const partitions = (await this.send(partitionsOf(partitionName))) ?? [];
       this.#topics.set(key, partitions, 0);
-      listed = partitions[place.partition];
+      listed = partitions[partitionName.partition];
     }
     if (listed === undefined) return null;
     try {
-      const primary = await this.#primary(place, listed);
+      const primary = await this.#primary(partitionName, listed);
       return await primary.send(command.place ? { ...command, context: contextOf(listed.incarnation!) } : command);
     } catch (thrown) {
       // The topic may have been deleted, or created again on other nodes.
@@ -70,11 +70,11 @@ export class IggyCluster {
   /**
    * Gets the current size from the primary, since the leader's (`listed`) may lag. Concurrent calls share a request.
    */
-  async confirmed(place: PartitionName, listed: PartitionSize): Promise<PartitionSize> {
-    const primary = await this.#primary(place, listed);
-    const size = (await primary.sendShared(partitionsOf(place)))?.[place.partition];
+  async confirmed(partitionName: PartitionName, listed: PartitionSize): Promise<PartitionSize> {
+    const primary = await this.#primary(partitionName, listed);
+    const size = (await primary.sendShared(partitionsOf(partitionName)))?.[partitionName.partition];
     if (size !== undefined && size.incarnation === listed.incarnation) return size;
-    throw primary.fault(`has another incarnation of ${placeText(place)}`);
+    throw primary.fault(`has another incarnation of ${partitionText(partitionName)}`);
   }
 
   /** Succeeds if enough nodes answer for an election. */
@@ -88,10 +88,10 @@ export class IggyCluster {
     await Promise.all([...this.#nodes.values()].map((node) => node.close()));
   }
 
-  async #primary(place: PartitionName, { incarnation = 0n, nodes = [] }: PartitionSize): Promise<IggyNode> {
-    const what = `a primary for ${placeText(place)}`;
-    const primary = this.#node(await this.#agreed(nodes, primaryId(place, incarnation), what));
-    await primary.sendBriefly(readiness(place, incarnation));
+  async #primary(partitionName: PartitionName, { incarnation = 0n, nodes = [] }: PartitionSize): Promise<IggyNode> {
+    const what = `a primary for ${partitionText(partitionName)}`;
+    const primary = this.#node(await this.#agreed(nodes, primaryId(partitionName, incarnation), what));
+    await primary.sendBriefly(readiness(partitionName, incarnation));
     return primary;
   }
 

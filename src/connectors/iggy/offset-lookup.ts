@@ -41,9 +41,10 @@ export class IggyOffsetLookup implements OffsetLookup {
     });
     const partitions = (sizes ?? this.#server.refuseMissing(topic)).map((size, partition) => {
       if (indexes?.has(partition) === false) return { start: 0, end: 0 };
-      const place = { ...topic, partition };
-      const log = new IggyPartition(this.#server, place);
-      const measure = async (): Promise<Range> => findRange(log, await this.#server.confirmed(place, size), wanted);
+      const partitionName = { ...topic, partition };
+      const log = new IggyPartition(this.#server, partitionName);
+      const measure = async (): Promise<Range> =>
+        findRange(log, await this.#server.confirmed(partitionName, size), wanted);
       return this.#server.settled(this.#disconnected, measure, LOOKUP_RETRY_MS_MAX).catch(asRefusal);
     });
     return { partitions: await Promise.all(partitions) };

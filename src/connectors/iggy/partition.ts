@@ -15,11 +15,11 @@ import { refuse } from '../../core/error-codes.js';
 import { BROKER_CHUNK_BYTES, BROKER_CHUNK_GROWTH, BROKER_REPLY_BYTES_MAX } from '../../core/limits/broker-limits.js';
 import { OFFSET_MAX } from '../../core/limits/limits.js';
 import { type RecordStamp, stampOfIdentity } from '../../core/log-identity.js';
-import type { LogState, ReaderPlace } from '../../core/same-log.js';
+import type { LogState, ReaderPosition } from '../../core/same-log.js';
 import type { LogChunk } from '../../engine/source/log-chunk.js';
 import type { RemotePartition } from '../remote/remote-log.js';
 import { type PartitionSize, partitionsOf } from './messages.js';
-import { AFTER_PURGE, type PolledPartition, placeText, poll, type Polled, type PollStart } from './poll.js';
+import { AFTER_PURGE, type PolledPartition, partitionText, poll, type Polled, type PollStart } from './poll.js';
 import { type IggyServer, isName } from './server.js';
 
 /** The assumed record size until some records were read. So a first chunk of 64 KiB asks for 16 records. */
@@ -44,31 +44,32 @@ export class IggyPartition implements RemotePartition {
   /** The rate limit that this partition's reads count against. Set only for searches. */
   byteRate: IggyServer['byteRate'];
   readonly #server: IggyServer;
-  readonly #place: PolledPartition;
+  readonly #partitionName: PolledPartition;
   /** The end offset that the server last reported. */
   #end = 0;
   /** The latest record that a reader has seen. It is fetched again to detect a purge. */
   #known: RecordStamp | undefined;
 
-  constructor(server: IggyServer, place: PolledPartition) {
+  constructor(server: IggyServer, partitionName: PolledPartition) {
     this.#server = server;
-    this.#place = place;
+    this.#partitionName = partitionName;
   }
 
   /** Refuses `not_found` where there is no such partition. */
-  static async open(server: IggyServer, place: PolledPartition, signal: AbortSignal): Promise<IggyPartition> {
-    const { stream, topic, partition } = place;
-    const opened = new IggyPartition(server, place);
+  static async open(server: IggyServer, partitionName: PolledPartition, signal: AbortSignal): Promise<IggyPartition> {
+    const { stream, topic, partition } = partitionName;
+    const opened = new IggyPartition(server, partitionName);
     await server.settled(signal, async () => {
       // Try a poll first, which is cheaper than listing all partitions of a large topic.
       const mayExist = isName(stream) && isName(topic);
       const polled = mayExist
-        ? await server.sendToPrimary(place, poll(place, { offset: OFFSET_MAX }, 1, POLL_BYTES_MAX))
+        ? await server.sendToPrimary(partitionName, poll(partitionName, { offset: OFFSET_MAX }, 1, POLL_BYTES_MAX))
         : null;
       if (polled !== null && polled.current > 0) return void (opened.#end = polled.current + 1);
-      const sizes = (await server.listed(place)) ?? server.refuseMissing(place);
+      const sizes = (await server.listed(partitionName)) ?? server.refuseMissing(partitionName);
       const { length } = sizes;
-      if (partition < length) return void (opened.#end = (await server.confirmed(place, sizes[partition]!)).end);
+      if (partition < length)
+        return void (opened.#end = (await server.confirmed(partitionName, sizes[partition]!)).end);
       const detail = `Topic ${stream}/${topic} of broker ${server.name} has no partition ${partition}: it has ${length}, numbered from 0.`;
       refuse('not_found', detail, { field: '/partition_id', limit: length - 1, given: partition });
     });
@@ -76,12 +77,12 @@ export class IggyPartition implements RemotePartition {
   }
 
   async stateFor(
-    stored: readonly ReaderPlace[],
+    stored: readonly ReaderPosition[],
     continued: readonly (string | undefined)[],
     signal: AbortSignal,
     before: readonly number[] = [],
   ): Promise<LogState> {
-    const identities = [...stored.map((place) => place.log_identity), ...continued];
+    const identities = [...stored.map((partitionName) => partitionName.log_identity), ...continued];
     const offsets = [...stored, ...identities.flatMap((one) => stampOfIdentity(one) ?? [])].map(({ offset }) => offset);
     const stamps: RecordStamp[] = [];
     const lost: number[] = [];
@@ -144,7 +145,7 @@ export class IggyPartition implements RemotePartition {
     const last = which === 'last' ? await this.#lastBeforeGap() : undefined;
     if (last !== undefined) return last;
     const advice = found.protocol === '0.8' ? AFTER_PURGE : 'See its log';
-    throw this.#server.fault(`doesn't send the ${which} record of ${placeText(this.#place)}. ${advice}`);
+    throw this.#server.fault(`doesn't send the ${which} record of ${partitionText(this.#partitionName)}. ${advice}`);
   }
 
   /**
@@ -172,7 +173,7 @@ export class IggyPartition implements RemotePartition {
    */
   async #records(offset: number, bytesMax: number, signal: AbortSignal): Promise<Found> {
     const { recordBytes } = this.#server;
-    const key = JSON.stringify(this.#place);
+    const key = JSON.stringify(this.#partitionName);
     for (let countMax = POLL_RECORDS_MAX; ; signal.throwIfAborted()) {
       const expected = recordBytes.get(key) ?? FIRST_RECORD_BYTES;
       const count = Math.max(1, Math.min(countMax, Math.floor(bytesMax / expected)));
@@ -184,7 +185,7 @@ export class IggyPartition implements RemotePartition {
       if (whole !== undefined) return found;
       countMax = sent >> 1;
       if (count > 1) continue;
-      const detail = `Record ${first.offset} of ${placeText(this.#place)} has ${size} bytes, but Winnow reads at most ${BROKER_REPLY_BYTES_MAX}. Go on at offset ${first.offset + 1}.`;
+      const detail = `Record ${first.offset} of ${partitionText(this.#partitionName)} has ${size} bytes, but Winnow reads at most ${BROKER_REPLY_BYTES_MAX}. Go on at offset ${first.offset + 1}.`;
       refuse('too_large', detail, { limit: BROKER_REPLY_BYTES_MAX, given: size });
     }
   }
@@ -204,7 +205,7 @@ export class IggyPartition implements RemotePartition {
     const last = found.first === undefined ? (await this.#lastBeforeGap())?.first : undefined;
     if (last !== undefined && last.offset < offset) return { ...found, isAfterGap: true };
     throw this.#server.fault(
-      `doesn't send record ${offset} of ${placeText(this.#place)}, although it has it. See its log`,
+      `doesn't send record ${offset} of ${partitionText(this.#partitionName)}, although it has it. See its log`,
     );
   }
 
@@ -227,8 +228,8 @@ export class IggyPartition implements RemotePartition {
 
   async #poll(start: PollStart, count = 1): Promise<Found> {
     const bytesMax = count > 1 ? POLL_BYTES_MAX : BROKER_REPLY_BYTES_MAX;
-    const command = poll(this.#place, start, count, bytesMax, this.#server.settings.isEncrypted);
-    const polled = (await this.#server.sendToPrimary(this.#place, command)) ?? this.#refuseDeleted();
+    const command = poll(this.#partitionName, start, count, bytesMax, this.#server.settings.isEncrypted);
+    const polled = (await this.#server.sendToPrimary(this.#partitionName, command)) ?? this.#refuseDeleted();
     const { protocol, current, first, records, size } = polled;
     const reached = first === undefined ? -1 : first.offset + records - 1;
     // A wrong end would cut a scan short. If it is 0, has fallen, or is below these records, get the topic's size.
@@ -242,8 +243,9 @@ export class IggyPartition implements RemotePartition {
 
   async #size(): Promise<PartitionSize> {
     return (
-      (await this.#server.sendToPrimary(this.#place, partitionsOf(this.#place)))?.[this.#place.partition] ??
-      this.#refuseDeleted()
+      (await this.#server.sendToPrimary(this.#partitionName, partitionsOf(this.#partitionName)))?.[
+        this.#partitionName.partition
+      ] ?? this.#refuseDeleted()
     );
   }
 
@@ -277,6 +279,6 @@ export class IggyPartition implements RemotePartition {
   }
 
   #refuseChanged(how: string): never {
-    return refuse('source_changed', `Winnow can't go on in ${placeText(this.#place)}: ${how}.`);
+    return refuse('source_changed', `Winnow can't go on in ${partitionText(this.#partitionName)}: ${how}.`);
   }
 }

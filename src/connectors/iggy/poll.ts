@@ -51,13 +51,13 @@ const DAMAGED = [4027, 4100, 4101];
 export const AFTER_PURGE =
   "Iggy 0.8 does so after a purge of records that weren't flushed. Then create the topic again";
 
-export function placeText({ stream, topic, partition }: PolledPartition): string {
+export function partitionText({ stream, topic, partition }: PolledPartition): string {
   return `partition ${partition} of topic ${stream}/${topic}`;
 }
 
 /** The answer is null if there is no such partition. */
 export function poll(
-  place: PolledPartition,
+  partitionName: PolledPartition,
   start: PollStart,
   count: number,
   bytesMax: number,
@@ -71,17 +71,17 @@ export function poll(
         : [2, start.timeUs];
   const strategy = Buffer.alloc(9, kind);
   strategy.writeBigUInt64LE(BigInt(value), 1);
-  const source = [identifiers(place.stream, place.topic), Buffer.of(1), u32(place.partition)];
+  const source = [identifiers(partitionName.stream, partitionName.topic), Buffer.of(1), u32(partitionName.partition)];
   return {
     code: 100,
-    what: `${placeText(place)}${kind === 1 && value < OFFSET_MAX ? ` from offset ${value}` : ''}`,
+    what: `${partitionText(partitionName)}${kind === 1 && value < OFFSET_MAX ? ` from offset ${value}` : ''}`,
     body: Buffer.concat([CONSUMER, ...source, strategy, u32(count), NO_COMMIT]),
     bytesMax,
-    place,
+    place: partitionName,
     read(fields, protocol) {
       const [partition, current, records] = [fields.u32(), fields.u64(), fields.u32()];
       if (records > count) fields.fail(`there are ${records} records, but ${count} were asked for`);
-      if (records > 0 && partition !== place.partition) fields.fail(`it names partition ${partition}`);
+      if (records > 0 && partition !== partitionName.partition) fields.fail(`it names partition ${partition}`);
       if (protocol === '0.10') fields.skip(CONTEXT_BYTES);
       // A poll by time, or a reply of 0.8 that goes past the log's end, may have gaps. Read only its first record.
       const isWanted = (first: number): boolean =>
@@ -97,7 +97,10 @@ export function poll(
     refused(status) {
       if (!DAMAGED.includes(status)) return NOT_FOUND.includes(status) ? null : undefined;
       const advice = `${AFTER_PURGE}. After a crash, read its files instead`;
-      throw new BrokerFault(`finds damage in ${placeText(place)} (Iggy's error ${status}). ${advice}`, true);
+      throw new BrokerFault(
+        `finds damage in ${partitionText(partitionName)} (Iggy's error ${status}). ${advice}`,
+        true,
+      );
     },
   };
 }

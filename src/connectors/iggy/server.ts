@@ -48,9 +48,9 @@ export class IggyServer extends Retries {
   }
 
   /** For a command about one partition. In a cluster, the answer is null if there is no such partition. */
-  sendToPrimary<Answer>(place: PartitionName, command: Command<Answer>): Promise<Answer | null> {
+  sendToPrimary<Answer>(partitionName: PartitionName, command: Command<Answer>): Promise<Answer | null> {
     return this.#using((server) =>
-      server instanceof IggyCluster ? server.sendToPrimary(place, command) : server.send(command),
+      server instanceof IggyCluster ? server.sendToPrimary(partitionName, command) : server.send(command),
     );
   }
 
@@ -60,9 +60,9 @@ export class IggyServer extends Retries {
   }
 
   /** In a cluster, replaces a size from {@link listed}, which may lag, with the size at the partition's primary. */
-  async confirmed(place: PartitionName, listed: PartitionSize): Promise<PartitionSize> {
+  async confirmed(partitionName: PartitionName, listed: PartitionSize): Promise<PartitionSize> {
     const cluster = this.#cluster;
-    return cluster === undefined ? listed : this.#using(() => cluster.confirmed(place, listed));
+    return cluster === undefined ? listed : this.#using(() => cluster.confirmed(partitionName, listed));
   }
 
   /** True in a cluster that has enough nodes left to elect a primary. */

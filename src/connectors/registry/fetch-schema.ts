@@ -36,7 +36,7 @@ interface Link {
 }
 
 /** Where the registry keeps a schema. `context` is a subject's prefix, and empty for the context of the URL. */
-interface Place {
+interface SchemaLocation {
   readonly id?: number;
   readonly context: string;
 }
@@ -59,7 +59,7 @@ export async function fetchSchema(
     await checkUrl();
     refuse('invalid_request', "The schema registry can't look up GUIDs.");
   });
-  return root && complete(connection, { ...root, guid: name }, await placeOfGuid(connection, path), which);
+  return root && complete(connection, { ...root, guid: name }, await locateGuid(connection, path), which);
 }
 
 export async function fetchLatest(
@@ -74,10 +74,10 @@ export async function fetchLatest(
 }
 
 /** A GUID is the same in all contexts, and has an id in each context that holds its schema. */
-async function placeOfGuid(connection: RegistryConnection, path: string): Promise<Place> {
+async function locateGuid(connection: RegistryConnection, path: string): Promise<SchemaLocation> {
   const reply: unknown = await getJson(connection, `${path}/ids`, async () => undefined);
   const places = (Array.isArray(reply) ? reply : []).filter(
-    (place): place is Required<Place> => Number.isInteger(place?.id) && isUrlStep(`:${place.context}:`),
+    (place): place is Required<SchemaLocation> => Number.isInteger(place?.id) && isUrlStep(`:${place.context}:`),
   );
   const ownContext = /\/contexts\/:?\.?([^/:]*):?$/.exec(connection.url)?.[1] ?? '';
   const own = places.find(({ context }) => context === `.${ownContext}`);
@@ -89,7 +89,7 @@ async function placeOfGuid(connection: RegistryConnection, path: string): Promis
 async function complete(
   connection: RegistryConnection,
   root: ReplyBody,
-  place: Place,
+  place: SchemaLocation,
   which: string,
 ): Promise<RegistrySchema> {
   const encryption = encryptionRulesIn(root);
@@ -112,7 +112,7 @@ async function complete(
 async function fetchTexts(
   connection: RegistryConnection,
   root: ReplyBody,
-  place: Place,
+  place: SchemaLocation,
   which: string,
 ): Promise<SchemaTexts> {
   const linked = linkedText(connection, root, place.context, which);

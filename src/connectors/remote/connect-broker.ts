@@ -18,10 +18,10 @@ const contextOf = onceForEach((tls: TlsOptions) => createSecureContext(tls));
 /** Without a `receiver`, the socket emits `data`. */
 export function connectBroker(endpoint: Endpoint, receiver?: Receiver): Socket {
   const { host, port, tls } = endpoint;
-  const place = { host, port, ...(receiver && { onread: onreadOf(receiver) }) };
+  const socketOptions = { host, port, ...(receiver && { onread: onreadOf(receiver) }) };
   const socket = tls
-    ? connectTls({ ...place, ...namesOf(endpoint), secureContext: contextOf(tls) })
-    : connectTcp(place);
+    ? connectTls({ ...socketOptions, ...namesOf(endpoint), secureContext: contextOf(tls) })
+    : connectTcp(socketOptions);
   return socket.setNoDelay(true).setKeepAlive(true, BROKER_KEEP_ALIVE_MS);
 }
 

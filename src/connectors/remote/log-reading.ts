@@ -30,7 +30,7 @@ export class LogReading {
 
   /** Fetches the next chunk, which is empty past the end of the log. Refuses like `RemotePartition.read`. */
   async next(wanted: ChunkWanted, signal: AbortSignal): Promise<LogChunk> {
-    const from = await this.place(wanted, signal);
+    const from = await this.findStartOffset(wanted, signal);
     const { end } = this.ending;
     if (from >= end) return { ...nothing(from), ...this.ending };
     const bytesMax = Math.min(this.bytesMax, Math.max(BROKER_FIRST_CHUNK_BYTES, Math.ceil(wanted.bytesMax)));
@@ -42,7 +42,7 @@ export class LogReading {
     return { ...chunk, ...this.ending, isExclusive: true };
   }
 
-  private async place({ offset, timestamp, isLast }: ChunkWanted, signal: AbortSignal): Promise<number> {
+  private async findStartOffset({ offset, timestamp, isLast }: ChunkWanted, signal: AbortSignal): Promise<number> {
     if (isLast === true) return this.log.nearLast(signal);
     if (timestamp === undefined) return offset;
     // The end is asked for first, so that a record which arrives between the two answers isn't skipped.

@@ -7,7 +7,7 @@
  * - Partitions are numbered from 0, and times are microseconds.
  */
 import type { Refusal } from '../../core/error-codes.js';
-import type { LogState, ReaderPlace } from '../../core/same-log.js';
+import type { LogState, ReaderPosition } from '../../core/same-log.js';
 import type { SegmentFormatName } from '../../engine/segment/formats.js';
 import type { FoundTopic, TopicName } from '../../engine/source/files/listed-partition.js';
 import type { ByteRate } from './byte-rate.js';
@@ -136,7 +136,7 @@ export interface RemotePartition {
    * (fingerprints) of the records at `before`, just before each start, for a token that has read nothing yet.
    */
   stateFor(
-    stored: readonly ReaderPlace[],
+    stored: readonly ReaderPosition[],
     continued: readonly (string | undefined)[],
     signal: AbortSignal,
     before?: readonly number[],

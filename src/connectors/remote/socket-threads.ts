@@ -87,8 +87,8 @@ export class SocketThreads {
   /** Opens a socket on the thread that has the fewest. Returns undefined if the system refuses a new thread. */
   connect(endpoint: Endpoint, receiver: Receiver): ThreadSocket | undefined {
     const loads = this.#threads.map((thread) => thread?.sockets.size ?? 0);
-    const place = loads.indexOf(Math.min(...loads));
-    const thread = (this.#threads[place] ??= this.#start(place));
+    const slot = loads.indexOf(Math.min(...loads));
+    const thread = (this.#threads[slot] ??= this.#start(slot));
     if (thread === undefined) return undefined;
     const id = (lastId += 1);
     const socket = new ThreadSocket(receiver, (order) => post(thread, id, order));
@@ -105,7 +105,7 @@ export class SocketThreads {
     for (const thread of this.#threads) if (thread !== undefined) this.#releaseIfIdle(thread);
   }
 
-  #start(place: number): Thread | undefined {
+  #start(slot: number): Thread | undefined {
     let worker: Worker;
     try {
       worker = newWorker();
@@ -127,7 +127,7 @@ export class SocketThreads {
     worker.on('error', (error: Error) => (fault = error));
     // Node emits a thread's last messages before this.
     worker.on('exit', (code) => {
-      this.#threads[place] = undefined;
+      this.#threads[slot] = undefined;
       if (opened.has(this)) this.#noteLoss(fault ?? new Error(`the thread exited with code ${code}`), hasStarted);
       for (const socket of thread.sockets.values()) socket.handle({ kind: 'close', error: LOST });
     });

@@ -3,7 +3,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { counted } from '../parts/format.js';
 import { messageOf } from '../parts/own-words.js';
 import { Message } from '../parts/states.js';
-import { describeSkipped, isPlaceLost } from '../search/status.js';
+import { describeSkipped, cannotResume } from '../search/status.js';
 import type { ShownCounts } from './use-counts.js';
 
 interface CoverageProps {
@@ -24,7 +24,7 @@ export function Coverage({ shown: { coverage, isWhole, job }, lead, children }: 
         {lead} {coverage}
       </span>
       {children}{' '}
-      {job && job.reading?.phase !== 'ended' && !isPlaceLost(job.error) && (
+      {job && job.reading?.phase !== 'ended' && !cannotResume(job.error) && (
         <button onClick={() => (job.isBusy ? job.stop() : void job.resume())}>
           {job.isBusy ? 'Pause counting' : 'Count the rest'}
         </button>

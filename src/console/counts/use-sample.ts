@@ -6,7 +6,7 @@ import { toRequestFields } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { type Load, useLoad } from '../parts/use-load.js';
 import { LIMITS } from '../search/run.js';
-import { placeIn, type SearchScope } from '../search/scope.js';
+import { locateTopic, type SearchScope } from '../search/scope.js';
 import { TOPIC_PATH } from './listed-fields.js';
 import { useMatchFields } from './match-fields.js';
 
@@ -27,7 +27,7 @@ export function useSample(
   const replies = useMemo(() => new Map<string, FieldsReply>(), [codec]);
   const firstRows = useMemo(() => rows.slice(0, LIMITS.pageRows), [rows]);
   const fieldsIn = (topic: string, range?: object): Promise<FieldsReply> =>
-    winnow.fields({ ...toRequestFields(placeIn(scope, topic)), ...(codec && { codec }), ...range });
+    winnow.fields({ ...toRequestFields(locateTopic(scope, topic)), ...(codec && { codec }), ...range });
   const found = new Set('topic' in scope ? [scope.topic] : firstRows.map(({ topic }) => topic!));
   const topics = [...found].slice(0, SAMPLED_TOPICS_MAX).toSorted();
   const load = useLoad(

@@ -7,7 +7,7 @@ import { deliveryIn } from '../../core/options/view-options.js';
 import { withBracketedBranches } from '../cel/parts.js';
 import { Fold } from '../parts/controls.js';
 import { Dialog } from '../parts/dialog.js';
-import type { ShownPlace } from '../parts/place.js';
+import type { TopicLocation } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Notes, Problem, Remark } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -21,7 +21,7 @@ import { listSampleWarnings, Outlook } from './sample.js';
 import { TableChoice, type TableChoiceName } from './table-choice.js';
 import {
   checkTargetOf,
-  findPlace,
+  findSourceTopic,
   readPresent,
   setFilter,
   type DeliveryTarget,
@@ -34,7 +34,7 @@ interface ChangeFilterProps {
   /** The new filter. Options that it doesn't set keep their values. If it is a saved revision, it can't be edited. */
   readonly proposed?: ViewFilter | undefined;
   /** The source topic, with its broker or store. By default the dialog looks it up. */
-  readonly place?: ShownPlace | undefined;
+  readonly place?: TopicLocation | undefined;
   /** Whether the user saw the view as private. If that has changed meanwhile, the dialog refuses the change. */
   readonly isPrivate: boolean;
   readonly onChanged: () => void;
@@ -63,7 +63,7 @@ export function ChangeFilterDialog({
       throw new Error(`Nothing was done, because the ${name} ${now}. Close this, and look again.`);
     }
     const revision = saved && (await readRevision(winnow, saved.filter_id, saved.revision));
-    return { present, revision, found: place ?? (await findPlace(session, target, present)) };
+    return { present, revision, found: place ?? (await findSourceTopic(session, target, present)) };
   }, []);
   const dialog = { title: `Change the filter of the ${isPrivate ? 'private ' : ''}${name}`, onClose };
   if (load.value === undefined)
@@ -117,7 +117,7 @@ export function ChangeFilterDialog({
 interface ReviewProps {
   readonly title: string;
   readonly label: string;
-  readonly place: ShownPlace | undefined;
+  readonly place: TopicLocation | undefined;
   /** The view, group or saved filter that the service checks the new filter for. */
   readonly checked: FindingsTarget;
   readonly before: FilterDefinition | undefined;

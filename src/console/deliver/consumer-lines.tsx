@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Fold, Tabs } from '../parts/controls.js';
 import { Snippet } from '../parts/copy.js';
-import type { ShownPlace } from '../parts/place.js';
+import type { TopicLocation } from '../parts/place.js';
 import { UI_KEY_NAME, useSession } from '../parts/session.js';
 import { Loaded, Notes } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -33,7 +33,7 @@ function kcatNeeds(mechanism = ''): string {
 
 interface ConsumerLinesProps {
   readonly target: DeliveryTarget;
-  readonly place: ShownPlace | undefined;
+  readonly place: TopicLocation | undefined;
   readonly isPrivate: boolean;
 }
 

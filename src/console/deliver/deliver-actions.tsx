@@ -8,7 +8,7 @@ import { currentAddress, hrefOf } from '../parts/address.js';
 import { Offers } from '../parts/controls.js';
 import { Snippet } from '../parts/copy.js';
 import { Dialog } from '../parts/dialog.js';
-import { paramsOf, type ShownPlace } from '../parts/place.js';
+import { paramsOf, type TopicLocation } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
@@ -47,7 +47,7 @@ const BESIDE_FILTER = ['since', 'until', 'partitions', 'from', 'to', 'key', 'lat
 const ONLY_FILTER = `Only the filter applies, and not this search's time range, partitions, offsets, key or "Latest per key".`;
 
 interface Props {
-  readonly place: ShownPlace;
+  readonly place: TopicLocation;
   readonly filter: FilterDefinition;
 }
 
@@ -88,14 +88,14 @@ export function DeliverActions({ kinds, place, filter, isOutdated }: ActionsProp
 }
 
 /** A user who owns only the source topic is offered a view too. The dialog then says which role to ask for. */
-export function isOffered(session: Session, kind: DeliveryKind, place: ShownPlace): boolean {
+export function isOffered(session: Session, kind: DeliveryKind, place: TopicLocation): boolean {
   const { me } = session;
   if (kind !== 'view') return suggestedNames(me, kind, place, EVERY_RECORD).length > 0;
   return me.info.grants === undefined || (mayUse(me, kind, place, place.topic) && !whyNoView(session, place));
 }
 
 /** Says which names the caller's grants cover, and how to get another. */
-function grantsText({ me }: Session, kind: DeliveryKind, { stream, topic }: ShownPlace, name: string): string {
+function grantsText({ me }: Session, kind: DeliveryKind, { stream, topic }: TopicLocation, name: string): string {
   const grants = namingGrants(me, stream).filter(({ topics, group }) =>
     kind === 'view' ? group === null : isGranted([topics], stream, topic),
   );
@@ -111,7 +111,7 @@ function grantsText({ me }: Session, kind: DeliveryKind, { stream, topic }: Show
   return `Your grants cover ${allowed}. For another name, ask for the role \`${role}\`.`;
 }
 
-function whyNoView({ me }: Session, { kind, name }: ShownPlace): VNode | undefined {
+function whyNoView({ me }: Session, { kind, name }: TopicLocation): VNode | undefined {
   const { kafka, has_catalog } = me.info;
   const otherwise = 'For any other topic, press "Advanced" and "Give to a group".';
   if (kafka === undefined || !has_catalog)

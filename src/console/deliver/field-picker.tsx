@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useId, useState } from 'preact/hooks';
 import type { FilterDefinition } from '../../client/client.js';
-import { toRequestFields, type ShownPlace } from '../parts/place.js';
+import { toRequestFields, type TopicLocation } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -15,7 +15,7 @@ const LISTS = [
 ] as const;
 
 interface PickerProps {
-  readonly place: ShownPlace;
+  readonly place: TopicLocation;
   readonly codec: FilterDefinition['codec'];
   readonly choice: FieldChoice;
   readonly onChoose: (choice: FieldChoice) => void;

@@ -4,7 +4,7 @@ import type { FilterDefinition, SavedFilters } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { withFoldedSchema } from '../../core/record/connect-envelope.js';
 import { bytesText, counted, countText, shareText } from '../parts/format.js';
-import { type ShownPlace, recordText, searchHref } from '../parts/place.js';
+import { type TopicLocation, recordText, searchHref } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import { type Load, useLoad } from '../parts/use-load.js';
@@ -22,7 +22,7 @@ const [EXAMPLE_BYTES, EXAMPLE_LENGTH] = [16_384, 400];
 
 /** A filter that is undefined delivers every record. */
 interface FilterDiffProps {
-  readonly place: ShownPlace | undefined;
+  readonly place: TopicLocation | undefined;
   readonly before: FilterDefinition | undefined;
   readonly after: FilterDefinition | undefined;
 }
@@ -69,7 +69,7 @@ export function ShownDiff({ place, before, after, diff, showsKept, showsShare, m
 interface SideProps {
   readonly verb: 'stay' | 'come' | 'go';
   readonly part: Diff['both'];
-  readonly place: ShownPlace;
+  readonly place: TopicLocation;
   /** The filter that delivers these records. */
   readonly filter: FilterDefinition | undefined;
 }

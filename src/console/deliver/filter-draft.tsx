@@ -6,7 +6,7 @@ import { hasGap } from '../cel/tokens.js';
 import { ConditionRows } from '../conditions/condition-rows.js';
 import { FilterEditor } from '../editor/filter-editor.js';
 import { Tabs } from '../parts/controls.js';
-import type { ShownPlace } from '../parts/place.js';
+import type { TopicLocation } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { type Load, useLoad } from '../parts/use-load.js';
 import { withRegistry } from '../parts/with-registry.js';
@@ -25,7 +25,7 @@ const EXAMPLES: Readonly<Record<string, string>> = {
 
 interface DraftEditorProps {
   readonly label: string;
-  readonly place: ShownPlace | undefined;
+  readonly place: TopicLocation | undefined;
   readonly draft: FilterDefinition;
   readonly onChange: (draft: FilterDefinition) => void;
 }
@@ -98,7 +98,7 @@ interface DraftTrial {
 
 /** Validates the draft and tries it on recent records. Sends no request while the user types or `isReady` is false. */
 export function useTrial(
-  place: ShownPlace | undefined,
+  place: TopicLocation | undefined,
   before: FilterDefinition | undefined,
   after: FilterDefinition,
   isReady: boolean,

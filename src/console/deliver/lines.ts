@@ -1,6 +1,6 @@
 /** Writes what a consumer needs to read a view or a group, with names quoted for each language. */
 import { commandText, shellWord } from '../../core/shell-word.js';
-import type { ShownPlace } from '../parts/place.js';
+import type { TopicLocation } from '../parts/place.js';
 import { escapeOf } from '../records/hidden.js';
 
 interface KafkaReading {
@@ -74,7 +74,7 @@ function librdkafkaLogin(mechanism: string): string[] {
 interface ClientReading {
   readonly address: string;
   readonly needsKey: boolean;
-  readonly place: ShownPlace;
+  readonly place: TopicLocation;
   readonly group: string;
   readonly generation: string;
 }

@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { useId } from 'preact/hooks';
 import type { FilterDefinition } from '../../client/client.js';
 import { Dialog } from '../parts/dialog.js';
-import type { ShownPlace } from '../parts/place.js';
+import type { TopicLocation } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import { TextChange } from './revisions.js';
@@ -13,7 +13,7 @@ import { TextChange } from './revisions.js';
  * topics `kafka.private_bases` lists; if this topic is missing, the dialog's checks say so. The user has just searched
  * the topic, and so has the grants to publish its records.
  */
-export function whyNotPrivate({ me }: Session, { topic }: ShownPlace): string | undefined {
+export function whyNotPrivate({ me }: Session, { topic }: TopicLocation): string | undefined {
   const { sasl, has_logins_file, has_private_bases } = me.info.kafka ?? {};
   if (has_private_bases) return undefined;
   const login = sasl || has_logins_file ? '' : ', and SASL credentials in kafka.broker';
@@ -21,7 +21,7 @@ export function whyNotPrivate({ me }: Session, { topic }: ShownPlace): string | 
 }
 
 interface ChoiceProps {
-  readonly place: ShownPlace;
+  readonly place: TopicLocation;
   readonly isPrivate: boolean;
   readonly onChoose: (isPrivate: boolean) => void;
 }
@@ -52,7 +52,7 @@ export function PrivacyChoice({ place, isPrivate, onChoose }: ChoiceProps): VNod
 
 interface MakeAgainProps {
   readonly name: string;
-  readonly place: ShownPlace;
+  readonly place: TopicLocation;
   readonly filter: FilterDefinition;
   readonly wasPrivate: boolean;
   readonly isPrivate: boolean;

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import type { FilterDefinition, Revision } from '../../client/client.js';
 import { Dialog } from '../parts/dialog.js';
 import { agoText, zonedTimeText } from '../parts/format.js';
-import { toRequestFields, type ShownPlace } from '../parts/place.js';
+import { toRequestFields, type TopicLocation } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -18,7 +18,7 @@ interface RevisionsProps {
   readonly filterId: number;
   readonly running?: number | undefined;
   /** The source topic. If given, a revision can be compared with the previous one on that topic's records. */
-  readonly place?: ShownPlace | undefined;
+  readonly place?: TopicLocation | undefined;
   /** More buttons for a revision. */
   readonly actions?: (revision: Revision) => ComponentChildren;
 }
@@ -66,7 +66,7 @@ export function Revisions({ filterId, running, place, actions }: RevisionsProps)
 
 interface ComparedProps {
   readonly title: string;
-  readonly place: ShownPlace;
+  readonly place: TopicLocation;
   readonly before: FilterDefinition;
   readonly after: FilterDefinition;
 }

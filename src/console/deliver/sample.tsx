@@ -6,7 +6,7 @@ import { rewritesRecords } from '../../core/options/filter-options.js';
 import { deliveryIn } from '../../core/options/view-options.js';
 import { Fold, Select } from '../parts/controls.js';
 import { countText, counted, heldBackText, reasonsText, shareText, sumOf, tornText } from '../parts/format.js';
-import { toRequestFields, type ShownPlace } from '../parts/place.js';
+import { toRequestFields, type TopicLocation } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Notes } from '../parts/states.js';
 import type { Load } from '../parts/use-load.js';
@@ -26,7 +26,7 @@ const ONLY_CANDIDATES =
   "A malformed record counts only if it may match. If its bytes show that it can't, it is rejected unparsed.";
 const FATES = { stop: 'would stop a partition', drop: 'would be left out', pass: 'would be delivered' };
 
-export function rangeOf({ me }: Session, place: ShownPlace | undefined): ReturnType<typeof toRequestFields> {
+export function rangeOf({ me }: Session, place: TopicLocation | undefined): ReturnType<typeof toRequestFields> {
   if (place === undefined) throw new Error("The console doesn't know which broker or store has the records.");
   if (!me.maySearch(toRequestFields(place))) throw new Error(`You may not search ${place.topic}.`);
   return toRequestFields(place);
@@ -34,7 +34,7 @@ export function rangeOf({ me }: Session, place: ShownPlace | undefined): ReturnT
 
 export async function readPreview(
   session: Session,
-  place: ShownPlace | undefined,
+  place: TopicLocation | undefined,
   of: FilterDefinition,
 ): Promise<Preview> {
   const range = { ...rangeOf(session, place), max_records: 0 };

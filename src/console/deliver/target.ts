@@ -10,7 +10,7 @@ import {
   WinnowError,
 } from '../../client/client.js';
 import { hrefOf } from '../parts/address.js';
-import { type ShownPlace, placeOf } from '../parts/place.js';
+import { type TopicLocation, parseTopicLocation } from '../parts/place.js';
 import type { Session } from '../parts/session.js';
 import { listOf } from '../parts/use-load.js';
 import type { FindingsTarget } from './findings.js';
@@ -58,16 +58,16 @@ export function groupOf(winnow: Winnow, { stream, topic, group }: GroupName, opt
 }
 
 /** Returns the topic that the target reads, or undefined if the service doesn't know or may not tell where it is. */
-export async function findPlace(
+export async function findSourceTopic(
   { winnow, me }: Session,
   target: DeliveryTarget,
   present: Present,
-): Promise<ShownPlace | undefined> {
+): Promise<TopicLocation | undefined> {
   const { stream, topic } = present;
   const only = target.kind === 'group' ? winnow.groups({ stream, topic, group: target.group }) : undefined;
   const [status] = only ? await listOf(only).catch(() => []) : [];
   const listeners = stream === me.info.kafka?.stream ? { broker: stream } : {};
-  return placeOf({ stream, topic, ...(status?.place ?? listeners) });
+  return parseTopicLocation({ stream, topic, ...(status?.place ?? listeners) });
 }
 
 /** Returns undefined if there is no such view or group. Throws if it has a filter that can't be read. */

@@ -6,7 +6,7 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/ho
 import type { FieldsReply } from '../../client/client.js';
 import { fieldsOf } from '../cel/fields.js';
 import { hasGap } from '../cel/tokens.js';
-import type { ShownPlace } from '../parts/place.js';
+import type { TopicLocation } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Message } from '../parts/states.js';
 import { editorIn, type Shown } from './editor-view.js';
@@ -19,7 +19,7 @@ interface FilterEditorProps {
   /** Called on Enter. */
   readonly onSubmit?: (text: string) => void;
   /** The topic whose schema the filter is checked against. */
-  readonly place?: ShownPlace | undefined;
+  readonly place?: TopicLocation | undefined;
   /** The sample whose fields and values are suggested. */
   readonly sample?: FieldsReply | undefined;
   /** True while the text isn't CEL, so it is neither coloured nor checked. */

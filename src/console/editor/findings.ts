@@ -3,7 +3,7 @@ import { ServiceError, type Winnow } from '../../client/client.js';
 import { suggestionIn } from '../../core/suggestion.js';
 import { OFFERED_FUNCTIONS } from '../cel/functions.js';
 import { indexOfByte, tokensOf } from '../cel/tokens.js';
-import type { ShownPlace } from '../parts/place.js';
+import type { TopicLocation } from '../parts/place.js';
 import { errorOf } from '../parts/use-load.js';
 import { withRegistry } from '../parts/with-registry.js';
 
@@ -19,7 +19,7 @@ export interface EditorFinding {
 export async function fetchFindings(
   winnow: Winnow,
   text: string,
-  place: ShownPlace | undefined,
+  place: TopicLocation | undefined,
 ): Promise<EditorFinding[]> {
   try {
     const source = place && { stream: place.stream, topic: place.topic };
@@ -27,18 +27,18 @@ export async function fetchFindings(
       winnow.filters.validate({ dialect: 'cel', filter: text, ...named }, named && source),
     );
     return warnings.map(({ reason, hint, position = 0 }) =>
-      reason === 'not_checked' ? { level: 'unchecked', message: hint } : placed('warning', hint, text, position),
+      reason === 'not_checked' ? { level: 'unchecked', message: hint } : locateFinding('warning', hint, text, position),
     );
   } catch (thrown) {
     const { message } = errorOf(thrown);
     const position = thrown instanceof ServiceError ? thrown.problem.position : undefined;
     if (position === undefined) return [{ level: 'unchecked', message: `The filter was not checked. ${message}` }];
     // Drop the message's last two lines (the text and a `^` under the error), since the editor underlines it.
-    return [placed('error', message.replace(/\n.*\n *\^$/, ''), text, position)];
+    return [locateFinding('error', message.replace(/\n.*\n *\^$/, ''), text, position)];
   }
 }
 
-function placed(level: EditorFinding['level'], message: string, text: string, position: number): EditorFinding {
+function locateFinding(level: EditorFinding['level'], message: string, text: string, position: number): EditorFinding {
   const [index, tokens] = [indexOfByte(text, position), tokensOf(text)];
   const token = tokens.find(({ to }) => to > index) ?? tokens.at(-1)!;
   const mark = { from: Math.max(token.from, index < token.to ? index : 0), to: token.to };

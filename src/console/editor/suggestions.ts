@@ -155,8 +155,8 @@ function methodsAfterDot(pathFrom: number, typed: Typed): Suggestion[] {
 /** Keeps the suggestions that contain the typed text, ignoring case. Those that begin with it come first. */
 function matching(suggestions: readonly Suggestion[], text: string): Suggestion[] {
   const bare = (part: string): string => part.replace(/^["']/, '').toLowerCase();
-  const placeIn = ({ label, from }: Suggestion): number => bare(label).indexOf(bare(text.slice(from)));
-  return [...suggestions.filter((one) => placeIn(one) === 0), ...suggestions.filter((one) => placeIn(one) > 0)];
+  const matchIndex = ({ label, from }: Suggestion): number => bare(label).indexOf(bare(text.slice(from)));
+  return [...suggestions.filter((one) => matchIndex(one) === 0), ...suggestions.filter((one) => matchIndex(one) > 0)];
 }
 
 /** The methods of `owner`, or else the functions. */

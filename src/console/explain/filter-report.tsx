@@ -10,7 +10,7 @@ import { FilterEditor } from '../editor/filter-editor.js';
 import { currentAddress, hrefOf } from '../parts/address.js';
 import { Dialog } from '../parts/dialog.js';
 import { counted, shareText } from '../parts/format.js';
-import { paramsOf, type ShownPlace, recordText } from '../parts/place.js';
+import { paramsOf, type TopicLocation, recordText } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Message, Notes } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -20,7 +20,7 @@ import { Expression } from './expression.js';
 import { type ShownFunnelNode, withFix, without, worstOf } from './funnel.js';
 
 interface FilterReportProps {
-  readonly place: ShownPlace;
+  readonly place: TopicLocation;
   readonly filter: FilterDefinition;
   /** True if a search has read its whole range without a match. The report then leads with why. */
   readonly isNoMatch?: boolean;

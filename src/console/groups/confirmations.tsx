@@ -25,7 +25,7 @@ import { useSession } from '../parts/session.js';
 import { Loaded, Note, Notes } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
 import { isView, nameOf, type GroupOrViewStatus } from './standing.js';
-import { groupAt, placeOfStatus } from './watched.js';
+import { groupAt, findSourceOfStatus } from './watched.js';
 
 export interface ConfirmationProps<Of extends GroupOrViewStatus = GroupOrViewStatus> {
   readonly status: Of;
@@ -181,7 +181,7 @@ export function ReleaseDialog(asked: ConfirmationProps<GroupStatus>): VNode {
         saved. {!status.offsets_in_kafka && "Running consumers that don't rejoin by themselves get an error."}
       </p>
       {status.revision && (
-        <FilterDiff place={placeOfStatus(status)} before={definitionOf(status.revision)} after={undefined} />
+        <FilterDiff place={findSourceOfStatus(status)} before={definitionOf(status.revision)} after={undefined} />
       )}
     </Confirm>
   );

@@ -27,7 +27,7 @@ import { faultsOf, isPrivateView, isView, lagOfReader, lagText, type GroupOrView
 import { Troubles } from './troubles.js';
 import { FaultsOf, HiddenFields, RecordsLink, TenantAndTable } from './view-content.js';
 import { History } from './view-history.js';
-import { placeOfStatus, NO_FILTER_READ, rightsOn, statusOf, targetOf } from './watched.js';
+import { findSourceOfStatus, NO_FILTER_READ, rightsOn, statusOf, targetOf } from './watched.js';
 
 const REFRESH_MS = 2_000;
 
@@ -55,7 +55,7 @@ function Screen({ target }: { target: DeliveryTarget }): VNode {
   };
   const status = load.value;
   // The page's header takes the cluster from the URL, but only the group's status names it. Put it into the URL.
-  const place = status && target.kind === 'group' ? placeOfStatus(status) : undefined;
+  const place = status && target.kind === 'group' ? findSourceOfStatus(status) : undefined;
   useLayoutEffect(() => {
     const { screen, params } = currentAddress();
     if (place && screen === 'group' && params[place.kind] !== place.name)
@@ -96,7 +96,7 @@ function Actions({ ask, ...asked }: Watched): VNode {
   const resumesSaved = view?.state === 'active' && !isPausing && status.saved_filter !== undefined;
   const ids = status.partitions.map(({ partition_id }) => partition_id);
   const changed = (): void => onEnd('The filter has changed.');
-  const place = placeOfStatus(status);
+  const place = findSourceOfStatus(status);
   const knowsFilter = may.readFilter || !status.binding;
   const offers: [isOffered: unknown, label: string, dialog: VNode | undefined][] = [
     [
@@ -144,7 +144,7 @@ function Body(watched: Watched): VNode {
   const hiding = hidingOf(revision?.beside);
   // The permission on one group shows only that revision of a saved filter which the group runs.
   const maySeeAll = saved_filter === undefined || me.may('filter:read');
-  const place = placeOfStatus(status);
+  const place = findSourceOfStatus(status);
   const options = revision && optionsText(withoutLists(definitionOf(revision)));
   const search = revision && searchParamsOf(definitionOf(revision));
   return (

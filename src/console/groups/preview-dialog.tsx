@@ -8,10 +8,10 @@ import { DraftEditor, isShownInEditor, describeIncompleteDraft, useTrial } from 
 import { Outlook } from '../deliver/sample.js';
 import { Dialog } from '../parts/dialog.js';
 import { Problem } from '../parts/states.js';
-import { placeOfStatus } from './watched.js';
+import { findSourceOfStatus } from './watched.js';
 
 export function PreviewDialog({ status, onClose }: { status: GroupStatus; onClose: () => void }): VNode {
-  const place = placeOfStatus(status);
+  const place = findSourceOfStatus(status);
   const before = status.revision && definitionOf(status.revision);
   const [after, setAfter] = useState<FilterDefinition>(before ?? { dialect: 'cel', filter: '' });
   const lack = describeIncompleteDraft(after);

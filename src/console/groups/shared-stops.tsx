@@ -13,15 +13,16 @@ export function SharedStops({ all }: { all: readonly GroupOrViewStatus[] }): VNo
   for (const status of all) {
     for (const { last_fault: fault } of status.partitions) {
       if (fault?.other_views === undefined) continue;
-      const place = `offset ${fault.offset} of ${status.topic}, partition ${fault.partition_id} (${fault.reason})`;
-      if (!stops.has(place)) stops.set(place, { status, views: fault.other_views + 1 });
+      const recordDescription = `offset ${fault.offset} of ${status.topic}, partition ${fault.partition_id} (${fault.reason})`;
+      if (!stops.has(recordDescription)) stops.set(recordDescription, { status, views: fault.other_views + 1 });
     }
   }
   return (
     <>
-      {[...stops].slice(0, NOTES_MAX).map(([place, { status, views }]) => (
-        <p key={place} class="note warn">
-          {counted(views, 'view')} are stuck at {place}. <a href={targetHref(targetOf(status))}>See what to do</a>
+      {[...stops].slice(0, NOTES_MAX).map(([recordDescription, { status, views }]) => (
+        <p key={recordDescription} class="note warn">
+          {counted(views, 'view')} are stuck at {recordDescription}.{' '}
+          <a href={targetHref(targetOf(status))}>See what to do</a>
         </p>
       ))}
       {stops.size > NOTES_MAX && <p class="muted">And at {counted(stops.size - NOTES_MAX, 'more record')}.</p>}

@@ -14,7 +14,7 @@ import { Message, Notes } from '../parts/states.js';
 import { RecordPanel } from '../records/record-panel.js';
 import { SkipDialog, type Watched } from './confirmations.js';
 import { faultsOf, isView, type GroupOrViewStatus } from './standing.js';
-import { placeOfStatus, rightsOn } from './watched.js';
+import { findSourceOfStatus, rightsOn } from './watched.js';
 
 export function Troubles(watched: Watched): VNode {
   const faults = watched.status.partitions.flatMap(({ stuck, last_fault }) => (stuck && last_fault) || []);
@@ -61,7 +61,7 @@ function Stuck({ ask, fault, isFirst, ...asked }: Watched & { fault: GroupFault;
   const { me } = useSession();
   const { status } = asked;
   const { partition_id: partition, reason } = fault;
-  const place = placeOfStatus(status);
+  const place = findSourceOfStatus(status);
   // There is no record to show or skip for damaged bytes, an offset from a replaced log, or a stalled read.
   const isRecord = !isDamage(fault) && reason !== 'stalled';
   const mayLook = isRecord && place !== undefined && me.maySearch(toRequestFields(place));

@@ -18,7 +18,7 @@ import { useSession } from '../parts/session.js';
 import { Note, Notes } from '../parts/states.js';
 import { Visible } from '../records/value-text.js';
 import type { ConfirmationProps } from './confirmations.js';
-import { byteRateText, placeOfStatus } from './watched.js';
+import { byteRateText, findSourceOfStatus } from './watched.js';
 
 const OBSTACLES = {
   only_tenant: 'Only the tenant differs, and the view keeps its tenant.',
@@ -63,7 +63,7 @@ export function UndoDialog({ status, changes, wanted, onEnd }: UndoProps): VNode
     <ReviewDialog
       {...dialog}
       label="Undo"
-      place={placeOfStatus(status)}
+      place={findSourceOfStatus(status)}
       checked={{ view: status.name, tenantCondition }}
       before={definitionOf(present)}
       start={{ ...definitionOf(next), ...optionsOff(next, present) }}

@@ -8,7 +8,7 @@ import { tenantText } from '../deliver/target.js';
 import { hrefOf } from '../parts/address.js';
 import { CopyButton } from '../parts/copy.js';
 import { bytesText } from '../parts/format.js';
-import { toRequestFields, searchHref, type ShownPlace } from '../parts/place.js';
+import { toRequestFields, searchHref, type TopicLocation } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Notes, Remark } from '../parts/states.js';
 import { Visible } from '../records/value-text.js';
@@ -67,11 +67,16 @@ export function FaultsOf({ name }: { name: string }): VNode {
 /** Links to a search of the view. Unless the view is private, that also needs permission on its source topic. */
 export function RecordsLink({ view }: { view: ViewStatus }): VNode | null {
   const { me } = useSession();
-  const placeAt = (topic: string): ShownPlace => ({ kind: 'broker', name: view.stream, stream: view.stream, topic });
+  const locateTopic = (topic: string): TopicLocation => ({
+    kind: 'broker',
+    name: view.stream,
+    stream: view.stream,
+    topic,
+  });
   const needed = view.private ? [view.name] : [view.name, view.topic];
-  if (!needed.every((topic) => me.maySearch(toRequestFields(placeAt(topic))))) return null;
+  if (!needed.every((topic) => me.maySearch(toRequestFields(locateTopic(topic))))) return null;
   return (
-    <a class="button" href={searchHref(placeAt(view.name))}>
+    <a class="button" href={searchHref(locateTopic(view.name))}>
       Show its records
     </a>
   );

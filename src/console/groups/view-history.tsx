@@ -4,7 +4,7 @@ import type { ViewStatus } from '../../client/client.js';
 import { definitionOf } from '../deliver/definition.js';
 import { CompareOnRecords, TextChange } from '../deliver/revisions.js';
 import { zonedTimeText } from '../parts/format.js';
-import type { ShownPlace } from '../parts/place.js';
+import type { TopicLocation } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -18,7 +18,7 @@ type Properties = Pick<ViewStatus, 'tenant' | 'byte_rate'>;
 interface HistoryProps extends Watched {
   readonly status: ViewStatus;
   /** The source topic. If given, the filters before and after a change can be compared on its records. */
-  readonly place: ShownPlace | undefined;
+  readonly place: TopicLocation | undefined;
 }
 
 export function History({ status, place, ask, onEnd }: HistoryProps): VNode {

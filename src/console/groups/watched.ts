@@ -2,7 +2,7 @@
 import type { ConsumerGroup, GroupRights, GroupStatus, Me, ViewRights, Winnow } from '../../client/client.js';
 import { groupOf, type DeliveryTarget } from '../deliver/target.js';
 import { bytesText } from '../parts/format.js';
-import { type ShownPlace, placeOf } from '../parts/place.js';
+import { type TopicLocation, parseTopicLocation } from '../parts/place.js';
 import { isPrivateView, isView, type GroupOrViewStatus } from './standing.js';
 
 export const NO_FILTER_READ = 'You lack filter:read.';
@@ -31,9 +31,13 @@ export function groupAt(winnow: Winnow, status: GroupStatus): ConsumerGroup {
 }
 
 /** Returns the source topic. For groups and views behind the Kafka proxy, the broker's name is the stream's name. */
-export function placeOfStatus(status: GroupOrViewStatus): ShownPlace | undefined {
+export function findSourceOfStatus(status: GroupOrViewStatus): TopicLocation | undefined {
   const { stream, topic } = status;
-  return placeOf({ stream, topic, ...(isView(status) || status.offsets_in_kafka ? { broker: stream } : status.place) });
+  return parseTopicLocation({
+    stream,
+    topic,
+    ...(isView(status) || status.offsets_in_kafka ? { broker: stream } : status.place),
+  });
 }
 
 export function rightsOn(me: Me, status: GroupOrViewStatus): Partial<GroupRights & ViewRights> {

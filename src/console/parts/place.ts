@@ -5,23 +5,23 @@ import { hrefOf, type Params } from './address.js';
 /** A broker or a store. */
 export type ShownCluster = Readonly<Pick<Source, 'kind' | 'name'>>;
 
-export interface ShownPlace extends ShownCluster {
+export interface TopicLocation extends ShownCluster {
   readonly stream: string;
   readonly topic: string;
 }
 
 /** The fields that name a topic in a search, preview, diff or `fields` request. */
-interface PlaceMembers {
+interface TopicRequestFields {
   readonly source: { readonly stream: string; readonly topic: string };
   readonly broker?: string;
   readonly store?: string;
 }
 
-export function toRequestFields({ kind, name, stream, topic }: ShownPlace): PlaceMembers {
+export function toRequestFields({ kind, name, stream, topic }: TopicLocation): TopicRequestFields {
   return { source: { stream, topic }, [kind]: name };
 }
 
-export function paramsOf({ kind, name, stream, topic }: ShownPlace): Params {
+export function paramsOf({ kind, name, stream, topic }: TopicLocation): Params {
   return { [kind]: name, stream, topic };
 }
 
@@ -35,12 +35,12 @@ export function clusterOf({ broker, store }: Params): ShownCluster | undefined {
   return name === undefined ? undefined : { kind: broker === undefined ? 'store' : 'broker', name };
 }
 
-export function placeOf({ stream, topic, ...others }: Params): ShownPlace | undefined {
+export function parseTopicLocation({ stream, topic, ...others }: Params): TopicLocation | undefined {
   const cluster = clusterOf(others);
   return cluster && stream !== undefined && topic !== undefined ? { ...cluster, stream, topic } : undefined;
 }
 
-export function searchHref(place: ShownPlace, params?: Params): string {
+export function searchHref(place: TopicLocation, params?: Params): string {
   return hrefOf('search', { ...paramsOf(place), ...params });
 }
 

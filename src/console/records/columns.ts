@@ -45,17 +45,17 @@ export function sizeOf(widthPx: number): TableSize {
 }
 
 /** The Time, Topic, Partition and Offset columns. Records that are the lines of a file have only an offset. */
-export function placeColumns(records: readonly SearchRecord[], size: TableSize): Column[] {
-  const isPlaced = records.some(({ time, partition }) => time || partition > 0);
+export function positionColumns(records: readonly SearchRecord[], size: TableSize): Column[] {
+  const hasTimeOrPartition = records.some(({ time, partition }) => time || partition > 0);
   const topicLength = records.reduce((most, { topic = '' }) => Math.max(most, topic.length), 0);
   const digits = String(records.reduce((most, { offset }) => Math.max(most, offset), 0)).length;
   const columns: Column[] = [];
   const add = (name: string, kind: Column['kind'], wanted: number, least = wanted): void =>
     void columns.push({ name, kind, wanted, least: Math.min(least, wanted) });
-  if (isPlaced) add('Time', 'time', TIME_LENGTHS[size]);
+  if (hasTimeOrPartition) add('Time', 'time', TIME_LENGTHS[size]);
   if (topicLength > 0) add('Topic', 'topic', clamped(topicLength, 5, ID_LENGTH), TEXT_LEAST);
-  if (isPlaced && size !== 'tiny') add('Partition', 'partition', size === 'wide' ? 7 : 4);
-  if (!isPlaced || size !== 'tiny') add('Offset', 'offset', Math.max(digits, 6));
+  if (hasTimeOrPartition && size !== 'tiny') add('Partition', 'partition', size === 'wide' ? 7 : 4);
+  if (!hasTimeOrPartition || size !== 'tiny') add('Offset', 'offset', Math.max(digits, 6));
   return columns;
 }
 

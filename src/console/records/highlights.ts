@@ -87,9 +87,9 @@ const UNIT = /[^"\\]|\\u[\dA-Fa-f]{4}|\\["\\/bfnrt]/gy;
 function unquoted(token: string, start: number): Pick<Scalar, 'value' | 'placeOf'> {
   if (!token.includes('\\')) return { value: token.replaceAll('"', ''), placeOf: (index) => start + 1 + index };
   const units: readonly string[] = token.slice(1).match(UNIT) ?? [];
-  const places = [start + 1];
-  for (const unit of units) places.push(places.at(-1)! + unit.length);
-  return { value: JSON.parse(`"${units.join('')}"`) as string, placeOf: (index) => places[index]! };
+  const textIndexes = [start + 1];
+  for (const unit of units) textIndexes.push(textIndexes.at(-1)! + unit.length);
+  return { value: JSON.parse(`"${units.join('')}"`) as string, placeOf: (index) => textIndexes[index]! };
 }
 
 /** Returns where to start an excerpt of `room` characters, so that it includes the first highlight. */

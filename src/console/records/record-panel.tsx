@@ -8,7 +8,7 @@ import { currentAddress } from '../parts/address.js';
 import { SignButton, Tabs } from '../parts/controls.js';
 import { CopyButton } from '../parts/copy.js';
 import { bytesText, zonedTimeText } from '../parts/format.js';
-import { toRequestFields, type ShownPlace, recordText, searchHref } from '../parts/place.js';
+import { toRequestFields, type TopicLocation, recordText, searchHref } from '../parts/place.js';
 import { saveFile } from '../parts/save-file.js';
 import { useSession } from '../parts/session.js';
 import { Empty, Loaded, Problem } from '../parts/states.js';
@@ -23,7 +23,7 @@ import { storedBytes } from './values.js';
 import { WhyDialog } from './why-dialog.js';
 
 interface RecordPanelProps extends Position {
-  readonly place: ShownPlace;
+  readonly place: TopicLocation;
   /** The panel explains this filter's result for the record, and highlights what the filter matches. */
   readonly filter: FilterDefinition | undefined;
   /** Called to show the previous or next record. */
@@ -125,7 +125,7 @@ export function RecordPanel(props: RecordPanelProps): VNode {
   );
 }
 
-function Facts({ record, place }: { record: SearchRecord; place: ShownPlace }): VNode {
+function Facts({ record, place }: { record: SearchRecord; place: TopicLocation }): VNode {
   const { partition, offset, payload_bytes: size, payload_json: json, payload_base64: stored, cut } = record;
   const { may_export: mayExport, kafka, grants } = useSession().me.info;
   const [asksWhy, setAsksWhy] = useState(false);
@@ -171,7 +171,12 @@ function Facts({ record, place }: { record: SearchRecord; place: ShownPlace }): 
   );
 }
 
-function Why({ place, partition, offset, filter }: Position & { place: ShownPlace; filter: FilterDefinition }): VNode {
+function Why({
+  place,
+  partition,
+  offset,
+  filter,
+}: Position & { place: TopicLocation; filter: FilterDefinition }): VNode {
   const { winnow } = useSession();
   const range = {
     ...toRequestFields(place),

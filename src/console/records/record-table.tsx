@@ -5,7 +5,7 @@ import type { RefObject, VNode } from 'preact';
 import { useEffect, useId, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { FilterDefinition, SearchRecord } from '../../client/client.js';
 import { sumOf, zoneText } from '../parts/format.js';
-import { type ShownPlace, recordText } from '../parts/place.js';
+import { type TopicLocation, recordText } from '../parts/place.js';
 import { useWidthOf } from '../parts/resizer.js';
 import { useSession } from '../parts/session.js';
 import { soughtBy } from './sought.js';
@@ -16,7 +16,7 @@ import { type Picked, ValueMenu } from './value-menu.js';
 import { valueAt } from './values.js';
 
 export interface RecordTableProps {
-  readonly place: ShownPlace;
+  readonly place: TopicLocation;
   /**
    * The table highlights what this filter matches, and tests a clicked value's conditions with its codec and schemas.
    */

@@ -7,7 +7,7 @@ import { useSetWidths } from '../parts/resizer.js';
 import {
   chosenColumns,
   type Column,
-  placeColumns,
+  positionColumns,
   SAMPLE_RECORDS,
   sizeOf,
   stackedWidthsOf,
@@ -39,7 +39,7 @@ export function useTableLayout(
 ): TableLayout {
   const [set, setWidth] = useSetWidths('winnow.column-widths');
   const size = sizeOf(widthPx);
-  const places = useMemo(() => placeColumns(records, size), [records, size]);
+  const positions = useMemo(() => positionColumns(records, size), [records, size]);
   const hasKey = useMemo(
     () => records.some((one) => (one.key ?? one.key_text ?? one.key_json ?? one.cut?.['key']) !== undefined),
     [records],
@@ -51,11 +51,11 @@ export function useTableLayout(
     [chosen.join('\n'), sample, hasKey, sought],
   );
   return useMemo(() => {
-    const all = [...places, ...values];
+    const all = [...positions, ...values];
     const main = all.findIndex(({ kind }) => kind === 'main');
     const isStacked = size === 'tiny' && main >= 0;
     const columns = isStacked ? [...all.slice(0, Math.min(main, FIRST_LINE_COLUMNS)), all[main]!] : all;
     const widths = isStacked ? stackedWidthsOf(columns, widthPx) : widthsOf(columns, widthPx, set);
     return { columns, widths, size, isStacked, sought, setWidth };
-  }, [JSON.stringify(places), values, widthPx, set]);
+  }, [JSON.stringify(positions), values, widthPx, set]);
 }

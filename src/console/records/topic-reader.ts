@@ -1,6 +1,6 @@
 /** Asks the service about single records of a topic. */
 import type { FilterDefinition, SearchOptions, SearchProblem, SearchRecord, Winnow } from '../../client/client.js';
-import { toRequestFields, type ShownPlace } from '../parts/place.js';
+import { toRequestFields, type TopicLocation } from '../parts/place.js';
 import { listOf } from '../parts/use-load.js';
 
 export interface Position {
@@ -21,11 +21,11 @@ interface Lookup {
 
 export class TopicReader {
   private readonly winnow: Winnow;
-  private readonly place: ShownPlace;
+  private readonly place: TopicLocation;
   private readonly decoding: Omit<FilterDefinition, 'filter'>;
 
   /** Records are decoded as `filter` decodes them. */
-  constructor(winnow: Winnow, place: ShownPlace, filter: FilterDefinition | undefined) {
+  constructor(winnow: Winnow, place: TopicLocation, filter: FilterDefinition | undefined) {
     const { codec, schema_refs, reader_schema, schemas } = filter ?? {};
     this.winnow = winnow;
     this.place = place;

@@ -5,12 +5,12 @@ import type { FilterObject, Revision } from '../../client/client.js';
 import { ChangeFilterDialog } from '../deliver/change-filter.js';
 import { definitionOf, hasPassPolicy, searchParamsOf } from '../deliver/definition.js';
 import { Revisions } from '../deliver/revisions.js';
-import { findPlace, readPresent, type DeliveryTarget, targetHref, targetText } from '../deliver/target.js';
+import { findSourceTopic, readPresent, type DeliveryTarget, targetHref, targetText } from '../deliver/target.js';
 import { FilterReport } from '../explain/filter-report.js';
 import { go, type Params } from '../parts/address.js';
 import { Dialog } from '../parts/dialog.js';
 import { counted, UNAVAILABLE } from '../parts/format.js';
-import { toRequestFields, paramsOf, type ShownPlace, placeOf, searchHref } from '../parts/place.js';
+import { toRequestFields, paramsOf, type TopicLocation, parseTopicLocation, searchHref } from '../parts/place.js';
 import { type Session, useSession } from '../parts/session.js';
 import { Empty, Loaded, Problem } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
@@ -26,14 +26,18 @@ export function FilterScreen({ params }: { params: Params }): VNode {
   const load = useLoad(async () => {
     const filter = await winnow.filters.one(Number(params['id']));
     if (filter.state === 'dropped') return null;
-    return { ...(await withLatest(winnow, filter)), usual: await usualPlace(session, filter) };
+    return { ...(await withLatest(winnow, filter)), usual: await findDefaultTopic(session, filter) };
   }, [params['id'], changes]);
   return (
     <div class="page stack">
       <Loaded load={load}>
         {(saved) =>
           saved ? (
-            <SavedFilter {...saved} place={placeOf(params) ?? saved.usual} reload={() => setChanges(changes + 1)} />
+            <SavedFilter
+              {...saved}
+              place={parseTopicLocation(params) ?? saved.usual}
+              reload={() => setChanges(changes + 1)}
+            />
           ) : (
             <Empty title="This filter was deleted" />
           )
@@ -51,13 +55,13 @@ function usersOf({ views = [], groups = [] }: FilterObject): DeliveryTarget[] {
 }
 
 /** A saved filter has no topic, so default to the topic of the first view or group that runs it. */
-async function usualPlace(session: Session, filter: FilterObject): Promise<ShownPlace | undefined> {
+async function findDefaultTopic(session: Session, filter: FilterObject): Promise<TopicLocation | undefined> {
   const [first] = usersOf(filter);
   const present = first && (await readPresent(session.winnow, first).catch(() => undefined));
-  return present && findPlace(session, first, present);
+  return present && findSourceTopic(session, first, present);
 }
 
-type SavedFilterProps = Saved & { place: ShownPlace | undefined; reload: () => void };
+type SavedFilterProps = Saved & { place: TopicLocation | undefined; reload: () => void };
 
 function SavedFilter({ filter, latest, place, reload }: SavedFilterProps): VNode {
   const { winnow, me } = useSession();
@@ -185,8 +189,8 @@ function User({ target, latest, onMove }: UserProps): VNode {
   );
 }
 
-async function allTopics({ winnow, sources }: Session): Promise<ShownPlace[]> {
-  const places: ShownPlace[] = [];
+async function allTopics({ winnow, sources }: Session): Promise<TopicLocation[]> {
+  const places: TopicLocation[] = [];
   for (const source of sources)
     for await (const { stream, topic } of winnow.topics(source, { offsets: false }))
       places.push({ ...source, stream, topic });
@@ -197,8 +201,8 @@ function TopicChoice({
   place,
   onPlace,
 }: {
-  place: ShownPlace | undefined;
-  onPlace: (place: ShownPlace) => void;
+  place: TopicLocation | undefined;
+  onPlace: (place: TopicLocation) => void;
 }): VNode {
   const session = useSession();
   const { value: places = [], error, reload } = useLoad(() => allTopics(session), []);

@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import type { FilterDefinition, FilterObject, Revision, Winnow } from '../../client/client.js';
 import { ReviewDialog } from '../deliver/change-filter.js';
 import { definitionOf, readRevision, withOptionsOf } from '../deliver/definition.js';
-import type { ShownPlace } from '../parts/place.js';
+import type { TopicLocation } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { withRegistry } from '../parts/with-registry.js';
 
@@ -36,7 +36,7 @@ export async function findSaved(winnow: Winnow, name: string): Promise<Saved | u
 }
 
 interface ReviseProps extends Saved {
-  readonly place: ShownPlace | undefined;
+  readonly place: TopicLocation | undefined;
   readonly proposed?: FilterDefinition;
   readonly onDone: () => void;
   readonly onClose: () => void;

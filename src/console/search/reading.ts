@@ -44,7 +44,7 @@ const DEADLINE_MS = 30_000;
 const LIVE_DEADLINE_MS = 5000;
 
 /** How many problems are kept with their offsets. With a wrong codec, every record is a problem. */
-const PLACES_MAX = 100;
+const PROBLEMS_KEPT_MAX = 100;
 
 const PHASES: Readonly<Record<SearchSummary['stop'], Phase>> = {
   end_of_range: 'ended',
@@ -207,7 +207,7 @@ export class SearchReader {
     if (deleted === undefined) this.broken += count;
     else this.deleted += count;
     if (deleted === undefined && topic !== undefined) this.brokenTopics.add(topic);
-    if (count > 0 && this.places.length < PLACES_MAX) this.places.push(problem);
+    if (count > 0 && this.places.length < PROBLEMS_KEPT_MAX) this.places.push(problem);
   }
 
   #noteTrouble({ topic, partition }: SearchPart, detail: string): void {

@@ -1,17 +1,17 @@
 /** What a search covers: one topic, or the topics of a stream that some names and patterns fit. */
 import type { SearchOptions } from '../../client/client.js';
 import type { Params } from '../parts/address.js';
-import { toRequestFields, placeOf, type ShownPlace } from '../parts/place.js';
+import { toRequestFields, parseTopicLocation, type TopicLocation } from '../parts/place.js';
 
-export type ShownStream = Omit<ShownPlace, 'topic'>;
+export type ShownStream = Omit<TopicLocation, 'topic'>;
 
-export type SearchScope = ShownPlace | (ShownStream & { readonly topics: readonly string[] });
+export type SearchScope = TopicLocation | (ShownStream & { readonly topics: readonly string[] });
 
 export const ALL_TOPICS = '*';
 
 /** `topics` has a name or pattern on each line, since a name may hold a comma. With no topic, all are meant. */
 export function scopeOf(params: Params): SearchScope | undefined {
-  const place = placeOf({ ...params, topic: params['topic'] ?? ALL_TOPICS });
+  const place = parseTopicLocation({ ...params, topic: params['topic'] ?? ALL_TOPICS });
   if (place === undefined || params['topic'] !== undefined) return place;
   const { kind, name, stream } = place;
   return { kind, name, stream, topics: (params['topics'] || ALL_TOPICS).split('\n') };
@@ -30,7 +30,7 @@ export function scopeMembers(scope: SearchScope): Pick<SearchOptions, 'source' |
   return { source: { stream: scope.stream }, topics: [...scope.topics], [scope.kind]: scope.name };
 }
 
-export function placeIn({ kind, name, stream }: ShownStream, topic: string): ShownPlace {
+export function locateTopic({ kind, name, stream }: ShownStream, topic: string): TopicLocation {
   return { kind, name, stream, topic };
 }
 

@@ -23,7 +23,7 @@ import { FilterEditor } from '../editor/filter-editor.js';
 import { rememberFilter } from '../editor/recent-filters.js';
 import { FilterReport } from '../explain/filter-report.js';
 import { currentAddress, go, hrefOf, type Params } from '../parts/address.js';
-import { toRequestFields, type ShownPlace, recordText } from '../parts/place.js';
+import { toRequestFields, type TopicLocation, recordText } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Empty, Problem } from '../parts/states.js';
 import { errorOf, listOf, useLoad } from '../parts/use-load.js';
@@ -43,7 +43,7 @@ import {
 } from './question.js';
 import { Results } from './results.js';
 import { SearchRun } from './run.js';
-import { namesOf, placeIn, scopeOf, type SearchScope } from './scope.js';
+import { namesOf, locateTopic, scopeOf, type SearchScope } from './scope.js';
 import { SearchOptions } from './search-options.js';
 import { StatusLine } from './status-line.js';
 import { isMistake, statusOf } from './status.js';
@@ -123,7 +123,7 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
   );
   const selected = useMemo(() => selectedOf(params), [params['record'], params['record_topic']]);
   // In a search of several topics, each record names its own topic, which overrides this one.
-  const rowsPlace = useMemo(() => placeIn(scope, namesOf(scope)[0]!), []);
+  const defaultTopic = useMemo(() => locateTopic(scope, namesOf(scope)[0]!), []);
   const isNarrow = useIsNarrow();
   useSlashKey();
   useKeptFocus();
@@ -296,7 +296,7 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
           {run && (
             <Results
               run={run}
-              place={rowsPlace}
+              place={defaultTopic}
               filter={filter}
               columns={columns}
               onColumns={onColumns}
@@ -309,7 +309,7 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
         {selected && (
           <SidePanel>
             <RecordPanel
-              place={rowsPlace}
+              place={defaultTopic}
               {...selected}
               filter={hasFilter || codec !== undefined ? filter : undefined}
               onMove={(to) => change({ record: recordText({ ...selected, offset: to }) })}
@@ -332,7 +332,7 @@ function selectedOf(params: Params): { topic?: string; partition: number; offset
   return params['record_topic'] === undefined ? undefined : { topic: params['record_topic'], ...position };
 }
 
-function useTopicEntry(place: ShownPlace | undefined): TopicEntry | undefined {
+function useTopicEntry(place: TopicLocation | undefined): TopicEntry | undefined {
   const { winnow } = useSession();
   return useLoad(async () => {
     if (place === undefined) return undefined;

@@ -162,7 +162,7 @@ export function isMistake(error: Error | undefined): boolean {
 }
 
 /** True if the search can't be resumed: the service rejects its continuation token, or the source has changed. */
-export function isPlaceLost(error: Error | undefined): boolean {
+export function cannotResume(error: Error | undefined): boolean {
   return isForgotten(error) || (error instanceof WinnowError && error.code === 'source_changed');
 }
 

@@ -10,7 +10,7 @@ import { CommandDialog } from './command-dialog.js';
 import { Export, EXPORT_BYTES_MAX, type Format } from './export.js';
 import type { SearchQuestion } from './question.js';
 import { Gaps } from './status-line.js';
-import { isPlaceLost, statusOfReading } from './status.js';
+import { cannotResume, statusOfReading } from './status.js';
 
 interface TakeAwayProps {
   readonly question: SearchQuestion;
@@ -96,7 +96,7 @@ function ExportDialog({ question, columns, onClose }: TakeAwayProps & { onClose:
       )}
       <div class="row">
         {isBusy && <progress class="grow" aria-label="Share read" value={reading.progress?.share_read ?? 0} />}
-        {reading.phase !== 'ended' && !isFull && !isPlaceLost(reading.error) && (
+        {reading.phase !== 'ended' && !isFull && !cannotResume(reading.error) && (
           <button type="button" onClick={() => (isBusy ? reading.stop() : void read(job))}>
             {isBusy ? 'Stop' : 'Continue'}
           </button>

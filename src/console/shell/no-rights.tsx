@@ -1,12 +1,12 @@
 /** Tells somebody who has signed in, but whose groups give no rights, what to ask for. */
 import type { VNode } from 'preact';
 import type { Params } from '../parts/address.js';
-import { placeOf } from '../parts/place.js';
+import { parseTopicLocation } from '../parts/place.js';
 import { Empty } from '../parts/states.js';
 
 /** `notice` is the service's, and names the groups. `params` are those of the link, which may name a topic. */
 export function NoRights({ notice, params }: { notice: string; params: Params }): VNode {
-  const place = placeOf(params);
+  const place = parseTopicLocation(params);
   return (
     <Empty title="Ask for a role">
       <p>{notice}</p>

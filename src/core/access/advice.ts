@@ -21,7 +21,7 @@ interface Topic {
 }
 
 /** A topic, and the store or broker that has it. */
-interface Place {
+interface TopicLocation {
   readonly source: Topic;
   readonly store?: string | undefined;
   readonly broker?: string | undefined;
@@ -56,15 +56,15 @@ export function askForRoute(asked: readonly (Scope | Action)[], params: unknown,
 }
 
 /** Advice for reading a topic with any filter. */
-export function askToSearch(place: Place): string {
+export function askToSearch(place: TopicLocation): string {
   return askFor(grantsToSearch(place), roleToSearch(place));
 }
 
-export function roleToSearch({ source, broker }: Place): string {
+export function roleToSearch({ source, broker }: TopicLocation): string {
   return roleFor('searcher', source) + (broker === undefined || broker === source.stream ? '' : `@${broker}`);
 }
 
-export function grantsToSearch({ source, store, broker }: Place): string[] {
+export function grantsToSearch({ source, store, broker }: TopicLocation): string[] {
   const path = topicText(source);
   return [
     'scan',

@@ -5,7 +5,7 @@
  * value, such as a number's literal or byte offsets, are computed by the document on demand.
  */
 
-interface Placed {
+interface TextRange {
   /** UTF-16 index of the value's first character. */
   readonly start: number;
   /** UTF-16 index past its last character. */
@@ -17,18 +17,18 @@ export interface JsonMember {
   readonly value: JsonNode;
 }
 
-export interface JsonObject extends Placed {
+export interface JsonObject extends TextRange {
   readonly kind: 'object';
   /** In written order, repeats kept. */
   readonly members: readonly JsonMember[];
 }
 
-export interface JsonArray extends Placed {
+export interface JsonArray extends TextRange {
   readonly kind: 'array';
   readonly items: readonly JsonNode[];
 }
 
-export interface JsonString extends Placed {
+export interface JsonString extends TextRange {
   readonly kind: 'string';
   /** The text with its escapes undone. */
   readonly value: string;
@@ -37,18 +37,18 @@ export interface JsonString extends Placed {
 }
 
 /** Its literal is `sourceOf(node)`; `integerOf` and `doubleOf` read it. */
-export interface JsonNumber extends Placed {
+export interface JsonNumber extends TextRange {
   readonly kind: 'number';
   /** No fraction, no exponent, and not `-0` (which is a double: docs/contract/laser-filter.md §3). */
   readonly isInteger: boolean;
 }
 
-export interface JsonBoolean extends Placed {
+export interface JsonBoolean extends TextRange {
   readonly kind: 'boolean';
   readonly value: boolean;
 }
 
-export interface JsonNull extends Placed {
+export interface JsonNull extends TextRange {
   readonly kind: 'null';
 }
 

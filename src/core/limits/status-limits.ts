@@ -90,7 +90,7 @@ export const FAULT_CHECK_MS = 2000;
 /**
  * How often a replica records again which broker or store a group reads. That matters only after a restore or a move.
  */
-export const PLACE_REPEAT_MS = 600_000;
+export const SOURCE_NOTE_REPEAT_MS = 600_000;
 
 /** The notes that a replica remembers or queues: four for each group of a full catalog. A dropped one comes again. */
 export const NOTES_KEPT = 65_536;

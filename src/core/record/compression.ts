@@ -113,7 +113,7 @@ function isSnappyBlock(bytes: Uint8Array, start: number, end: number): boolean {
       const width = count - 59;
       if (width > end - at) return false;
       count = 0;
-      for (let place = width - 1; place >= 0; place--) count = 256 * count + bytes[at + place]!;
+      for (let byteIndex = width - 1; byteIndex >= 0; byteIndex--) count = 256 * count + bytes[at + byteIndex]!;
       at += width;
     }
     length += count + 1;

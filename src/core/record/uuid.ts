@@ -8,10 +8,10 @@ const HYPHEN = 0x2d;
 
 /** Writes the UUID in the 16 bytes from `from[start]` to `to[at]`, in lower case. */
 export function writeUuid(from: ArrayLike<number>, start: number, to: Uint8Array, at: number): void {
-  for (let place = 0; place < UUID_BYTES; place++) {
-    if (place === 4 || place === 6 || place === 8 || place === 10) to[at++] = HYPHEN;
-    to[at++] = HEX_DIGITS[from[start + place]! >> 4]!;
-    to[at++] = HEX_DIGITS[from[start + place]! & 15]!;
+  for (let index = 0; index < UUID_BYTES; index++) {
+    if (index === 4 || index === 6 || index === 8 || index === 10) to[at++] = HYPHEN;
+    to[at++] = HEX_DIGITS[from[start + index]! >> 4]!;
+    to[at++] = HEX_DIGITS[from[start + index]! & 15]!;
   }
 }
 

@@ -27,7 +27,7 @@ const NO_ADDRESS = 'schema:/';
 /** Longer URLs are ignored, because each subschema repeats its parent's URL. Real URLs have about 100 characters. */
 const ADDRESS_LENGTH_MAX = 2048;
 
-interface Place {
+interface RefLocation {
   /** The part before `#`, as it is written. */
   readonly written: string;
   readonly address: string;
@@ -39,7 +39,7 @@ interface IndexedFile<Node> extends JsonSchemaFile<Node> {
   readonly address: string;
   /** By `address#anchor`. */
   readonly named: ReadonlyMap<string, Node>;
-  readonly refs: ReadonlyMap<Node, Place | undefined>;
+  readonly refs: ReadonlyMap<Node, RefLocation | undefined>;
 }
 
 /** Maps each subschema that has a `$ref` to its target, or to undefined if the target is in none of the files. */
@@ -53,7 +53,7 @@ export function refTargets<Node>(
   const stepDown = (node: Node | undefined, step: string): Node | undefined =>
     node === undefined ? undefined : form.child(node, step.replaceAll('~1', '/').replaceAll('~0', '~'));
 
-  function targetOf({ written, address, fragment }: Place, own: IndexedFile<Node>): Node | undefined {
+  function targetOf({ written, address, fragment }: RefLocation, own: IndexedFile<Node>): Node | undefined {
     const [anchor, ...steps] = fragment.split('/');
     const referred = byName.get(written);
     const inOwn = own.named.get(`${address}#${anchor}`);
@@ -68,25 +68,25 @@ export function refTargets<Node>(
 }
 
 function indexed<Node>({ name, root }: JsonSchemaFile<Node>, form: JsonForm<Node>): IndexedFile<Node> {
-  const ofName = placeOf(name, NO_ADDRESS)?.address ?? NO_ADDRESS;
+  const ofName = parseRefLocation(name, NO_ADDRESS)?.address ?? NO_ADDRESS;
   const named = new Map([[`${ofName}#`, root]]);
-  const refs = new Map<Node, Place | undefined>();
+  const refs = new Map<Node, RefLocation | undefined>();
   // Iterating over a Map also visits the entries that the loop adds.
   const addresses = new Map([[root, ofName]]);
   for (const [node, around] of addresses) {
-    const id = placeOf(form.text(node, '$id'), around);
+    const id = parseRefLocation(form.text(node, '$id'), around);
     const address = id?.address ?? around;
     for (const anchor of [node === root ? '' : undefined, id?.fragment, form.text(node, '$anchor')]) {
       if (anchor !== undefined && !named.has(`${address}#${anchor}`)) named.set(`${address}#${anchor}`, node);
     }
     const ref = form.text(node, '$ref');
-    if (ref !== undefined) refs.set(node, placeOf(ref, address));
+    if (ref !== undefined) refs.set(node, parseRefLocation(ref, address));
     for (const child of form.children(node)) addresses.set(child, address);
   }
-  return { name, root, address: placeOf(form.text(root, '$id'), ofName)?.address ?? ofName, named, refs };
+  return { name, root, address: parseRefLocation(form.text(root, '$id'), ofName)?.address ?? ofName, named, refs };
 }
 
-function placeOf(reference: string | undefined, around: string): Place | undefined {
+function parseRefLocation(reference: string | undefined, around: string): RefLocation | undefined {
   if (reference === undefined) return undefined;
   const [written = '', fragment = ''] = reference.split('#');
   const address = written === '' ? around : URL.canParse(written, around) ? new URL(written, around).href : written;

@@ -147,9 +147,9 @@ export function parseRfc3339(bytes: Uint8Array, start: number, end: number, out:
   if (bytes[at] === POINT) {
     const first = ++at;
     for (; at < end && isDigit(bytes[at]!); at++) {
-      const place = at - first;
-      if (place < 6) micros += (bytes[at]! - ZERO) * POWERS_OF_TEN[5 - place]!;
-      else if (place > 8 || bytes[at] !== ZERO) return false;
+      const digitIndex = at - first;
+      if (digitIndex < 6) micros += (bytes[at]! - ZERO) * POWERS_OF_TEN[5 - digitIndex]!;
+      else if (digitIndex > 8 || bytes[at] !== ZERO) return false;
     }
     if (at === first) return false;
   }

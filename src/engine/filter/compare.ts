@@ -73,12 +73,16 @@ const PAIRINGS = new Uint8Array(CLASS_COUNT * CLASS_COUNT * OPS.length);
 for (let value = 0; value < CLASS_COUNT; value++) {
   for (let literal = 0; literal < CLASS_COUNT; literal++) {
     for (let op = 0; op < OPS.length; op++) {
-      PAIRINGS[place(value, literal, op)] = pairingBySpec(value as ValueClass, literal as ValueClass, op as OpCode);
+      PAIRINGS[pairingIndex(value, literal, op)] = pairingBySpec(
+        value as ValueClass,
+        literal as ValueClass,
+        op as OpCode,
+      );
     }
   }
 }
 
-function place(value: number, literal: number, op: number): number {
+function pairingIndex(value: number, literal: number, op: number): number {
   return (value * CLASS_COUNT + literal) * OPS.length + op;
 }
 
@@ -97,7 +101,7 @@ function pairingBySpec(value: ValueClass, literal: ValueClass, op: OpCode): Pair
 
 /** Returns how a value of class `value` is compared with a literal of class `literal` under `op`. */
 export function pairing(value: ValueClass, literal: ValueClass, op: OpCode): Pairing {
-  return PAIRINGS[place(value, literal, op)] as Pairing;
+  return PAIRINGS[pairingIndex(value, literal, op)] as Pairing;
 }
 
 /** The value is below, equal to or above the literal, or the two have no order. */

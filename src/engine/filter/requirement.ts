@@ -40,10 +40,10 @@ export function textsOf(leaf: Leaf): readonly RequiredText[] {
     const { op, literals, undecided } = leaf;
     if (mayMatchUndecided(undecided) || (op !== 'eq' && op !== 'in' && op !== 'prefix' && op !== 'contains')) return [];
     const texts = literals.map((literal) => (literal.kind === 'string' ? literal.value : null));
-    return placed(texts, op === 'eq' || op === 'in' ? 'equals' : op);
+    return toRequiredTexts(texts, op === 'eq' || op === 'in' ? 'equals' : op);
   }
   if (leaf.node !== 'text' || leaf.caseInsensitive || mayMatchUndecided(leaf.undecided)) return [];
-  return leaf.kind === 'glob' || leaf.kind === 'regex' ? [] : placed([leaf.pattern], leaf.kind);
+  return leaf.kind === 'glob' || leaf.kind === 'regex' ? [] : toRequiredTexts([leaf.pattern], leaf.kind);
 }
 
 /** Returns true if a leaf can match a value that is missing, null or of another type. */
@@ -99,19 +99,19 @@ function textsOfTerm(term: Term): RequiredText[] {
   }
 }
 
-type Place = 'equals' | 'prefix' | 'suffix' | 'contains';
+type TextPosition = 'equals' | 'prefix' | 'suffix' | 'contains';
 
 /** Returns the string constants in `others`, but only if the first term is read from the record, not computed. */
-function textsIn({ term }: Term, others: readonly Term[], place: Place = 'equals'): RequiredText[] {
+function textsIn({ term }: Term, others: readonly Term[], position: TextPosition = 'equals'): RequiredText[] {
   if (term !== 'input' && term !== 'member' && term !== 'variable') return [];
   const values = others.map((other) => (other.term === 'constant' ? other.value : null));
-  return placed(values, place);
+  return toRequiredTexts(values, position);
 }
 
 /** Returns nothing unless all values are texts. */
-function placed(values: readonly unknown[], place: Place): RequiredText[] {
+function toRequiredTexts(values: readonly unknown[], position: TextPosition): RequiredText[] {
   if (!values.every((value) => typeof value === 'string')) return [];
-  const isStart = place === 'equals' || place === 'prefix';
-  const isEnd = place === 'equals' || place === 'suffix';
+  const isStart = position === 'equals' || position === 'prefix';
+  const isEnd = position === 'equals' || position === 'suffix';
   return values.map((text) => ({ text, isStart, isEnd }));
 }

@@ -22,7 +22,7 @@ const PART_BITS = 23n;
 
 /** Each power of ten as the sum of three doubles, of which the first two have PART_BITS. */
 const PARTS = Float64Array.from(
-  Array.from({ length: POWER_MAX - POWER_MIN + 1 }, (_, place) => partsOf(place + POWER_MIN)).flat(),
+  Array.from({ length: POWER_MAX - POWER_MIN + 1 }, (_, index) => partsOf(index + POWER_MIN)).flat(),
 );
 
 function partsOf(power: number): number[] {

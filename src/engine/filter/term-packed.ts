@@ -25,11 +25,11 @@ export function packedCause(leaf: Leaf, truth: Truth, packedOf: PackedOf): strin
   const isUnknown = truth === UNKNOWN;
   for (const read of readsOf(leaf)) {
     const found = packedOf(read.part)?.(read);
-    if (found !== undefined && (!found.isInside || isUnknown)) return placed(read, found.detail);
+    if (found !== undefined && (!found.isInside || isUnknown)) return withKeyPrefix(read, found.detail);
   }
   for (const read of isUnknown || asksPresence ? lookupsOf(leaf) : []) {
     const found = packedOf(read.part)?.(read);
-    if (found !== undefined && (found.isInside || isUnknown)) return placed(read, found.detail);
+    if (found !== undefined && (found.isInside || isUnknown)) return withKeyPrefix(read, found.detail);
   }
   return undefined;
 }
@@ -40,7 +40,7 @@ export function wholePacked(detail: string): PackedParts {
   return () => part;
 }
 
-function placed({ part }: LeafRead, detail: string): string {
+function withKeyPrefix({ part }: LeafRead, detail: string): string {
   return part === 'key' ? `in the key, ${detail}` : detail;
 }
 

@@ -15,7 +15,7 @@ export interface LeafRead extends ValueRead {
   readonly part: 'payload' | 'key';
 }
 
-type Place = Pick<LeafRead, 'part' | 'path'>;
+type ValueLocation = Pick<LeafRead, 'part' | 'path'>;
 
 const KNOWN = new WeakMap<Leaf, { readonly reads: readonly LeafRead[]; readonly lookups: readonly LeafRead[] }>();
 
@@ -51,8 +51,8 @@ function analyzeLeaf(leaf: Leaf) {
   return KNOWN.get(leaf)!;
 }
 
-function lookupAt(place: Place): LeafRead {
-  return { ...place, isDeep: false, isLookup: true };
+function lookupAt(location: ValueLocation): LeafRead {
+  return { ...location, isDeep: false, isLookup: true };
 }
 
 export function readsBelow(predicate: Predicate): LeafRead[] {
@@ -78,16 +78,16 @@ function readsOfValue(leaf: ValueLeaf, element: ValueRead['path'] = []): LeafRea
 function readsOfExpression({ inputs, term: whole }: ExpressionLeaf): LeafRead[] {
   const reads: LeafRead[] = [];
   /** The path of the elements of each enclosing loop. */
-  const variables: (Place | undefined)[] = [];
+  const variables: (ValueLocation | undefined)[] = [];
 
-  function read(term: Term, isDeep: boolean): Place | undefined {
-    const place = placeOf(term);
-    if (place !== undefined) reads.push({ ...place, isDeep });
-    return place;
+  function read(term: Term, isDeep: boolean): ValueLocation | undefined {
+    const location = locateTerm(term);
+    if (location !== undefined) reads.push({ ...location, isDeep });
+    return location;
   }
 
   /** Returns the path of a term that only selects a value from the record. For a computed term, records its reads. */
-  function placeOf(term: Term): Place | undefined {
+  function locateTerm(term: Term): ValueLocation | undefined {
     switch (term.term) {
       case 'input': {
         const input = inputs[term.index]!;
@@ -100,29 +100,29 @@ function readsOfExpression({ inputs, term: whole }: ExpressionLeaf): LeafRead[] 
       case 'member': {
         const { key } = term;
         read(key, true);
-        return inside(placeOf(term.of), key.term === 'constant' && typeof key.value === 'string' ? key.value : null);
+        return inside(locateTerm(term.of), key.term === 'constant' && typeof key.value === 'string' ? key.value : null);
       }
       case 'quantify':
         variables[term.level] = inside(read(term.of, false), null);
         return void read(term.where, true);
       case 'collect': {
-        const place = read(term.of, false);
-        variables[term.level] = inside(place, null);
+        const location = read(term.of, false);
+        variables[term.level] = inside(location, null);
         read(term.where, true);
         // The elements that `filter` keeps have the same path as those of the original list.
-        return term.collector === 'filter' ? place : undefined;
+        return term.collector === 'filter' ? location : undefined;
       }
       case 'has': {
-        const place = placeOf(term.of);
-        if (place !== undefined) reads.push({ ...place, isDeep: false, member: term.key });
+        const location = locateTerm(term.of);
+        if (location !== undefined) reads.push({ ...location, isDeep: false, member: term.key });
         return undefined;
       }
       case 'in': {
         const { item } = term;
         read(item, true);
-        const place = placeOf(term.of);
+        const location = locateTerm(term.of);
         const asked = item.term === 'constant' && typeof item.value === 'string' && { member: item.value };
-        if (place !== undefined) reads.push({ ...place, isDeep: true, ...asked });
+        if (location !== undefined) reads.push({ ...location, isDeep: true, ...asked });
         return undefined;
       }
       case 'call':
@@ -134,8 +134,8 @@ function readsOfExpression({ inputs, term: whole }: ExpressionLeaf): LeafRead[] 
         const testsNull =
           term.term === 'relation' && operands.some((one) => one.term === 'constant' && one.value === null);
         for (const operand of operands) {
-          const place = placeOf(operand);
-          if (place !== undefined) reads.push(testsNull ? lookupAt(place) : { ...place, isDeep: true });
+          const location = locateTerm(operand);
+          if (location !== undefined) reads.push(testsNull ? lookupAt(location) : { ...location, isDeep: true });
         }
         return undefined;
       }
@@ -146,6 +146,6 @@ function readsOfExpression({ inputs, term: whole }: ExpressionLeaf): LeafRead[] 
   return reads;
 }
 
-function inside(place: Place | undefined, step: string | null): Place | undefined {
-  return place && { part: place.part, path: [...place.path, step] };
+function inside(location: ValueLocation | undefined, step: string | null): ValueLocation | undefined {
+  return location && { part: location.part, path: [...location.path, step] };
 }

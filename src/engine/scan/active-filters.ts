@@ -24,7 +24,7 @@ import { addTo } from './counters.js';
 import {
   type Ending,
   FilterPager,
-  type FramePlace,
+  type FrameLocation,
   OVERHEAD_PER_RECORD,
   type SliceContext,
   type Taken,
@@ -180,10 +180,10 @@ export class ActiveFilters {
   }
 
   /** Hands a match or a fault on the current record to the filter's pager. */
-  take(filter: number, outcome: Outcome, bytes: Uint8Array, frame: Frame, place: FramePlace): Taken {
+  take(filter: number, outcome: Outcome, bytes: Uint8Array, frame: Frame, location: FrameLocation): Taken {
     this.settle(filter);
     const pager = this.pager(filter);
-    const taken = pager.take(outcome, bytes, frame, place);
+    const taken = pager.take(outcome, bytes, frame, location);
     if (!pager.isRunning) {
       this.leave(filter);
     } else if (taken === 'taken') {
@@ -204,15 +204,15 @@ export class ActiveFilters {
    * Advances the totals by `records` and `bytes`, ending at `frame`. Every active filter rejected these records, unless
    * `take` was called for it on the last one. `unvalidated` of them weren't validated.
    */
-  passed(frame: Frame, place: FramePlace, records: number, bytes: number, unvalidated = 0): void {
+  passed(frame: Frame, location: FrameLocation, records: number, bytes: number, unvalidated = 0): void {
     const { pass } = this;
     pass[RECORDS]! += records;
     pass[BYTES]! += bytes;
     pass[UNVALIDATED]! += unvalidated;
     pass[LAST_OFFSET] = frame.offset;
-    pass[LAST_SEGMENT] = place.segment;
-    pass[LAST_POSITION] = place.position;
-    pass[LAST_FINGERPRINT] = place.fingerprint;
+    pass[LAST_SEGMENT] = location.segment;
+    pass[LAST_POSITION] = location.position;
+    pass[LAST_FINGERPRINT] = location.fingerprint;
     pass[LAST_TIMESTAMP] = frame.timestampHigh * 2 ** 32 + frame.timestampLow;
   }
 
@@ -220,13 +220,13 @@ export class ActiveFilters {
    * Notes that no more visible records lie at or below `offset`, so filters that start there or earlier move past it.
    * This is how they get past an aborted transaction, for example.
    */
-  reach(offset: number, place: FramePlace): void {
+  reach(offset: number, location: FrameLocation): void {
     const { pass } = this;
     if (offset <= pass[LAST_OFFSET]!) return;
     this.waiting.enterUpTo(offset);
     pass[LAST_OFFSET] = offset;
-    pass[LAST_SEGMENT] = place.segment;
-    pass[LAST_POSITION] = place.position;
+    pass[LAST_SEGMENT] = location.segment;
+    pass[LAST_POSITION] = location.position;
   }
 
   /** Notes the bytes of a torn write just before `offset`. They are counted on the page that examines that record. */

@@ -9,7 +9,7 @@ import type { SegmentSpec } from './plan/spec.js';
 import type { SliceTask } from './task.js';
 
 /** Opens segment `index` of the request. `before` is what an earlier slice saw of it. Throws like {@link Stores}. */
-export function openPlace(
+export function openSegmentSource(
   stores: Stores,
   { place, isListed, listed, grants }: SegmentSpec,
   index: number,

@@ -458,13 +458,13 @@ export class SliceRunner {
     if (scan.spec.isRestricted === true) checkRestricted(scan, opened);
     checkStartTimes(scan.spec, starts, opened, refused);
     for (const { filter } of refused) table.stop(filter);
-    const placed =
+    const hinted =
       seeksLast || isInChunks(scan.spec) ? undefined : this.findHintedPosition(sources, scan, starts, lowest, opened);
     const state: ScanState = {
       changes: [],
       cursor: {
         phase: seeksLast ? 'locate' : 'scan',
-        ...(placed ?? { segment: 0, mark: firstMark(scan.spec) }),
+        ...(hinted ?? { segment: 0, mark: firstMark(scan.spec) }),
         opened,
         last: null,
         frontier: givenFrontier(scan.spec.segments),

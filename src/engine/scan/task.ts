@@ -28,7 +28,7 @@ import type { DiffPart, DiffReply, Origin, PreviewRecord, PreviewReply } from '.
 import type { AsksWhy, WithRejection } from '../../api/rejection.js';
 import type { TenantMatches } from '../../api/tenant-sample.js';
 import type { Warning } from '../../api/warnings.js';
-import type { LogState, ReaderPlace } from '../../core/same-log.js';
+import type { LogState, ReaderPosition } from '../../core/same-log.js';
 import type { CountedRows, CountedRun, DeliveredRecord, PlainPage } from './pages/plain-page.js';
 import type { SchemaSpec, RowField, RowSpec, FilterTextSpec, ScanSpec, SearchSpec } from './plan/spec.js';
 import type { FilterHints, ScanHint } from './hints/scan-hint.js';
@@ -448,7 +448,7 @@ export interface ListTask {
   /** Where the filters start, with `next` already resolved. */
   readonly starts: readonly StartInput[];
   /** The offsets that the scan's groups have committed. */
-  readonly stored: readonly ReaderPlace[];
+  readonly stored: readonly ReaderPosition[];
   readonly isolation: Isolation;
   /** What earlier list tasks and requests have learned about the partition. */
   readonly seen: PartitionSeen;

@@ -129,7 +129,7 @@ export class BatchFeed {
 
   /** True if the first batch since `open` fits what came before it. The batch isn't unpacked for that. */
   followsOn(): boolean {
-    return (this.#hasChecked ||= this.#readBatch() === FRAME_OK && this.#placeFault() === '');
+    return (this.#hasChecked ||= this.#readBatch() === FRAME_OK && this.#findOffsetFault() === '');
   }
 
   /** True from a batch's first record until the step after its last. The small batches of a run don't count. */
@@ -232,7 +232,7 @@ export class BatchFeed {
 
   #take(into: Uint8Array, end: number): FeedStatus {
     const batch = this.#batch;
-    const misplaced = this.#placeFault();
+    const misplaced = this.#findOffsetFault();
     if (misplaced !== '') return this.#damage(misplaced, this.position);
     this.#hasChecked = true;
     if (batch.firstOffset > this.#options.lastOffset) return FEED_END;
@@ -253,7 +253,7 @@ export class BatchFeed {
   }
 
   /** Returns why the batch's offsets can't be right, or ''. */
-  #placeFault(): FrameFault {
+  #findOffsetFault(): FrameFault {
     const fault = this.#isResumed ? '' : this.#orderFault();
     return fault === '' && this.#reader.hasUncheckedOffsets === true && this.#liesTooHigh() ? 'overlap' : fault;
   }

@@ -12,7 +12,7 @@ import { CATALOG_MEMBERS, FILTER_MEMBERS } from '../../api/scan-request.js';
 import type { RouteCall } from '../../server/http/route.js';
 import { findView, namedView } from '../../server/http/routes/named-view.js';
 
-type Place = Pick<SearchQuery, 'log' | 'topics' | 'mayRead'>;
+type SearchTarget = Pick<SearchQuery, 'log' | 'topics' | 'mayRead'>;
 
 const FILTER_NAMES = new Set(Object.keys({ ...FILTER_MEMBERS, ...CATALOG_MEMBERS }));
 
@@ -56,7 +56,7 @@ export async function queryOf(call: RouteCall, request: SearchRequest, views: Se
   };
 }
 
-async function oneTopic(call: RouteCall, request: SearchRequest, views: Set<string>): Promise<Place> {
+async function oneTopic(call: RouteCall, request: SearchRequest, views: Set<string>): Promise<SearchTarget> {
   const { source, group, histogram } = request;
   if (source.topic === undefined) {
     const detail = 'Name a topic in `source.topic`, or several in `topics`. "topics": ["*"] searches all.';
@@ -71,7 +71,7 @@ async function oneTopic(call: RouteCall, request: SearchRequest, views: Set<stri
   return { log: { ...log, view: view?.log }, mayRead: () => mayScan() && mayPreview() && view?.mayRead() !== false };
 }
 
-function severalTopics(call: RouteCall, request: SearchRequest, names: string[], views: Set<string>): Place {
+function severalTopics(call: RouteCall, request: SearchRequest, names: string[], views: Set<string>): SearchTarget {
   if (request.source.topic !== undefined)
     refuse('invalid_request', '`topics` takes the place of `source.topic`. Remove one of them.', { field: '/topics' });
   if (request.group !== undefined) {

@@ -24,7 +24,7 @@ import {
 import { Accept, CURL_ADVICE, NDJSON_TYPE, streamType } from '../../server/http/accept.js';
 import { SearchAudit } from './search-audit.js';
 import { cutWhenNotTaken, ReplyStream } from '../../server/http/reply-stream.js';
-import { faultPlace } from '../../server/http/log.js';
+import { stackWithoutMessage } from '../../server/http/log.js';
 import { type RouteCall, route } from '../../server/http/route.js';
 import { SATELLITES } from '../../server/http/routes/openapi-examples.js';
 import { queryOf } from './search-query.js';
@@ -87,7 +87,10 @@ export const SEARCH = route({
     } catch (thrown) {
       if (!reply.raw.headersSent) throw thrown instanceof Refusal ? new Refusal(inRequest(thrown.problem)) : thrown;
       // The missing last frame tells the client that the stream was cut.
-      log.error({ request_id: trace.requestId, route: trace.route, fault: faultPlace(thrown) }, 'internal fault');
+      log.error(
+        { request_id: trace.requestId, route: trace.route, fault: stackWithoutMessage(thrown) },
+        'internal fault',
+      );
       reply.raw.destroy();
     }
     reply.hijack();

@@ -25,7 +25,7 @@ import type { FilterProgress, PlainSink, ScanBegin } from '../../server/run/sink
 import { nextChunk, type PlannedScan, widened } from '../../server/run/slice-driver.js';
 import type { PlainPage } from '../../engine/scan/pages/plain-page.js';
 import { withSchemas } from '../../engine/scan/plan/plan-schemas.js';
-import type { ScanQuery, TopicPlace } from '../../engine/scan/plan/query.js';
+import type { ScanQuery, TopicLocation } from '../../engine/scan/plan/query.js';
 import type { RowSpec, ScanSpec, SearchSpec } from '../../engine/scan/plan/spec.js';
 import type { ExaminedTimes, FilterPolicy } from '../../engine/scan/task.js';
 import type { SchemaInput, StartInput } from '../../api/scan-request.js';
@@ -186,7 +186,7 @@ export class WindowScans {
   }
 
   async #check(
-    source: TopicPlace['source'],
+    source: TopicLocation['source'],
     schemas: readonly SchemaInput[] | undefined,
     start: StartInput,
     signal: AbortSignal,

@@ -238,8 +238,8 @@ export class FairSemaphore {
 
   private enqueue(entry: Entry, state: ShardState): void {
     if (state.waiting.length === 0) this.joinRotation(entry.shard);
-    const place = state.waiting.findIndex((other) => other.deadlineAtMs > entry.deadlineAtMs);
-    state.waiting.splice(place < 0 ? state.waiting.length : place, 0, entry);
+    const index = state.waiting.findIndex((other) => other.deadlineAtMs > entry.deadlineAtMs);
+    state.waiting.splice(index < 0 ? state.waiting.length : index, 0, entry);
     this.countWaiter(entry, 1);
   }
 

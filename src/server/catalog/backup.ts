@@ -31,7 +31,7 @@ import {
   TOPIC_NOTES_SCHEMA,
   VIEWS_SCHEMA,
 } from './db/migrations.js';
-import { type CatalogPlace, openDatabase } from './open-catalog.js';
+import { type CatalogLocation, openDatabase } from './open-catalog.js';
 import { type SavedView, type TableRow, VIEW_TABLES, viewsAmong } from './views/saved-views.js';
 import type { ViewName } from './views/view.js';
 
@@ -63,12 +63,12 @@ const ADDED_IN: Readonly<Record<string, number>> = {
 const ROWS_READ_MAX = 200;
 
 /** Writes a backup and returns its row count once it is on disk. Never overwrites `file`. */
-export async function backupCatalog(place: CatalogPlace, file: string): Promise<number> {
+export async function backupCatalog(location: CatalogLocation, file: string): Promise<number> {
   if (existsSync(file)) refuse('conflict', `${file} already exists. Choose another name for the backup.`);
   const temporary = `${file}.tmp`;
   const output = await open(temporary, 'w', 0o600);
   try {
-    const rows = await withCatalog(place, (database) =>
+    const rows = await withCatalog(location, (database) =>
       database.read((sql) => writeBackup(sql, (text) => output.appendFile(text))),
     );
     await output.sync();
@@ -89,15 +89,19 @@ export type RestoreApproval = (views: readonly SavedView[]) => Promise<readonly 
  * Restores a backup into a new or unused catalog and returns the row count. Throws `conflict` if the catalog was used,
  * and `invalid_request` if the backup is incomplete or damaged. On error, no rows are changed.
  */
-export async function restoreCatalog(place: CatalogPlace, file: string, approve?: RestoreApproval): Promise<number> {
+export async function restoreCatalog(
+  location: CatalogLocation,
+  file: string,
+  approve?: RestoreApproval,
+): Promise<number> {
   if (!existsSync(file)) refuse('not_found', `There is no backup at ${file}. Check the path.`);
   const linesOfBackup = await rereadable(file);
   // Create a new file only after the approval. Otherwise a service could meanwhile start on an empty catalog.
-  let database = place.file !== '' && !existsSync(place.file) ? undefined : await openUnused(place);
+  let database = location.file !== '' && !existsSync(location.file) ? undefined : await openUnused(location);
   try {
     // The approval may prompt a person, so it runs outside the transaction.
     const paused = (await approve?.(await viewsAmong(rowsOfBackup(linesOfBackup())))) ?? [];
-    database ??= await openUnused(place);
+    database ??= await openUnused(location);
     return await database.write((sql) => restoreRows(sql, rowsOfBackup(linesOfBackup()), paused));
   } finally {
     await database?.close();
@@ -105,25 +109,25 @@ export async function restoreCatalog(place: CatalogPlace, file: string, approve?
 }
 
 /** Returns the views of an existing catalog, deleted ones too. Changes nothing. */
-export function viewsOfCatalog(place: CatalogPlace): Promise<SavedView[]> {
-  return withCatalog(place, (database) => database.read((sql) => viewsAmong(viewRows(sql))));
+export function viewsOfCatalog(location: CatalogLocation): Promise<SavedView[]> {
+  return withCatalog(location, (database) => database.read((sql) => viewsAmong(viewRows(sql))));
 }
 
 /** Begins a new epoch on request, for a catalog that was rolled back undetectably, such as from a disk snapshot. */
-export function beginCatalogEpoch(place: CatalogPlace): Promise<NewEpoch> {
-  return withCatalog(place, async (database) => {
+export function beginCatalogEpoch(location: CatalogLocation): Promise<NewEpoch> {
+  return withCatalog(location, async (database) => {
     await migrate(database);
     return database.write((sql) => beginEpoch(sql, WALL_CLOCK.unixMs() * 1000));
   });
 }
 
 /** Returns a description of each kind of damage in the catalog. Changes nothing. */
-export async function checkCatalog(place: CatalogPlace): Promise<readonly string[]> {
-  return withCatalog(place, (database) =>
+export async function checkCatalog(location: CatalogLocation): Promise<readonly string[]> {
+  return withCatalog(location, (database) =>
     database.read(async (sql) => {
       const schema = await readVersion(sql);
       // PostgreSQL has its own tools for its files.
-      const pages = place.url === '' ? await sql.rows('PRAGMA integrity_check') : [];
+      const pages = location.url === '' ? await sql.rows('PRAGMA integrity_check') : [];
       const torn = pages.map((row) => String(Object.values(row)[0])).filter((text) => text !== 'ok');
       return torn.length > 0 ? torn : findDamage(sql, schema);
     }),
@@ -131,10 +135,10 @@ export async function checkCatalog(place: CatalogPlace): Promise<readonly string
 }
 
 /** Runs `work` on an existing catalog without migrating it. Our code must be allowed to use its schema. */
-async function withCatalog<T>(place: CatalogPlace, work: (database: Database) => Promise<T>): Promise<T> {
-  if (place.file !== '' && !existsSync(place.file))
-    refuse('not_found', `There is no catalog at ${place.file}. Check catalog.file.`);
-  const database = await openNamed(place);
+async function withCatalog<T>(location: CatalogLocation, work: (database: Database) => Promise<T>): Promise<T> {
+  if (location.file !== '' && !existsSync(location.file))
+    refuse('not_found', `There is no catalog at ${location.file}. Check catalog.file.`);
+  const database = await openNamed(location);
   try {
     const schema = await schemaVersion(database);
     if (schema === 0)
@@ -147,9 +151,9 @@ async function withCatalog<T>(place: CatalogPlace, work: (database: Database) =>
   }
 }
 
-async function openNamed(place: CatalogPlace): Promise<Database> {
+async function openNamed(location: CatalogLocation): Promise<Database> {
   return (
-    (await openDatabase(place)) ??
+    (await openDatabase(location)) ??
     refuse('invalid_request', 'No catalog is configured. Set catalog.file or catalog.url.')
   );
 }
@@ -211,8 +215,8 @@ async function refuseUsed(sql: Sql): Promise<void> {
   }
 }
 
-async function openUnused(place: CatalogPlace): Promise<Database> {
-  const database = await openNamed(place);
+async function openUnused(location: CatalogLocation): Promise<Database> {
+  const database = await openNamed(location);
   try {
     await migrate(database);
     await database.read(refuseUsed);

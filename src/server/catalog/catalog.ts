@@ -334,7 +334,7 @@ export interface MetFault {
   readonly byListener?: true;
 }
 
-export interface RecordPlace {
+export interface PartitionOffset {
   readonly partition_id: number;
   readonly offset: number;
 }
@@ -362,7 +362,7 @@ export type ReadNote = NotedReader &
   (
     | { readonly place: LogSource | 'listener' }
     | { readonly fault: MetFault }
-    | { readonly passed: RecordPlace }
+    | { readonly passed: PartitionOffset }
     | { readonly unjudged: string }
   );
 
@@ -418,7 +418,7 @@ export interface GroupProgress {
    */
   skipInListener(
     key: GroupKey,
-    record: RecordPlace,
+    record: PartitionOffset,
     authorize: () => void,
     others?: readonly GroupKey[],
   ): Promise<boolean | undefined>;

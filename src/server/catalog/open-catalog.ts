@@ -12,7 +12,7 @@ import type { CatalogSettings } from './settings.js';
 import { sqlCatalog } from './sql-catalog.js';
 
 /** Where a catalog is: an absolute path or a `postgres://` URL. At most one is set, and the other is empty. */
-export interface CatalogPlace {
+export interface CatalogLocation {
   readonly file: string;
   readonly url: string;
   /** Receives what an operator should know, such as that the connection is not encrypted. */
@@ -24,7 +24,7 @@ export interface CatalogPlace {
  * Opens a catalog and brings its tables up to date. Returns undefined if none is configured. Throws
  * `catalog_unavailable` if it can't be reached, its driver is missing, or a later version of Winnow wrote it.
  */
-export async function openCatalog(settings: CatalogPlace & CatalogSettings): Promise<Catalog | undefined> {
+export async function openCatalog(settings: CatalogLocation & CatalogSettings): Promise<Catalog | undefined> {
   const database = await openDatabase(settings);
   if (database === undefined) return undefined;
   try {
@@ -40,7 +40,7 @@ export async function openCatalog(settings: CatalogPlace & CatalogSettings): Pro
 }
 
 /** Opens the database without changing its tables. */
-export async function openDatabase({ file, url, warn, followTls }: CatalogPlace): Promise<Database | undefined> {
+export async function openDatabase({ file, url, warn, followTls }: CatalogLocation): Promise<Database | undefined> {
   if (url !== '')
     return (await import('./db/postgres.js').catch(refuseMissingDriver)).openPostgres(url, warn, followTls);
   if (file !== '') return (await import('./db/sqlite.js').catch(refuseMissingBinary)).openSqlite(file);

@@ -3,11 +3,11 @@ import type { BlockName } from '../../engine/scan/columns/exchange.js';
 import type { SegmentOrigin } from './origin.js';
 
 /** Tells a worker where to read. */
-export type BlockPlace = { readonly memory: SharedArrayBuffer } | { readonly folder: string };
+export type BlockLocation = { readonly memory: SharedArrayBuffer } | { readonly folder: string };
 
 /** Writes and removals take effect in the order of their calls. Their promises never reject. */
 export interface BlockStore {
-  readonly place: BlockPlace;
+  readonly place: BlockLocation;
   /** The caller keeps the sum of all blocks' `spaceFor` within this. */
   readonly bytesMax: number;
   /** False while the store is behind or failing. The caller then writes nothing. */

@@ -13,7 +13,7 @@
  */
 import type { BlockName } from '../../engine/scan/columns/exchange.js';
 import { BLOCK_CHUNK_BYTES } from './limits.js';
-import type { BlockPlace, BlockStore } from './block-store.js';
+import type { BlockLocation, BlockStore } from './block-store.js';
 
 /** The cells of a chunk. In chunk N, this cell is the head of hash bucket N: the first chunk of its first block. */
 const BUCKET = 0;
@@ -91,7 +91,7 @@ export class MemoryReader {
 }
 
 export class MemoryBlocks extends MemoryReader implements BlockStore {
-  readonly place: BlockPlace;
+  readonly place: BlockLocation;
   readonly bytesMax: number;
   readonly isReady = true;
   private firstFree = NONE;

@@ -4,13 +4,13 @@ import type { GrantPattern } from '../../core/access/grant-pattern.js';
 import { WALL_CLOCK } from '../../core/clock.js';
 import type { ColumnDeps } from '../../engine/scan/columns/worker-columns.js';
 import { readBlockFile } from './block-file.js';
-import type { BlockPlace } from './block-store.js';
+import type { BlockLocation } from './block-store.js';
 import { MemoryReader } from './memory-blocks.js';
 import { isForbidden, namedFileOf, type StoreRoots } from './origin.js';
 
 /** The settings that a worker gets when it starts. */
 export interface ColumnSetup {
-  readonly place: BlockPlace;
+  readonly place: BlockLocation;
   /** One counter in shared memory (`BlockReader.epoch`). When it changes, workers discard the blocks that they hold. */
   readonly epoch: Int32Array;
   readonly forbidden: readonly GrantPattern[];
@@ -32,7 +32,7 @@ export function columnDepsOf({ place, epoch, forbidden }: ColumnSetup, stores: S
   };
 }
 
-function readerOf(place: BlockPlace): (name: BlockName) => Uint8Array | undefined {
+function readerOf(place: BlockLocation): (name: BlockName) => Uint8Array | undefined {
   if ('folder' in place) return (name) => readBlockFile(place.folder, name)?.bytes;
   const memory = new MemoryReader(place.memory);
   return (name) => memory.read(name);

@@ -64,10 +64,12 @@ export class Accept {
    */
   best<T extends string>(types: readonly T[]): T | undefined {
     const wanted = types.filter((type) => (type === CBOR_TYPE ? this.names(type) : this.qualityOf(type) > 0));
-    return wanted.toSorted((a, b) => this.qualityOf(b) - this.qualityOf(a) || this.place(a) - this.place(b))[0];
+    return wanted.toSorted(
+      (a, b) => this.qualityOf(b) - this.qualityOf(a) || this.indexInHeader(a) - this.indexInHeader(b),
+    )[0];
   }
 
-  private place(type: string): number {
+  private indexInHeader(type: string): number {
     const at = this.ranges.findIndex(({ range }) => range === type);
     return at < 0 ? this.ranges.length : at;
   }

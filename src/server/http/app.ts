@@ -23,7 +23,7 @@ import { addBodyReaders } from './body.js';
 import { GROUP_NAME_BYTES_MAX } from './routes/catalog-request.js';
 import { Connections } from './connections.js';
 import { PAGE_ROUTE, registerConsolePage } from './console-page.js';
-import { faultPlace } from './log.js';
+import { stackWithoutMessage } from './log.js';
 import { describeRoute, openApiOptions } from './openapi.js';
 import { registerDocumentPage } from './openapi-page.js';
 import { problemOfError, replyWithProblem } from './problem-reply.js';
@@ -130,7 +130,8 @@ export async function buildApp(
     const { requestId, route, disconnected } = request.trace;
     // A wait ends with this error when the client disconnects.
     const isGivenUp = disconnected.aborted && error instanceof Error && error.name === 'AbortError';
-    if (!isGivenUp) options.log.error({ request_id: requestId, route, fault: faultPlace(error) }, 'internal fault');
+    if (!isGivenUp)
+      options.log.error({ request_id: requestId, route, fault: stackWithoutMessage(error) }, 'internal fault');
     return replyWithProblem(request, reply, INTERNAL_ERROR);
   });
   // Handles missing files under /docs. They match a wildcard route, so the `is404` check above misses them.

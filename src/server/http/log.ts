@@ -51,8 +51,8 @@ export function openLog(level: Config['log']['level'], fd: number = STDERR): Log
 const STDERR = 2;
 
 /** Returns an error's name and stack for the log. The message is left out, because it could quote user data. */
-export function faultPlace(fault: unknown): string {
+export function stackWithoutMessage(fault: unknown): string {
   if (!(fault instanceof Error)) return typeof fault;
-  const places = (fault.stack ?? '').split('\n').filter((line) => /^\s+at /.test(line));
-  return [fault.name, ...places].join('\n');
+  const frames = (fault.stack ?? '').split('\n').filter((line) => /^\s+at /.test(line));
+  return [fault.name, ...frames].join('\n');
 }

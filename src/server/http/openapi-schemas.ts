@@ -34,15 +34,15 @@ const FORMATS = new Map([
 /** Converts a schema. One with an `$id` is added to `components.schemas` and referenced. Any other is inlined. */
 export function published(app: FastifyInstance, schema: Schema): Keywords {
   const { $id, ...rest } = schema as Keywords;
-  if ($id === undefined) return inPlace(app, rest);
-  if (app.getSchema($id) === undefined) app.addSchema({ $id, ...inPlace(app, rest) });
+  if ($id === undefined) return convertInline(app, rest);
+  if (app.getSchema($id) === undefined) app.addSchema({ $id, ...convertInline(app, rest) });
   return { $ref: `${$id}#` };
 }
 
-function inPlace(app: FastifyInstance, schema: Keywords): Keywords {
+function convertInline(app: FastifyInstance, schema: Keywords): Keywords {
   const { description, anyOf, discriminator, properties, patternProperties } = schema;
   const said = description === undefined ? {} : { description };
-  if ('x-published' in schema) return inPlace(app, { ...(schema['x-published'] as Keywords), ...said });
+  if ('x-published' in schema) return convertInline(app, { ...(schema['x-published'] as Keywords), ...said });
   if (anyOf?.length === 2 && anyOf[1]!.type === 'null') return { ...orNull(published(app, anyOf[0]!)), ...said };
   if (discriminator !== undefined) return { ...discriminated(app, anyOf!, discriminator.propertyName), ...said };
   if ('const' in schema) return { ...constantOf(schema.const), ...said };

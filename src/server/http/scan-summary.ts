@@ -72,7 +72,7 @@ export class ScanSummary implements ScanObserver {
     if (logged.stop !== undefined && isStuckStop(logged.stop)) return;
     logged.stop = stop;
     if (fault === undefined) return;
-    const { detail: _detail, cause: _cause, ...place } = fault;
-    logged.fault = place;
+    const { detail: _detail, cause: _cause, ...location } = fault;
+    logged.fault = location;
   }
 }

@@ -7,7 +7,13 @@ import { PARTITION_LABELS_MAX } from '../../core/limits/status-limits.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import { namesOf } from '../../core/view-key.js';
 import type { GaugeSeries } from './group-figures.js';
-import { FETCH_COUNTS, type LostPlaceReason, type MemoryPool, type MetricName, type WithheldReason } from './table.js';
+import {
+  FETCH_COUNTS,
+  type LostPositionReason,
+  type MemoryPool,
+  type MetricName,
+  type WithheldReason,
+} from './table.js';
 
 type Recorder = (name: MetricName, labels: Record<string, string>, amount: number) => void;
 type GroupName = Readonly<Record<'stream' | 'topic' | 'group', string>>;
@@ -83,7 +89,7 @@ export class FetchMetrics {
   }
 
   /** Counts that a group may lose the offset at which it would resume (its "place"). */
-  recordLostPlace(reason: LostPlaceReason): void {
+  recordLostPosition(reason: LostPositionReason): void {
     this.#add('kafka_place_lost_total', { reason }, 1);
   }
 

@@ -44,10 +44,10 @@ export function renewalSeries(
 }
 
 function livesIn({ path, isTrusted, certificates }: CertificateFile, nowSeconds: number): Life[] {
-  const all = certificates.map(({ subject = '', validFrom, validTo }, place): Life => ({
+  const all = certificates.map(({ subject = '', validFrom, validTo }, index): Life => ({
     labels: {
       file: path,
-      kind: isTrusted ? 'authority' : place === 0 ? 'own' : 'chain',
+      kind: isTrusted ? 'authority' : index === 0 ? 'own' : 'chain',
       subject: subject.split('\n').reverse().join(',').slice(0, SUBJECT_LENGTH_MAX),
     },
     startSeconds: Date.parse(validFrom) / 1000,

@@ -56,8 +56,8 @@ const WITHHELD_REASONS = [
 export type WithheldReason = (typeof WITHHELD_REASONS)[number];
 
 /** Why the listener couldn't preserve the offset at which a Kafka group resumes, so that the group may skip matches. */
-const LOST_PLACE_REASONS = ['no_floor', 'catalog_unavailable', 'started_at_end'] as const;
-export type LostPlaceReason = (typeof LOST_PLACE_REASONS)[number];
+const LOST_POSITION_REASONS = ['no_floor', 'catalog_unavailable', 'started_at_end'] as const;
+export type LostPositionReason = (typeof LOST_POSITION_REASONS)[number];
 
 /** The Kafka listener's memory. The first two share `kafka.cache_max`, and each of the others has `kafka.buffer_max`. */
 const MEMORY_POOLS = ['batches', 'results', 'requests', 'replies', 'filtered'] as const;
@@ -228,7 +228,7 @@ export const METRICS = {
   kafka_fetch_added_seconds: histogram('Time of a fetch, without the wait for records', SLICE_BUCKETS),
   kafka_withheld_total: counter('Times that a Kafka client could not be served', { reason: WITHHELD_REASONS }),
   kafka_place_lost_total: counter('Times that a Kafka group may have skipped matches, or may skip them at a restart', {
-    reason: LOST_PLACE_REASONS,
+    reason: LOST_POSITION_REASONS,
   }),
   kafka_faults_total: counter('Fetched records that a filter could not evaluate and went past', {
     outcome: ['unevaluated', 'dropped'],

@@ -243,8 +243,8 @@ export class ScanPool {
 
   private onLaneEnd(lane: Lane, fault: Error): void {
     this.lanes.delete(lane);
-    const place = this.idle.indexOf(lane);
-    if (place >= 0) this.idle.splice(place, 1);
+    const idleIndex = this.idle.indexOf(lane);
+    if (idleIndex >= 0) this.idle.splice(idleIndex, 1);
     if (lane.isReady) this.ready -= 1;
     if (this.isClosing) return;
     if (!lane.isKilled && !lane.isGivenUp) this.options.onFault(fault);

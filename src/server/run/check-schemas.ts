@@ -24,8 +24,8 @@ export async function checkSchemas(
         limit: rest.limit,
       });
     }
-    const place = field === undefined || field === '' || detail.includes(field) ? '' : ` (at ${field})`;
+    const location = field === undefined || field === '' || detail.includes(field) ? '' : ` (at ${field})`;
     const [first, ...lines] = detail.split('\n');
-    throw new Refusal({ ...rest, detail: [`${file}: ${first}${place}`, ...lines].join('\n') });
+    throw new Refusal({ ...rest, detail: [`${file}: ${first}${location}`, ...lines].join('\n') });
   }
 }

@@ -23,7 +23,7 @@ export {
 export type { DefineRequest };
 
 /** Where a filter will run: the fields that select its schema registry, and whether it is private. */
-export type DefinePlace = RegistryChoice & Pick<DefineTask, 'isPrivate'>;
+export type DefineContext = RegistryChoice & Pick<DefineTask, 'isPrivate'>;
 
 /**
  * Returns what the catalog saves for a filter: its canonical text and its options, with defaults spelled out.

@@ -1,8 +1,8 @@
 /** The types that callers pass to the `Runner`, and hold between the three steps of a scan: admit, prepare, scan. */
 import type { GroupKey } from '../catalog/catalog.js';
 import type { RegistryUsers } from '../../core/access/registry-access.js';
-import type { ReaderPlace } from '../../core/same-log.js';
-import type { PartitionPlace, ScanQuery } from '../../engine/scan/plan/query.js';
+import type { ReaderPosition } from '../../core/same-log.js';
+import type { PartitionLocation, ScanQuery } from '../../engine/scan/plan/query.js';
 import type { HintReader, ReplyEncoding, ScanSpec, SegmentSpec } from '../../engine/scan/plan/spec.js';
 import type { StoreGrants } from '../../engine/source/files/links.js';
 import type { FetchedLog } from '../../connectors/remote/log-reading.js';
@@ -30,7 +30,7 @@ export interface Rights extends RegistryRights {
   /** True if the caller may commit the group's offsets. Reads by other callers don't change the group's state. */
   readonly consumes: (group: GroupKey) => boolean;
   /** True if the caller may read the records of this partition only through its groups. */
-  readonly isRestricted: (place: PartitionPlace) => boolean;
+  readonly isRestricted: (place: PartitionLocation) => boolean;
   /** True if the caller may see the group's filter. */
   readonly readsFilterOf: (group: GroupKey) => boolean;
   /** Equal only for requests of one caller with the same grants. */
@@ -68,7 +68,7 @@ export interface RunRequest extends Pick<RequestContext, 'baseOfView' | 'bodyBud
    * A record of a store's log that the caller has read before. The scan's `spec.log` then has that record's current
    * stamp, by which the caller can tell whether the log was replaced.
    */
-  readonly known?: ReaderPlace | undefined;
+  readonly known?: ReaderPosition | undefined;
   /** If false, the scan's records and pages stay out of the metrics. */
   readonly isCounted?: boolean;
   /**

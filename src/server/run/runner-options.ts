@@ -8,7 +8,7 @@ import type { SliceBounds } from '../../engine/scan/task.js';
 import type { RemoteLog } from '../../connectors/remote/remote-log.js';
 import type { SchemaInput } from '../../api/scan-request.js';
 import type { Policies } from './groups/policies.js';
-import type { InPlaceOfStores } from './logs/logs.js';
+import type { StoreSubstitute } from './logs/logs.js';
 import type { Registries } from './registries.js';
 import type { RunMetrics } from './run-metrics.js';
 import type { ScanDeps } from './slice-driver.js';
@@ -37,7 +37,7 @@ export interface RunnerOptions extends Pick<ScanDeps, 'pageMemory' | 'onSlice'> 
 }
 
 export interface CommandInputs {
-  readonly asLog: InPlaceOfStores;
+  readonly asLog: StoreSubstitute;
   /** Returns the schemas of the files that were read last. They are used to test a record whose source isn't given. */
   recentSchemas(): SchemaInput[];
 }

@@ -45,7 +45,7 @@ import { BodyBudget, checkInlineSize } from './body-budget.js';
 import { CallerLimits } from './caller-limits.js';
 import { runChunks, type ScannedChunk, type WantedChunk } from './chunks-run.js';
 import { type OneTask, oneTaskCompileMs } from './compile-time.js';
-import { definitionOf, type DefinePlace } from './definition.js';
+import { definitionOf, type DefineContext } from './definition.js';
 import { type FetchedSchemas, metSchemas } from './fetched-schemas.js';
 import type { LogCall } from './logs/log.js';
 import { Logs } from './logs/logs.js';
@@ -387,7 +387,7 @@ export class Runner {
   }
 
   /** Compiles a filter that is to be saved (docs/contract/catalog.md §2). Throws the filter's refusal. */
-  async define(request: DefineRequest & DefinePlace, asker: TaskContext, signal: AbortSignal): Promise<Definition> {
+  async define(request: DefineRequest & DefineContext, asker: TaskContext, signal: AbortSignal): Promise<Definition> {
     const task = { ...planDefine(request), isPrivate: request.isPrivate };
     const registry = this.registries.choose(request, asker.rights, [task.filter]);
     return definitionOf(task, await this.task<DefinedFilter>(task, registry, asker, signal));

@@ -6,7 +6,7 @@ import type { Clock } from '../../core/clock.js';
 import { DEADLINE_MS_MAX, PROGRESS_MS_CAP } from '../../core/limits/limits.js';
 import { planSegments } from '../../engine/scan/plan/plan-segments.js';
 import { planScan } from '../../engine/scan/plan/plan.js';
-import { placeOfSegments } from '../../engine/scan/plan/query.js';
+import { locateSegments } from '../../engine/scan/plan/query.js';
 import type { SliceTask } from '../../engine/scan/task.js';
 import { firstSliceTask, sharedCopyOf } from './slice-driver.js';
 
@@ -17,7 +17,7 @@ const SEGMENT = '{"a":1}\n{"b":1}\n';
 /** Builds the scan's task. It succeeds only if the worker can produce a page. */
 export function warmUpTask(clock: Clock): SliceTask {
   const { spec, inline, deadlineAtMs } = planScan({
-    query: { place: placeOfSegments([]), filters: [{ filter_text: FILTER }] },
+    query: { place: locateSegments([]), filters: [{ filter_text: FILTER }] },
     partition: planSegments([{ format: 'ndjson', bytes: new TextEncoder().encode(SEGMENT) }]),
     requestId: NAME,
     arrivedAtMs: clock.nowMs(),

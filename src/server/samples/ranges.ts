@@ -12,11 +12,11 @@ import { type Log, type LogCall, type MeasuredTopic, MissingTopic } from '../run
 import type { FoundTopic } from '../run/logs/logs.js';
 import type { RequestContext } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
-import type { LogName, TopicPlace } from '../../engine/scan/plan/query.js';
+import type { LogName, TopicLocation } from '../../engine/scan/plan/query.js';
 import type { Range, WantedRanges } from '../../connectors/remote/remote-log.js';
 import { nameHint } from './topic-hint.js';
 
-export interface SearchedLog extends TopicPlace {
+export interface SearchedLog extends TopicLocation {
   /** Default: all. */
   readonly partitions?: readonly number[] | undefined;
 }

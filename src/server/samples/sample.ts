@@ -18,7 +18,7 @@ import type { RegistryChoice } from '../run/registries.js';
 import type { Runner } from '../run/runner.js';
 import { nextChunk } from '../run/slice-driver.js';
 import type { ExplainPlan, RangeInput } from '../../engine/scan/plan/plan-preview.js';
-import { EVERY_RECORD, type PartitionPlace, type ScanQuery } from '../../engine/scan/plan/query.js';
+import { EVERY_RECORD, type PartitionLocation, type ScanQuery } from '../../engine/scan/plan/query.js';
 import type { ScanSpec } from '../../engine/scan/plan/spec.js';
 import type { ExplainJob } from '../../engine/scan/task.js';
 import type { RecordFault } from '../../engine/source/log-chunk.js';
@@ -39,7 +39,7 @@ export interface SampleContext extends RequestContext, Pick<RunRequest, 'mayRead
 }
 
 export interface SamplePart {
-  readonly place: PartitionPlace;
+  readonly place: PartitionLocation;
   /** The writer schemas that come with the part's records. */
   readonly schemas?: ScanQuery['schemas'];
   /** The part's partition or file: the same object for all its parts. Undefined if a command reads only one file. */

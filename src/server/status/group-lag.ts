@@ -20,12 +20,12 @@ import type { ResolvedEntry } from '../../engine/scan/plan/plan-resolved.js';
 import {
   EVERY_RECORD,
   NO_GROUP,
-  type PartitionPlace,
+  type PartitionLocation,
   type QueryFilter,
   type ScanQuery,
 } from '../../engine/scan/plan/query.js';
 import type { Range } from '../../connectors/remote/remote-log.js';
-import type { GroupStatus, Membership, PlaceRisks, ViewFigures } from '../../api/group-status.js';
+import type { GroupStatus, Membership, OffsetRisks, ViewFigures } from '../../api/group-status.js';
 import type { PlainPage } from '../../engine/scan/pages/plain-page.js';
 import type { RequestContext, Rights } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
@@ -50,18 +50,18 @@ export interface LagOptions {
   readonly fetches: Pick<FetchMetrics, 'ofGroup'>;
   isInKafka(progress: Progress): boolean;
   /** Chooses the log of a group that has not read yet. Throws if there is no obvious one. */
-  defaultPlace(stream: string): LogSource;
+  defaultLog(stream: string): LogSource;
   readonly rights?: Rights | undefined;
   readonly callerId?: string | undefined;
   /** Throws unless the caller could read this partition through the group itself. */
-  checkAccess?(place: PartitionPlace, group: string): void;
+  checkAccess?(place: PartitionLocation, group: string): void;
 }
 
 /** The partitions of a group's topic, and how to measure one. */
 export interface Measurable {
   readonly ids: Iterable<number>;
   readonly place?: LogSource;
-  readonly risks?: PlaceRisks;
+  readonly risks?: OffsetRisks;
   figuresOf(id: number): Figures | Promise<Figures>;
 }
 
@@ -158,10 +158,10 @@ export class LagMeasurement {
   }
 
   async #inLog(progress: Progress): Promise<Measurable> {
-    const { clock, groupMsMax, defaultPlace, checkAccess, isEstimating = true } = this.#options;
+    const { clock, groupMsMax, defaultLog, checkAccess, isEstimating = true } = this.#options;
     const endsAtMs = clock.nowMs() + groupMsMax;
     const { stream, topic, group } = progress.group;
-    const place = typeof progress.place === 'object' ? progress.place : defaultPlace(stream);
+    const place = typeof progress.place === 'object' ? progress.place : defaultLog(stream);
     const named = { ...place, source: { stream, topic } };
     const ranges = await this.#ranges.of(named);
     const figuresOf = async (partition_id: number): Promise<Figures> => {
@@ -193,7 +193,7 @@ export class LagMeasurement {
   }
 
   /** Runs the group's filter on its next records. The scan also checks that the stored offset fits the log. */
-  async #sample(place: PartitionPlace, filter: QueryFilter, { start, end }: Range): Promise<Figures> {
+  async #sample(place: PartitionLocation, filter: QueryFilter, { start, end }: Range): Promise<Figures> {
     const budgets = { count: SAMPLE_RECORDS, max_examined: SAMPLE_RECORDS, max_examined_bytes: SAMPLE_BYTES };
     const lag = Math.max(end - start, 0);
     let next = start;

@@ -12,10 +12,10 @@ import type { Clock } from '../../core/clock.js';
 import { problemOf, Refusal, type Problem } from '../../core/error-codes.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import { FAULT_CHECK_MS, NOTES_KEPT, NOTES_PER_WRITE, PLACE_REPEAT_MS } from '../../core/limits/status-limits.js';
+import { FAULT_CHECK_MS, NOTES_KEPT, NOTES_PER_WRITE, SOURCE_NOTE_REPEAT_MS } from '../../core/limits/status-limits.js';
 import { isViewKey } from '../../core/view-key.js';
 import type { PageOut } from '../../engine/scan/task.js';
-import type { ScanQuery, TopicPlace } from '../../engine/scan/plan/query.js';
+import type { ScanQuery, TopicLocation } from '../../engine/scan/plan/query.js';
 import type { ScanSpec } from '../../engine/scan/plan/spec.js';
 import type { Rights } from '../run/run-request.js';
 import type { ScanObserver } from '../run/scan-observer.js';
@@ -76,7 +76,7 @@ export class GroupMonitor {
     const { stream, topic, generation, partitionId, filters, diagnostic } = spec;
     const names = consumedGroups(query, rights);
     if (diagnostic || names.every((group) => group === undefined)) return undefined;
-    const place = placeOf(query.place);
+    const place = logSourceOf(query.place);
     if (place === undefined)
       for (const group of names) this.#scanners.set(JSON.stringify([stream, topic, group]), true, 0);
     const source = JSON.stringify([stream, topic, generation, place]);
@@ -86,7 +86,7 @@ export class GroupMonitor {
       if (policy === undefined || group === undefined) return;
       const key = `${source}${policy.group_id} ${policy.policy_generation} ${group}`;
       const reader = { group: { stream, topic, group }, generation, policy };
-      if (place !== undefined) this.#take(key, PLACE_REPEAT_MS, { place, ...reader });
+      if (place !== undefined) this.#take(key, SOURCE_NOTE_REPEAT_MS, { place, ...reader });
       this.tallies.count(reader, counts);
       if (fault === undefined) return;
       const offset = fault.offset ?? (fault.offset_before === undefined ? undefined : fault.offset_before + 1);
@@ -144,12 +144,12 @@ export class GroupMonitor {
   takeListenerRead(reader: NotedReader): void {
     // A view is always read through the listener, so that needs no note.
     if (isViewKey(reader.group)) return;
-    this.#take(keyOfReader(reader), PLACE_REPEAT_MS, { place: 'listener', ...reader });
+    this.#take(keyOfReader(reader), SOURCE_NOTE_REPEAT_MS, { place: 'listener', ...reader });
   }
 
   /** Notes that a table view has left out rows that its filter couldn't evaluate. `unjudged` is the reason. */
   takeUnjudged(reader: NotedReader, unjudged: string): void {
-    this.#take(keyOfReader(reader) + unjudged, PLACE_REPEAT_MS, { ...reader, unjudged });
+    this.#take(keyOfReader(reader) + unjudged, SOURCE_NOTE_REPEAT_MS, { ...reader, unjudged });
   }
 
   /** Takes note that a group has met a fault, or has passed one. */
@@ -200,7 +200,7 @@ function consumedGroups({ place, filters }: ScanQuery, rights?: Rights): (string
   );
 }
 
-function placeOf({ store, broker, isolation }: TopicPlace): LogSource | undefined {
+function logSourceOf({ store, broker, isolation }: TopicLocation): LogSource | undefined {
   const more = isolation === 'uncommitted' ? { isolation } : {};
   if (broker !== undefined) return { broker, ...more };
   return store === undefined ? undefined : { store, ...more };

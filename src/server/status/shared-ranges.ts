@@ -1,6 +1,6 @@
 /** Caches the offset ranges of topics during one group list or scrape, because many groups read the same topic. */
 import type { LogState } from '../../core/same-log.js';
-import type { TopicPlace } from '../../engine/scan/plan/query.js';
+import type { TopicLocation } from '../../engine/scan/plan/query.js';
 import type { Range } from '../../connectors/remote/remote-log.js';
 import type { Log, LogCall, MeasuredTopic, MeasureTopic } from '../run/logs/log.js';
 import type { Logs } from '../run/logs/logs.js';
@@ -26,7 +26,7 @@ export class SharedRanges {
     this.#call = call;
   }
 
-  async of(topic: TopicPlace): Promise<GroupRanges> {
+  async of(topic: TopicLocation): Promise<GroupRanges> {
     const log = this.#logs.of(topic);
     const key = JSON.stringify(topic);
     let isOfOtherGroup = this.#topics.has(key);
@@ -43,7 +43,7 @@ export class SharedRanges {
     return { ids: measured.ids, isScanned: log.measure === undefined, rangeOf };
   }
 
-  async #measure(log: Log, topic: TopicPlace): Promise<MeasuredTopic> {
+  async #measure(log: Log, topic: TopicLocation): Promise<MeasuredTopic> {
     const measure = getOrCreate(this.#measures, log, () => this.#logs.measure(log, this.#call));
     const measured = await measure(topic);
     const ranges = new Map<number, Promise<Range>>();

@@ -46,7 +46,7 @@ function pastDriftOf(filter: WatchedFilter, drift: StoredDrift): PastDrift {
   const { field, change, timeMs, ranges, hasMoreRanges } = drift;
   // A drift without `end` was repaired just now: the watch stores that only in its next round.
   const { by, atMs } = drift.end ?? { by: 'repair', atMs: binding.bound_at_micros / 1000 };
-  const places = ranges.map(
+  const rangeTexts = ranges.map(
     ({ partition_id, offset, end_offset }) =>
       `${offset} ${end_offset === undefined ? 'and later' : `to ${end_offset - 1}`} of partition ${partition_id}`,
   );
@@ -59,7 +59,7 @@ function pastDriftOf(filter: WatchedFilter, drift: StoredDrift): PastDrift {
     detail:
       `${timeMs > 0 ? `From ${timeText(timeMs)}, records` : 'Records'} of ${topic} were found to ${change.replace(/^can't be/, 'not be')}. ` +
       `The warning ended at ${timeText(atMs)} with ${ENDINGS[by]}. ` +
-      `${harm} at offsets ${places.join(', ')}${hasMoreRanges ? ', and in more partitions' : ''}.${recovery}`,
+      `${harm} at offsets ${rangeTexts.join(', ')}${hasMoreRanges ? ', and in more partitions' : ''}.${recovery}`,
     ended_by: by,
     ...(timeMs > 0 && { at_micros: timeMs * 1000 }),
     ended_at_micros: Math.round(atMs * 1000),

@@ -187,8 +187,8 @@ function presentField(
   return fields.has(fieldKey) ? [fieldKey, watched] : [...fields].find(([, one]) => isAt(one, watched.place));
 }
 
-function isAt(field: WatchedField, place: unknown): boolean {
-  return 'place' in field && JSON.stringify(field.place) === JSON.stringify(place);
+function isAt(field: WatchedField, fieldPath: unknown): boolean {
+  return 'place' in field && JSON.stringify(field.place) === JSON.stringify(fieldPath);
 }
 
 function haveOtherSuccessors({ successor: a }: FoundDrift, { successor: b }: FoundDrift): boolean {

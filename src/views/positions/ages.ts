@@ -7,7 +7,7 @@
  * Invariant: an age is reset only on evidence of a commit. A member's leaving is no evidence, as it may have crashed.
  */
 import type { Catalog } from '../../server/catalog/catalog.js';
-import type { AgeChange, PlaceAge } from '../../server/catalog/views/view.js';
+import type { AgeChange, OffsetAge } from '../../server/catalog/views/view.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import { NOTES_PER_WRITE } from '../../core/limits/status-limits.js';
 import { listedPartitions } from '../../api/partition-list.js';
@@ -15,8 +15,8 @@ import { shellWord } from '../../core/shell-word.js';
 import type { KafkaGroup } from '../../connectors/kafka/client/group-members.js';
 import type { KafkaOffsetLookup, TopicReaders } from '../../connectors/kafka/client/offset-lookup.js';
 import type { TopicRanges } from '../../connectors/remote/remote-log.js';
-import type { PlaceRisk, PlaceRisks } from '../../api/group-status.js';
-import { type FilteredGroup, filteredGroupsIn, type Filters, filtersOf, placeKey } from './filtered-groups.js';
+import type { OffsetRisk, OffsetRisks } from '../../api/group-status.js';
+import { type FilteredGroup, filteredGroupsIn, type Filters, filtersOf, groupTopicKey } from './filtered-groups.js';
 import type { TopicAdmin } from '../topics/topic-admin.js';
 
 const MINUTE_MS = 60_000;
@@ -38,10 +38,10 @@ export interface AgeOptions {
   warn(fields: object, message: string): void;
 }
 
-/** The ages in the catalog, by {@link placeKey}, and the filters that decide which groups have them. */
+/** The ages in the catalog, by {@link groupTopicKey}, and the filters that decide which groups have them. */
 interface KnownAges {
   readonly filters: Filters;
-  readonly ages: ReadonlyMap<string, readonly PlaceAge[]>;
+  readonly ages: ReadonlyMap<string, readonly OffsetAge[]>;
 }
 
 export class OffsetAges {
@@ -49,15 +49,15 @@ export class OffsetAges {
   restMs = 0;
   readonly #options: AgeOptions;
   #filters: (Filters & { readonly position: number }) | undefined;
-  #risks: ReadonlyMap<string, PlaceRisk> = new Map();
+  #risks: ReadonlyMap<string, OffsetRisk> = new Map();
 
   constructor(options: AgeOptions) {
     this.#options = options;
   }
 
   /** Adds the expiry warning from the last check, if there is one, to the group's `may_miss` list. */
-  addTo<Status extends PlaceRisks>(status: Status, topic: string, group: string): Status {
-    const risk = this.#risks.get(placeKey({ topic, group }));
+  addTo<Status extends OffsetRisks>(status: Status, topic: string, group: string): Status {
+    const risk = this.#risks.get(groupTopicKey({ topic, group }));
     return risk === undefined ? status : { ...status, may_miss: [...(status.may_miss ?? []), risk] };
   }
 
@@ -84,7 +84,11 @@ export class OffsetAges {
     const ages = new Map(readers.refusal === undefined ? [] : known);
     const risks = new Map(this.#risks);
     for (const target of targets) {
-      const [key, group, topic] = [placeKey(target), groups.get(target.group)!, target.view?.topic ?? target.topic];
+      const [key, group, topic] = [
+        groupTopicKey(target),
+        groups.get(target.group)!,
+        target.view?.topic ?? target.topic,
+      ];
       const before = known.get(key) ?? [];
       ages.set(key, before);
       if (!logs.has(topic)) logs.set(topic, await lookup.ranges({ topic, isCommitted: false }).catch(asRefusal));
@@ -112,11 +116,11 @@ export class OffsetAges {
   }
 
   #aged(
-    before: readonly PlaceAge[],
+    before: readonly OffsetAge[],
     { topic, commits, floors }: FilteredGroup,
     group: KafkaGroup,
     ends: readonly (number | undefined)[],
-  ): PlaceAge[] {
+  ): OffsetAge[] {
     const last = new Map(before.map((age) => [age.partition, age]));
     const owners = new Map<number, string>();
     for (const { memberId, assigned = [] } of this.#isRenewed(group) ? group.members : [])
@@ -140,7 +144,7 @@ export class OffsetAges {
     return protocol === 'consumer' && this.#options.settings.keep_place;
   }
 
-  #riskOf(old: readonly PlaceAge[], { topic }: FilteredGroup, group: KafkaGroup, minutes?: number): PlaceRisk {
+  #riskOf(old: readonly OffsetAge[], { topic }: FilteredGroup, group: KafkaGroup, minutes?: number): OffsetRisk {
     const partitions = old.map(({ partition }) => partition);
     const since = new Date(old.reduce((least, { sinceMs }) => Math.min(least, sinceMs), Infinity)).toISOString();
     const retention = minutes ?? `${DEFAULT_MINUTES} by default; the broker doesn't tell Winnow`;

@@ -29,7 +29,7 @@ export interface TimedRecord {
   readonly timeMicros: number;
 }
 
-export interface GroupPlace extends Pick<KnownOffset, 'resets'> {
+export interface GroupResumeState extends Pick<KnownOffset, 'resets'> {
   readonly group: string;
   readonly commit: number | undefined;
 }
@@ -58,7 +58,11 @@ interface Reach extends Pick<Sighting, 'atMicros' | 'ran'> {
   readonly skippedFrom?: number | undefined;
 }
 
-export function candidatesOf(history: readonly HistoryEntry[], place: GroupPlace, record: TimedRecord): Candidates {
+export function candidatesOf(
+  history: readonly HistoryEntry[],
+  place: GroupResumeState,
+  record: TimedRecord,
+): Candidates {
   const { offset } = record;
   const now = { atMicros: Infinity, ran: history.slice(-1), commit: place.commit ?? 0, isRunning: true };
   const reaches: Reach[] = [...sightingsOf(history, place.group, record.partition, place.resets).flatMap(reachOf), now];

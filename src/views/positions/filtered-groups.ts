@@ -16,7 +16,7 @@ export interface FilteredGroup extends StoredGroupOffsets {
   readonly isInCatalog: boolean;
 }
 
-/** The views of a stream, and the {@link placeKey} of each group that has a filter. */
+/** The views of a stream, and the {@link groupTopicKey} of each group that has a filter. */
 export interface Filters {
   readonly views: readonly StoredView[];
   readonly bound: ReadonlySet<string>;
@@ -25,7 +25,7 @@ export interface Filters {
 export async function filtersOf(catalog: Pick<Catalog, 'views' | 'progress'>, stream: string): Promise<Filters> {
   const bound = new Set<string>();
   for await (const { group } of catalog.progress.groups(undefined, { stream }))
-    if (group.binding !== undefined) bound.add(placeKey(group));
+    if (group.binding !== undefined) bound.add(groupTopicKey(group));
   return { views: await catalog.views(stream), bound };
 }
 
@@ -37,7 +37,7 @@ export function filteredGroupsIn(readers: TopicReaders, { views, bound }: Filter
     const view = byName.get(topic);
     for (const [group, readFloors] of groups) {
       const floors = readFloors();
-      const isInCatalog = view !== undefined || bound.has(placeKey({ topic, group }));
+      const isInCatalog = view !== undefined || bound.has(groupTopicKey({ topic, group }));
       if (!isInCatalog && floors.size === 0) continue;
       const commits = readers.commits.get(topic)!.get(group)!();
       if (commits.size + floors.size > 0) found.push({ group, topic, view, isInCatalog, commits, floors });
@@ -47,6 +47,6 @@ export function filteredGroupsIn(readers: TopicReaders, { views, bound }: Filter
 }
 
 /** The key is JSON, which escapes the characters that Kafka allows in a group id but the databases can't store. */
-export function placeKey({ topic, group }: Pick<FilteredGroup, 'topic' | 'group'>): string {
+export function groupTopicKey({ topic, group }: Pick<FilteredGroup, 'topic' | 'group'>): string {
   return JSON.stringify([topic, group]);
 }

@@ -52,7 +52,7 @@ export function positionsOf({ commits, floors, notes = [], known = [] }: Evidenc
   });
 }
 
-export function placeOf({ commit, floor }: Position): number | undefined {
+export function findResumeOffset({ commit, floor }: Position): number | undefined {
   return commit ?? floor;
 }
 

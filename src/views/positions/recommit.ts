@@ -16,7 +16,7 @@ import type { RecommitRequest, RecommittedGroup } from '../../api/recommit.js';
 import { moveGroup, obstaclesToCommit } from './move.js';
 import type { FilteredGroup } from './filtered-groups.js';
 import { planOffset } from './plans/copy-plan.js';
-import { placeOf } from './position.js';
+import { findResumeOffset } from './position.js';
 import { type GroupPositions, readPositions, type Sources } from './read.js';
 import type { TopicAdmin } from '../topics/topic-admin.js';
 
@@ -72,7 +72,7 @@ async function changesOf(
   for (const source of [...stored.values()].toSorted((a, b) => a.index - b.index)) {
     const { index } = source;
     const position = at(index);
-    const [{ floor }, before, range] = [position, placeOf(position)!, ranges[index]];
+    const [{ floor }, before, range] = [position, findResumeOffset(position)!, ranges[index]];
     if (range instanceof Refusal) throw range;
     if (request.action !== 'commit_floors') {
       const isUpgraded = request.mayUpgrade && isOldFloor(source);

@@ -20,7 +20,7 @@ import type { HistoryEntry } from '../../api/view-history.js';
 import type { RewindRequest } from '../../api/view-rewind.js';
 import { moveGroup, obstaclesToCommit } from './move.js';
 import { changeAt, changeNumbered, type PlannedRewind, planRewind, planRewindToTime } from './plans/rewind-plan.js';
-import { placeOf } from './position.js';
+import { findResumeOffset } from './position.js';
 import { type GroupPositions, readPositions, type Sources } from './read.js';
 import { knowsGroup } from './timeline.js';
 
@@ -112,7 +112,7 @@ async function planOf(job: Rewinding, group: string, ranges: readonly Range[]): 
   const partitions = ranges.map(({ start }, partition) => {
     const position = from.at(partition);
     const policy = request.auto_offset_reset ?? position.policy;
-    const placeOnBase = placeOf(onBase.at(partition));
+    const placeOnBase = findResumeOffset(onBase.at(partition));
     // A rewind to a time ignores all offsets before `start`, so for its plan the log starts there.
     const facts = { ...position, group, partition, logStart: start, policy, placeOnBase };
     return request.to_change === undefined
@@ -126,7 +126,12 @@ async function planOf(job: Rewinding, group: string, ranges: readonly Range[]): 
       `The offset of ${group} fell to 0 in ${listedPartitions(fallen)}, so it gets all matches there. If you restore ` +
         'it as "winnow view show" advises, rewind it again afterwards.',
     );
-  return { group, from, partitions, places: ranges.map((_, partition) => placeOf(from.at(partition)) ?? null) };
+  return {
+    group,
+    from,
+    partitions,
+    places: ranges.map((_, partition) => findResumeOffset(from.at(partition)) ?? null),
+  };
 }
 
 async function write(job: Rewinding, plan: GroupPlan, ranges: readonly Range[]): Promise<void> {

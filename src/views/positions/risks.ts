@@ -8,9 +8,9 @@ import type { StartNote } from '../../server/catalog/groups/start-note.js';
 import { becomesCommit, unreadOf } from '../../server/catalog/groups/start-rules.js';
 import { listedPartitions } from '../../api/partition-list.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
-import type { PlaceRisk, PlaceRisks } from '../../api/group-status.js';
+import type { OffsetRisk, OffsetRisks } from '../../api/group-status.js';
 
-export interface PlaceFacts {
+export interface ResumeFacts {
   readonly id: number;
   /** The log's range, or undefined if it isn't known. */
   readonly range: { readonly start: number; readonly end: number } | undefined;
@@ -39,8 +39,8 @@ const CHOICES = 'docs/operating/monitoring.md#a-group-that-may-miss-matches';
 const UNPROTECTED = `Winnow's protection against this is off, because kafka.keep_place is false. For the choices, see ${CHOICES}`;
 
 /** `keepsPlace` is the setting `kafka.keep_place`. */
-export function risksOf(places: readonly PlaceFacts[], keepsPlace: boolean, names: RiskNames): PlaceRisks {
-  const bare = places.filter(lacksPlace);
+export function risksOf(places: readonly ResumeFacts[], keepsPlace: boolean, names: RiskNames): OffsetRisks {
+  const bare = places.filter(lacksResumeOffset);
   const overtaken = places.filter(({ commit, range }) => commit !== undefined && range && commit < range.start);
   const lacks = keepsPlace ? 'neither a commit nor a floor' : 'no commit';
   const cure = keepsPlace ? `${ADVICE} ${OLDER} ${FLOORS_LATER}` : `${ADVICE} ${OLDER}`;
@@ -79,10 +79,10 @@ export function risksOf(places: readonly PlaceFacts[], keepsPlace: boolean, name
 
 /** The risks that remain with `kafka.keep_place` on. Each message ends in the command that fixes it. */
 function risksWithoutEvidence(
-  places: readonly PlaceFacts[],
-  stranded: readonly PlaceFacts[],
+  places: readonly ResumeFacts[],
+  stranded: readonly ResumeFacts[],
   { group, topic }: RiskNames,
-): PlaceRisk[] {
+): OffsetRisk[] {
   const named = `--group=${shellWord(group)}`;
   const commit = `winnow kafka commit-floors ${named} --topic=${shellWord(topic)} --auto-offset-reset latest`;
   const unproven = places.filter(lacksEvidence);
@@ -127,7 +127,7 @@ function risksWithoutEvidence(
   ];
 }
 
-export function lacksPlace({ commit, floor }: PlaceFacts): boolean {
+export function lacksResumeOffset({ commit, floor }: ResumeFacts): boolean {
   return commit === undefined && floor === undefined;
 }
 
@@ -135,29 +135,29 @@ export function lacksPlace({ commit, floor }: PlaceFacts): boolean {
  * True if the group has a floor, but wasn't seen to start at the log's start or end. A floor protects only a client
  * that resets to the end, and that the listener recognizes on its next connection.
  */
-export function lacksEvidence({ floor, range, note }: PlaceFacts): boolean {
+export function lacksEvidence({ floor, range, note }: ResumeFacts): boolean {
   if (floor === undefined || (range !== undefined && becomesCommit(note, floor, range.start))) return false;
   return note?.evidence !== 'end' && note?.evidence !== 'log start';
 }
 
 /** True if the group may have skipped records when it switched to the view, and hasn't read them on the base since. */
-function mayHaveSkipped({ note, commit, baseCommit = Infinity, range }: PlaceFacts): boolean {
+function mayHaveSkipped({ note, commit, baseCommit = Infinity, range }: ResumeFacts): boolean {
   return Math.max(baseCommit, range?.start ?? 0) < (unreadOf(note, commit)?.to ?? 0);
 }
 
-function mayNotRecover({ note }: PlaceFacts): boolean {
+function mayNotRecover({ note }: ResumeFacts): boolean {
   return note?.recovery === 'unknown';
 }
 
-function hasRecords({ range }: PlaceFacts): boolean {
+function hasRecords({ range }: ResumeFacts): boolean {
   return range !== undefined && range.start < range.end;
 }
 
 function riskIn(
-  reason: PlaceRisk['reason'],
-  places: readonly PlaceFacts[],
+  reason: OffsetRisk['reason'],
+  places: readonly ResumeFacts[],
   describe: (where: string) => string,
-): PlaceRisk[] {
+): OffsetRisk[] {
   const partitions = places.map(({ id }) => id);
   return places.length === 0 ? [] : [{ reason, partitions, detail: describe(listedPartitions(partitions)) }];
 }

@@ -9,7 +9,7 @@ import type { ConnectionAudit } from './connection-audit.js';
 import { ConnectionFault } from './connection-fault.js';
 import { setCommitMetadata } from './floors/commit-metadata.js';
 import { hideFloors } from './floors/hidden-floors.js';
-import type { PlaceKeeper } from './floors/place-keeper.js';
+import type { FloorKeeper } from './floors/place-keeper.js';
 import type { NamedPartition } from './pace.js';
 import type { Overlap } from './pipeline.js';
 import * as replies from './replies.js';
@@ -27,7 +27,7 @@ import type { ViewRequests } from './views/view-requests.js';
  */
 export interface HandledCall extends ViewCall {
   readonly views: ViewRequests | undefined;
-  readonly keeper: PlaceKeeper | undefined;
+  readonly keeper: FloorKeeper | undefined;
   readonly audit: ConnectionAudit | undefined;
 }
 

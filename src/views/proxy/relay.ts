@@ -23,7 +23,7 @@ import { ConnectionAudit } from './connection-audit.js';
 import { ConnectionFault } from './connection-fault.js';
 import { discard } from './discard.js';
 import type { FetchCall } from './exchange.js';
-import { PlaceKeeper } from './floors/place-keeper.js';
+import { FloorKeeper } from './floors/place-keeper.js';
 import { groupsNamed, type HandledCall, HANDLING, rewriteReply } from './handling.js';
 import { libraryOf } from './libraries.js';
 import type { ConnectionLoad } from './load/connection-load.js';
@@ -69,7 +69,7 @@ export class Relay {
   private clientId: string | undefined;
   /** Made at the first request after the login. */
   private link: Link | undefined;
-  private keeper: PlaceKeeper | undefined;
+  private keeper: FloorKeeper | undefined;
   /** PERF: all Fetches of the connection reuse this object. Its `body` is that of the latest Fetch. */
   private fetchCall: (FetchCall & { body: Buffer }) | undefined;
   /** The request being handled, until it is answered or moves into the pipeline. */
@@ -395,12 +395,12 @@ export class Relay {
     };
   }
 
-  private createKeeper(): PlaceKeeper | undefined {
+  private createKeeper(): FloorKeeper | undefined {
     const { floors, views, topicIds, clock } = this.context;
     if (floors === undefined || views === undefined) return undefined;
     const link = this.link!;
     const { principal, hasTemporaryKey } = this.identity;
-    return new PlaceKeeper({
+    return new FloorKeeper({
       floors,
       views,
       topicIds,

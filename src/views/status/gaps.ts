@@ -71,55 +71,55 @@ export class Gaps {
   }
 
   /** Returns a partition's gaps. They are live objects that keep growing, and aren't checked against truncation. */
-  of(place: FilteredPartition, isCommitted: boolean): readonly Readonly<Gap>[] {
-    return this.#listOf(place, isCommitted);
+  of(filteredPartition: FilteredPartition, isCommitted: boolean): readonly Readonly<Gap>[] {
+    return this.#listOf(filteredPartition, isCommitted);
   }
 
   /** Like {@link of}, but only the newest that has this offset. */
-  at(place: FilteredPartition, isCommitted: boolean, offset: number): Readonly<Gap> | undefined {
-    return this.#listOf(place, isCommitted).findLast(({ from, next }) => from <= offset && offset < next);
+  at(filteredPartition: FilteredPartition, isCommitted: boolean, offset: number): Readonly<Gap> | undefined {
+    return this.#listOf(filteredPartition, isCommitted).findLast(({ from, next }) => from <= offset && offset < next);
   }
 
-  note(place: FilteredPartition, gap: Readonly<Gap>, logStart: number): void {
+  note(filteredPartition: FilteredPartition, gap: Readonly<Gap>, logStart: number): void {
     if (gap.from >= gap.next || gap.epoch < 0) return;
-    const key = keyOf(place);
+    const key = keyOf(filteredPartition);
     let lists = this.#lists.get(key);
     if (lists === undefined) {
       const both: Gap[] = [];
       this.#lists.set(key, (lists = { committed: both, uncommitted: both }), 0);
     }
-    if (gap.abortedIn === Infinity) this.#add(place, false, lists.uncommitted, gap, logStart);
+    if (gap.abortedIn === Infinity) this.#add(filteredPartition, false, lists.uncommitted, gap, logStart);
     else if (lists.committed === lists.uncommitted) lists.committed = structuredClone(lists.uncommitted);
-    if (lists.committed !== lists.uncommitted) this.#add(place, true, lists.committed, gap, logStart);
+    if (lists.committed !== lists.uncommitted) this.#add(filteredPartition, true, lists.committed, gap, logStart);
   }
 
   /**
    * Verifies the gap at `offset` and the adjacent later ones with the leader. Merges valid ones, drops an invalid one.
    */
   async confirm(
-    place: FilteredPartition,
+    filteredPartition: FilteredPartition,
     isCommitted: boolean,
     offset: number,
   ): Promise<{ readonly gap: Gap; readonly log: LeadersLog } | undefined> {
-    const { topic, partition } = place;
+    const { topic, partition } = filteredPartition;
     let found: { gap: Gap; log: LeadersLog } | undefined;
-    let known = this.at(place, isCommitted, offset);
+    let known = this.at(filteredPartition, isCommitted, offset);
     while (known !== undefined && known.epoch > (found?.gap.epoch ?? -1)) {
       const gap = { ...known };
       const log = await this.#options.leaders?.logOf(topic, partition, gap.epoch);
       if (log === undefined || log.leaderEpoch !== (found?.log ?? log).leaderEpoch) break;
-      if (log.id !== place.id) this.#ids.delete(topic);
-      if (log.id !== place.id || !holdsIn(log, gap)) {
-        remove(this.#listOf(place, isCommitted), (one) => one === known);
+      if (log.id !== filteredPartition.id) this.#ids.delete(topic);
+      if (log.id !== filteredPartition.id || !holdsIn(log, gap)) {
+        remove(this.#listOf(filteredPartition, isCommitted), (one) => one === known);
         break;
       }
       if (found !== undefined) {
         gap.from = Math.min(gap.from, found.gap.from);
         gap.abortedIn = Math.min(gap.abortedIn, found.gap.abortedIn);
-        this.note(place, gap, log.start);
+        this.note(filteredPartition, gap, log.start);
       }
       found = { gap, log };
-      known = this.at(place, isCommitted, gap.next);
+      known = this.at(filteredPartition, isCommitted, gap.next);
     }
     return found;
   }
@@ -141,11 +141,17 @@ export class Gaps {
     return id;
   }
 
-  #listOf(place: FilteredPartition, isCommitted: boolean): Gap[] {
-    return this.#lists.get(keyOf(place))?.[isCommitted ? 'committed' : 'uncommitted'] ?? [];
+  #listOf(filteredPartition: FilteredPartition, isCommitted: boolean): Gap[] {
+    return this.#lists.get(keyOf(filteredPartition))?.[isCommitted ? 'committed' : 'uncommitted'] ?? [];
   }
 
-  #add(place: FilteredPartition, isCommitted: boolean, gaps: Gap[], gap: Readonly<Gap>, logStart: number): void {
+  #add(
+    filteredPartition: FilteredPartition,
+    isCommitted: boolean,
+    gaps: Gap[],
+    gap: Readonly<Gap>,
+    logStart: number,
+  ): void {
     if (gaps.some((one) => covers(one, gap))) return;
     let grown: Gap | undefined;
     for (const one of gaps) {
@@ -164,7 +170,7 @@ export class Gaps {
     gaps.push(joined);
     // Once retention has deleted the earlier epoch, no leader can confirm it any more.
     if (earlier !== undefined && grown === undefined)
-      this.confirm(place, isCommitted, earlier.from).catch((fault) => this.#options.onFault(fault));
+      this.confirm(filteredPartition, isCommitted, earlier.from).catch((fault) => this.#options.onFault(fault));
   }
 }
 

@@ -16,13 +16,13 @@ import { knownRanges, type KnownRanges } from '../../server/status/known-ranges.
 import { problemFor, totalsOf } from '../../server/status/lag-figures.js';
 import type { OffsetAges } from '../positions/ages.js';
 import { positionsOf } from '../positions/position.js';
-import { lacksEvidence, lacksPlace, risksOf } from '../positions/risks.js';
+import { lacksEvidence, lacksResumeOffset, risksOf } from '../positions/risks.js';
 import {
   committedFigures,
   furtherSide,
-  type KnownPlaces,
+  type KnownGroupOffsets,
   membershipOf,
-  placeFactsOf,
+  collectResumeFacts,
   unreadRange,
 } from './kafka-lag.js';
 import { KnownStarts } from './known-starts.js';
@@ -66,12 +66,12 @@ export class KafkaGroupLag implements KafkaLag {
     const groups: ViewReader[] = [];
     const allGroups = (): string[] => [...readers.commits.values()].flatMap((byGroup) => [...byGroup.keys()]);
     for (const group of [...new Set([...(commits?.keys() ?? []), ...(assigned?.keys() ?? [])])].toSorted()) {
-      const places = { commits: commits?.get(group)?.() ?? NONE, floors: floors?.get(group)?.() ?? NONE };
-      if (places.commits.size + places.floors.size === 0 && !assigned?.has(group)) continue;
+      const groupOffsets = { commits: commits?.get(group)?.() ?? NONE, floors: floors?.get(group)?.() ?? NONE };
+      if (groupOffsets.commits.size + groupOffsets.floors.size === 0 && !assigned?.has(group)) continue;
       const notes = await listener.starts.of(group, view.name, allGroups);
       const baseCommits = readers.commits.get(view.topic)?.get(group)?.();
       const baseFloors = readers.floors.get(view.topic)?.get(group)?.() ?? NONE;
-      const known = { ...places, notes, baseCommits: new Map([...baseFloors, ...(baseCommits ?? NONE)]) };
+      const known = { ...groupOffsets, notes, baseCommits: new Map([...baseFloors, ...(baseCommits ?? NONE)]) };
       const figures = await baseFigures(listener, view, group, known, assigned?.get(group)).catch(
         (thrown: unknown) => ({
           ...problemFor(thrown),
@@ -82,7 +82,7 @@ export class KafkaGroupLag implements KafkaLag {
       const onBase = { commits: baseCommits ?? NONE, floors: baseFloors };
       const reader: ViewReader = {
         group,
-        ...(readsBase && { reads_base: true, ...furtherSide(places, onBase) }),
+        ...(readsBase && { reads_base: true, ...furtherSide(groupOffsets, onBase) }),
         ...figures,
       };
       groups.push(this.#options.kafka.ages.addTo(reader, view.name, group));
@@ -94,18 +94,20 @@ export class KafkaGroupLag implements KafkaLag {
   /** Like Kafka's own tools, this counts up to the high watermark: the broker doesn't know a group's isolation. */
   async loadTopic({ group: { stream, topic, group }, revision }: Progress): Promise<Measurable> {
     const { lookup, rangesOf, starts, keepsPlace } = this.#listenerOf(stream);
-    const { commits, floors } = await lookup.places(group, topic);
-    const places = { commits, floors: keepsPlace && revision !== null ? floors : NONE };
-    const { partitions } = await rangesPast(rangesOf, stream, topic, places);
+    const { commits, floors } = await lookup.fetchStoredOffsets(group, topic);
+    const groupOffsets = { commits, floors: keepsPlace && revision !== null ? floors : NONE };
+    const { partitions } = await rangesPast(rangesOf, stream, topic, groupOffsets);
     const measurable: Measurable = {
       ids: partitions.keys(),
-      figuresOf: (id) => committedFigures(partitions[id], places, id),
+      figuresOf: (id) => committedFigures(partitions[id], groupOffsets, id),
     };
     if (revision === null) return measurable;
-    const known = { ...places, notes: await starts.of(group, topic) };
-    const isInDoubt = placeFactsOf(partitions, known, undefined).some((one) => lacksPlace(one) || lacksEvidence(one));
+    const known = { ...groupOffsets, notes: await starts.of(group, topic) };
+    const isInDoubt = collectResumeFacts(partitions, known, undefined).some(
+      (one) => lacksResumeOffset(one) || lacksEvidence(one),
+    );
     const assigned = isInDoubt ? (await lookup.assignments()).assigned.get(topic)?.get(group) : undefined;
-    const risks = risksOf(placeFactsOf(partitions, known, assigned), keepsPlace, { group, topic });
+    const risks = risksOf(collectResumeFacts(partitions, known, assigned), keepsPlace, { group, topic });
     return { ...measurable, risks: this.#options.kafka.ages.addTo(risks, topic, group) };
   }
 
@@ -175,21 +177,26 @@ async function baseFigures(
   { rangesOf, keepsPlace }: Listener,
   view: StoredView,
   group: string,
-  places: KnownPlaces,
+  groupOffsets: KnownGroupOffsets,
   assigned: ReadonlySet<number> | undefined,
 ): Promise<Omit<ViewReader, 'group'>> {
-  const { id, partitions: ranges } = await rangesPast(rangesOf, view.stream, view.topic, places);
+  const { id, partitions: ranges } = await rangesPast(rangesOf, view.stream, view.topic, groupOffsets);
   if (id !== view.base_id)
     refuse('source_changed', `A broker says that the topic ${view.topic} was deleted and created again.`);
-  const partitions = ranges.map((range, at) => ({ partition_id: at, ...committedFigures(range, places, at) }));
+  const partitions = ranges.map((range, at) => ({ partition_id: at, ...committedFigures(range, groupOffsets, at) }));
   return {
     ...totalsOf(partitions),
     partitions,
-    ...risksOf(placeFactsOf(ranges, places, assigned), keepsPlace, { group, topic: view.name }),
+    ...risksOf(collectResumeFacts(ranges, groupOffsets, assigned), keepsPlace, { group, topic: view.name }),
   };
 }
 
 /** Returns the topic's offset ranges. Cached ones are refetched if a commit or floor of the group lies beyond them. */
-function rangesPast(rangesOf: KnownRanges, stream: string, topic: string, places: KnownPlaces): Promise<TopicRanges> {
-  return rangesOf({ stream, topic, isCommitted: false }, new Map([...places.floors, ...places.commits]));
+function rangesPast(
+  rangesOf: KnownRanges,
+  stream: string,
+  topic: string,
+  groupOffsets: KnownGroupOffsets,
+): Promise<TopicRanges> {
+  return rangesOf({ stream, topic, isCommitted: false }, new Map([...groupOffsets.floors, ...groupOffsets.commits]));
 }

@@ -9,12 +9,16 @@ import type { StoredGroupOffsets } from '../../connectors/kafka/client/offset-lo
 import type { Range } from '../../connectors/remote/remote-log.js';
 import type { Membership } from '../../api/group-status.js';
 import { nextOffsetOf, type ResetPolicy } from '../positions/position.js';
-import type { PlaceFacts } from '../positions/risks.js';
+import type { ResumeFacts } from '../positions/risks.js';
 import { type Figures, inOrder, NO_COMMIT, problemFor } from '../../server/status/lag-figures.js';
 
 /** `range` is undefined if the topic lacks the partition. */
-export function committedFigures(range: Range | Refusal | undefined, places: KnownPlaces, partition: number): Figures {
-  const { commits } = places;
+export function committedFigures(
+  range: Range | Refusal | undefined,
+  groupOffsets: KnownGroupOffsets,
+  partition: number,
+): Figures {
+  const { commits } = groupOffsets;
   const next = commits.get(partition);
   const stored = next === undefined || next === 0 ? {} : { stored_offset: next - 1 };
   if (range === undefined)
@@ -22,7 +26,7 @@ export function committedFigures(range: Range | Refusal | undefined, places: Kno
   if (range instanceof Refusal) return { ...stored, ...problemFor(range) };
   const { start, end } = range;
   const known = { ...stored, end_offset: end };
-  const floor = floorIn(range, places, partition);
+  const floor = floorIn(range, groupOffsets, partition);
   if (floor !== undefined) return { ...known, floor, lag: end - Math.max(start, floor) };
   // Most clients commit nothing for an empty partition, which must not hide the sum of the others.
   if (next === undefined)
@@ -35,30 +39,30 @@ export function committedFigures(range: Range | Refusal | undefined, places: Kno
 /**
  * By partition: a group's commits and floors, the proxy's notes on how it started, and its commits on a view's base.
  */
-export interface KnownPlaces extends Pick<StoredGroupOffsets, 'commits' | 'floors'> {
+export interface KnownGroupOffsets extends Pick<StoredGroupOffsets, 'commits' | 'floors'> {
   readonly notes?: ReadonlyMap<number, StartNote> | undefined;
   readonly baseCommits?: StoredGroupOffsets['commits'] | undefined;
 }
 
 /** `ranges` has each partition of the topic, and `assigned` those that the group's members have. */
-export function placeFactsOf(
+export function collectResumeFacts(
   ranges: readonly (Range | Refusal)[],
-  places: KnownPlaces,
+  groupOffsets: KnownGroupOffsets,
   assigned: ReadonlySet<number> | undefined,
-): PlaceFacts[] {
+): ResumeFacts[] {
   return ranges.map((found, id) => {
     const range = found instanceof Refusal ? undefined : found;
     const known = {
-      floor: floorIn(range, places, id),
-      note: places.notes?.get(id),
-      baseCommit: places.baseCommits?.get(id),
+      floor: floorIn(range, groupOffsets, id),
+      note: groupOffsets.notes?.get(id),
+      baseCommit: groupOffsets.baseCommits?.get(id),
     };
-    return { id, range, commit: places.commits.get(id), ...known, isAssigned: assigned?.has(id) === true };
+    return { id, range, commit: groupOffsets.commits.get(id), ...known, isAssigned: assigned?.has(id) === true };
   });
 }
 
 /** A floor beyond the log's end is left over from a truncated or recreated log, and is ignored. */
-function floorIn(range: Range | undefined, { floors }: KnownPlaces, partition: number): number | undefined {
+function floorIn(range: Range | undefined, { floors }: KnownGroupOffsets, partition: number): number | undefined {
   const floor = floors.get(partition);
   return floor !== undefined && floor <= (range?.end ?? Infinity) ? floor : undefined;
 }
@@ -90,21 +94,22 @@ export function membershipOf(group: KafkaGroup | Refusal, topic: string): Member
   return { members: inOrder(members), ...(group.state !== 'Dead' && { kafka_state: group.state }) };
 }
 
-type Places = Pick<StoredGroupOffsets, 'commits' | 'floors'>;
+type ResumeOffsets = Pick<StoredGroupOffsets, 'commits' | 'floors'>;
 
 /**
  * Says whether a group is further ahead on a view or on its source topic, so that no advice deletes the newer offsets.
  * Names no side if they are level, as after a copy in either direction, or if each is ahead in some partition.
  */
-export function furtherSide(view: Places, base: Places): { readonly further_on?: 'view' | 'base' } {
+export function furtherSide(view: ResumeOffsets, base: ResumeOffsets): { readonly further_on?: 'view' | 'base' } {
   if (leads(view, base)) return { further_on: 'view' };
   return leads(base, view) ? { further_on: 'base' } : {};
 }
 
-function leads(one: Places, other: Places): boolean {
-  const placeIn = ({ commits, floors }: Places, id: number): number => commits.get(id) ?? floors.get(id) ?? -1;
+function leads(one: ResumeOffsets, other: ResumeOffsets): boolean {
+  const resumeOffsetIn = ({ commits, floors }: ResumeOffsets, id: number): number =>
+    commits.get(id) ?? floors.get(id) ?? -1;
   return (
-    [...one.commits].some(([id, offset]) => offset > placeIn(other, id)) &&
-    [...other.commits, ...other.floors].every(([id, offset]) => offset <= placeIn(one, id))
+    [...one.commits].some(([id, offset]) => offset > resumeOffsetIn(other, id)) &&
+    [...other.commits, ...other.floors].every(([id, offset]) => offset <= resumeOffsetIn(one, id))
   );
 }

@@ -64,7 +64,7 @@ export class MatchWalk {
       const log = await open(this.#name, signal);
       this.#topicId = (await log.stateFor([], [], signal)).topicId;
       this.#id = Buffer.from(this.#topicId ?? '', 'base64url').toString('hex');
-      for (const cursor of this.#cursors) cursor.follow(gaps.of(this.#placeOf(cursor), true));
+      for (const cursor of this.#cursors) cursor.follow(gaps.of(this.#identifyPartition(cursor), true));
       const identities = this.#cursors.flatMap((cursor) => cursor.identities);
       const state = await log.stateFor([], identities, signal);
       for (const cursor of this.#cursors) cursor.check(state);
@@ -127,10 +127,14 @@ export class MatchWalk {
     const epoch = epochs.find(({ first, last }) => first < next && next - 1 <= last)?.epoch;
     if (hasLeftOut || epoch === undefined || this.#id === '') return;
     const abortedIn = aborted.length > 0 ? epoch : Infinity;
-    this.#deps.gaps.note(this.#placeOf(cursor), { from, next, epoch, epochFrom: next - 1, abortedIn }, logStart);
+    this.#deps.gaps.note(
+      this.#identifyPartition(cursor),
+      { from, next, epoch, epochFrom: next - 1, abortedIn },
+      logStart,
+    );
   }
 
-  #placeOf({ entry }: MatchCursor): FilteredPartition {
+  #identifyPartition({ entry }: MatchCursor): FilteredPartition {
     return { entry, topic: this.#name.topic, id: this.#id, partition: this.#name.partition };
   }
 

@@ -6,7 +6,7 @@ import { compileMsOf } from '../../server/run/compile-time.js';
 import type { ComparedDefinition, CompareTask } from './compare/compare-task.js';
 
 /** Where `optionsOf` in `../../engine/scan/compile/bound-options.ts` puts the hashes of the listed schemas. */
-const SCHEMAS_PLACE = 4;
+const SCHEMAS_INDEX = 4;
 
 /** Time allowed for each path in `keep`, `hide` or `hash`. Parsing and comparing one takes up to a fifth of this. */
 const COMPARED_PATH_MS = 1;
@@ -20,7 +20,7 @@ function planCompared(definition: SavedDefinition): ComparedDefinition | undefin
   try {
     return {
       filter: { ...planSavedFilter(definition, ''), expectDigest: digest },
-      listedSchemas: JSON.stringify((JSON.parse(options) as unknown[])[SCHEMAS_PLACE]),
+      listedSchemas: JSON.stringify((JSON.parse(options) as unknown[])[SCHEMAS_INDEX]),
       secretMark: secretMarkIn(options),
     };
   } catch (thrown) {

@@ -141,10 +141,10 @@ export class TopicAdmin {
     const doubted = new Set(ids.flatMap((id, at) => (id !== undefined && isGone(topics[at]!, id) ? at : [])));
     if (doubted.size === 0) return topics;
     await this.#until(async () => {
-      const places = [...doubted];
-      const asked = places.map((at) => names[at]!);
+      const indexes = [...doubted];
+      const asked = indexes.map((at) => names[at]!);
       const { answers, isEveryone } = await this.#sendToEach(topicsNamed(asked, METADATA_WITH_IDS));
-      for (const [index, at] of places.entries()) {
+      for (const [index, at] of indexes.entries()) {
         const seen = answers.map((answer) => answer[index]!);
         const deletedCount = seen.filter((topic) => isGone(topic, ids[at]!)).length;
         const isAgreed = deletedCount === 0 ? seen.length > 0 : deletedCount === seen.length && isEveryone;

@@ -9,8 +9,8 @@ const GROUPS_NAMED_MAX = 5;
 export function groupsPastZeroIn({ commits, floors }: TopicReaders, name: string): Map<string, Commits> {
   const groups = new Map<string, Commits>();
   for (const [group, read] of commits.get(name) ?? []) {
-    const places = [...read(), ...(floors.get(name)?.get(group)?.() ?? [])];
-    const past = new Map(places.filter(([, offset]) => offset > 0));
+    const offsets = [...read(), ...(floors.get(name)?.get(group)?.() ?? [])];
+    const past = new Map(offsets.filter(([, offset]) => offset > 0));
     if (past.size > 0) groups.set(group, past);
   }
   return groups;

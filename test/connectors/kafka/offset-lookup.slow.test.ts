@@ -168,12 +168,12 @@ describe('a part of a topic', () => {
 describe("a group's commits", () => {
   it('are asked for again while a new cluster makes its coordinators', async () => {
     const { lookup } = Object.assign(new FakeCluster(), { errors: [15] });
-    expect((await lookup.places('billing', 'eu')).commits.get(0)).toBe(3);
+    expect((await lookup.fetchStoredOffsets('billing', 'eu')).commits.get(0)).toBe(3);
   });
 
   it('are refused at once if the login may not see them', async () => {
     const { lookup } = Object.assign(new FakeCluster(), { errors: [30] });
-    await expect(lookup.places('billing', 'eu')).rejects.toThrow('Describe on the group');
+    await expect(lookup.fetchStoredOffsets('billing', 'eu')).rejects.toThrow('Describe on the group');
   });
 });
 
@@ -197,7 +197,7 @@ describe('the readers of topics', () => {
   it('have their floors apart from their commits', async () => {
     const { lookup } = new FakeCluster();
     expect([...(await lookup.readers()).floors.get('eu')!.get('2-149')!()]).toEqual([[1, 7]]);
-    expect([...(await lookup.places('billing', 'eu')).floors]).toEqual([[1, 7]]);
+    expect([...(await lookup.fetchStoredOffsets('billing', 'eu')).floors]).toEqual([[1, 7]]);
   });
 
   it('are found by their assignments too, from one list and without describing empty groups', async () => {

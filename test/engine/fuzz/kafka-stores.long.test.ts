@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';
 import { type Problem, problemOf } from '../../../src/core/error-codes.js';
-import { openPlace } from '../../../src/engine/scan/segment-place.js';
+import { openSegmentSource } from '../../../src/engine/scan/segment-place.js';
 import { HEAD_BYTES, RECORDS_AT } from '../../../src/engine/segment/kafka/layout.js';
 import type { Isolation } from '../../../src/engine/source/files/listed-partition.js';
 import { fileNameOf } from '../../../src/engine/source/files/segment-name.js';
@@ -38,7 +38,7 @@ const PARTITIONS = KAFKA_PARTITIONS.map((recorded) => {
 });
 const stores = new Stores(Object.fromEntries(PARTITIONS.map(({ name, store }) => [name, { folder: store }])));
 const runners = [newKernel(), undefined].map((kernel) =>
-  newRunner({ kernel, openSegment: (...segment) => openPlace(stores, ...segment) }),
+  newRunner({ kernel, openSegment: (...segment) => openSegmentSource(stores, ...segment) }),
 );
 
 interface Reading {

@@ -17,7 +17,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Problem } from '../../../src/core/error-codes.js';
-import { openPlace } from '../../../src/engine/scan/segment-place.js';
+import { openSegmentSource } from '../../../src/engine/scan/segment-place.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { fileNameOf } from '../../../src/engine/source/files/segment-name.js';
 import { Stores } from '../../../src/engine/source/files/store.js';
@@ -48,7 +48,7 @@ function read(
   { start = 'first', beforeFirst, ...options }: Reading = {},
 ): ScanResult | { readonly problem: Problem } {
   const stores = new Stores({ data: { folder: store } });
-  const runner = newRunner({ openSegment: (...segment) => openPlace(stores, ...segment) });
+  const runner = newRunner({ openSegment: (...segment) => openSegmentSource(stores, ...segment) });
   const [stream, topic, partition] = name.split('/');
   const filters = [{ id: 'f', filter: EVERYTHING, start }];
   const source = { stream, topic };

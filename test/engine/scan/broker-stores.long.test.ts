@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Isolation } from '../../../src/engine/source/files/listed-partition.js';
 import { Stores } from '../../../src/engine/source/files/store.js';
 import { kafkaReader } from '../../../src/engine/segment/kafka/reader.js';
-import { openPlace } from '../../../src/engine/scan/segment-place.js';
+import { openSegmentSource } from '../../../src/engine/scan/segment-place.js';
 import type { Page } from '../../../src/api/page.js';
 import type { StartInput } from '../../../src/api/scan-request.js';
 import { fuzzSample } from '../../support/fuzz-mode.js';
@@ -56,7 +56,7 @@ function read(
 ): Page[] {
   const stores = new Stores({ data: { folder: root } });
   const runners = KERNELS[engine].map((kernel) =>
-    newRunner({ kernel, openSegment: (...segment) => openPlace(stores, ...segment) }),
+    newRunner({ kernel, openSegment: (...segment) => openSegmentSource(stores, ...segment) }),
   );
   const partition = listed(stores, name, { starts: [start], isolation });
   const [stream, topic, id] = name.split('/');

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { PARTITION_ENTRIES_MAX } from '../../../src/core/limits/read-limits.js';
 import { SEGMENTS_PER_SCAN_MAX } from '../../../src/core/limits/limits.js';
-import { openPlace } from '../../../src/engine/scan/segment-place.js';
+import { openSegmentSource } from '../../../src/engine/scan/segment-place.js';
 import { planPartition, topicName } from '../../../src/engine/scan/plan/plan-partition.js';
 import { releaseTest } from '../../support/release-test.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
@@ -52,7 +52,7 @@ afterAll(() => rmSync(base, { recursive: true }));
 const runner = newRunner({
   openSegment(wanted, ...more) {
     if ('store' in wanted.place) opened.push(wanted.place.path.slice(-6));
-    return openPlace(stores, wanted, ...more);
+    return openSegmentSource(stores, wanted, ...more);
   },
 });
 

@@ -1,7 +1,7 @@
 /** The reply from a broker's folder doesn't depend on where a slice happens to end. */
 import { realpathSync } from 'node:fs';
 import { afterAll, expect, it } from 'vitest';
-import { openPlace } from '../../../src/engine/scan/segment-place.js';
+import { openSegmentSource } from '../../../src/engine/scan/segment-place.js';
 import { encodeIggySegment, type IggyRecord } from '../../support/segment/iggy-frames.js';
 import { fileNameOf } from '../../../src/engine/source/files/segment-name.js';
 import { Stores } from '../../../src/engine/source/files/store.js';
@@ -18,7 +18,7 @@ afterAll(removeFolders);
 /** Scans in one slice, and again with a slice for every step. Returns the page that both must give. */
 function pageOf(folder: string, name: string, start: 'first' | { offset: number } = 'first') {
   const stores = new Stores({ data: { folder: realpathSync(folder) } });
-  const runner = newRunner({ recordsBetweenChecks: 1, openSegment: (...place) => openPlace(stores, ...place) });
+  const runner = newRunner({ recordsBetweenChecks: 1, openSegment: (...place) => openSegmentSource(stores, ...place) });
   const { segments: _, ...request } = requestOf([], { store: 'data', reply: 'offsets', start });
   const partition = listed(stores, name);
   const [whole, stepped] = [WIDE_BOUNDS, { ...WIDE_BOUNDS, timeMaxMs: 0 }].map((bounds) =>

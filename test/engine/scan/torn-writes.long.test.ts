@@ -4,7 +4,7 @@
  */
 import { realpathSync } from 'node:fs';
 import { afterAll, describe, expect, it } from 'vitest';
-import { openPlace } from '../../../src/engine/scan/segment-place.js';
+import { openSegmentSource } from '../../../src/engine/scan/segment-place.js';
 import { fileNameOf } from '../../../src/engine/source/files/segment-name.js';
 import { Stores } from '../../../src/engine/source/files/store.js';
 import { winnow } from '../../support/command.js';
@@ -33,7 +33,7 @@ function record(offset: number, timestamp = TIME, text = 'kept'): IggyRecord {
 }
 
 const RUNNERS = [newKernel(), undefined].map((kernel) =>
-  newRunner({ kernel, recordsBetweenChecks: 1, openSegment: (...place) => openPlace(stores, ...place) }),
+  newRunner({ kernel, recordsBetweenChecks: 1, openSegment: (...place) => openSegmentSource(stores, ...place) }),
 );
 
 describe.each<[string, (records: IggyRecord[]) => Uint8Array]>([

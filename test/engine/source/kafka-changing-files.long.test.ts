@@ -18,7 +18,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Refusal } from '../../../src/core/error-codes.js';
-import { openPlace } from '../../../src/engine/scan/segment-place.js';
+import { openSegmentSource } from '../../../src/engine/scan/segment-place.js';
 import { FileFolder } from '../../../src/engine/source/files/file-folder.js';
 import { listLog } from '../../../src/engine/source/files/kafka/list-log.js';
 import { fileNameOf, offsetsNamed } from '../../../src/engine/source/files/segment-name.js';
@@ -43,7 +43,7 @@ beforeEach(() => {
 afterEach(() => rmSync(store, { recursive: true }));
 
 const stores = () => new Stores({ data: { folder: store, layout: 'kafka' } });
-const runner = newRunner({ openSegment: (...segment) => openPlace(stores(), ...segment) });
+const runner = newRunner({ openSegment: (...segment) => openSegmentSource(stores(), ...segment) });
 const list = (options?: ListOptions) => listed(stores(), `data/${topic}/0`, options);
 const pathOf = (offset: number, ending?: string) => join(folder, fileNameOf(offset, ending));
 

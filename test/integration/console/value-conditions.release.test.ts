@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { celField, type SearchRecord } from '../../../src/client/client.js';
 import { listOf } from '../../../src/console/parts/use-load.js';
-import { toRequestFields, type ShownPlace } from '../../../src/console/parts/place.js';
+import { toRequestFields, type TopicLocation } from '../../../src/console/parts/place.js';
 import { conditionsFor } from '../../../src/console/records/conditions.js';
 import { childrenOf, type Json } from '../../../src/core/json/json-levels.js';
 import { TopicReader } from '../../../src/console/records/topic-reader.js';
@@ -23,7 +23,7 @@ beforeAll(async () => void (registry = await startRecordedRegistry()));
 afterAll(() => registry.stop());
 const stage = new Stage(() => ({ WINNOW_SCHEMAS_REGISTRY_URL: registry.url }));
 
-const placeOf = (topic: string): ShownPlace => ({ kind: 'store', name: 'shop', stream: 'shop', topic });
+const placeOf = (topic: string): TopicLocation => ({ kind: 'store', name: 'shop', stream: 'shop', topic });
 
 function search(topic: string, filter: string): Promise<SearchRecord[]> {
   return listOf(

@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { Audit, type AuditLine, NAME_LENGTH_MAX, TALLIED_LENGTH_MAX } from '../../../src/server/audit/audit.js';
 import type { Read } from '../../../src/server/audit/read.js';
-import { placesOf } from '../../../src/server/http/audit/places.js';
+import { findRecordSources } from '../../../src/server/http/audit/places.js';
 
 const PERIOD_MS = 60_000;
 const READ: Read = { caller: 'billing', login: 'key', address: '::1', via: 'scan', topic: 'orders', outcome: 'ok' };
@@ -93,5 +93,5 @@ it.each([
   ['orders.ndjson', { folder: '.', file: 'orders.ndjson' }],
 ])('the stored file %s is named by its path, not by its label', (path, place) => {
   const request = { source: { stream: 'label', topic: 'label' }, segments: [{ store: 'data', path }] };
-  expect(placesOf(request)).toEqual([{ store: 'data', ...place }]);
+  expect(findRecordSources(request)).toEqual([{ store: 'data', ...place }]);
 });

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { backupCatalog, checkCatalog, restoreCatalog } from '../../../src/server/catalog/backup.js';
 import { findDamage } from '../../../src/server/catalog/check.js';
 import type { Database } from '../../../src/server/catalog/db/database.js';
-import { type CatalogPlace, openCatalog, openDatabase } from '../../../src/server/catalog/open-catalog.js';
+import { type CatalogLocation, openCatalog, openDatabase } from '../../../src/server/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../../src/server/catalog/settings.js';
 import { CatalogScene, GROUP, PAID } from '../../support/catalog/catalog-scene.js';
 import { CatalogTrial, TIGHT_LIMITS } from '../../support/catalog/catalog-trial.js';
@@ -16,12 +16,12 @@ import { Seeded } from '../../support/random/seeded.js';
 const folder = mkdtempSync(join(tmpdir(), 'winnow-backup-'));
 let files = 0;
 const newFile = (): string => join(folder, String(++files));
-const inFile = (): CatalogPlace => ({ file: newFile(), url: '' });
+const inFile = (): CatalogLocation => ({ file: newFile(), url: '' });
 
 const settings = { ...DEFAULT_SETTINGS, limits: TIGHT_LIMITS };
 
 /** A catalog after some work, and its backup. */
-async function worked(place: CatalogPlace): Promise<string> {
+async function worked(place: CatalogLocation): Promise<string> {
   const catalog = (await openCatalog({ ...place, ...settings }))!;
   const trial = new CatalogTrial(new Seeded(3), catalog);
   for (let batch = 0; batch < 60; batch++) await trial.batch(4);
@@ -48,7 +48,7 @@ function withoutEpoch(file: string): string {
     .replaceAll(/"(catalog_position|last_group_id|epoch)":\d+/g, '');
 }
 
-let used: CatalogPlace;
+let used: CatalogLocation;
 let backup: string;
 beforeAll(async () => {
   used = inFile();

@@ -5,25 +5,25 @@ import { dirname, join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { backupCatalog, beginCatalogEpoch, checkCatalog, restoreCatalog } from '../../../src/server/catalog/backup.js';
 import { beginEpoch } from '../../../src/server/catalog/epochs.js';
-import { type CatalogPlace, openCatalog, openDatabase } from '../../../src/server/catalog/open-catalog.js';
+import { type CatalogLocation, openCatalog, openDatabase } from '../../../src/server/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../../src/server/catalog/settings.js';
 import { CatalogScene, GROUP, OPEN, OTHER, PAID, refusalOf } from '../../support/catalog/catalog-scene.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-epochs-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const newPlace = (): CatalogPlace => ({ file: join(mkdtempSync(join(folder, 'in-')), 'catalog.db'), url: '' });
+const newPlace = (): CatalogLocation => ({ file: join(mkdtempSync(join(folder, 'in-')), 'catalog.db'), url: '' });
 
 let runs = 0;
 
 /** Runs `work` as one life of a service. */
-async function during<T>(place: CatalogPlace, work: (scene: CatalogScene) => Promise<T>): Promise<T> {
+async function during<T>(place: CatalogLocation, work: (scene: CatalogScene) => Promise<T>): Promise<T> {
   const catalog = (await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!;
   return work(new CatalogScene(catalog, 100 * ++runs)).finally(() => catalog.close());
 }
 
 /** A catalog at position 2. */
-async function usedPlace(): Promise<CatalogPlace> {
+async function usedPlace(): Promise<CatalogLocation> {
   const place = newPlace();
   await during(place, (scene) => Promise.all([scene.register('kept'), scene.createGroup()]));
   return place;
@@ -40,7 +40,7 @@ async function takeNumbers(scene: CatalogScene): Promise<Record<string, number>>
   };
 }
 
-type Copy = (from: CatalogPlace, to: CatalogPlace) => unknown;
+type Copy = (from: CatalogLocation, to: CatalogLocation) => unknown;
 const copyFile: Copy = (from, to) => copyFileSync(from.file, to.file);
 const copyFolder: Copy = (from, to) => {
   rmSync(dirname(to.file), { recursive: true });

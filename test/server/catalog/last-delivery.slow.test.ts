@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { backupCatalog, restoreCatalog } from '../../../src/server/catalog/backup.js';
 import { migrate } from '../../../src/server/catalog/db/migrations.js';
-import { type CatalogPlace, openDatabase } from '../../../src/server/catalog/open-catalog.js';
+import { type CatalogLocation, openDatabase } from '../../../src/server/catalog/open-catalog.js';
 import { sqlCatalog } from '../../../src/server/catalog/sql-catalog.js';
 import { PAST_VIEWS_BYTES_MAX } from '../../../src/core/limits/catalog-limits.js';
 import { CatalogScene, OPEN, PAID, refusalOf } from '../../support/catalog/catalog-scene.js';
@@ -19,7 +19,7 @@ const UNKNOWN = { state: 'deleted', delivery: undefined };
 
 afterAll(removeFolders);
 
-async function open(place: CatalogPlace) {
+async function open(place: CatalogLocation) {
   const database = (await openDatabase(place))!;
   await migrate(database);
   const scene = new CatalogScene(sqlCatalog(database));

@@ -6,7 +6,7 @@ import { backupCatalog, beginCatalogEpoch, checkCatalog } from '../../../src/ser
 import type { Database } from '../../../src/server/catalog/db/database.js';
 import { migrate, type Migration, MIGRATIONS, schemaVersion } from '../../../src/server/catalog/db/migrations.js';
 import { openSqlite } from '../../../src/server/catalog/db/sqlite.js';
-import { type CatalogPlace, openDatabase } from '../../../src/server/catalog/open-catalog.js';
+import { type CatalogLocation, openDatabase } from '../../../src/server/catalog/open-catalog.js';
 import { sqlCatalog } from '../../../src/server/catalog/sql-catalog.js';
 import { definitionIn } from '../../../src/cli/apply/entry.js';
 import { cel, Winnow } from '../../../src/client/client.js';
@@ -41,7 +41,7 @@ const AFTER_NEXT: Migration = { oldest: OURS + 1, statements: ['ALTER TABLE filt
 afterEach(stopServices);
 afterAll(removeFolders);
 
-async function opened(place: CatalogPlace): Promise<Database> {
+async function opened(place: CatalogLocation): Promise<Database> {
   const database = (await openDatabase(place))!;
   onTestFinished(() => database.close());
   return database;

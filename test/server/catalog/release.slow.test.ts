@@ -12,7 +12,7 @@ import { backupCatalog, checkCatalog, restoreCatalog } from '../../../src/server
 import type { SqlValue } from '../../../src/server/catalog/db/database.js';
 import { migrate, MIGRATIONS } from '../../../src/server/catalog/db/migrations.js';
 import { noteDigest } from '../../../src/server/catalog/groups/start-note.js';
-import { type CatalogPlace, openCatalog, openDatabase } from '../../../src/server/catalog/open-catalog.js';
+import { type CatalogLocation, openCatalog, openDatabase } from '../../../src/server/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../../src/server/catalog/settings.js';
 import { commitOf, floorOf, isReset, metadataOf } from '../../../src/connectors/kafka/floor.js';
 import { CatalogScene, PAID } from '../../support/catalog/catalog-scene.js';
@@ -26,14 +26,14 @@ const [kind, databases] = testDatabases()[0]!;
 const { create: newFile, createPlace: inFile } = sqliteDatabases();
 
 /** The file as the release left it. */
-async function fileOfRelease(): Promise<CatalogPlace> {
+async function fileOfRelease(): Promise<CatalogLocation> {
   const file = newFile();
   copyFileSync(join(RELEASE, 'catalog.db'), file);
   return { file, url: '' };
 }
 
 /** A database with the tables of the release and the rows of its backup. */
-async function databaseOfRelease(): Promise<CatalogPlace> {
+async function databaseOfRelease(): Promise<CatalogLocation> {
   const place = databases.createPlace();
   const database = (await openDatabase(place))!;
   await migrate(database, MIGRATIONS.slice(0, 1));
@@ -54,7 +54,7 @@ async function databaseOfRelease(): Promise<CatalogPlace> {
 }
 
 /** What a backup of the release fills. */
-async function restored(place: CatalogPlace): Promise<CatalogPlace> {
+async function restored(place: CatalogLocation): Promise<CatalogLocation> {
   expect(await restoreCatalog(place, BACKUP)).toBe(22);
   return place;
 }
@@ -160,8 +160,8 @@ describe('release 0.3.0, with an active, a paused and a deleted view', () => {
   const backup = resolve(RELEASE, '../release-0.3.0/catalog-backup.jsonl');
 
   it.each([
-    ['its catalog', inFile, (place: CatalogPlace) => copyFileSync(resolve(backup, '../catalog.db'), place.file)],
-    [`its backup in ${kind}`, () => databases.createPlace(), (place: CatalogPlace) => restoreCatalog(place, backup)],
+    ['its catalog', inFile, (place: CatalogLocation) => copyFileSync(resolve(backup, '../catalog.db'), place.file)],
+    [`its backup in ${kind}`, () => databases.createPlace(), (place: CatalogLocation) => restoreCatalog(place, backup)],
   ])('has %s migrated, and a later backup keeps take-overs but no commits', async (_, newPlace, fill) => {
     const [place, copy, file] = [newPlace(), databases.createPlace(), newFile()];
     await fill(place);
@@ -236,11 +236,16 @@ describe.each([
   const backup = resolve(RELEASE, `../release-${release}/catalog-backup.jsonl`);
 
   it.each([
-    ['its catalog', inFile, (place: CatalogPlace) => copyFileSync(resolve(backup, '../catalog.db'), place.file), notes],
+    [
+      'its catalog',
+      inFile,
+      (place: CatalogLocation) => copyFileSync(resolve(backup, '../catalog.db'), place.file),
+      notes,
+    ],
     [
       `its backup in ${kind}`,
       () => databases.createPlace(),
-      (place: CatalogPlace) => restoreCatalog(place, backup),
+      (place: CatalogLocation) => restoreCatalog(place, backup),
       NO_NOTES,
     ],
   ])('has %s opened whole', async (_, newPlace, fill, { groups, origin, onceKept }) => {

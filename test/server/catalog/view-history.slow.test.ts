@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { backupCatalog, restoreCatalog } from '../../../src/server/catalog/backup.js';
 import { migrate } from '../../../src/server/catalog/db/migrations.js';
-import { type CatalogPlace, openDatabase } from '../../../src/server/catalog/open-catalog.js';
+import { type CatalogLocation, openDatabase } from '../../../src/server/catalog/open-catalog.js';
 import { sqlCatalog } from '../../../src/server/catalog/sql-catalog.js';
 import {
   HISTORY_ENTRIES_MAX,
@@ -27,7 +27,7 @@ const rateOf = (byte_rate: number | null) => ({ kind: 'set_view_rate', ...VIEW, 
 
 afterAll(removeFolders);
 
-async function open(place: CatalogPlace) {
+async function open(place: CatalogLocation) {
   const database = (await openDatabase(place))!;
   await migrate(database);
   let nowMicros = 0;

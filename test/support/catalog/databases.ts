@@ -9,7 +9,7 @@ import { afterAll, beforeAll } from 'vitest';
 import type { Database } from '../../../src/server/catalog/db/database.js';
 import { openPostgres } from '../../../src/server/catalog/db/postgres.js';
 import { openSqlite } from '../../../src/server/catalog/db/sqlite.js';
-import type { CatalogPlace } from '../../../src/server/catalog/open-catalog.js';
+import type { CatalogLocation } from '../../../src/server/catalog/open-catalog.js';
 import { testSize, testSuite } from '../fuzz-mode.js';
 import { type PostgresServer, startPostgres } from './postgres.js';
 
@@ -17,7 +17,7 @@ export interface TestDatabase {
   /** Returns the file or the URL of a new, empty database. */
   create(): string;
   /** The same as `create`, in the form that the configuration has. */
-  createPlace(): CatalogPlace;
+  createPlace(): CatalogLocation;
   /** Connects to what `create` returned. */
   open(fileOrUrl: string): Database;
 }

@@ -11,7 +11,7 @@ import { Evaluator } from '../../../src/engine/filter/reference/evaluate.js';
 import { sharedDecoders } from '../../../src/engine/scan/compile/payload-decoders.js';
 import { ExplainingProgram } from '../../../src/engine/scan/preview/explaining-program.js';
 import type { BlockName, ColumnReport } from '../../../src/engine/scan/columns/exchange.js';
-import { openPlace } from '../../../src/engine/scan/segment-place.js';
+import { openSegmentSource } from '../../../src/engine/scan/segment-place.js';
 import type { SliceRunner } from '../../../src/engine/scan/slice.js';
 import type { BlockTask } from '../../../src/engine/scan/task.js';
 import { Stores } from '../../../src/engine/source/files/store.js';
@@ -105,8 +105,8 @@ export class ColumnStage {
     this.wanted = [];
   }
 
-  private open(...segment: Parameters<typeof openPlace> extends [unknown, ...infer Rest] ? Rest : never) {
-    const source = openPlace(this.stores, ...segment);
+  private open(...segment: Parameters<typeof openSegmentSource> extends [unknown, ...infer Rest] ? Rest : never) {
+    const source = openSegmentSource(this.stores, ...segment);
     const read = source.read.bind(source);
     source.read = (position, into, at, length) => {
       this.totals.bytesRead += length;

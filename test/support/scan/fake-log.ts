@@ -2,7 +2,7 @@
  * An in-memory Kafka partition that answers like a broker. It returns one or more whole batches, starting with the one
  * that contains the offset, and the aborted transactions that overlap them.
  */
-import { buildChunk, placeOfLast } from '../../../src/connectors/kafka/client/log-chunk.js';
+import { buildChunk, findOffsetNearLast } from '../../../src/connectors/kafka/client/log-chunk.js';
 import type { LogChunk } from '../../../src/engine/source/log-chunk.js';
 import type { RemotePartition } from '../../../src/connectors/remote/remote-log.js';
 import { kafkaBatch, type KafkaRecordInput } from '../kafka/kafka-writer.js';
@@ -78,7 +78,7 @@ export class FakeLog implements Omit<RemotePartition, 'stateFor'> {
   }
 
   nearLast(signal: AbortSignal): Promise<number> {
-    return placeOfLast(this, 0, signal);
+    return findOffsetNearLast(this, 0, signal);
   }
 
   end(): Promise<number> {

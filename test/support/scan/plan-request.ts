@@ -4,7 +4,7 @@ import { checkLogName } from '../../../src/server/run/logs/logs.js';
 import { logStateOf, planPartition } from '../../../src/engine/scan/plan/plan-partition.js';
 import { type PlannedPartition, planSegments } from '../../../src/engine/scan/plan/plan-segments.js';
 import { type PlanInput, planScan, type ScanPlan } from '../../../src/engine/scan/plan/plan.js';
-import type { PartitionPlace } from '../../../src/engine/scan/plan/query.js';
+import type { PartitionLocation } from '../../../src/engine/scan/plan/query.js';
 import type { ListedPartition } from '../../../src/engine/source/files/listed-partition.js';
 import type { ScanRequest } from '../../../src/api/scan-request.js';
 
@@ -18,7 +18,7 @@ export function planRequest(
   return planScan({ ...input, query, partition: partitionOf(query.place, listed) });
 }
 
-function partitionOf(place: PartitionPlace, listed: ListedPartition | undefined): PlannedPartition {
+function partitionOf(place: PartitionLocation, listed: ListedPartition | undefined): PlannedPartition {
   if (listed !== undefined) return { segments: planPartition(listed), state: logStateOf(listed) };
   checkLogName(place);
   const { broker, segments, isolation } = place;

@@ -7,7 +7,7 @@ import type { StoredView } from '../../../src/server/catalog/views/view.js';
 import type { KafkaGroup } from '../../../src/connectors/kafka/client/group-members.js';
 import { OffsetAges } from '../../../src/views/positions/ages.js';
 import type { TopicAdmin } from '../../../src/views/topics/topic-admin.js';
-import type { PlaceRisks } from '../../../src/api/group-status.js';
+import type { OffsetRisks } from '../../../src/api/group-status.js';
 import { testDatabases } from '../../support/catalog/databases.js';
 
 const [[, databases]] = testDatabases();
@@ -51,7 +51,7 @@ async function warnedOn(day: number, changes: Partial<typeof kafka> = {}, keep_p
     warn: (fields) => logged.push(fields),
   });
   await watch.follow((await watch.known())!, admin.offsetLookup());
-  return watch.addTo<PlaceRisks>({}, 'eu', 'billing').may_miss?.[0]?.partitions ?? [];
+  return watch.addTo<OffsetRisks>({}, 'eu', 'billing').may_miss?.[0]?.partitions ?? [];
 }
 
 beforeEach(async () => {

@@ -1,7 +1,7 @@
 /** Where a Kafka group could miss matches, and what its floors mean for its lag (docs/operating/monitoring.md). */
 import { describe, expect, it } from 'vitest';
 import { Refusal } from '../../../src/core/error-codes.js';
-import { committedFigures, placeFactsOf, unreadRange } from '../../../src/views/status/kafka-lag.js';
+import { committedFigures, collectResumeFacts, unreadRange } from '../../../src/views/status/kafka-lag.js';
 import { risksOf } from '../../../src/views/positions/risks.js';
 
 const LOG = { start: 5, end: 20 };
@@ -30,7 +30,7 @@ const placesOf = ({ commits, floors, onBase, note = AT_END }: Group) => ({
   notes: new Map(RANGES.map((_, id) => [id, note])),
 });
 const risks = (group: Group, keepsPlace = true) =>
-  risksOf(placeFactsOf(RANGES, placesOf(group), new Set(group.assigned)), keepsPlace, NAMES);
+  risksOf(collectResumeFacts(RANGES, placesOf(group), new Set(group.assigned)), keepsPlace, NAMES);
 
 describe('a group may miss matches', () => {
   it.each<[string, Group, object | undefined]>([
@@ -72,7 +72,7 @@ describe('a group may miss matches', () => {
 
   it("in a partition whose leader doesn't answer", () => {
     const ranges = [new Refusal({ code: 'unavailable', detail: 'No answer.' })];
-    expect(risksOf(placeFactsOf(ranges, placesOf({}), new Set([0])), true, NAMES).may_miss).toHaveLength(1);
+    expect(risksOf(collectResumeFacts(ranges, placesOf({}), new Set([0])), true, NAMES).may_miss).toHaveLength(1);
   });
 
   it('and is promised floors only if the listener writes them', () => {

@@ -1,6 +1,6 @@
 /** Which revisions can have evaluated the record at offset 50, for the group `g`. */
 import { expect, it } from 'vitest';
-import { candidatesOf, type GroupPlace } from '../../../src/views/positions/candidates.js';
+import { candidatesOf, type GroupResumeState } from '../../../src/views/positions/candidates.js';
 import type { GroupSnapshot, HistoryEntry } from '../../../src/api/view-history.js';
 
 const MINUTE = 60_000_000;
@@ -16,7 +16,7 @@ function at(commit: number, more: Partial<GroupSnapshot> = {}, end = 100): Parti
   return { snapshot: { at_micros: 0, end_offsets: [end], groups } };
 }
 
-function revisionsOf(history: HistoryEntry[], timeMicros = 0, resets: GroupPlace['resets'] = []) {
+function revisionsOf(history: HistoryEntry[], timeMicros = 0, resets: GroupResumeState['resets'] = []) {
   const found = candidatesOf(history, { group: 'g', commit: 100, resets }, { partition: 0, offset: 50, timeMicros });
   return [found.all, found.latest].map((some) => [...new Set(some.map((one) => one?.revision ?? '?'))].join(' '));
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { backupCatalog, restoreCatalog } from '../../../src/server/catalog/backup.js';
 import type { Catalog } from '../../../src/server/catalog/catalog.js';
-import { type CatalogPlace, openCatalog } from '../../../src/server/catalog/open-catalog.js';
+import { type CatalogLocation, openCatalog } from '../../../src/server/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../../src/server/catalog/settings.js';
 import { cel, type View, Winnow } from '../../../src/client/client.js';
 import { TopicAdmin } from '../../../src/views/topics/topic-admin.js';
@@ -17,7 +17,7 @@ import { newFolder, removeFolders } from '../../support/scan/column-store.js';
 const EU = cel`region == "eu"`;
 
 interface Side {
-  readonly place: CatalogPlace;
+  readonly place: CatalogLocation;
   readonly catalog: Catalog;
   view(): View;
   run(line: string, ...more: string[]): ReturnType<typeof runHere>;
@@ -31,7 +31,7 @@ let trial: Side;
 let name: string;
 let tests = 0;
 
-async function start(place: CatalogPlace = databases.createPlace(), isTrial = false): Promise<Side> {
+async function start(place: CatalogLocation = databases.createPlace(), isTrial = false): Promise<Side> {
   const catalog = (await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!;
   const { address } = await serviceWith(broker.env, { catalog, isTrial });
   const view = () => new Winnow({ address }).view(name);

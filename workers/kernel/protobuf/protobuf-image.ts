@@ -3,7 +3,7 @@
  * filter and its schemas, in `src/engine/codec/protobuf/kernel-image.ts`.
  *
  * The image has an `ImageMessage` for each message type. A message on a path that the filter reads (a *wanted* path)
- * has one of its own, in which each wanted field is an `ImagePlace`. The host writes the members that are `readonly`;
+ * has one of its own, in which each wanted field is an `ImagePathNode`. The host writes the members that are `readonly`;
  * the others start as zero unless their comment says otherwise.
  */
 import { PROTOBUF_IMAGE_AT } from '../layout';
@@ -27,7 +27,7 @@ export class Header {
   readonly payloadBytesMax: i32;
   readonly depthMax: u32;
   readonly slotCount: usize;
-  /** An array with the root `ImagePlace` of each schema. */
+  /** An array with the root `ImagePathNode` of each schema. */
   readonly roots: usize;
   /** Random bits for hashing map keys. */
   readonly seed: u64;
@@ -88,12 +88,12 @@ export class ImageField {
 
 /** A step of a wanted path: a field, an element, a byte, or the value of a map key. */
 @unmanaged
-export class ImagePlace extends ImageField {
+export class ImagePathNode extends ImageField {
   /** The index of the slot that receives the value, or −1 if no path ends here. */
   readonly slot: i32;
-  readonly parent: ImagePlace;
-  readonly child: ImagePlace | null;
-  readonly sibling: ImagePlace | null;
+  readonly parent: ImagePathNode;
+  readonly child: ImagePathNode | null;
+  readonly sibling: ImagePathNode | null;
   /** The index of an element or byte. Siblings are in ascending order. */
   readonly index: u32;
   /** What the node holds if its field isn't written: 0 for nothing, HAS_DEFAULT or IS_NULLABLE. */
@@ -111,7 +111,7 @@ export class ImagePlace extends ImageField {
   last: usize;
   /** For a repeated field: the number of elements so far, and the next one that is wanted. */
   count: u32;
-  awaited: ImagePlace | null;
+  awaited: ImagePathNode | null;
   /** The logical time at which the value began: see `protobuf-places.ts`. */
   born: u64;
 }
@@ -121,7 +121,7 @@ export class WantedKey {
   /** As `keyNumber` returns it. */
   readonly number: u64;
   readonly text: usize;
-  readonly place: ImagePlace;
+  readonly place: ImagePathNode;
 }
 
 export function header(): Header {

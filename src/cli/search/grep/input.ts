@@ -20,7 +20,7 @@ import { refuseEach } from '../../input/each-path.js';
 import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
 import { SMALL_FILE_BYTES } from '../../input/limits.js';
 import type { LineChunk } from '../../input/lines.js';
-import { type Input, logOf, type InputPlace, type TopicInput } from '../../input/list.js';
+import { type Input, logOf, type InputSource, type TopicInput } from '../../input/list.js';
 import { type InputReader, type PlainFile, readInput } from '../../input/open.js';
 import { InputReports } from './input-reports.js';
 import { LineReading } from './line-reading.js';
@@ -104,7 +104,7 @@ export class InputGrep implements InputReader {
     return this.lineReading.read(chunks, file, this.turn);
   }
 
-  async log(place: InputPlace, { mayGrow, file }: Parameters<InputReader['log']>[1]): Promise<void> {
+  async log(place: InputSource, { mayGrow, file }: Parameters<InputReader['log']>[1]): Promise<void> {
     const { options } = this.run;
     await this.turn;
     if (this.isSkipped) return;

@@ -21,5 +21,5 @@ export async function noteMissingSchema(run: GrepRun, found: GrepMatch, report: 
   const { options, payloads, advise } = run;
   const fault = options.codec === undefined && !payloads.isPlain(found) && (await payloads.decodingFault(found));
   if (fault && schemaText(fault) !== '' && payloads.trouble === undefined)
-    await report.say(`${report.placeOf(found)} is printed undecoded${schemaText(fault)}. ${advise(fault)}`);
+    await report.say(`${report.describeLocation(found)} is printed undecoded${schemaText(fault)}. ${advise(fault)}`);
 }

@@ -126,13 +126,13 @@ export class InputReport {
     else if (schemaText(this.examples.get(reason) ?? {}) === '') this.examples.set(reason, fault);
     if (!isListed || isRepeat) return;
     this.listed += 1;
-    const text = badRecordText(this.placeOf(found), fault);
+    const text = badRecordText(this.describeLocation(found), fault);
     if (!isOneOfSeveral || follow || strict) return this.trouble(text);
     this.firstBad = NEEDS_CODEC.has(causeOf(fault) ?? reason) ? `${text} ${ON_ITS_OWN}` : text;
     this.run.outcome.hasTrouble = true;
   }
 
-  placeOf(found: GrepMatch): string {
+  describeLocation(found: GrepMatch): string {
     if ('line' in found) return `line ${found.line}`;
     return `${this.origin.hasPartitions ? `partition ${found.partition}, ` : ''}offset ${found.record.offset}`;
   }

@@ -7,10 +7,10 @@
  */
 import { bufferOf } from '../../../core/record/buffer-of.js';
 import { type PlainPage, recordsOf } from '../../../engine/scan/pages/plain-page.js';
-import { placeOfSegments, type ScanQuery } from '../../../engine/scan/plan/query.js';
+import { locateSegments, type ScanQuery } from '../../../engine/scan/plan/query.js';
 import type { RowSpec } from '../../../engine/scan/plan/spec.js';
 import { mayHaveParts } from '../../input/docker.js';
-import type { LinePlace } from '../../input/lines.js';
+import type { LinePosition } from '../../input/lines.js';
 import type { PlainFile } from '../../input/open.js';
 import type { GrepArguments } from './arguments.js';
 import { isUtf8Between } from './encoding.js';
@@ -45,11 +45,11 @@ export function mayReadSpans(question: GrepQuestion, paths: readonly string[] = 
 export async function grepSpans(
   run: SpanRun,
   file: PlainFile,
-  from: LinePlace,
+  from: LinePosition,
   take: (findings: GrepResult) => Promise<void>,
   stop: AbortSignal,
   strideBytes = Math.min(CUT_STRIDE_BYTES, Math.ceil(from.position / from.line) * STRIDE_LINES),
-): Promise<LinePlace> {
+): Promise<LinePosition> {
   const { engine } = run.search;
   let onlyCounts = run.options.count === true && run.limit === Infinity;
   let place = from;
@@ -101,7 +101,7 @@ function readingOf(
   onlyCounts: boolean,
 ): SourceRead | undefined {
   if (span.lineBytesMax > engine.replyBytesMax) return undefined;
-  const place = placeOfSegments([{ format: 'ndjson', store, path, base_offset: 1, sealed: false }]);
+  const place = locateSegments([{ format: 'ndjson', store, path, base_offset: 1, sealed: false }]);
   const query: ScanQuery = {
     ...queryOf({ place }, { id: 'asked', ...filter }),
     reply: onlyCounts ? 'count' : 'records',

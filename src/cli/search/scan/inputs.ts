@@ -1,5 +1,5 @@
 /** Runs `winnow scan` over the inputs of `winnow grep`: several files, folders, pipes and compressed files. */
-import { placeOfSegments, type ScanQuery } from '../../../engine/scan/plan/query.js';
+import { locateSegments, type ScanQuery } from '../../../engine/scan/plan/query.js';
 import { type CommandOutput, EXIT_TROUBLE } from '../../command-output.js';
 import { localAdviser } from '../../faults.js';
 import type { FilterArguments, GivenFilter } from '../../filter-options.js';
@@ -40,7 +40,7 @@ export async function scanInputs(files: readonly string[], scan: InputsScan, out
   return withLocalEngine({ stores, brokers, ...deps }, async (engine) => {
     const names = inputs.map(brokerIn);
     // Scan an empty list of segments first, so that an invalid filter is rejected even if no input has a record.
-    const nothing = scan.queryAt({ place: placeOfSegments([]) });
+    const nothing = scan.queryAt({ place: locateSegments([]) });
     await readOnce(engine, { query: { ...nothing, registry: names[0] } }, { page: () => undefined });
     await printFilterWarnings(engine, filter, topicOf(inputs), output, names);
     const payloads = await Payloads.of(engine, filter, deps.schemas, names);

@@ -6,13 +6,13 @@ import { BYTES_PER_THREAD, SCAN_THREADS_MAX } from '../reader/limits.js';
 import { usableProcessors } from '../../../server/pool/processors.js';
 import { recogniseFormat } from '../../../engine/segment/formats.js';
 import { openFile } from '../../../engine/source/files/stored-file.js';
-import { placeOfSegments, type ScanQuery } from '../../../engine/scan/plan/query.js';
+import { locateSegments, type ScanQuery } from '../../../engine/scan/plan/query.js';
 import { type BrokerArgument, parseBrokerArgument } from '../../input/broker-argument.js';
 import type { ClusterArguments } from '../../input/cluster-option.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE } from '../../command-output.js';
 import { rethrowWithHints } from '../../input/file-hints.js';
 import { type FilterArguments, filterOf, type GivenFilter } from '../../filter-options.js';
-import type { InputPlace, Records } from '../../input/list.js';
+import type { InputSource, Records } from '../../input/list.js';
 import { lineSpans } from '../reader/line-spans.js';
 import { localAdviser } from '../../faults.js';
 import { namedClusters } from '../../input/named-clusters.js';
@@ -67,7 +67,7 @@ export async function runScanCommand(
     return scanInputs(files, { options, filter, limit, queryAt }, output);
   }
   const broker = parseBrokerArgument(file, options);
-  const query = queryFor({ place: broker ? partitionPlace(broker) : filePlace(file, options) }, options, filter);
+  const query = queryFor({ place: broker ? partitionLocation(broker) : fileLocation(file, options) }, options, filter);
   const printer: RecordPrinter = options.json === true ? new NdjsonPrinter(output) : new TablePrinter(output);
   const progress = new ProgressLine(process.stderr);
   const sources =
@@ -106,13 +106,13 @@ function isOneLog(file: string, options: ScanArguments): boolean {
   return known !== undefined || !looksLikeText(head.bytes);
 }
 
-function partitionPlace({ broker, stream, topic, partition }: BrokerArgument): InputPlace {
+function partitionLocation({ broker, stream, topic, partition }: BrokerArgument): InputSource {
   return { broker, source: { stream: stream!, topic: topic! }, partition_id: partition! };
 }
 
-function filePlace(file: string, options: ScanArguments): InputPlace {
+function fileLocation(file: string, options: ScanArguments): InputSource {
   const { segment, partitionId } = segmentOf(file, options);
-  return placeOfSegments([segment], partitionId);
+  return locateSegments([segment], partitionId);
 }
 
 function queryFor(records: Records, options: ScanArguments, filter: GivenFilter): ScanQuery {

@@ -42,7 +42,7 @@ export function restOfChunk(chunk: LogChunk, offset: number): LogChunk {
 }
 
 /** Returns an offset at or before the last visible record, or the log's `start` if there is none. */
-export async function placeOfLast(
+export async function findOffsetNearLast(
   log: Pick<RemotePartition, 'end' | 'read'>,
   start: number,
   signal: AbortSignal,

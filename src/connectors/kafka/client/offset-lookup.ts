@@ -158,7 +158,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
   }
 
   /** Returns a group's commits and floors on one topic. An unknown group has none, and so has a share group. */
-  async places(group: string, topic: string): Promise<StoredGroupOffsets> {
+  async fetchStoredOffsets(group: string, topic: string): Promise<StoredGroupOffsets> {
     const coordinator = await this.#send(undefined, coordinatorOf(group));
     this.#coordinators.set(group, coordinator.error ? this.#refusal(coordinator.error) : coordinator);
     const [answer] = coordinator.error ? [] : await this.#send(coordinator, createOffsetFetchRequest([group]));
@@ -170,7 +170,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
       };
     // Retry, because a new cluster creates its coordinators only when the first is requested.
     if (faultOf(error).isFinal || (this.#pausedMs += PAUSE_MS) > LOOKUP_RETRY_MS_MAX) throw this.#refusal(error);
-    return pause(PAUSE_MS).then(() => this.places(group, topic));
+    return pause(PAUSE_MS).then(() => this.fetchStoredOffsets(group, topic));
   }
 
   /** Returns the commits of all groups. Kafka can't be asked for the groups of one topic. */

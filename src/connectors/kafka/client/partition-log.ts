@@ -16,7 +16,7 @@ import { refuse } from '../../../core/error-codes.js';
 import { BROKER_FIRST_CHUNK_BYTES, BROKER_THROTTLE_MS_MAX } from '../../../core/limits/broker-limits.js';
 import { JOINT_FETCH_BYTES_MAX } from '../../../core/limits/broker-limits.js';
 import { areOfTwoLogs, type EpochRun, identityOfTopic, markOfIdentity } from '../../../core/log-identity.js';
-import { cutOf, type EpochEnd, type LogState, type ReaderPlace } from '../../../core/same-log.js';
+import { cutOf, type EpochEnd, type LogState, type ReaderPosition } from '../../../core/same-log.js';
 import type { LogChunk } from '../../../engine/source/log-chunk.js';
 import type { Prefetch, RemotePartition } from '../../remote/remote-log.js';
 import { BrokerFault, unlessAborted } from '../../remote/retries.js';
@@ -25,7 +25,7 @@ import { faultOf, HELD_BACK } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
 import { isBlank } from './fetch-ends.js';
 import { FetchPace } from './fetch-pace.js';
-import { buildChunk, placeOfLast, restOfChunk } from './log-chunk.js';
+import { buildChunk, findOffsetNearLast, restOfChunk } from './log-chunk.js';
 import {
   batchesFrom,
   epochEnd,
@@ -91,7 +91,7 @@ export class PartitionLog implements RemotePartition {
     const known = recent && leaderIn(recent, name.partition);
     const { topicId, leader } =
       known === undefined
-        ? await cluster.settled(signal, () => placeOf(cluster, name, isOfSearch))
+        ? await cluster.settled(signal, () => lookUpLeader(cluster, name, isOfSearch))
         : { topicId: printedId(recent!.id), leader: known };
     const log = new PartitionLog(cluster, name, topicId, leader);
     log.isOfSearch = isOfSearch;
@@ -103,11 +103,11 @@ export class PartitionLog implements RemotePartition {
    * for truncation. The log's end costs a request, so it is fetched only if `stored` has entries.
    */
   async stateFor(
-    stored: readonly ReaderPlace[],
+    stored: readonly ReaderPosition[],
     continued: readonly (string | undefined)[],
     signal: AbortSignal,
   ): Promise<LogState> {
-    const identities = [...stored.map((place) => place.log_identity), ...continued];
+    const identities = [...stored.map((position) => position.log_identity), ...continued];
     // There is no earlier position to check, as in a search's first window of each partition.
     if (stored.length === 0 && continued.every((one) => markOfIdentity(one) === undefined)) return this.stateWith([]);
     const own = identityOfTopic(this.topicId);
@@ -153,7 +153,7 @@ export class PartitionLog implements RemotePartition {
   }
 
   async nearLast(signal: AbortSignal): Promise<number> {
-    return placeOfLast(this, await this.start(signal), signal);
+    return findOffsetNearLast(this, await this.start(signal), signal);
   }
 
   offsetAt(timeUs: number, signal: AbortSignal): Promise<number> {
@@ -356,7 +356,7 @@ export class PartitionLog implements RemotePartition {
   }
 
   private async findLeader(): Promise<Leader> {
-    const { topicId, leader } = await placeOf(this.cluster, this.name);
+    const { topicId, leader } = await lookUpLeader(this.cluster, this.name);
     this.checkSameTopic(topicId);
     return leader;
   }
@@ -379,7 +379,7 @@ function leaderIn({ leaders, leaderEpochs }: TopicOutline, partition: number): L
   return address && { address, epoch: leaderEpochs?.[partition] ?? -1, ends: new Map() };
 }
 
-async function placeOf(
+async function lookUpLeader(
   cluster: Cluster,
   { topic, partition }: KafkaPartition,
   isOneOfMany: boolean = false,

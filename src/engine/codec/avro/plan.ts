@@ -88,7 +88,7 @@ class Planner {
     this.isDepthBound = this.facts.height > this.maxDepth;
     this.programs = new Map();
     this.waiting = [];
-    const place = this.words.length;
+    const address = this.words.length;
     this.begin(true);
     this.value(root, ROOT, 0, false);
     this.count(op.END);
@@ -100,7 +100,7 @@ class Planner {
     for (const { words, start } of this.waiting) {
       for (const word of words) this.words[word] = start;
     }
-    return place;
+    return address;
   }
 
   private begin(isRooted: boolean): void {
@@ -134,7 +134,7 @@ class Planner {
   ): void {
     switch (type.kind) {
       case 'record':
-        if (this.isInPlace(type)) return this.fields(type, node, level);
+        if (this.shouldInline(type)) return this.fields(type, node, level);
         this.count(op.CALL, NONE, level);
         this.later(this.words.length - 2, type, node, () => {
           this.begin(false);
@@ -178,7 +178,7 @@ class Planner {
   }
 
   /** True if the record should be inlined: it is used only once, or both it and the program are small. */
-  private isInPlace(type: AvroRecord): boolean {
+  private shouldInline(type: AvroRecord): boolean {
     if (this.facts.isMentionedOnce(type)) return true;
     return this.facts.sizeOf(type) <= SMALL_RECORD_TYPES && this.words.length <= SMALL_PROGRAM_WORDS;
   }
@@ -248,8 +248,8 @@ class Planner {
     this.emit(NONE, NONE);
     const checked = this.checked;
     this.loop(header, type.items, level);
-    for (const [place, child] of children.entries()) {
-      this.words[targets + 2 * place + 1] = this.words.length;
+    for (const [address, child] of children.entries()) {
+      this.words[targets + 2 * address + 1] = this.words.length;
       this.item(header, type.items, child, level, checked);
     }
     this.words[header + op.HEADER_AFTER] = this.words.length;
@@ -264,8 +264,8 @@ class Planner {
     for (const child of children) this.emit(this.trie.keyLength[child]!, this.trie.keyStart[child]!, NONE);
     const checked = this.checked;
     this.loop(header, type.values, level);
-    for (const [place, child] of children.entries()) {
-      this.words[targets + 3 * place + 2] = this.words.length;
+    for (const [address, child] of children.entries()) {
+      this.words[targets + 3 * address + 2] = this.words.length;
       const from = this.trie.below[child]!;
       const to = this.trie.belowEnd[child]!;
       if (from < to) this.read(op.CLEAR, from, to);

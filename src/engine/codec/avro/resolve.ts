@@ -44,22 +44,24 @@ class Resolver {
   private readonly resolved = new Map<AvroType, Map<AvroType, AvroType>>();
   private steps = 0;
 
-  /** `place` names the value in messages. */
-  type(writer: AvroType, wanted: AvroType, place: string, level: number): AvroType {
+  /** `valueLabel` names the value in messages. */
+  type(writer: AvroType, wanted: AvroType, valueLabel: string, level: number): AvroType {
     this.spend(1, level);
     if (writer.kind === 'union') {
-      const branches = writer.branches.map((own) => this.type(own, wanted === writer ? own : wanted, place, level + 1));
+      const branches = writer.branches.map((own) =>
+        this.type(own, wanted === writer ? own : wanted, valueLabel, level + 1),
+      );
       return { kind: 'union', branches };
     }
-    const reader = this.match(writer, wanted.kind === 'union' ? wanted.branches : [wanted], place, level);
+    const reader = this.match(writer, wanted.kind === 'union' ? wanted.branches : [wanted], valueLabel, level);
     const known = this.resolved.get(writer)?.get(reader);
     if (known !== undefined) return known;
     if (writer.kind === 'record' && reader.kind === 'record') return this.record(writer, reader, level);
     if (writer.kind === 'enum' && reader.kind === 'enum') return this.enumeration(writer, reader, level);
     if (writer.kind === 'array' && reader.kind === 'array')
-      return { kind: 'array', items: this.type(writer.items, reader.items, place, level + 1) };
+      return { kind: 'array', items: this.type(writer.items, reader.items, valueLabel, level + 1) };
     if (writer.kind === 'map' && reader.kind === 'map')
-      return { kind: 'map', values: this.type(writer.values, reader.values, place, level + 1) };
+      return { kind: 'map', values: this.type(writer.values, reader.values, valueLabel, level + 1) };
     if ((writer.kind === 'int' || writer.kind === 'long') && (reader.kind === 'float' || reader.kind === 'double'))
       return { kind: 'promoted', from: writer.kind, to: reader.kind };
     // Text and bytes are encoded alike. The remaining promotions don't change the value.
@@ -68,13 +70,13 @@ class Resolver {
   }
 
   /** Picks the same type if the reader has it, otherwise the first that fits. */
-  private match(writer: AvroType, offered: readonly AvroType[], place: string, level: number): AvroType {
+  private match(writer: AvroType, offered: readonly AvroType[], valueLabel: string, level: number): AvroType {
     this.spend(offered.length, level);
     const fitting = offered.filter((reader) => fits(writer, reader));
     return (
       fitting.find((reader) => nameOf(reader) === nameOf(writer)) ??
       fitting[0] ??
-      fail(`${place} can hold ${quoted(nameOf(writer))}, but the reader has no matching type there.`)
+      fail(`${valueLabel} can hold ${quoted(nameOf(writer))}, but the reader has no matching type there.`)
     );
   }
 
@@ -83,12 +85,12 @@ class Resolver {
     const fields: AvroField[] = [];
     const record: AvroRecord = { kind: 'record', name: reader.name, fields };
     this.keep(writer, reader, record);
-    const placeOf = ({ name }: AvroField): string => `Field ${quoted(name)} of ${quoted(reader.name)}`;
+    const describeField = ({ name }: AvroField): string => `Field ${quoted(name)} of ${quoted(reader.name)}`;
     const readers = fieldsByWrittenName(writer, reader);
     for (const field of writer.fields) {
       const own = readers.get(field.name);
       const shown = own ?? field;
-      const type = this.type(field.type, shown.type, placeOf(shown), level + 1);
+      const type = this.type(field.type, shown.type, describeField(shown), level + 1);
       const isRenamed = shown.name !== field.name || reader.name !== writer.name;
       fields.push({
         name: shown.name,
@@ -101,7 +103,8 @@ class Resolver {
     for (const field of reader.fields) {
       if (written.has(field)) continue;
       const type = defaultOf(field, level + 1, this.spend);
-      if (type === undefined) fail(`${placeOf(field)} is not written. Give it a default of its type, or an alias.`);
+      if (type === undefined)
+        fail(`${describeField(field)} is not written. Give it a default of its type, or an alias.`);
       fields.push({ name: field.name, type });
     }
     return setMeaning(record, fittingFields(meaningBetween(writer, reader), fields));

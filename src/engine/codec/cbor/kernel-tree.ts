@@ -30,30 +30,30 @@ export function cborTree(trie: PathTrie, limits: DecoderLimits, count: number, i
   const image = new Uint8Array(keysAt + trie.keyBytes.length + PADDING_BYTES);
   const view = new DataView(image.buffer);
   const put = (at: number, words: readonly number[]) => {
-    for (const [place, word] of words.entries()) view.setUint32(at + place * 4, word, true);
+    for (const [index, word] of words.entries()) view.setUint32(at + index * 4, word, true);
   };
-  const placeOf = (node: number) => (node === NONE ? NO_NODE : imageAt + (HEADER_WORDS + node * NODE_WORDS) * 4);
+  const addressOf = (node: number) => (node === NONE ? NO_NODE : imageAt + (HEADER_WORDS + node * NODE_WORDS) * 4);
   const { table, marks, nextInBucket } = keyTable(trie);
   put(0, [limits.maxPayloadBytes, Math.min(limits.maxDepth, DEPTH_CEILING), count, Number(limits.isTyped === true)]);
   randomFillSync(image, SEED_AT, SEED_BYTES);
   for (let node = 0; node < nodes; node++) {
     put((HEADER_WORDS + node * NODE_WORDS) * 4, [
       trie.slotOf[node]!,
-      placeOf(trie.firstIndex[node]!),
-      placeOf(trie.nextIndex[node]!),
+      addressOf(trie.firstIndex[node]!),
+      addressOf(trie.nextIndex[node]!),
       trie.indexAt[node]!,
       Number(marks[node]! & LOW_32),
       Number(marks[node]! >> 32n),
       imageAt + tableAt + trie.tableStart[node]! * 4,
       trie.tableMask[node]!,
-      placeOf(nextInBucket[node]!),
+      addressOf(nextInBucket[node]!),
       imageAt + keysAt + trie.keyStart[node]!,
       trie.keyLength[node]!,
       // The kernel has room for fewer than 2^16 slots.
       trie.below[node]! | (trie.belowEnd[node]! << 16),
     ]);
   }
-  put(tableAt, Array.from(table, placeOf));
+  put(tableAt, Array.from(table, addressOf));
   image.set(trie.keyBytes, keysAt);
   return image;
 }
@@ -71,9 +71,9 @@ function keyTable(trie: PathTrie) {
         const keyStart = trie.keyStart[child]!;
         const hash = hashOfText(trie.keyBytes.subarray(keyStart, keyStart + trie.keyLength[child]!));
         marks[node]! |= 1n << ((hash >> 50n) & 63n);
-        const place = start + (Number(hash >> 32n) & mask);
-        nextInBucket[child] = table[place]!;
-        table[place] = child;
+        const index = start + (Number(hash >> 32n) & mask);
+        nextInBucket[child] = table[index]!;
+        table[index] = child;
       }
     }
   }

@@ -11,7 +11,7 @@ import { SLOT_BYTES } from '../../../core/record/slots.js';
 import { NameTable } from '../name-table.js';
 import type { DecoderLimits } from '../walker.js';
 import { ImageWords } from './image-words.js';
-import { PathNode, Places } from './kernel-places.js';
+import { PathNode, PathNodeWriter } from './kernel-places.js';
 import { MessageTables } from './kernel-tables.js';
 import { spelledOut } from './meanings.js';
 import type { ProtobufSchema } from './message.js';
@@ -67,7 +67,7 @@ export function protobufImage(
       filled: tree.add(isTyped ? spelledOut(root, path) : path, slot),
     }));
     const tables = new MessageTables(image, names, isTyped ? meanings : null, spend);
-    const places = new Places(image, tables);
+    const places = new PathNodeWriter(image, tables);
     image.put(roots + index * 4, [places.addRoot(root, tree)]);
     tables.finish();
     bySchema.push(slots.map(({ filled }) => places.bySlot[filled] ?? 0));

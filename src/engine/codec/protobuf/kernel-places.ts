@@ -13,7 +13,7 @@ import { type FieldRecord, fieldWords, type MessageTables, type OwnField } from 
 import { isNullable, meaningOfMessage } from './meanings.js';
 import type { ProtobufField, ProtobufMessage } from './message.js';
 
-const PLACE_WORDS = 26;
+const NODE_WORDS = 26;
 const NO_SLOT = -1;
 
 /** The root is read like a nameless field that holds a message. */
@@ -63,7 +63,7 @@ interface Step {
   readonly chosenAt?: number;
 }
 
-export class Places {
+export class PathNodeWriter {
   /** The address of the node that fills each slot. */
   readonly bySlot: number[] = [];
   private readonly image: ImageWords;
@@ -82,37 +82,37 @@ export class Places {
 
   private add(parent: Parent, node: PathNode, step: Step): number {
     const { record, message, index = 0, whenUnset = 0, chosenAt = 0 } = step;
-    const place: Parent = { address: this.image.reserve(PLACE_WORDS), child: 0 };
+    const imageNode: Parent = { address: this.image.reserve(NODE_WORDS), child: 0 };
     let table: number;
     let keyWords: number[] = [];
     if (message === null || record.shape === SHAPES.repeated || node.keys.size === 0) {
       table = this.tables.plain(message);
-      this.addElements(place, node, step);
+      this.addElements(imageNode, node, step);
     } else if (record.shape === SHAPES.map) {
       table = this.addEntryTable(message);
-      keyWords = this.addKeys(place, node, message);
+      keyWords = this.addKeys(imageNode, node, message);
     } else {
-      table = this.addFields(place, node, message);
+      table = this.addFields(imageNode, node, message);
     }
-    const words = [node.slot, parent.address, place.child, parent.child, index, whenUnset, chosenAt];
-    this.image.put(place.address, [...fieldWords(table, record), ...words, ...keyWords]);
-    parent.child = place.address;
-    if (node.slot !== NO_SLOT) this.bySlot[node.slot] = place.address;
-    return place.address;
+    const words = [node.slot, parent.address, imageNode.child, parent.child, index, whenUnset, chosenAt];
+    this.image.put(imageNode.address, [...fieldWords(table, record), ...words, ...keyWords]);
+    parent.child = imageNode.address;
+    if (node.slot !== NO_SLOT) this.bySlot[node.slot] = imageNode.address;
+    return imageNode.address;
   }
 
   /** Adds the wanted elements of a repeated field, or the wanted bytes of a `bytes` value. */
-  private addElements(place: Parent, node: PathNode, { record, message }: Step): void {
+  private addElements(imageNode: Parent, node: PathNode, { record, message }: Step): void {
     const isList = record.shape === SHAPES.repeated;
     if (!isList && record.type !== TYPES.bytes.type) return;
     const element = { ...record, shape: SHAPES.singular, ...(!isList && { type: RAW_BYTE, meaning: 0 }) };
     for (const [index, child] of [...node.indexes].toSorted(([a], [b]) => b - a)) {
-      this.add(place, child, { record: element, message, index });
+      this.add(imageNode, child, { record: element, message, index });
     }
   }
 
   /** Adds the wanted fields of a message, and the oneof members that can replace them. Returns its table. */
-  private addFields(place: Parent, node: PathNode, message: ProtobufMessage): number {
+  private addFields(imageNode: Parent, node: PathNode, message: ProtobufMessage): number {
     const oneofs = new Map<number, number>();
     for (const { name, oneof } of message.fields) {
       if (oneof >= 0 && node.keys.has(name) && !oneofs.has(oneof)) oneofs.set(oneof, this.image.reserve(1));
@@ -127,7 +127,8 @@ export class Places {
         field.presence === 'implicit' ? HAS_DEFAULT : record.meaning !== 0 && isNullable(field) ? IS_NULLABLE : 0;
       const step = { record, message: field.message, whenUnset, chosenAt };
       // A member that fills no slot stays out of its parent's list of children.
-      const address = child === undefined ? this.add({ ...place }, new PathNode(), step) : this.add(place, child, step);
+      const address =
+        child === undefined ? this.add({ ...imageNode }, new PathNode(), step) : this.add(imageNode, child, step);
       own.set(field, { address, isWanted: true });
     }
     return this.tables.add(message, own);
@@ -143,13 +144,13 @@ export class Places {
   }
 
   /** Adds the wanted values of a map. Returns the members `keys`, `keyCount` and `otherValues` of the map's node. */
-  private addKeys(place: Parent, node: PathNode, entry: ProtobufMessage): number[] {
+  private addKeys(imageNode: Parent, node: PathNode, entry: ProtobufMessage): number[] {
     const { image, tables } = this;
     const value = entry.byNumber.get(2)!;
     const step = { record: tables.recordOf(entry, value), message: value.message };
     const keys = [...node.keys].flatMap(([key, child]) => {
       const number = keyNumber(entry.byNumber.get(1)!, key);
-      return number === null ? [] : [{ number, text: Buffer.from(key), address: this.add(place, child, step) }];
+      return number === null ? [] : [{ number, text: Buffer.from(key), address: this.add(imageNode, child, step) }];
     });
     const words = keys
       .toSorted((a, b) => Number(a.number - b.number) || a.text.compare(b.text))

@@ -114,13 +114,13 @@ export class ProtobufKernelWalker extends KernelWalker {
       this.epoch = tape.epoch;
       this.turn++;
     }
-    const place = this.image!.places[this.schema]![slot]!;
+    const nodeAddress = this.image!.places[this.schema]![slot]!;
     if (tape === kernel.tape && !tape.hasGrown) {
-      const count = kernel.exports.writeProtobufTape(place, this.turn, tape.count);
+      const count = kernel.exports.writeProtobufTape(nodeAddress, this.turn, tape.count);
       tape.count = count < 0 ? ~count : count;
       if (count >= 0) return;
     } else {
-      kernel.exports.beginProtobufValue(place, this.turn);
+      kernel.exports.beginProtobufValue(nodeAddress, this.turn);
     }
     (this.parts ??= new TapeParts(kernel, kernel.exports.writeProtobufTapePart)).writeTape(tape);
   }

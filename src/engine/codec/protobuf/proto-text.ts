@@ -101,8 +101,8 @@ function readFile({ name, text }: SchemaReference): DeclaredFile {
 
 /** `failure` says what couldn't be linked without the file. */
 function refuseImport(text: string, path: string, failure: string): never {
-  const place = isDescriptor(text) ? 'A descriptor' : `Line ${importLine(text, path)}`;
-  const detail = `${place} imports ${shown(path)}, but only the files of google/protobuf, google/type, confluent and AWS Glue's serializer are built in. Declare its types in the schema itself, register it as a reference, or use a descriptor set made with protoc --include_imports. ${failure}`;
+  const location = isDescriptor(text) ? 'A descriptor' : `Line ${importLine(text, path)}`;
+  const detail = `${location} imports ${shown(path)}, but only the files of google/protobuf, google/type, confluent and AWS Glue's serializer are built in. Declare its types in the schema itself, register it as a reference, or use a descriptor set made with protoc --include_imports. ${failure}`;
   return refuse('invalid_request', detail, { given: shown(path) });
 }
 

@@ -214,20 +214,20 @@ class Linker {
     const { fields, byNumber } = message.linked;
     const names = new Set<string>();
     for (const field of message.declared.fields) {
-      const place = `Field ${shown(field.name)} of message ${shown(message.linked.name)} in file ${shown(message.file)}`;
+      const fieldLabel = `Field ${shown(field.name)} of message ${shown(message.linked.name)} in file ${shown(message.file)}`;
       if (!Number.isInteger(field.number) || field.number < 1 || field.number > FIELD_NUMBER_MAX) {
-        const detail = `${place} has the number ${field.number}. Use a number from 1 to ${FIELD_NUMBER_MAX}.`;
+        const detail = `${fieldLabel} has the number ${field.number}. Use a number from 1 to ${FIELD_NUMBER_MAX}.`;
         refuse('invalid_request', detail, { limit: FIELD_NUMBER_MAX, given: field.number });
       }
       if (byNumber.has(field.number)) {
-        refuse('invalid_request', `${place} reuses the number ${field.number}. Give each field its own number.`, {
+        refuse('invalid_request', `${fieldLabel} reuses the number ${field.number}. Give each field its own number.`, {
           given: field.number,
         });
       }
       if (names.has(field.name))
-        refuse('invalid_request', `${place} is declared twice. Rename one.`, { given: shown(field.name) });
+        refuse('invalid_request', `${fieldLabel} is declared twice. Rename one.`, { given: shown(field.name) });
       names.add(field.name);
-      const linked = this.linkField(field, message, place);
+      const linked = this.linkField(field, message, fieldLabel);
       fields.push(linked);
       byNumber.set(field.number, linked);
     }
@@ -237,19 +237,22 @@ class Linker {
     }
   }
 
-  private linkField(field: FieldDeclaration, message: NamedMessage, place: string): ProtobufField {
+  private linkField(field: FieldDeclaration, message: NamedMessage, fieldLabel: string): ProtobufField {
     const { name, number } = field;
-    if (field.type === undefined) return refuse('invalid_request', `${place} has no type. ${REGENERATE}`);
-    const target = this.target(field, message, place);
+    if (field.type === undefined) return refuse('invalid_request', `${fieldLabel} has no type. ${REGENERATE}`);
+    const target = this.target(field, message, fieldLabel);
     let type = field.type === 'named' ? (target?.kind ?? 'message') : field.type;
     const holdsEntry = target?.kind === 'message' && target.declared.isMapEntry;
     if (type === 'message' && field.isDelimited && !holdsEntry && !message.declared.isMapEntry) type = 'group';
     if (type === 'group') {
-      this.groups.set(message.linked, `${place} is a group. Groups are not supported; use a length-prefixed message.`);
+      this.groups.set(
+        message.linked,
+        `${fieldLabel} is a group. Groups are not supported; use a length-prefixed message.`,
+      );
       type = 'message';
     }
     if (holdsEntry && !field.isRepeated) {
-      refuse('invalid_request', `${place} has a map entry as its type, so it must be repeated.`, {
+      refuse('invalid_request', `${fieldLabel} has a map entry as its type, so it must be repeated.`, {
         given: shown(field.typeName),
       });
     }
@@ -257,7 +260,7 @@ class Linker {
       const fault = field.isRepeated
         ? 'is repeated, so it cannot be in a oneof.'
         : `is in oneof ${field.oneof}, which the message does not declare. ${REGENERATE}`;
-      refuse('invalid_request', `${place} ${fault}`, {
+      refuse('invalid_request', `${fieldLabel} ${fault}`, {
         given: field.oneof,
       });
     }
@@ -279,12 +282,12 @@ class Linker {
   }
 
   /** Returns the message or enum that a field refers to, or null for a scalar field. */
-  private target(field: FieldDeclaration, message: NamedMessage, place: string): Named | null {
+  private target(field: FieldDeclaration, message: NamedMessage, fieldLabel: string): Named | null {
     const { type, typeName } = field;
     if (type !== 'named' && type !== 'message' && type !== 'group' && type !== 'enum') return null;
     const target = this.find(typeName, message.linked.name);
     if (target === undefined) {
-      return refuse('invalid_request', `${place} has the unknown type ${shown(typeName)}. Declare or import it.`, {
+      return refuse('invalid_request', `${fieldLabel} has the unknown type ${shown(typeName)}. Declare or import it.`, {
         given: shown(typeName),
       });
     }
@@ -292,14 +295,18 @@ class Linker {
     if (kind !== 'named' && kind !== target.kind) {
       refuse(
         'invalid_request',
-        `${place} has type ${kind}, but refers to the ${target.kind} ${shown(typeName)}. ${REGENERATE}`,
+        `${fieldLabel} has type ${kind}, but refers to the ${target.kind} ${shown(typeName)}. ${REGENERATE}`,
         { given: shown(typeName) },
       );
     }
     if (target.kind === 'enum' && target.declared.values.length === 0) {
-      refuse('invalid_request', `${place} uses the enum ${shown(typeName)}, which has no values. Add at least one.`, {
-        given: shown(typeName),
-      });
+      refuse(
+        'invalid_request',
+        `${fieldLabel} uses the enum ${shown(typeName)}, which has no values. Add at least one.`,
+        {
+          given: shown(typeName),
+        },
+      );
     }
     return target;
   }

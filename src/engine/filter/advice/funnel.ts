@@ -82,7 +82,7 @@ type Result = Truth | typeof UNJUDGED | typeof NOT_REACHED;
 export class Funnel {
   readonly state: FunnelState;
   readonly #evaluator: Evaluator;
-  readonly #places = new Map<Predicate, number>();
+  readonly #nodeIndexes = new Map<Predicate, number>();
   readonly #results: Result[];
   readonly #mismatched: boolean[];
   #outcome: Outcome = 0;
@@ -90,11 +90,11 @@ export class Funnel {
   /** Starts a new funnel, or continues from `state`. */
   constructor(evaluator: Evaluator, state: FunnelState | null) {
     this.#evaluator = evaluator;
-    forEachNode(evaluator.filter.root, (node) => this.#places.set(node, this.#places.size));
-    const places = [...this.#places.values()];
-    this.#results = places.map(() => NOT_REACHED);
-    this.#mismatched = places.map(() => false);
-    this.state = state ?? { records: 0, unjudged: [], nodes: places.map(() => noCounts()) };
+    forEachNode(evaluator.filter.root, (node) => this.#nodeIndexes.set(node, this.#nodeIndexes.size));
+    const nodeIndexes = [...this.#nodeIndexes.values()];
+    this.#results = nodeIndexes.map(() => NOT_REACHED);
+    this.#mismatched = nodeIndexes.map(() => false);
+    this.state = state ?? { records: 0, unjudged: [], nodes: nodeIndexes.map(() => noCounts()) };
   }
 
   /** Evaluates a record as a scan would and remembers each node's result. Counts nothing. */
@@ -102,9 +102,9 @@ export class Funnel {
     this.#results.fill(NOT_REACHED);
     this.#mismatched.fill(false);
     this.#outcome = this.#evaluator.evaluate(record, limits, (node, result, isMismatched) => {
-      const place = this.#places.get(node)!;
-      this.#results[place] = isUnjudged(result) ? UNJUDGED : result;
-      this.#mismatched[place] = isMismatched;
+      const nodeIndex = this.#nodeIndexes.get(node)!;
+      this.#results[nodeIndex] = isUnjudged(result) ? UNJUDGED : result;
+      this.#mismatched[nodeIndex] = isMismatched;
     });
     // A header block that does not parse stops the evaluation before its first node.
     if (this.#results[0] === NOT_REACHED) this.#results[0] = UNJUDGED;
@@ -122,12 +122,12 @@ export class Funnel {
   count(offset: number, origin?: object): void {
     const { state } = this;
     state.records += 1;
-    state.nodes.forEach((counts, place) => this.#countNode(counts, place));
+    state.nodes.forEach((counts, nodeIndex) => this.#countNode(counts, nodeIndex));
     const reason = reasonOf(this.#outcome);
     if (this.#results[0] === UNJUDGED || reason === PACKED) {
       addExample(this.#countUnjudged(reason), offset, origin);
     } else if (verdictOf(this.#outcome) === REJECTED && (reason === NO_REASON || reason === TYPE_MISMATCH)) {
-      const counts = state.nodes[this.#places.get(this.#rejecter(this.#evaluator.filter.root, false))!]!;
+      const counts = state.nodes[this.#nodeIndexes.get(this.#rejecter(this.#evaluator.filter.root, false))!]!;
       counts.rejected += 1;
       addExample(counts, offset, origin);
     }
@@ -142,13 +142,13 @@ export class Funnel {
     const children = childrenOf(predicate)?.map((child) => this.#node(child));
     return {
       ...captionOf(this.#evaluator.filter, predicate),
-      counts: this.state.nodes[this.#places.get(predicate)!]!,
+      counts: this.state.nodes[this.#nodeIndexes.get(predicate)!]!,
       children,
     };
   }
 
-  #countNode(counts: NodeCounts, place: number): void {
-    switch (this.#results[place]!) {
+  #countNode(counts: NodeCounts, nodeIndex: number): void {
+    switch (this.#results[nodeIndex]!) {
       case MATCH:
         counts.match += 1;
         break;
@@ -157,7 +157,7 @@ export class Funnel {
         break;
       case UNKNOWN:
         counts.unknown += 1;
-        if (this.#mismatched[place]!) counts.mismatch += 1;
+        if (this.#mismatched[nodeIndex]!) counts.mismatch += 1;
         break;
       case UNJUDGED:
         counts.unjudged += 1;
@@ -184,7 +184,7 @@ export class Funnel {
     const oneSettles = (predicate.node === 'all') !== isNegated || children.length === 1;
     if (!oneSettles) return predicate;
     const wanted = isNegated ? NO_MATCH : MATCH;
-    const settling = headerFirst(children).find((child) => this.#results[this.#places.get(child)!] !== wanted)!;
+    const settling = headerFirst(children).find((child) => this.#results[this.#nodeIndexes.get(child)!] !== wanted)!;
     return this.#rejecter(settling, isNegated);
   }
 }

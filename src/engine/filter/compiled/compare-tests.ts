@@ -53,7 +53,7 @@ import { literalMatcher, TEXT_YES, type TextMatcher } from '../text/text.js';
 import { areAlike, NULL, Operand, orderOf } from './expression/operand.js';
 import { comparedAs, isNamed } from './expression/typed-operands.js';
 import { incomparable, type Test, type TypedReader } from './leaf-tests.js';
-import { NumberPlaces, TextTable } from './literal-table.js';
+import { NumberTable, TextTable } from './literal-table.js';
 import { FAULTED, type SlotSource, type Texts } from './record.js';
 import { type CellTest, classOf, equalsTest, hasElement, orderAt } from './values.js';
 
@@ -167,7 +167,7 @@ class TypedComparison implements ValueComparison {
   private readonly read: TypedReader | undefined;
   private literals: readonly Operand[] | undefined;
   /** The floats that the literals round to. */
-  private floats: NumberPlaces | undefined;
+  private floats: NumberTable | undefined;
   /** If the only literal is a number, the float that it rounds to, which saves the table. Otherwise NaN. */
   private readonly onlyFloat: number;
 
@@ -195,8 +195,8 @@ class TypedComparison implements ValueComparison {
     if (value.kind === NULL) return leaf.undecided.nullValue;
     const literals = (this.literals ??= leaf.literals.map(operandOf));
     const isEquality = op === OP_EQ || op === OP_NE || op === OP_IN;
-    for (let place = 0; place < literals.length; place++) {
-      const literal = literals[place]!;
+    for (let itemIndex = 0; itemIndex < literals.length; itemIndex++) {
+      const literal = literals[itemIndex]!;
       const reading = comparedAs(value, literal);
       if (!areAlike(reading, literal)) continue;
       const order = isEquality && isNamed(value, literal) ? EQUAL : orderOf(reading, literal);
@@ -218,7 +218,7 @@ class TypedComparison implements ValueComparison {
       case SLOT_DOUBLE:
         // A 32-bit float needs the typed comparison only if a literal rounds to exactly that float.
         if (!Number.isNaN(this.onlyFloat)) return slots.numbers[index] !== this.onlyFloat;
-        return (this.floats ??= new NumberPlaces(this.leaf.literals.map(floatOf))).placeOf(slots, index) < 0;
+        return (this.floats ??= new NumberTable(this.leaf.literals.map(floatOf))).findIndex(slots, index) < 0;
       default:
         return !this.hasText;
     }
@@ -315,8 +315,8 @@ class Membership implements ValueComparison {
     const valueClass = classOf(kind);
     let isUndecided = false;
     let isComparable = false;
-    for (let place = 0; place < items.length; place++) {
-      const item = items[place]!;
+    for (let itemIndex = 0; itemIndex < items.length; itemIndex++) {
+      const item = items[itemIndex]!;
       const pair = pairing(valueClass, item.valueClass, OP_IN);
       if (pair === PAIR_COMPARED) {
         isComparable = true;
@@ -325,7 +325,7 @@ class Membership implements ValueComparison {
         isUndecided ||= order === UNORDERED && undecided.notANumber === undefined;
       } else if (pair === PAIR_WHOLE) {
         isComparable = true;
-        if (wholes[place]!(index)) return MATCH;
+        if (wholes[itemIndex]!(index)) return MATCH;
       } else isUndecided ||= undecided.incomparable === UNKNOWN;
     }
     if (!isComparable) return incomparable(texts, undecided);
@@ -340,7 +340,7 @@ class Membership implements ValueComparison {
 class HashedList implements ValueComparison {
   private readonly texts: Texts;
   private readonly strings: TextTable;
-  private readonly numbers: NumberPlaces;
+  private readonly numbers: NumberTable;
   private readonly wholes: readonly CellTest[];
   /** Whether the list contains null, true and false, indexed by slot kind. */
   private readonly holds: Uint8Array;
@@ -350,7 +350,7 @@ class HashedList implements ValueComparison {
     const encoder = new TextEncoder();
     this.texts = texts;
     this.strings = new TextTable(items.flatMap((item) => (item.kind === 'string' ? [encoder.encode(item.value)] : [])));
-    this.numbers = new NumberPlaces(
+    this.numbers = new NumberTable(
       items.flatMap((item) => (item.kind === 'integer' || item.kind === 'double' ? [Number(item.value)] : [])),
     );
     this.wholes = wholes;
@@ -378,10 +378,10 @@ class HashedList implements ValueComparison {
         return this.strings.find(texts.record.bytes, slots, index, texts.walker) >= 0;
       case SLOT_ARRAY:
       case SLOT_OBJECT:
-        for (let place = 0; place < wholes.length; place++) if (wholes[place]!(index)) return true;
+        for (let itemIndex = 0; itemIndex < wholes.length; itemIndex++) if (wholes[itemIndex]!(index)) return true;
         return false;
       default:
-        return this.numbers.placeOf(slots, index) >= 0;
+        return this.numbers.findIndex(slots, index) >= 0;
     }
   }
 }

@@ -159,11 +159,11 @@ export class EqualityIndex {
    * Returns true if all filters of the branch reject, with NO_REASON, the record whose header slots start at `base`.
    */
   private rejectsAll(branch: Branch, bytes: Uint8Array, slots: Slots, base: number): boolean {
-    const place = branch.table.find(bytes, slots, base + branch.slot, this.record.headerTexts.walker);
-    if (place === ABSENT) return true;
-    if (place === UNKNOWN_VALUE) return false;
-    const { filters, asksHeadersOnly } = place === UNDECIDED ? branch.undecidedFor(slots, base) : branch.nodes[place]!;
-    if (!asksHeadersOnly || filters.length > (place === UNDECIDED ? 0 : FILTERS_AHEAD_MAX)) return false;
+    const found = branch.table.find(bytes, slots, base + branch.slot, this.record.headerTexts.walker);
+    if (found === ABSENT) return true;
+    if (found === UNKNOWN_VALUE) return false;
+    const { filters, asksHeadersOnly } = found === UNDECIDED ? branch.undecidedFor(slots, base) : branch.nodes[found]!;
+    if (!asksHeadersOnly || filters.length > (found === UNDECIDED ? 0 : FILTERS_AHEAD_MAX)) return false;
     slots.base = base;
     for (let at = 0; at < filters.length; at++) {
       const filter = filters[at]!;
@@ -223,11 +223,11 @@ export class EqualityIndex {
   private follow(branch: Branch): void {
     const { source, slot } = branch;
     const { slots, texts } = source;
-    let place = branch.table.find(this.record.bytes, slots, slots.base + slot, texts.walker);
-    if (place === UNKNOWN_VALUE) place = branch.findTyped();
-    if (place >= 0) this.reach(branch.nodes[place]!);
-    else if (place === UNDECIDED) this.reach(branch.undecidedFor(slots, slots.base));
-    else if (place === UNKNOWN_VALUE) this.add(branch.filters);
+    let found = branch.table.find(this.record.bytes, slots, slots.base + slot, texts.walker);
+    if (found === UNKNOWN_VALUE) found = branch.findTyped();
+    if (found >= 0) this.reach(branch.nodes[found]!);
+    else if (found === UNDECIDED) this.reach(branch.undecidedFor(slots, slots.base));
+    else if (found === UNKNOWN_VALUE) this.add(branch.filters);
   }
 
   private add(filters: readonly number[]): void {

@@ -27,7 +27,7 @@ import { FAULTED, type SlotSource } from './record.js';
 import { hazardTest, quickTest } from './shared-tests.js';
 
 /** The most second-level index entries for one filter: its header literals times its payload literals. */
-const PLACES_BELOW_MAX = 64;
+const NESTED_ENTRIES_MAX = 64;
 
 const NONE: readonly never[] = [];
 
@@ -90,21 +90,21 @@ class Lookup implements Group {
   /** One node per literal. */
   readonly nodes: IndexNode[] = [];
   protected readonly literals: Scalar[] = [];
-  private readonly places = new Map<string, number>();
+  private readonly literalIndexes = new Map<string, number>();
   private operands: OperandTable | null = null;
 
   nodeOf(literal: Scalar): IndexNode {
     const key = literalKey(literal);
-    let place = this.places.get(key);
+    let place = this.literalIndexes.get(key);
     if (place === undefined) {
       place = this.literals.push(literal) - 1;
-      this.places.set(key, place);
+      this.literalIndexes.set(key, place);
       this.nodes.push(new IndexNode());
     }
     return this.nodes[place]!;
   }
 
-  protected placeOf(value: Operand): number {
+  protected findLiteral(value: Operand): number {
     return (this.operands ??= new OperandTable(this.literals)).find(value);
   }
 }
@@ -133,7 +133,7 @@ export class Branch extends Lookup {
 
   /** A slower search that handles logical types, for a current value for which `table` gave UNKNOWN_VALUE. */
   findTyped(): number {
-    return this.readTyped === undefined ? UNKNOWN_VALUE : this.placeOf(this.readTyped());
+    return this.readTyped === undefined ? UNKNOWN_VALUE : this.findLiteral(this.readTyped());
   }
 
   /** Returns the node for an equality that is undecided in the row of slots that starts at `base`. */
@@ -149,7 +149,7 @@ class SubjectGate extends Lookup implements Gate {
 
   constructor(filter: LoweredFilter, subject: ExpressionLeaf, parts: ProgramParts) {
     super();
-    const isKnown = (value: Operand): Operand => booleanOf((this.place = this.placeOf(value)) !== UNKNOWN_VALUE);
+    const isKnown = (value: Operand): Operand => booleanOf((this.place = this.findLiteral(value)) !== UNKNOWN_VALUE);
     this.test = lazyTest(() => quickTest(filter, subject, parts, isKnown));
   }
 
@@ -199,22 +199,22 @@ export class IndexBuilder {
     const facts = this.equalities[index]!;
     const header = this.leastCrowded(index, facts.onHeaders);
     const second = this.leastCrowded(index, [...facts.computed, ...facts.onPayload]);
-    const fitsBelow = (header?.literals.length ?? 0) * (second?.literals.length ?? 0) <= PLACES_BELOW_MAX;
+    const fitsBelow = (header?.literals.length ?? 0) * (second?.literals.length ?? 0) <= NESTED_ENTRIES_MAX;
     // If only one of the two can be used, the header stays unless it would leave far more candidates.
     if (
       header === undefined ||
-      (!fitsBelow && this.sharingCount(index, header) > PLACES_BELOW_MAX * this.sharingCount(index, second!))
+      (!fitsBelow && this.sharingCount(index, header) > NESTED_ENTRIES_MAX * this.sharingCount(index, second!))
     ) {
-      this.placeBelow(index, this.root, second, !facts.judgesHeaders);
+      this.insertBelow(index, this.root, second, !facts.judgesHeaders);
       return;
     }
     const below = fitsBelow && this.sharingCount(index, header) > 1 ? second : undefined;
     const branch = this.joinBranch(index, this.root, 'headers', header, facts.headerUndecided);
     for (const literal of header.literals)
-      this.placeBelow(index, branch.nodeOf(literal), below, facts.headerLeaves === 1);
+      this.insertBelow(index, branch.nodeOf(literal), below, facts.headerLeaves === 1);
   }
 
-  private placeBelow(index: number, node: IndexNode, equality: AnyEquality | undefined, isSure: boolean): void {
+  private insertBelow(index: number, node: IndexNode, equality: AnyEquality | undefined, isSure: boolean): void {
     if (equality === undefined) {
       node.addFilter(index);
       return;
@@ -244,7 +244,7 @@ export class IndexBuilder {
   ): Branch {
     const filter = this.filters[index]!;
     const { source: from, kind, countsMismatch } = equality;
-    const [source, slot] = this.parts.placeOf(filter, from);
+    const [source, slot] = this.parts.slotFor(filter, from);
     let branch = parent[list].find((one) => one.source === source && one.slot === slot && one.kind === kind);
     if (branch === undefined) {
       branch = new Branch(source, slot, kind, this.parts.typedOf(filter, from));
@@ -306,7 +306,7 @@ export class IndexBuilder {
     const value =
       'subject' in equality
         ? equality.subject.text
-        : `${equality.source.from} ${this.parts.placeOf(this.filters[index]!, equality.source)[1]}`;
+        : `${equality.source.from} ${this.parts.slotFor(this.filters[index]!, equality.source)[1]}`;
     return equality.literals.map((literal) => `${value} ${literalKey(literal)}`);
   }
 }

@@ -103,8 +103,8 @@ export function textTest(
 interface CoercedValue {
   /** Parses `slots[index]`, which is neither missing nor null. Returns false if it doesn't parse. */
   read(index: number): boolean;
-  /** Orders the value that was read against literal `place`. */
-  order(place: number): Order;
+  /** Orders the value that was read against literal `literalIndex`. */
+  order(literalIndex: number): Order;
 }
 
 export function coerceTest(source: SlotSource, slot: number, leaf: CoerceLeaf): Test {
@@ -123,8 +123,8 @@ export function coerceTest(source: SlotSource, slot: number, leaf: CoerceLeaf): 
     if (kind === SLOT_NULL) return undecided.nullValue;
     if (!value.read(index)) return incomparable(source.texts, undecided);
     // Coerced values are always ordered, so an `in` without an equal item gives no match, never unknown.
-    for (let place = 0; place < count; place++) {
-      const truth = truthOfOrder(op, value.order(place));
+    for (let literalIndex = 0; literalIndex < count; literalIndex++) {
+      const truth = truthOfOrder(op, value.order(literalIndex));
       if (count === 1 || truth === MATCH) return truth;
     }
     return NO_MATCH;
@@ -185,10 +185,10 @@ class CoercedDecimal implements CoercedValue {
     }
   }
 
-  order(place: number): Order {
-    if (!this.isDouble) return orderDecimals(this.value, this.literals[place]!);
-    const nearest = this.nearest[place]!;
-    if (this.double === nearest) return this.nearestOrder[place] as Order;
+  order(literalIndex: number): Order {
+    if (!this.isDouble) return orderDecimals(this.value, this.literals[literalIndex]!);
+    const nearest = this.nearest[literalIndex]!;
+    if (this.double === nearest) return this.nearestOrder[literalIndex] as Order;
     return this.double < nearest ? BELOW : ABOVE;
   }
 }
@@ -229,7 +229,7 @@ class CoercedInstant implements CoercedValue {
     }
   }
 
-  order(place: number): Order {
-    return orderInstants(this.value, this.literals[place]!);
+  order(literalIndex: number): Order {
+    return orderInstants(this.value, this.literals[literalIndex]!);
   }
 }

@@ -86,9 +86,9 @@ class Chains {
     this.mask = size - 1;
   }
 
-  add(hash: number, place: number): void {
-    this.next[place] = this.first[hash & this.mask]!;
-    this.first[hash & this.mask] = place;
+  add(hash: number, literalIndex: number): void {
+    this.next[literalIndex] = this.first[hash & this.mask]!;
+    this.first[hash & this.mask] = literalIndex;
   }
 }
 
@@ -103,33 +103,33 @@ export class TextTable implements LiteralTable {
     this.texts = texts;
     this.chains = new Chains(texts.length);
     this.lengthMax = texts.reduce((longest, { length }) => Math.max(longest, length), 0);
-    for (const [place, text] of texts.entries()) this.chains.add(hashOf(text, 0, text.length), place);
+    for (const [literalIndex, text] of texts.entries()) this.chains.add(hashOf(text, 0, text.length), literalIndex);
   }
 
   find(bytes: Uint8Array, slots: Slots, index: number, walker: Unescaper): number {
     const kind = slots.kinds[index]!;
     // A typed text is compared with a text as it is written.
-    if ((kind & SLOT_PLAIN) === SLOT_STRING) return this.placeOf(bytes, slots.starts[index]!, slots.ends[index]!);
+    if ((kind & SLOT_PLAIN) === SLOT_STRING) return this.findIndex(bytes, slots.starts[index]!, slots.ends[index]!);
     if (kind === TYPED_INTEGER) {
       const { utf8 } = meaningAt(walker, slots, index);
-      if (utf8.length === 1) return this.placeOf(utf8[0]!, 0, utf8[0]!.length);
+      if (utf8.length === 1) return this.findIndex(utf8[0]!, 0, utf8[0]!.length);
     }
     if (kind !== SLOT_STRING_ESCAPED) return ofOtherKind(kind);
     const length = walker.unescape(bytes, slots.starts[index]!, slots.ends[index]!);
-    return this.placeOf(walker.unescaped, 0, length);
+    return this.findIndex(walker.unescaped, 0, length);
   }
 
   /** Returns the index of the text that equals `bytes[start, end)`, or ABSENT. */
-  placeOf(bytes: Uint8Array, start: number, end: number): number {
+  findIndex(bytes: Uint8Array, start: number, end: number): number {
     const length = end - start;
     // PERF: with a single text, comparing is cheaper than hashing.
     if (this.texts.length === 1) return isText(this.texts[0]!, bytes, start, length) ? 0 : ABSENT;
     if (length > this.lengthMax) return ABSENT;
     const { first, next, mask } = this.chains;
-    let place = first[hashOf(bytes, start, end) & mask]!;
-    while (place !== ABSENT) {
-      if (isText(this.texts[place]!, bytes, start, length)) return place;
-      place = next[place]!;
+    let literalIndex = first[hashOf(bytes, start, end) & mask]!;
+    while (literalIndex !== ABSENT) {
+      if (isText(this.texts[literalIndex]!, bytes, start, length)) return literalIndex;
+      literalIndex = next[literalIndex]!;
     }
     return ABSENT;
   }
@@ -160,7 +160,7 @@ function spread(hash: number): number {
 }
 
 /** A hash table of doubles. A NaN entry is a placeholder for a literal that a double can't represent. */
-export class NumberPlaces {
+export class NumberTable {
   readonly hasOthers: boolean;
   private readonly numbers: Float64Array;
   private readonly chains: Chains;
@@ -169,13 +169,13 @@ export class NumberPlaces {
     this.numbers = Float64Array.from(numbers);
     this.chains = new Chains(numbers.length);
     this.hasOthers = numbers.some(Number.isNaN);
-    for (const [place, number] of numbers.entries()) {
-      if (!Number.isNaN(number)) this.chains.add(hashOfNumber(number), place);
+    for (const [literalIndex, number] of numbers.entries()) {
+      if (!Number.isNaN(number)) this.chains.add(hashOfNumber(number), literalIndex);
     }
   }
 
   /** Returns the index of the number in `slots[index]`, or ABSENT. A wide integer is first rounded to a double. */
-  placeOf(slots: Slots, index: number): number {
+  findIndex(slots: Slots, index: number): number {
     const { first, next, mask } = this.chains;
     const kind = slots.kinds[index];
     let value = slots.numbers[index]!;
@@ -183,42 +183,42 @@ export class NumberPlaces {
       const high = slots.high[index]!;
       value = (kind === SLOT_NEGATIVE_WIDE ? high - 0x1_0000_0000 : high) * 0x1_0000_0000 + slots.low[index]!;
     }
-    let place = first[hashOfNumber(value) & mask]!;
-    while (place !== ABSENT) {
-      if (this.numbers[place] === value) return place;
-      place = next[place]!;
+    let literalIndex = first[hashOfNumber(value) & mask]!;
+    while (literalIndex !== ABSENT) {
+      if (this.numbers[literalIndex] === value) return literalIndex;
+      literalIndex = next[literalIndex]!;
     }
     return ABSENT;
   }
 
   /** Finds a 32-bit float by its exact value or its shortest decimal. UNKNOWN_VALUE if the table has both. */
-  placeOfFloat(slots: Slots, index: number): number {
+  indexOfFloat(slots: Slots, index: number): number {
     SHORTEST.numbers[0] = slots.numbers[index]!;
     if (this.hasOthers || !Number.isFinite(SHORTEST.numbers[0])) return UNKNOWN_VALUE;
     shortenFloat(SHORTEST.numbers);
-    const exact = this.placeOf(slots, index);
-    const shortest = this.placeOf(SHORTEST, 0);
+    const exact = this.findIndex(slots, index);
+    const shortest = this.findIndex(SHORTEST, 0);
     return exact === ABSENT || exact === shortest ? shortest : shortest === ABSENT ? exact : UNKNOWN_VALUE;
   }
 }
 
 /** A table of double literals. An integer value can equal one of them. */
 class DoubleTable implements LiteralTable {
-  private readonly places: NumberPlaces;
+  private readonly table: NumberTable;
 
   constructor(doubles: readonly number[]) {
-    this.places = new NumberPlaces(doubles);
+    this.table = new NumberTable(doubles);
   }
 
   find(_bytes: Uint8Array, slots: Slots, index: number): number {
     switch (slots.kinds[index]) {
       case SLOT_INTEGER:
       case TYPED_INTEGER:
-        return this.places.placeOf(slots, index);
+        return this.table.findIndex(slots, index);
       case SLOT_FLOAT:
-        return this.places.placeOfFloat(slots, index);
+        return this.table.indexOfFloat(slots, index);
       case SLOT_DOUBLE:
-        return Number.isFinite(slots.numbers[index]!) ? this.places.placeOf(slots, index) : UNKNOWN_VALUE;
+        return Number.isFinite(slots.numbers[index]!) ? this.table.findIndex(slots, index) : UNKNOWN_VALUE;
       case SLOT_INTEGER_WIDE:
       case SLOT_NEGATIVE_WIDE:
         // Whether it equals a double depends on whether the language rounds integers.
@@ -231,10 +231,10 @@ class DoubleTable implements LiteralTable {
 
 /** A table of integer literals. It can't find those beyond ±(2^53−1), and returns UNKNOWN_VALUE if one might match. */
 class IntegerTable implements LiteralTable {
-  private readonly places: NumberPlaces;
+  private readonly table: NumberTable;
 
   constructor(integers: readonly number[]) {
-    this.places = new NumberPlaces(integers);
+    this.table = new NumberTable(integers);
   }
 
   find(_bytes: Uint8Array, slots: Slots, index: number): number {
@@ -243,18 +243,18 @@ class IntegerTable implements LiteralTable {
       case TYPED_INTEGER:
         break;
       case SLOT_FLOAT:
-        return this.places.placeOfFloat(slots, index);
+        return this.table.indexOfFloat(slots, index);
       case SLOT_DOUBLE:
         // A double may equal a wide literal, and NaN can't be ordered at all.
-        if (this.places.hasOthers || !Number.isFinite(slots.numbers[index]!)) return UNKNOWN_VALUE;
+        if (this.table.hasOthers || !Number.isFinite(slots.numbers[index]!)) return UNKNOWN_VALUE;
         break;
       case SLOT_INTEGER_WIDE:
       case SLOT_NEGATIVE_WIDE:
-        return this.places.hasOthers ? UNKNOWN_VALUE : ABSENT;
+        return this.table.hasOthers ? UNKNOWN_VALUE : ABSENT;
       default:
         return ofOtherKind(slots.kinds[index]);
     }
-    return this.places.placeOf(slots, index);
+    return this.table.findIndex(slots, index);
   }
 }
 

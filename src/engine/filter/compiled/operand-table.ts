@@ -31,7 +31,7 @@ export class OperandTable {
     if (isAmbiguous || value.kind > OBJECT) return UNKNOWN_VALUE;
     const reading = comparedAs(value, operands[0]!);
     if (!areAlike(reading, operands[0]!)) return ABSENT;
-    if (texts !== null) return texts.placeOf(reading.bytes, reading.start, reading.end);
+    if (texts !== null) return texts.findIndex(reading.bytes, reading.start, reading.end);
     for (let low = 0, high = sorted.length; low < high;) {
       const middle = (low + high) >> 1;
       const order = orderOf(reading, operands[sorted[middle]!]!);

@@ -67,7 +67,7 @@ import { allTest, anyTest, notTest } from './logic-tests.js';
 import { type LacksTenant, lacksTenantTest } from './other-tenants.js';
 import { type Payload, payloadKey, payloadSources } from './payloads.js';
 import { EqualityIndex } from './equality-index.js';
-import type { ProgramPlaces } from './value-reader.js';
+import type { ProgramValueSources } from './value-reader.js';
 import { FAULTED, type LogEntry, ProgramRecord, SlotSource } from './record.js';
 import { rowImage } from './row-image.js';
 import { NOT_JUDGED, RowSelector } from './row-selector.js';
@@ -137,7 +137,7 @@ export interface Program {
 
 /** A program that also exposes its extracted values and the truth of each filter. Columns need both. */
 export interface InspectableProgram extends Program {
-  readonly places: ProgramPlaces;
+  readonly places: ProgramValueSources;
   /**
    * Returns the truth of filter `i`, which reads no headers, as one condition of a larger filter. FAULTED means that
    * the larger filter might have a fault or a mismatch.
@@ -211,7 +211,7 @@ export function compileProgram<Schema extends FamilySchema>(
     if (payload === undefined) throw new Error('a filter without a payload codec reads the payload');
     return payload;
   };
-  const placeOf: ProgramParts['placeOf'] = (filter, source) => {
+  const findSlot: ProgramParts['slotFor'] = (filter, source) => {
     if (source.from === 'header') return [headerSource, keySlots.get(source.key)!];
     const payload = payloadOf(filter);
     // A constant leaf reads no value, so it has no slot.
@@ -221,9 +221,9 @@ export function compileProgram<Schema extends FamilySchema>(
   const tapeTests = new TapeTests(filters, payloadOf, record, deps);
   const typedOf: ProgramParts['typedOf'] = (filter, source) =>
     source.from === 'header'
-      ? tapeTests.headerReader(filter, ...placeOf(filter, source))
+      ? tapeTests.headerReader(filter, ...findSlot(filter, source))
       : tapeTests.typedReader(filter, source);
-  const parts = { record, placeOf, typedOf, payloadOf, keyOf, tapeTests, deps };
+  const parts = { record, placeOf: findSlot, typedOf, payloadOf, keyOf, tapeTests, deps };
   const compileFilter = (filter: LoweredFilter): RunnableFilter => {
     const leafTest = (leaf: Leaf): Test => compileLeaf(filter, leaf, parts);
     const compile = (node: Predicate) => compileNode(node, leafTest);
@@ -278,22 +278,22 @@ function compileNode(node: Predicate, leafTest: (leaf: Leaf) => Test): Test {
 }
 
 function compileLeaf(filter: LoweredFilter, node: Leaf, parts: ProgramParts): Test {
-  const place = (leaf: ValueLeaf) => parts.placeOf(filter, leaf.source);
+  const slotOfLeaf = (leaf: ValueLeaf) => parts.slotFor(filter, leaf.source);
   const onTape = (leaf: ValueLeaf) => parts.tapeTests.test(filter, leaf);
   const typed = (leaf: ValueLeaf) => parts.typedOf(filter, leaf.source);
   switch (node.node) {
     case 'compare':
-      return needsTape(node) ? onTape(node) : compareTest(...place(node), node, typed(node));
+      return needsTape(node) ? onTape(node) : compareTest(...slotOfLeaf(node), node, typed(node));
     case 'coerce':
-      return coerceTest(...place(node), node);
+      return coerceTest(...slotOfLeaf(node), node);
     case 'presence':
-      return needsTape(node) ? onTape(node) : presenceTest(...place(node), node);
+      return needsTape(node) ? onTape(node) : presenceTest(...slotOfLeaf(node), node);
     case 'text':
-      return textTest(...place(node), node, parts.deps.regex, typed(node));
+      return textTest(...slotOfLeaf(node), node, parts.deps.regex, typed(node));
     case 'some':
       return onTape(node);
     case 'constant':
-      return constantTest(place(node)[0], node);
+      return constantTest(slotOfLeaf(node)[0], node);
     case 'expression':
       return expressionTest(filter, node, parts);
   }
@@ -373,7 +373,7 @@ class RunnableFilter {
 const MALFORMED_BLOCK = outcome(FAULT, MALFORMED);
 
 class FilterProgram implements InspectableProgram {
-  readonly places: ProgramPlaces;
+  readonly places: ProgramValueSources;
   readonly count: number;
   private readonly record: ProgramRecord;
   private readonly sources: readonly SlotSource[];
@@ -396,7 +396,7 @@ class FilterProgram implements InspectableProgram {
     rows: RowSelector | null,
     prefilters: ProgramPrefilters,
     unpacked: UnpackedRecords | null,
-    places: ProgramPlaces,
+    places: ProgramValueSources,
   ) {
     this.unpacked = unpacked;
     this.prefilters = prefilters;

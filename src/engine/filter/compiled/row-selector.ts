@@ -32,7 +32,7 @@ export class RowSelector {
   /** The index of the filters that are in no group, if there are any. */
   private readonly others: EqualityIndex | null;
   /** For each filter: 32 × its group + its bit, or −1. */
-  private readonly places: Int32Array;
+  private readonly bitPositions: Int32Array;
   /** For each group: its active filters, and those that select the record with the number `serial`. */
   private readonly active: Int32Array;
   private readonly selecting: Int32Array;
@@ -55,20 +55,20 @@ export class RowSelector {
     this.filterGroups = filterGroups;
     this.active = new Int32Array(filterGroups.length);
     this.selecting = new Int32Array(filterGroups.length);
-    this.places = new Int32Array(count).fill(-1);
+    this.bitPositions = new Int32Array(count).fill(-1);
     for (const [filterGroup, { filters }] of filterGroups.entries()) {
-      for (const [bit, filter] of filters.entries()) this.places[filter] = 32 * filterGroup + bit;
+      for (const [bit, filter] of filters.entries()) this.bitPositions[filter] = 32 * filterGroup + bit;
     }
-    const others = [...this.places.keys()].filter((filter) => this.places[filter]! < 0);
+    const others = [...this.bitPositions.keys()].filter((filter) => this.bitPositions[filter]! < 0);
     this.others = others.length === 0 ? null : indexOf(others);
     this.maySkipRejected = this.others?.maySkipRejected ?? true;
   }
 
   setActive(filter: number, isActive: boolean): void {
-    const place = this.places[filter]!;
-    if (place < 0) this.others!.setActive(filter, isActive);
-    else if (isActive) this.active[place >> 5]! |= 1 << (place & 31);
-    else this.active[place >> 5]! &= ~(1 << (place & 31));
+    const bitPosition = this.bitPositions[filter]!;
+    if (bitPosition < 0) this.others!.setActive(filter, isActive);
+    else if (isActive) this.active[bitPosition >> 5]! |= 1 << (bitPosition & 31);
+    else this.active[bitPosition >> 5]! &= ~(1 << (bitPosition & 31));
   }
 
   /** Like `Program.select`, but may return NOT_JUDGED. */
@@ -117,9 +117,11 @@ export class RowSelector {
 
   /** True if `select` has found that the filter selects the current record. */
   selects(filter: number): boolean {
-    const place = this.places[filter] ?? -1;
+    const bitPosition = this.bitPositions[filter] ?? -1;
     return (
-      place >= 0 && this.serial === this.record.serial && ((this.selecting[place >> 5]! >> (place & 31)) & 1) === 1
+      bitPosition >= 0 &&
+      this.serial === this.record.serial &&
+      ((this.selecting[bitPosition >> 5]! >> (bitPosition & 31)) & 1) === 1
     );
   }
 

@@ -17,7 +17,7 @@ import { FAULTED } from './record.js';
 /** The test returns FAULTED if the leaf might fault on the record. Its other results mean nothing. */
 export function hazardTest(filter: LoweredFilter, leaf: Hazard, parts: ProgramParts): Test {
   if (leaf.node === 'expression') return quickTest(filter, leaf, parts);
-  const [source, slot] = parts.placeOf(filter, leaf.source);
+  const [source, slot] = parts.slotFor(filter, leaf.source);
   if (leaf.node === 'constant') return constantTest(source, leaf);
   // A regex faults only on the length of its text, so nothing is searched.
   const compile = (): CompiledRegex => ({ search: () => false });

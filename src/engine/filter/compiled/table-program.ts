@@ -19,7 +19,7 @@ import { payloadLacksTenant } from './other-tenants.js';
 import { payloadKey } from './payloads.js';
 import type { InspectableProgram, Program } from './program.js';
 import type { LogEntry } from './record.js';
-import type { ProgramPlaces } from './value-reader.js';
+import type { ProgramValueSources } from './value-reader.js';
 
 /** Views that share `isOrdinary`. If that is true for a record, their triggers suffice; otherwise all are evaluated. */
 interface Family extends Pick<TableJudge, 'isOrdinary'> {
@@ -43,7 +43,7 @@ export type OutlineOf = (schema: FamilySchema) => SchemaOutline;
 export class TableProgram implements Program {
   readonly count: number;
   readonly candidates: Int32Array;
-  readonly places: ProgramPlaces;
+  readonly places: ProgramValueSources;
   topic = '';
   partition = -1;
   work = 0;
@@ -102,7 +102,7 @@ export class TableProgram implements Program {
     this.marks = marks;
     this.entry = entry;
     this.serial += 1;
-    this.placed().begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry);
+    this.syncedInner().begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry);
   }
 
   evaluate(i: number): Outcome {
@@ -137,7 +137,7 @@ export class TableProgram implements Program {
   }
 
   skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
-    return this.activeTables > 0 ? 0 : this.placed().skipRejected(frames, bytes, from, end);
+    return this.activeTables > 0 ? 0 : this.syncedInner().skipRejected(frames, bytes, from, end);
   }
 
   /** Returns no prefilter if a view has `as_table`: a record without the filter's texts may still remove a row. */
@@ -146,7 +146,7 @@ export class TableProgram implements Program {
     return this.inner.prefilterFor(hasTable ? [] : filters.flatMap((i) => this.members[i]!.triggers));
   }
 
-  private placed(): Program {
+  private syncedInner(): Program {
     this.inner.topic = this.topic;
     this.inner.partition = this.partition;
     return this.inner;

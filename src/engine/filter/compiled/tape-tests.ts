@@ -122,7 +122,7 @@ export class TapeTests {
     const { tape } = this;
     const { source, slots } = this.payloadOf(filter);
     const texts = leaf.source.from === 'metadata' ? source.record.headerTexts : source.texts;
-    const [value, steps] = this.placeOf(filter, leaf.source);
+    const [value, steps] = this.findTapedAncestor(filter, leaf.source);
     const cellOf = (): number => stepInto(tape, texts, value.find(false), steps);
     if (leaf.source.from === 'payload' && leaf.node === 'compare' && leaf.op === 'contains') {
       return containsTest(source, slots.get(pathKey(leaf.source.path))!, leaf, tape, cellOf);
@@ -137,7 +137,7 @@ export class TapeTests {
   /** Returns a function that finds an expression input's cell, like `TapedValue.find`. The value must exist. */
   finder(filter: LoweredFilter, input: ValueSource): (keepsCells: boolean) => number {
     const { texts } = this.payloadOf(filter).source;
-    const [value, steps] = this.placeOf(filter, input);
+    const [value, steps] = this.findTapedAncestor(filter, input);
     return (keepsCells) => stepInto(this.tape, texts, value.find(keepsCells), steps);
   }
 
@@ -172,7 +172,10 @@ export class TapeTests {
   }
 
   /** Returns the outermost taped value that contains the source, and the steps from there. */
-  private placeOf(filter: LoweredFilter, source: ValueSource): readonly [TapedValue, readonly PreparedStep[]] {
+  private findTapedAncestor(
+    filter: LoweredFilter,
+    source: ValueSource,
+  ): readonly [TapedValue, readonly PreparedStep[]] {
     if (source.from === 'metadata') return [this.headers, stepsOf(source.steps)];
     if (source.from === 'payload' || source.from === 'within') {
       const { path } = source;

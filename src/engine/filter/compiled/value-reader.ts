@@ -12,7 +12,7 @@ import type { SlotSource, Texts } from './record.js';
 export const BROKEN_HEADERS = -2;
 
 /** The buffers and sources that hold the values that a program has extracted from its current record. */
-export interface ProgramPlaces {
+export interface ProgramValueSources {
   readonly tape: ValueTape;
   readonly headers: SlotSource;
   readonly keySlots: ReadonlyMap<string, number>;
@@ -36,17 +36,17 @@ export class ValueReader {
   private readonly isPlain: boolean;
 
   /** `filter` must be one of the program's, and read `source`. */
-  constructor(places: ProgramPlaces, filter: LoweredFilter, source: ReadSource) {
+  constructor(sources: ProgramValueSources, filter: LoweredFilter, source: ReadSource) {
     if (source?.from === 'header') {
       this.payload = null;
-      this.slot = places.keySlots.get(source.key)!;
+      this.slot = sources.keySlots.get(source.key)!;
     } else {
-      this.payload = places.payloadOf(filter);
+      this.payload = sources.payloadOf(filter);
       this.slot = source === null ? -1 : this.payload.slots.get(pathKey(source.path))!;
     }
-    this.source = this.payload?.source ?? places.headers;
+    this.source = this.payload?.source ?? sources.headers;
     this.wanted = source?.from === 'payload' ? { path: source.path, isDeep: true } : null;
-    this.tape = places.tape;
+    this.tape = sources.tape;
     this.slots = this.source.slots;
     this.texts = this.source.texts;
     this.needsAllHeaders = this.payload === null || judgesHeaders({ ...filter, root: EVERYTHING.root });

@@ -261,8 +261,8 @@ class WholeObject {
     const shared = tape.sharedOf(cell);
     if (shared >= 0 && !this.find(shared + 1, past[shared]!)) return false;
     if (!this.find(tape.firstMember(cell), past[cell]!)) return false;
-    for (let place = 0; place < members.length; place++) {
-      if (found[place] === 0 || !members[place]!(found[place]!)) return false;
+    for (let memberIndex = 0; memberIndex < members.length; memberIndex++) {
+      if (found[memberIndex] === 0 || !members[memberIndex]!(found[memberIndex]!)) return false;
     }
     return true;
   }
@@ -274,9 +274,9 @@ class WholeObject {
     let left = found.length + WIDE_MEMBERS;
     for (let member = first; member < end; member = tape.past[member]!) {
       if (left-- === 0) return this.findLast(first, end);
-      const place = this.placeOf(member);
-      if (place === ABSENT) return false;
-      found[place] = member;
+      const memberIndex = this.memberIndexOf(member);
+      if (memberIndex === ABSENT) return false;
+      found[memberIndex] = member;
     }
     return true;
   }
@@ -284,15 +284,15 @@ class WholeObject {
   /** Like `find`, but visits only the last member of each key, using a map that all literals share. */
   private findLast(first: number, end: number): boolean {
     for (const member of lastMembers(this.tape, this.texts, first, end).values()) {
-      const place = this.placeOf(member);
-      if (place === ABSENT) return false;
-      this.found[place] = member;
+      const memberIndex = this.memberIndexOf(member);
+      if (memberIndex === ABSENT) return false;
+      this.found[memberIndex] = member;
     }
     return true;
   }
 
-  private placeOf(member: number): number {
+  private memberIndexOf(member: number): number {
     const { tape, texts, keys } = this;
-    return keys.placeOf(texts.ofKey(tape, member), texts.start, texts.end);
+    return keys.findIndex(texts.ofKey(tape, member), texts.start, texts.end);
   }
 }

@@ -10,7 +10,7 @@ import type { FilterWarning } from './compiled-filter.js';
 import type { KnownSchema, KnownSchemas } from './known-schemas.js';
 
 /** Locates an id in the request, given its index in the list of ids. */
-export interface SchemaIdPlaces {
+export interface SchemaIdLocations {
   refuse(index: number, detail: string, more: ProblemExtras): never;
   pointerOf(index: number): string;
 }
@@ -26,7 +26,7 @@ export function schemasOfIds(
   ids: readonly number[],
   codec: CodecName,
   known: KnownSchemas,
-  places: SchemaIdPlaces,
+  locations: SchemaIdLocations,
 ): { readonly schemas: readonly NamedSchema[]; readonly warnings: readonly FilterWarning[] } {
   const schemas: NamedSchema[] = [];
   const warnings: FilterWarning[] = [];
@@ -34,14 +34,14 @@ export function schemasOfIds(
     const schema = known.find(id);
     if (schema === undefined) {
       const detail = `There is no schema with the id ${id}. Give a schema folder or registry that has it, or send it with the request.`;
-      if (!known.mayLack) places.refuse(index, detail, { given: id });
+      if (!known.mayLack) locations.refuse(index, detail, { given: id });
       const hint = `${detail} Without it, a scan refuses this filter.`;
-      warnings.push({ pointer: places.pointerOf(index), reason: 'unknown_schema', hint });
+      warnings.push({ pointer: locations.pointerOf(index), reason: 'unknown_schema', hint });
     } else if (schema.family === codec || codec === 'auto') {
       schemas.push({ id, schema });
     } else {
       const hint = `Schema ${id} is for \`${schema.family}\`, but the filter reads \`${codec}\`, so its records count as foreign.`;
-      warnings.push({ pointer: places.pointerOf(index), reason: 'schema_of_other_codec', hint });
+      warnings.push({ pointer: locations.pointerOf(index), reason: 'schema_of_other_codec', hint });
     }
   }
   return { schemas, warnings };

@@ -225,14 +225,14 @@ export class DatumReader {
   #byNaming(naming: Naming): Datum {
     const name = naming.form === 'fingerprint' ? this.#fingerprinted(naming.fingerprint!) : naming.name;
     if (name === undefined) {
-      const place = this.#rules.schemaRefs.length > 0 ? 'schema_refs' : 'the request or the schema folder';
+      const referenceLocation = this.#rules.schemaRefs.length > 0 ? 'schema_refs' : 'the request or the schema folder';
       const detail =
         naming.form === 'fingerprint'
-          ? `no schema in ${place} has the fingerprint in the prefix`
-          : `${naming.place} has an id above ${SCHEMA_ID_MAX}${this.#otherIdLength()}`;
+          ? `no schema in ${referenceLocation} has the fingerprint in the prefix`
+          : `${naming.location} has an id above ${SCHEMA_ID_MAX}${this.#otherIdLength()}`;
       return failure(UNKNOWN_SCHEMA, detail);
     }
-    const found = this.#find(name, naming.place, naming.kind);
+    const found = this.#find(name, naming.location, naming.kind);
     return { name, ...('decoded' in found ? found : this.#behind(naming, name, found)) };
   }
 
@@ -244,11 +244,11 @@ export class DatumReader {
     });
   }
 
-  /** Returns the schema if the filter allows it, or else the fault. `place` says where the id was, for messages. */
-  #find(name: SchemaName, place: string, kind?: IdKind): FoundSchema<SchemaDecoder> | Datum {
+  /** Returns the schema if the filter allows it, or else the fault. `location` says where the id was, for messages. */
+  #find(name: SchemaName, referenceLocation: string, kind?: IdKind): FoundSchema<SchemaDecoder> | Datum {
     const { codec, schemaRefs } = this.#rules;
     const unknown = (cause: Cause, why: string): Datum =>
-      failure(UNKNOWN_SCHEMA, `${place} names schema ${name}, which ${why}${this.#otherIdLength()}`, cause);
+      failure(UNKNOWN_SCHEMA, `${referenceLocation} names schema ${name}, which ${why}${this.#otherIdLength()}`, cause);
     const unlisted = (): Datum => unknown('not_listed', 'is not in schema_refs');
     const isListed = (id: number | undefined): boolean => schemaRefs.some((listed) => listed === id);
     if (schemaRefs.length > 0 && typeof name === 'number' && !isListed(name)) return unlisted();
@@ -262,7 +262,7 @@ export class DatumReader {
       return unknown('no_registry', 'is not in the request or the schema folder');
     }
     if (schemaRefs.length > 0 && typeof name === 'string') {
-      return isListed(found.id) ? this.#find(found.id!, place) : unlisted();
+      return isListed(found.id) ? this.#find(found.id!, referenceLocation) : unlisted();
     }
     if (found.mistake !== undefined) return failure(UNKNOWN_SCHEMA, found.mistake, found.cause);
     return codec === 'auto' || found.schema?.family === codec ? found : failure(SCHEMA_MISMATCH);
@@ -278,7 +278,11 @@ export class DatumReader {
   }
 
   /** Decodes what follows the schema id: for Protobuf, the message indexes or message name, and then the data. */
-  #behind({ form, rest, place }: Naming, name: SchemaName, found: FoundSchema<SchemaDecoder>): Datum {
+  #behind(
+    { form, rest, location: referenceLocation }: Naming,
+    name: SchemaName,
+    found: FoundSchema<SchemaDecoder>,
+  ): Datum {
     const { schema } = found;
     const findsSchemas = this.#rules.findsSchemas === true;
     if (form === 'glue_zlib') return failure(MALFORMED);
@@ -293,7 +297,7 @@ export class DatumReader {
     const noMessage = (which: string) => failure(UNKNOWN_SCHEMA, `schema ${name} has no readable message ${which}`);
     if (form === 'glue') {
       const index = readVarint(rest);
-      if (index === undefined) return failure(MALFORMED, `byte 19: expected the message index of ${place}`);
+      if (index === undefined) return failure(MALFORMED, `byte 19: expected the message index of ${referenceLocation}`);
       const message = schema.message?.(index.value);
       return message === undefined ? noMessage(`at the index ${index.value}`) : decode(message, index.rest);
     }
@@ -312,7 +316,7 @@ export class DatumReader {
     const read = readIndexes(rest);
     if (read === undefined) {
       const at = isInHeader ? '' : `byte ${this.#bytes.length - rest.length + 1}: `;
-      return failure(MALFORMED, `${at}expected the message indexes of ${place}`);
+      return failure(MALFORMED, `${at}expected the message indexes of ${referenceLocation}`);
     }
     const message = schema.message?.(read.indexes);
     return message === undefined

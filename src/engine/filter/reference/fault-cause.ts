@@ -76,6 +76,6 @@ function readsKey(root: Predicate): boolean {
 }
 
 function ciphertextDetail({ field, datum, isInKey }: Ciphertext): string {
-  const place = isInKey ? 'in the key, ' : '';
-  return `${place}the field ${field} is encrypted by a rule of schema ${datum.name ?? datum.writer?.id}`;
+  const messagePrefix = isInKey ? 'in the key, ' : '';
+  return `${messagePrefix}the field ${field} is encrypted by a rule of schema ${datum.name ?? datum.writer?.id}`;
 }

@@ -8,7 +8,7 @@ import type { SchemaHeaders } from '../../../core/record/schema-headers.js';
 export interface Naming {
   readonly form: 'prefix' | 'fingerprint' | 'confluent' | 'apicurio' | 'glue' | 'glue_zlib';
   /** Where the reference is, for messages: "the prefix", "the frame" or "the header …". */
-  readonly place: string;
+  readonly location: string;
   readonly kind?: IdKind;
   /** Undefined for a fingerprint, and for an id that no schema can have. */
   readonly name: SchemaName | undefined;
@@ -21,25 +21,27 @@ export function namingInPrefix(bytes: Uint8Array, rules: NameRules, options: Sch
   const { idBytes, isGlue } = options;
   const frame = isGlue === true && rules.schemaRefs.length === 0 ? namingInFrame(bytes, rules) : undefined;
   if (frame !== undefined) return frame;
-  const place = 'the prefix';
+  const location = 'the prefix';
   if (rules.codec !== 'protobuf' && bytes.length >= 10 && bytes[0] === 0xc3 && bytes[1] === 1) {
     return {
       form: 'fingerprint',
-      place,
+      location,
       name: undefined,
       fingerprint: bytes.subarray(2, 10),
       rest: bytes.subarray(10),
     };
   }
   const named = rules.findsSchemas === true ? nameIn(bytes, idBytes) : bytes[0] === 0 ? nameIn(bytes, 4) : undefined;
-  return named && { form: 'prefix', place, name: named.name, rest: named.rest };
+  return named && { form: 'prefix', location, name: named.name, rest: named.rest };
 }
 
 /** Parses AWS Glue's 18-byte prefix, even if no Glue registry is configured. */
 export function namingInFrame(bytes: Uint8Array, rules: NameRules): Naming | undefined {
   if (rules.findsSchemas !== true || bytes.length < 18 || bytes[0] !== 3) return undefined;
   const form = bytes[1] === 0 ? 'glue' : bytes[1] === 5 ? 'glue_zlib' : undefined;
-  return form && { form, place: 'the frame', name: `glue:${guidOf(bytes.subarray(2, 18))}`, rest: bytes.subarray(18) };
+  return (
+    form && { form, location: 'the frame', name: `glue:${guidOf(bytes.subarray(2, 18))}`, rest: bytes.subarray(18) }
+  );
 }
 
 /** Parses Confluent's or Apicurio's schema header. Returns an error message if the header is malformed. */
@@ -55,14 +57,14 @@ export function namingInHeaders(
   const key = [keys.confluent, keys.globalId, keys.contentId].find((one) => bytesOf(one) !== undefined);
   if (key === undefined) return undefined;
   const value = bytesOf(key)!;
-  const place = `the header ${key}`;
+  const location = `the header ${key}`;
   if (key === keys.confluent) {
     const named = nameIn(value, 4);
-    return named ? { form: 'confluent', place, ...named } : `${place} must be 00 and an id, or 01 and a GUID`;
+    return named ? { form: 'confluent', location, ...named } : `${location} must be 00 and an id, or 01 and a GUID`;
   }
-  if (value.length !== 8) return `${place} must have 8 bytes`;
+  if (value.length !== 8) return `${location} must have 8 bytes`;
   const kind = key === keys.globalId ? 'globalId' : 'contentId';
-  return { form: 'apicurio', place, kind, name: idOf(value), rest: bytesOf(keys.messageType) ?? new Uint8Array(0) };
+  return { form: 'apicurio', location, kind, name: idOf(value), rest: bytesOf(keys.messageType) ?? new Uint8Array(0) };
 }
 
 function nameIn(bytes: Uint8Array, idBytes: number): Pick<Naming, 'name' | 'rest'> | undefined {

@@ -112,12 +112,12 @@ class BitSearch implements PartSearch {
     this.#state = new Uint32Array(this.#words);
     this.#lastBit = 1 << ((part.length - 1) & 31);
     this.#endsInAny = part[part.length - 1] === ANY;
-    part.forEach((place, i) => {
+    part.forEach((entry, i) => {
       const word = i >>> 5;
       const bit = 1 << (i & 31);
-      if (place === ANY) this.#stays[word]! |= bit;
+      if (entry === ANY) this.#stays[word]! |= bit;
       for (let byte = 0; byte < 256; byte++) {
-        if (place === ANY ? !isContinuation(byte) : place === byte) this.#enters[byte * this.#words + word]! |= bit;
+        if (entry === ANY ? !isContinuation(byte) : entry === byte) this.#enters[byte * this.#words + word]! |= bit;
       }
     });
   }

@@ -65,9 +65,9 @@ function forEachSequence(first: number, last: number, visit: (bytes: readonly st
     }
   }
   if (last > 0x7f) {
-    for (let places = 1; places < 4; places += 1) {
-      // A mask for the last `places` continuation bytes. If earlier bytes vary, these must cover their full range.
-      const tail = 2 ** (6 * places) - 1;
+    for (let tailBytes = 1; tailBytes < 4; tailBytes += 1) {
+      // A mask for the last `tailBytes` continuation bytes. If earlier bytes vary, these must cover their full range.
+      const tail = 2 ** (6 * tailBytes) - 1;
       const firstHead = first - (first & tail);
       const lastHead = last - (last & tail);
       if (firstHead === lastHead) continue;

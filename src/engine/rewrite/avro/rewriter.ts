@@ -117,7 +117,7 @@ class AvroRewriter implements ValueRewriter {
     const { reader } = this;
     const { out } = this.tools;
     reader.flush();
-    const countPlace = out.reserve(1);
+    const countPosition = out.reserve(1);
     let staying = 0;
     for (;;) {
       const head = reader.at;
@@ -128,7 +128,7 @@ class AvroRewriter implements ValueRewriter {
       for (let item = 0; item < items; item++) if (this.entry(plan, depth + 1)) staying++;
       reader.closeBlock(blockEnd);
     }
-    fillVarint(out, countPlace, 2 * staying);
+    fillVarint(out, countPosition, 2 * staying);
     if (staying > 0) out.byte(0);
   }
 
@@ -157,11 +157,11 @@ class AvroRewriter implements ValueRewriter {
     const { bytes, at: end } = reader;
     if (start === end || isPlaceholder(bytes, start, end)) return;
     reader.cut(head);
-    const lengthPlace = out.reserve(1);
+    const lengthPosition = out.reserve(1);
     if (action === 'enter') tools.enterText(rule, bytes, start, end);
     else if (kind === 'string') hasher.writeText(out, bytes, start, end);
     else hasher.writeBytes(out, bytes, start, end);
-    fillVarint(out, lengthPlace, 2 * (out.length - lengthPlace - 1));
+    fillVarint(out, lengthPosition, 2 * (out.length - lengthPosition - 1));
   }
 
   private hashFixed(): void {

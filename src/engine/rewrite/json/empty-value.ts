@@ -128,8 +128,8 @@ export class EmptyValue {
     const count = this.least(schemas, 'minItems');
     this.mayBreak(schemas, 'contains', ...(count > 1 ? ['uniqueItems'] : []));
     // A tuple has a subschema for each position, and any other array has one for all elements.
-    const places = schemas.map(itemsOf);
-    const itemAt = (at: number): JsonNode[] => places.flatMap((items) => items[at] ?? items.at(-1) ?? []);
+    const itemSchemas = schemas.map(itemsOf);
+    const itemAt = (at: number): JsonNode[] => itemSchemas.flatMap((items) => items[at] ?? items.at(-1) ?? []);
     return `[${Array.from({ length: count }, (_, at) => this.inner(itemAt(at), depth)).join(',')}]`;
   }
 

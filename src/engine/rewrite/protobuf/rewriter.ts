@@ -91,9 +91,9 @@ class ProtobufRewriter implements ValueRewriter {
     const { reader } = this;
     const head = reader.at;
     const outerEnd = reader.narrow();
-    const lengthPlace = this.cutLength(head);
+    const lengthPosition = this.cutLength(head);
     this.message(field.message, field.isRepeated ? head : scope, depth);
-    this.fillLength(lengthPlace);
+    this.fillLength(lengthPosition);
     reader.end = outerEnd;
   }
 
@@ -105,12 +105,12 @@ class ProtobufRewriter implements ValueRewriter {
     if (type === 'bytes' && action === 'enter') cannotEnter(rule, 'bytes');
     // An empty text, empty bytes, a packed list without elements, or Debezium's placeholder.
     if (start === end || isPlaceholder(bytes, start, end)) return;
-    const lengthPlace = this.cutLength(head);
+    const lengthPosition = this.cutLength(head);
     if (type === 'bytes') tools.hasher.writeBytes(tools.out, bytes, start, end);
     else if (type !== 'string') (action === 'hash' ? cannotHash : cannotEnter)(rule, NOUNS[type] ?? 'a number');
     else if (action === 'hash') tools.hasher.writeText(tools.out, bytes, start, end);
     else tools.enterText(rule, bytes, start, end);
-    this.fillLength(lengthPlace);
+    this.fillLength(lengthPosition);
   }
 
   /**
@@ -143,9 +143,9 @@ class ProtobufRewriter implements ValueRewriter {
       reader.cut(entryStart);
     } else {
       reader.at = first;
-      const lengthPlace = this.cutLength(head);
+      const lengthPosition = this.cutLength(head);
       this.entryFields(value, lastKey, lastValue, depth);
-      this.fillLength(lengthPlace);
+      this.fillLength(lengthPosition);
     }
     reader.end = outerEnd;
   }
@@ -170,8 +170,8 @@ class ProtobufRewriter implements ValueRewriter {
     return this.tools.out.reserve(1);
   }
 
-  private fillLength(place: number): void {
+  private fillLength(lengthAt: number): void {
     const { out } = this.tools;
-    fillVarint(out, place, out.length - place - 1);
+    fillVarint(out, lengthAt, out.length - lengthAt - 1);
   }
 }

@@ -30,14 +30,14 @@ export function writeRequired(out: Splice, field: ProtobufField, levelsLeft: num
   if (wireType === WIRE_VARINT) return writeInt32(out, field.firstNumber);
   if (wireType === WIRE_32) return writeZeros(out, 4);
   if (wireType === WIRE_64) return writeZeros(out, 8);
-  const lengthPlace = out.reserve(1);
+  const lengthPosition = out.reserve(1);
   if (field.message !== null) {
     if (levelsLeft === 0) tooDeep();
     const typed = TYPED_MESSAGES.get(field.message.name);
     if (typed !== undefined) out.copy(typed);
     for (const inner of requiredOf(field.message)) writeRequired(out, inner, levelsLeft - 1);
   }
-  fillVarint(out, lengthPlace, out.length - lengthPlace - 1);
+  fillVarint(out, lengthPosition, out.length - lengthPosition - 1);
 }
 
 /** A negative number is written with 64 bits. */

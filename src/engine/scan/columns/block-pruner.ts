@@ -217,9 +217,9 @@ class BlockPruner {
       let bits = reached[word]! & ~tested[word]! & ~candidates[word]!;
       tested[word]! |= bits;
       while (bits !== 0) {
-        const place = 31 - Math.clz32(bits);
-        const bit = 1 << place;
-        const code = codes[word * 32 + place]!;
+        const position = 31 - Math.clz32(bits);
+        const bit = 1 << position;
+        const code = codes[word * 32 + position]!;
         const classes = (answers.classes ??= unasked(column));
         if (classes[code] === UNASKED) classes[code] = this.classifyValue(condition, column, code);
         const found = classes[code] ?? FAULTED;
@@ -246,11 +246,11 @@ class BlockPruner {
     answers.tested.set(all);
     // PERF: all rows get the class of the longest run, and only those of other classes are touched one by one.
     let usual: RowSet | undefined;
-    for (const [place, run] of order.splitIntoRuns(borders).entries()) {
+    for (const [position, run] of order.splitIntoRuns(borders).entries()) {
       const found = this.classifyValue(condition, column, column.codes[run[0]!]!);
       const rows =
         found === NO_MATCH ? answers.no : found === MATCH ? answers.yes : found === FAULTED ? answers.open : undefined;
-      if (place === 0) (usual = rows)?.set(all);
+      if (position === 0) (usual = rows)?.set(all);
       if (rows === usual) continue;
       if (usual !== undefined) flipped(usual, run);
       if (rows !== undefined) flipped(rows, run);

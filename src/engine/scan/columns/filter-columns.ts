@@ -3,7 +3,7 @@ import type { SchemaFinder } from '../../codec/schema-source.js';
 import type { FamilySchema, ProgramDeps } from '../../filter/compiled/deps.js';
 import type { InspectableProgram } from '../../filter/compiled/program.js';
 import type { LoweredFilter } from '../../filter/ir.js';
-import { type ColumnPlan, planColumns, type SchemaPlaces } from './plan.js';
+import { type ColumnPlan, planColumns, type SchemaSources } from './plan.js';
 import { compileConditions } from './block-pruner.js';
 import { compileRecording } from './recorder.js';
 
@@ -22,7 +22,7 @@ export interface CompiledParts<Schema extends FamilySchema> extends Pick<FilterC
   readonly filters: readonly LoweredFilter[];
   readonly deps: ProgramDeps<Schema>;
   readonly schemaHash: (id: number) => string;
-  readonly finder: SchemaPlaces & SchemaFinder<Schema>;
+  readonly finder: SchemaSources & SchemaFinder<Schema>;
 }
 
 export function filterColumns<Schema extends FamilySchema>(parts: CompiledParts<Schema>): FilterColumns {

@@ -60,7 +60,7 @@ export interface ColumnPlan {
 }
 
 /** Identifies where a scan finds its schemas. A registry's schema for an id never changes, so it needs no hash. */
-export interface SchemaPlaces {
+export interface SchemaSources {
   readonly options: SchemaOptions;
   /** Identifies the schemas of the request and the folder, also across restarts. */
   readonly localKey: string;
@@ -74,7 +74,7 @@ export function planColumns(
   filters: readonly LoweredFilter[],
   limits: EvaluationLimits,
   schemaHash: (id: number) => string,
-  { options, localKey }: SchemaPlaces = { options: NO_REGISTRY, localKey: '' },
+  { options, localKey }: SchemaSources = { options: NO_REGISTRY, localKey: '' },
 ): ColumnPlan | null {
   const columns = new Distinct<PlannedColumn>();
   const conditions = new Distinct<ColumnCondition>();

@@ -72,12 +72,12 @@ export class RankedRows {
       else if (kind >= 0 && !isNaN(numbers[0]!)) ranks[code] = this.rankOf(kind, numbers[0]!);
     }
     // A counting sort. Each rank is filled backwards, so its counter ends up as its start index.
-    const places = (this.starts = new Int32Array(unranked + 1));
+    const rankStarts = (this.starts = new Int32Array(unranked + 1));
     const sorted = new Int32Array(codes.length);
-    for (let row = 0; row < codes.length; row++) places[ranks[codes[row]!]!]! += 1;
-    for (let rank = 1; rank <= unranked; rank++) places[rank]! += places[rank - 1]!;
-    for (let row = 0; row < codes.length; row++) sorted[--places[ranks[codes[row]!]!]!] = row;
-    this.rows = sorted.subarray(0, places[unranked]);
+    for (let row = 0; row < codes.length; row++) rankStarts[ranks[codes[row]!]!]! += 1;
+    for (let rank = 1; rank <= unranked; rank++) rankStarts[rank]! += rankStarts[rank - 1]!;
+    for (let row = 0; row < codes.length; row++) sorted[--rankStarts[ranks[codes[row]!]!]!] = row;
+    this.rows = sorted.subarray(0, rankStarts[unranked]);
   }
 
   /** Splits `rows` into runs, in each of which a condition with these borders has one answer. Longest first. */

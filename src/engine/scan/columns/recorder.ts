@@ -5,7 +5,7 @@ import { MATCH } from '../../../core/record/truth.js';
 import { NO_REASON } from '../../../core/record/verdict.js';
 import type { FamilySchema, ProgramDeps } from '../../filter/compiled/deps.js';
 import { compileProgram, type InspectableProgram } from '../../filter/compiled/program.js';
-import { BROKEN_HEADERS, type ProgramPlaces, ValueReader } from '../../filter/compiled/value-reader.js';
+import { BROKEN_HEADERS, type ProgramValueSources, ValueReader } from '../../filter/compiled/value-reader.js';
 import type { Leaf } from '../../filter/ir.js';
 import type { Frame } from '../../segment/frame.js';
 import { type Block, CODE_BROKEN_HEADERS, CODE_NOT_KEPT, encodeBlock } from './block.js';
@@ -57,10 +57,10 @@ export class BlockRecorder {
   private readonly columns: readonly RecordedColumn[];
   private readonly writer = new ValueWriter();
 
-  /** `places` are those of the program from `compileRecording`. */
-  constructor(plan: ColumnPlan, places: ProgramPlaces) {
+  /** `programLayout` are those of the program from `compileRecording`. */
+  constructor(plan: ColumnPlan, programLayout: ProgramValueSources) {
     this.columns = plan.columns.map(({ name, detail, filter, source }) => {
-      const reader = new ValueReader(places, filter, source);
+      const reader = new ValueReader(programLayout, filter, source);
       return { name, detail, reader, dictionary: new Dictionary(), codes: new IntegerList() };
     });
   }

@@ -30,7 +30,7 @@ import {
 } from '../../../core/record/slots.js';
 import { NO_REASON } from '../../../core/record/verdict.js';
 import type { PayloadValues } from '../../filter/compiled/payload-values.js';
-import { type ProgramPlaces, ValueReader } from '../../filter/compiled/value-reader.js';
+import { type ProgramValueSources, ValueReader } from '../../filter/compiled/value-reader.js';
 import type { Leaf, LoweredFilter } from '../../filter/ir.js';
 import { CODE_NOT_KEPT } from '../columns/block.js';
 import { Dictionary } from '../columns/dictionary.js';
@@ -85,10 +85,10 @@ export class SlotRows {
   private known: (CountedRow | null)[] = [];
 
   /** `reader` is the filter from `createSlotReader`. It must be compiled into the program. */
-  constructor(places: ProgramPlaces, reader: LoweredFilter, { fields }: RowSpec) {
-    const slotOf = (path: Path): ValueReader => new ValueReader(places, reader, { from: 'payload', path });
-    this.payload = new ValueReader(places, reader, null);
-    this.values = places.payloadOf(reader).values;
+  constructor(programLayout: ProgramValueSources, reader: LoweredFilter, { fields }: RowSpec) {
+    const slotOf = (path: Path): ValueReader => new ValueReader(programLayout, reader, { from: 'payload', path });
+    this.payload = new ValueReader(programLayout, reader, null);
+    this.values = programLayout.payloadOf(reader).values;
     this.fields = fields.map(({ path }) => ({
       value: slotOf(path),
       parents: parentsOf(path).map(slotOf),

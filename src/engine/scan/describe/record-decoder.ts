@@ -178,8 +178,8 @@ export class RecordDecoder {
     const { schemas } = found;
     if (schemas && !this.ofFiles.has(schemas)) this.ofFiles.set(schemas, this.decodersWith(planSchemas(schemas)));
     const decoders = schemas ? this.ofFiles.get(schemas)! : this.decoders;
-    const place = 'record' in found && { offset: BigInt(found.record.offset), partition: found.partition };
-    const record = { payload: payloadOf(found), key: stored?.key, headers: () => headers, ...place };
+    const offsetAndPartition = 'record' in found && { offset: BigInt(found.record.offset), partition: found.partition };
+    const record = { payload: payloadOf(found), key: stored?.key, headers: () => headers, ...offsetAndPartition };
     return new RecordValues(this.filter, decoders, this.decoderLimits, headers, record);
   }
 }

@@ -262,8 +262,8 @@ export class HintSampler {
         }
         if (timeUs >= stopsAtUs) break;
         const { payloadStart, payloadEnd, headersStart, headersEnd, marks } = frame;
-        const places = [payloadStart, payloadEnd, headersStart, headersEnd, marks, frame] as const;
-        const record = explainedRecord(compiler.limits.maxPayloadBytes, cursor.bytes, ...places);
+        const byteRanges = [payloadStart, payloadEnd, headersStart, headersEnd, marks, frame] as const;
+        const record = explainedRecord(compiler.limits.maxPayloadBytes, cursor.bytes, ...byteRanges);
         bytes += frame.frameEnd - frame.frameStart;
         if (!take({ ...record, topic: spec.topic, partition: spec.partitionId }, frame.offset)) break;
       }

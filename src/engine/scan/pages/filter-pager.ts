@@ -70,7 +70,7 @@ export interface SliceContext {
 }
 
 /** The location of the current frame. Continuations carry it as a hint. */
-export interface FramePlace {
+export interface FrameLocation {
   readonly segment: number;
   readonly position: number;
   /** The frame's fingerprint, if the log is identified by its records (`core/log-identity.ts`). */
@@ -133,8 +133,8 @@ export class FilterPager {
     return this.page === null || this.page.isEmpty ? null : this.page.save(this.index);
   }
 
-  /** Handles a match or a fault for the record at `place`. Rejections never get here. */
-  take(outcome: Outcome, bytes: Uint8Array, frame: Frame, place: FramePlace): Taken {
+  /** Handles a match or a fault for the record at `frameLocation`. Rejections never get here. */
+  take(outcome: Outcome, bytes: Uint8Array, frame: Frame, frameLocation: FrameLocation): Taken {
     const fate = this.output.take(outcome, bytes, frame);
     const { reason } = this.output;
     if (reason === SCHEMA_PENDING) return 'pending';
@@ -146,20 +146,20 @@ export class FilterPager {
         reason: REASON_NAMES[reason],
         ...faultMembers(this.output.describeFault()),
       };
-      this.stopAt(frame, place, { stop: 'fault', fault });
+      this.stopAt(frame, frameLocation, { stop: 'fault', fault });
     } else if (fate === 'drop') {
       this.countFault(REASON_NAMES[reason]);
-      this.classify(DROPPED, frame, place);
+      this.classify(DROPPED, frame, frameLocation);
       this.table.leaveOut(this.index, reason);
       this.context.sparse?.noteLeftOut(this.index, frame.offset, reason);
       if (reason === TOO_LARGE) (this.page!.tooLargeOffsets ??= []).push(frame.offset);
       this.context.counters.dropped += 1;
       addTo(this.context.counters.leftOut, REASON_NAMES[reason], 1);
     } else if (this.output.isCounted) {
-      this.noteCounted(frame, place);
+      this.noteCounted(frame, frameLocation);
     } else {
       this.endRun();
-      this.deliver(frame, place);
+      this.deliver(frame, frameLocation);
     }
     return 'taken';
   }
@@ -204,9 +204,9 @@ export class FilterPager {
   }
 
   /** For a match that was counted, not delivered. A batch of counts (*run*) uses the page's budgets like one record. */
-  private noteCounted(stored: Frame, place: FramePlace): void {
+  private noteCounted(stored: Frame, frameLocation: FrameLocation): void {
     const { counter, counters, budgets } = this.context;
-    this.classify(MATCHED, stored, place);
+    this.classify(MATCHED, stored, frameLocation);
     counters.matched += 1;
     if (counter!.isFull) this.endRun();
     if (this.delivered >= budgets.count) this.fill('count');
@@ -229,7 +229,7 @@ export class FilterPager {
   }
 
   /** Puts the output's record on the page. `stored` is the frame that was read for it. */
-  private deliver(stored: Frame, place: FramePlace): void {
+  private deliver(stored: Frame, frameLocation: FrameLocation): void {
     const { context, table, index, output } = this;
     const { frame, reason } = output;
     const { spec, counters, budgets } = context;
@@ -240,13 +240,13 @@ export class FilterPager {
     const isLarge = replyBytes + batchBytes > budgets.replyBytes;
     if (isLarge && !this.mayExceedPage(frame)) {
       const fault = { offset, reason: 'oversized_record', bytes: frame.frameEnd - frame.frameStart + batchBytes };
-      this.stopAt(stored, place, { stop: 'oversized_record', fault });
+      this.stopAt(stored, frameLocation, { stop: 'oversized_record', fault });
       return;
     }
     const pageBytes = table.pageReplyBytes(index) + replyBytes + this.page!.batchBytes(offset);
     if (pageBytes > budgets.replyBytes && table.pageDelivered(index) > 0 && !this.fill('reply_bytes')) return;
     const page = this.page!;
-    this.classify(reason === NO_REASON ? MATCHED : UNEVALUATED, stored, place);
+    this.classify(reason === NO_REASON ? MATCHED : UNEVALUATED, stored, frameLocation);
     table.addReplyBytes(index, replyBytes + page.batchBytes(offset));
     page.keep(output.bytes, frame);
     if (!output.isAsStored) page.catchUp();
@@ -288,21 +288,21 @@ export class FilterPager {
   }
 
   /** Stops before a record without counting it. A continuation will stop at the same record again. */
-  private stopAt(frame: Frame, place: FramePlace, ending: Ending): void {
+  private stopAt(frame: Frame, frameLocation: FrameLocation, ending: Ending): void {
     this.table.goOnAt(this.index, frame.offset);
-    this.table.hintAt(this.index, place.segment, place.position);
+    this.table.hintAt(this.index, frameLocation.segment, frameLocation.position);
     this.close(ending, frame.offset);
     this.leave(ending);
   }
 
   /** Counts one record. */
-  private classify(column: CountColumn, frame: Frame, place: FramePlace): void {
+  private classify(column: CountColumn, frame: Frame, frameLocation: FrameLocation): void {
     const { table, index, context } = this;
     const frameBytes = frame.frameEnd - frame.frameStart;
     table.classify(index, column, 1, frameBytes, frame.offset);
-    table.hintAt(index, place.segment, place.position);
+    table.hintAt(index, frameLocation.segment, frameLocation.position);
     const timestamp = frame.timestampHigh * 2 ** 32 + frame.timestampLow;
-    table.stampAt(index, frame.offset, place.position, place.fingerprint, timestamp);
+    table.stampAt(index, frame.offset, frameLocation.position, frameLocation.fingerprint, timestamp);
     context.counters.bytesExamined += frameBytes;
   }
 

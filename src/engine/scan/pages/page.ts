@@ -31,8 +31,8 @@ const PAGE_RECORDS_FIRST = 4;
 /** Bytes that an `offsets` reply counts for each record. */
 const OFFSET_REPLY_BYTES = 8;
 
-/** Array elements per record in `places`. */
-const PLACE_CELLS = 2;
+/** Array elements per record in `recordIndex`. */
+const RECORD_INDEX_CELLS = 2;
 
 /** Array elements per record in `faults`. */
 const FAULT_CELLS = 2;
@@ -75,7 +75,7 @@ export class OpenPage {
   /** The records that were dropped as `too_large`, if any. */
   tooLargeOffsets: number[] | undefined;
   /** Two cells per record: its offset, and where it starts in `bytes`. */
-  private places: Float64Array<ArrayBuffer>;
+  private recordIndex: Float64Array<ArrayBuffer>;
   /** The index of the first record of the last batch. */
   private batchFirst: number;
   private readonly buffers: PageBuffers;
@@ -98,7 +98,7 @@ export class OpenPage {
     this.recordCount = state?.recordCount ?? 0;
     this.runs = state?.runs ?? [];
     this.tooLargeOffsets = state?.tooLargeOffsets;
-    this.places = state?.places ?? new Float64Array(0);
+    this.recordIndex = state?.places ?? new Float64Array(0);
     this.batchFirst = state?.batchFirst ?? 0;
     this.faults = state?.unevaluated?.cells ?? null;
     this.faultCount = state?.unevaluated?.count ?? 0;
@@ -134,7 +134,7 @@ export class OpenPage {
 
   /** Offset of delivered record `at`. */
   offset(at: number): number {
-    return this.places[at * PLACE_CELLS]!;
+    return this.recordIndex[at * RECORD_INDEX_CELLS]!;
   }
 
   /** The offsets of all delivered records. */
@@ -146,15 +146,15 @@ export class OpenPage {
 
   /** Returns where record `at` starts in `bytes`. For `at = recordCount`, returns where the last record ends. */
   position(at: number): number {
-    return at < this.recordCount ? this.places[at * PLACE_CELLS + 1]! : this.bytesUsed;
+    return at < this.recordCount ? this.recordIndex[at * RECORD_INDEX_CELLS + 1]! : this.bytesUsed;
   }
 
   /** Returns the state for the next slice. The buffers go with it, so don't use the page afterwards. */
   save(filter: number): OpenPageState {
-    const { bytes, bytesUsed, recordCount, places, batchFirst, faults, runs, tooLargeOffsets } = this;
+    const { bytes, bytesUsed, recordCount, recordIndex, batchFirst, faults, runs, tooLargeOffsets } = this;
     const unevaluated = faults === null ? null : { cells: faults, count: this.faultCount };
     const rare = { ...(runs.length > 0 && { runs }), ...(tooLargeOffsets && { tooLargeOffsets }) };
-    return { filter, bytes, bytesUsed, recordCount, places, batchFirst, unevaluated, ...rare };
+    return { filter, bytes, bytesUsed, recordCount, places: recordIndex, batchFirst, unevaluated, ...rare };
   }
 
   /** Gives the buffer back. The page has been encoded and must not be used any more. */
@@ -213,10 +213,10 @@ export class OpenPage {
   }
 
   private note(offset: number): void {
-    const at = this.recordCount * PLACE_CELLS;
-    this.places = withRoom(this.places, at, PLACE_CELLS);
-    this.places[at] = offset;
-    this.places[at + 1] = this.bytesUsed;
+    const at = this.recordCount * RECORD_INDEX_CELLS;
+    this.recordIndex = withRoom(this.recordIndex, at, RECORD_INDEX_CELLS);
+    this.recordIndex[at] = offset;
+    this.recordIndex[at + 1] = this.bytesUsed;
     this.recordCount += 1;
   }
 

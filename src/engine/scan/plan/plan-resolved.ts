@@ -14,7 +14,7 @@ import type { ResolvedPolicy } from '../../../api/policy.js';
 import { checkedSavedMembers } from '../../../api/saved-members.js';
 import type { FilterEntryInput, StartInput } from '../../../api/scan-request.js';
 import { planFilterText } from './plan-filter.js';
-import type { ReaderPlace } from '../../../core/same-log.js';
+import type { ReaderPosition } from '../../../core/same-log.js';
 import type { FilterEntrySpec } from './spec.js';
 
 type FilterMembers = Partial<FilterEntryInput>;
@@ -46,7 +46,7 @@ export interface ResolvedEntry {
   /** With `view`: true if the view is private. Affects which records are delivered only if the view has `as_table`. */
   readonly isPrivate?: true;
   /** The group's stored offset, null if there is none. Absent if the scan doesn't need it. */
-  readonly stored?: ReaderPlace | null;
+  readonly stored?: ReaderPosition | null;
   /** If the entry names a revision: the group that owns its filter. Absent if no group does. */
   readonly owner?: { readonly stream: string; readonly topic: string; readonly group: string };
 }

@@ -9,7 +9,7 @@ import { type FramedList, isFramed } from '../../segment/list/record-lists.js';
 import type { SegmentInput } from '../../../api/scan-request.js';
 import { checkAbortedCount, EarlierSegments, listedAborted, planAborted } from './plan-aborted.js';
 import { parseRequestOffset } from './plan-offset.js';
-import type { TopicPlace } from './query.js';
+import type { TopicLocation } from './query.js';
 import type { SegmentSpec } from './spec.js';
 
 const NOT_OF_A_LIST = ['bytes', 'store', 'path', 'format', 'base_offset'] as const;
@@ -27,7 +27,7 @@ export interface PlannedPartition {
 /** Plans the segments at `/segments`. The inline ones are also returned as views of the body. */
 export function planSegments(
   inputs: readonly SegmentInput[],
-  isolation: TopicPlace['isolation'] = 'committed',
+  isolation: TopicLocation['isolation'] = 'committed',
 ): { segments: SegmentSpec[]; inline: Uint8Array[] } {
   const inline: Uint8Array[] = [];
   if (isolation === 'committed') checkAbortedCount(inputs);
@@ -52,7 +52,7 @@ export function planSegments(
 
 function planSegment(input: SegmentInput, field: string, inline: Uint8Array[]): SegmentSpec {
   const list = listOf(input, field);
-  const place = list ? { inline: inline.push(list.bytes) - 1 } : planPlace(input, field, inline);
+  const place = list ? { inline: inline.push(list.bytes) - 1 } : planLocation(input, field, inline);
   const format = list ? 'list' : input.format && checkSegmentFormat(input.format, `${field}/format`);
   const isAlwaysSealed = format !== undefined && SEGMENT_FORMATS[format].isAlwaysSealed;
   const sealed = input.sealed ?? ('inline' in place || isAlwaysSealed);
@@ -116,7 +116,7 @@ function listOf(input: SegmentInput, field: string): Pick<FramedList, 'bytes' | 
   });
 }
 
-function planPlace(input: SegmentInput, field: string, inline: Uint8Array[]): SegmentSpec['place'] {
+function planLocation(input: SegmentInput, field: string, inline: Uint8Array[]): SegmentSpec['place'] {
   if (input.bytes !== undefined) {
     if (input.store !== undefined || input.path !== undefined) {
       refuse(

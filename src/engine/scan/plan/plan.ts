@@ -23,7 +23,7 @@ import type { ResolvedEntry } from './plan-resolved.js';
 import { planSchemas } from './plan-schemas.js';
 import { endingAt, type PlannedPartition } from './plan-segments.js';
 import { planTime, UNTIL_FIELD } from './plan-times.js';
-import type { ScanQuery, TopicPlace } from './query.js';
+import type { ScanQuery, TopicLocation } from './query.js';
 import type { Budgets, ReplyEncoding, ScanSpec } from './spec.js';
 
 /** In UTF-8 bytes. The request's schema can only count characters. */
@@ -99,7 +99,7 @@ export function planScan(input: PlanInput): ScanPlan {
 }
 
 /** Returns the names of the source, after checking their length in bytes. */
-export function planSource(source: TopicPlace['source']): Pick<ScanSpec, 'stream' | 'topic' | 'generation'> {
+export function planSource(source: TopicLocation['source']): Pick<ScanSpec, 'stream' | 'topic' | 'generation'> {
   const { stream, topic, generation = '' } = source;
   checkNameBytes(stream, SOURCE_NAME_BYTES_MAX, '/source/stream');
   checkNameBytes(topic, SOURCE_NAME_BYTES_MAX, '/source/topic');

@@ -17,13 +17,13 @@ export interface LogName {
   readonly segments?: readonly SegmentInput[];
 }
 
-export interface TopicPlace extends LogName {
+export interface TopicLocation extends LogName {
   readonly source: TopicName & { readonly generation?: string };
   /** Default `committed`. */
   readonly isolation?: 'committed' | 'uncommitted';
 }
 
-export interface PartitionPlace extends TopicPlace {
+export interface PartitionLocation extends TopicLocation {
   readonly partition_id: number;
 }
 
@@ -36,7 +36,7 @@ export interface QueryFilter extends Omit<FilterEntryInput, 'id'>, GivenOptions<
 }
 
 export interface ScanQuery {
-  readonly place: PartitionPlace;
+  readonly place: PartitionLocation;
   readonly filters: readonly QueryFilter[];
   /** Writer schemas, in addition to those of the folder and the registry. */
   readonly schemas?: readonly SchemaInput[] | undefined;
@@ -73,7 +73,7 @@ export interface ScanQuery {
 export const NO_TOPIC: TopicName = { stream: '', topic: '' };
 
 /** Returns the place of segments that belong to no topic, such as a command's files. */
-export function placeOfSegments(segments: readonly SegmentInput[], partitionId = 0): PartitionPlace {
+export function locateSegments(segments: readonly SegmentInput[], partitionId = 0): PartitionLocation {
   return { source: NO_TOPIC, partition_id: partitionId, segments };
 }
 

@@ -64,7 +64,7 @@ export interface RecordFinder {
 }
 
 /** The fields of `Frame` and `Batch` that describe a broken record. */
-interface Place {
+interface RecordLocation {
   readonly expectedOffset: number;
   next: number;
   needed: number;
@@ -78,8 +78,14 @@ const DAMAGE = -1;
 const BEGUN = -2;
 
 /** True if the record at `at` is followed, before `end`, by the header of the next offset, written right after it. */
-export function followsOn(finder: RecordFinder, view: DataView, at: number, end: number, place: Place): boolean {
-  const { next } = place;
+export function followsOn(
+  finder: RecordFinder,
+  view: DataView,
+  at: number,
+  end: number,
+  location: RecordLocation,
+): boolean {
+  const { next } = location;
   if (next + finder.headerBytes > end || finder.offsetAt(view, next) !== finder.offsetAfter) return false;
   const micros = readU53(view, next + finder.timeAt) - readU53(view, at + finder.timeAt);
   return micros >= 0 && micros < RESTART_MICROS_MIN;
@@ -95,18 +101,18 @@ export function judgeChanged(
   at: number,
   end: number,
   left: number,
-  place: Place,
+  location: RecordLocation,
 ): FrameStatus {
   const { headerBytes, timeAt, offsetAfter } = finder;
-  place.needed = Math.min(left, place.next - at + 2 * headerBytes);
-  if (place.needed > end - at) return FRAME_NEEDS_BYTES;
-  place.fault = 'checksum';
+  location.needed = Math.min(left, location.next - at + 2 * headerBytes);
+  if (location.needed > end - at) return FRAME_NEEDS_BYTES;
+  location.fault = 'checksum';
   const hasHeader = finder.sizeAt(view, at) > 0;
-  if (hasHeader && place.next < at + left && place.next + headerBytes > at + left) return FRAME_CORRUPT;
-  for (let next = at + 1; next + headerBytes <= at + place.needed; next += 1) {
+  if (hasHeader && location.next < at + left && location.next + headerBytes > at + left) return FRAME_CORRUPT;
+  for (let next = at + 1; next + headerBytes <= at + location.needed; next += 1) {
     if (finder.sizeAt(view, next) === 0) continue;
     const offset = finder.offsetAt(view, next);
-    const isInside = offset === finder.offsetAt(view, at) || (offset === offsetAfter && next < place.next);
+    const isInside = offset === finder.offsetAt(view, at) || (offset === offsetAfter && next < location.next);
     // A truncated header has no valid offset. A plausible origin timestamp shows that the next header is a real one.
     if (hasHeader ? isInside : next - at < headerBytes && isTime(view, next + timeAt + 8)) return FRAME_CORRUPT;
   }
@@ -125,27 +131,27 @@ export function judgeBroken(
   end: number,
   left: number,
   { sealed, isGapless }: ReaderOptions,
-  place: Place,
+  location: RecordLocation,
 ): FrameStatus {
   const searched = Math.min(left, SEARCHED_BYTES_MAX);
   const seenEnd = at + Math.min(end - at, searched);
-  const next = findNext(finder, view, bytes, at, seenEnd, at + left, place.expectedOffset);
-  if (next > 0) return skip(place, at, next);
-  if (next === DAMAGE && place.fault === 'torn') place.fault = 'length';
+  const next = findNext(finder, view, bytes, at, seenEnd, at + left, location.expectedOffset);
+  if (next > 0) return skip(location, at, next);
+  if (next === DAMAGE && location.fault === 'torn') location.fault = 'length';
   if (next === DAMAGE) return FRAME_CORRUPT;
   if (seenEnd < at + searched) {
-    place.needed = Math.min(searched, Math.max(SEARCHED_BYTES_FIRST, 2 * (end - at)));
+    location.needed = Math.min(searched, Math.max(SEARCHED_BYTES_FIRST, 2 * (end - at)));
     return FRAME_NEEDS_BYTES;
   }
-  const isTorn = place.fault === 'torn' || (next === BEGUN && finder.sizeAt(view, at) > 0);
+  const isTorn = location.fault === 'torn' || (next === BEGUN && finder.sizeAt(view, at) > 0);
   if (isGapless !== true) return isTorn ? FRAME_TORN : FRAME_CORRUPT;
   if (left > searched || (next !== BEGUN && !isLast(finder, view, bytes, at, seenEnd))) return FRAME_CORRUPT;
-  return sealed ? skip(place, at, seenEnd) : FRAME_TORN;
+  return sealed ? skip(location, at, seenEnd) : FRAME_TORN;
 }
 
-function skip(place: Place, at: number, next: number): FrameStatus {
-  place.next = next;
-  place.tornBytes = next - at;
+function skip(location: RecordLocation, at: number, next: number): FrameStatus {
+  location.next = next;
+  location.tornBytes = next - at;
   return FRAME_SKIPPED;
 }
 

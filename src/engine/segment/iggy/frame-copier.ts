@@ -76,11 +76,11 @@ export class FrameCopier {
       next = frameEnd;
     }
     this.#at = next;
-    if (next > start) this.#place(into, at, end, start, next);
+    if (next > start) this.#copyFrames(into, at, end, start, next);
     return written;
   }
 
-  #place(into: Uint8Array, at: number, end: number, start: number, next: number): void {
+  #copyFrames(into: Uint8Array, at: number, end: number, start: number, next: number): void {
     const { headerBytes, lengthsAt, headers, writeFields } = this.#shape;
     const view = this.#sourceViews.of(this.#bytes);
     const target = this.#targetViews.of(into);

@@ -4,7 +4,7 @@ import type { Sql, SqlRow, SqlValue } from './database.js';
 /** A shorter list is filled up with its first key, so that one prepared statement serves all lengths. */
 const KEYS_PER_STATEMENT = 50;
 
-const PLACES = Array.from({ length: KEYS_PER_STATEMENT }, () => '?').join();
+const PLACEHOLDERS = Array.from({ length: KEYS_PER_STATEMENT }, () => '?').join();
 
 /** `statement` ends with the word `IN`, and `values` are for the parameters before it. The `keys` must differ. */
 export async function rowsIn(
@@ -16,7 +16,7 @@ export async function rowsIn(
   const asked: Promise<readonly SqlRow[]>[] = [];
   for (let from = 0; from < keys.length; from += KEYS_PER_STATEMENT) {
     const some = Array.from({ length: KEYS_PER_STATEMENT }, (_, at) => keys[from + at] ?? keys[from]!);
-    asked.push(sql.rows(`${statement} (${PLACES})`, ...values, ...some));
+    asked.push(sql.rows(`${statement} (${PLACEHOLDERS})`, ...values, ...some));
   }
   return (await Promise.all(asked)).flat();
 }

@@ -21,7 +21,7 @@ import type {
   MetFault,
   Progress,
   ReadNote,
-  RecordPlace,
+  PartitionOffset,
   ViewProgress,
 } from '../catalog.js';
 import { GROUP_COLUMNS } from '../db/columns.js';
@@ -155,7 +155,7 @@ export class SqlGroupProgress implements GroupProgress {
 
   skipInListener(
     key: GroupKey,
-    record: RecordPlace,
+    record: PartitionOffset,
     authorize: () => void,
     others: readonly GroupKey[] = [],
   ): Promise<boolean | undefined> {

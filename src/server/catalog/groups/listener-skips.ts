@@ -7,11 +7,15 @@ import { refuse } from '../../../core/error-codes.js';
 import { SKIPS_PER_GROUP_MAX } from '../../../core/limits/fetch-limits.js';
 import { isViewKey } from '../../../core/view-key.js';
 import type { GroupFault } from '../../../api/group-status.js';
-import type { RecordPlace } from '../catalog.js';
+import type { PartitionOffset } from '../catalog.js';
 import type { Sql } from '../db/database.js';
 import { type GroupRow, integerOf } from '../rows.js';
 
-export async function isSkipped(sql: Sql, identity: number, { partition_id, offset }: RecordPlace): Promise<boolean> {
+export async function isSkipped(
+  sql: Sql,
+  identity: number,
+  { partition_id, offset }: PartitionOffset,
+): Promise<boolean> {
   const select = 'SELECT sequence FROM group_skips WHERE identity = ? AND partition_id = ? AND skipped_offset = ?';
   return (await sql.rows(select, identity, partition_id, offset)).length > 0;
 }
@@ -20,7 +24,7 @@ export async function isSkipped(sql: Sql, identity: number, { partition_id, offs
 export async function saveSkip(
   sql: Sql,
   { identity, group }: GroupRow,
-  record: RecordPlace,
+  record: PartitionOffset,
   stuck: GroupFault | undefined,
 ): Promise<void> {
   const { partition_id, offset } = record;
@@ -40,7 +44,7 @@ export async function saveSkip(
 }
 
 /** Lets the listener drop a record that isn't skipped yet, if it stops the filter now or later. */
-export async function addSkip(sql: Sql, identity: number, record: RecordPlace): Promise<void> {
+export async function addSkip(sql: Sql, identity: number, record: PartitionOffset): Promise<void> {
   const { partition_id, offset } = record;
   const [last] = await sql.rows(
     'SELECT COALESCE(MAX(sequence), 0) AS sequence FROM group_skips WHERE identity = ?',
@@ -63,7 +67,7 @@ export async function addSkip(sql: Sql, identity: number, record: RecordPlace): 
 }
 
 /** Marks the listener's fault at this record as resolved, so that the group no longer counts as stuck there. */
-export async function passFault(sql: Sql, identity: number, { partition_id, offset }: RecordPlace): Promise<void> {
+export async function passFault(sql: Sql, identity: number, { partition_id, offset }: PartitionOffset): Promise<void> {
   await sql.run(
     'UPDATE group_faults SET is_reset = 1 WHERE identity = ? AND partition_id = ? AND fault_offset = ? AND by_listener = 1',
     identity,

@@ -14,7 +14,7 @@ import { readEpoch } from '../change.js';
 import type { Database, Sql, SqlRow } from '../db/database.js';
 import { rowsIn } from '../db/rows-in.js';
 import { textOf } from '../rows.js';
-import type { AgeChange, GroupChange, KnownGroup, KnownOffset, PlaceAge, TopicNotes, TopicOrigin } from './view.js';
+import type { AgeChange, GroupChange, KnownGroup, KnownOffset, OffsetAge, TopicNotes, TopicOrigin } from './view.js';
 
 const SAVE_TAKE_OVER = `INSERT INTO taken_topics (topic_id, former_limit) VALUES (?, ?)
   ON CONFLICT (topic_id) DO UPDATE SET former_limit = excluded.former_limit`;
@@ -92,7 +92,9 @@ export function sqlTopicNotes(database: Pick<Database, 'read' | 'write'>, nowMic
     },
     async agesOf(stream) {
       const rows = await database.read((sql) => rowsIn(sql, SELECT_GROUPS, [agesKey(stream)]));
-      return new Map(rows.map((row) => [textOf(row, 'kafka_group'), JSON.parse(textOf(row, 'offsets')) as PlaceAge[]]));
+      return new Map(
+        rows.map((row) => [textOf(row, 'kafka_group'), JSON.parse(textOf(row, 'offsets')) as OffsetAge[]]),
+      );
     },
     noteAges: (stream, changes) =>
       database.write(async (sql) => {

@@ -93,7 +93,7 @@ export interface GroupChange extends KnownGroup {
  * Since when a group's committed offset has been unchanged or, without a commit, the offset at which the group began
  * (its *floor*). `end` is the log end offset at that time.
  */
-export interface PlaceAge {
+export interface OffsetAge {
   readonly partition: number;
   readonly offset: number;
   readonly sinceMs: number;
@@ -107,8 +107,8 @@ export interface PlaceAge {
 /** `key` names a group and a topic. */
 export interface AgeChange {
   readonly key: string;
-  readonly before: readonly PlaceAge[];
-  readonly ages: readonly PlaceAge[];
+  readonly before: readonly OffsetAge[];
+  readonly ages: readonly OffsetAge[];
 }
 
 /** Facts that the broker doesn't keep about the empty topics of views (`topic-notes.ts`). */
@@ -137,7 +137,7 @@ export interface TopicNotes {
    */
   unwatchedEpoch(stream: string): Promise<number | undefined>;
   noteWatched(stream: string, epoch: number): Promise<void>;
-  agesOf(stream: string): Promise<ReadonlyMap<string, readonly PlaceAge[]>>;
+  agesOf(stream: string): Promise<ReadonlyMap<string, readonly OffsetAge[]>>;
   /** Works like {@link noteGroups}. */
   noteAges(stream: string, changes: readonly AgeChange[]): Promise<AgeChange[]>;
   dropAges(stream: string, key: string): Promise<void>;

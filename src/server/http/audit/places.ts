@@ -7,11 +7,11 @@
 import { posix } from 'node:path';
 import type { Read } from '../../audit/read.js';
 
-export type Place = Pick<Read, 'stream' | 'topic' | 'broker' | 'store' | 'folder' | 'file' | 'inline' | 'mixed'>;
+export type RecordSource = Pick<Read, 'stream' | 'topic' | 'broker' | 'store' | 'folder' | 'file' | 'inline' | 'mixed'>;
 
 type Optional<T> = { readonly [Name in keyof T]?: T[Name] | undefined };
 
-export type PlaceRequest = Optional<{
+export type SourceRequest = Optional<{
   source: Optional<{ stream: string; topic: string }>;
   store: string;
   broker: string;
@@ -29,14 +29,16 @@ const PARTITION_FOLDERS = [
 ];
 
 /** Returns the distinct locations that a request reads, without a reference to the body, which can be large. */
-export function placesOf({ source, store, broker, segments }: PlaceRequest): Place[] {
+export function findRecordSources({ source, store, broker, segments }: SourceRequest): RecordSource[] {
   if (segments === undefined) return [{ stream: source?.stream, topic: source?.topic, broker, store }];
-  const all = segments.map((one): Place => (one.path === undefined ? { inline: true } : placeOf(one.store, one.path)));
-  const places = [...new Map(all.map((place) => [JSON.stringify(place), place])).values()];
-  return places.length === 1 ? places : places.map((place) => ({ ...place, mixed: true }));
+  const all = segments.map((one): RecordSource =>
+    one.path === undefined ? { inline: true } : parseSegmentPath(one.store, one.path),
+  );
+  const sources = [...new Map(all.map((recordSource) => [JSON.stringify(recordSource), recordSource])).values()];
+  return sources.length === 1 ? sources : sources.map((recordSource) => ({ ...recordSource, mixed: true }));
 }
 
-function placeOf(store: string | undefined, path: string): Place {
+function parseSegmentPath(store: string | undefined, path: string): RecordSource {
   const folder = posix.dirname(path);
   const names = PARTITION_FOLDERS.map((pattern) => pattern.exec(folder)?.groups).find(Boolean);
   if (names === undefined) return { store, folder, file: posix.basename(path) };

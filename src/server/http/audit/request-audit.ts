@@ -15,11 +15,11 @@ import { clientAddress } from '../../../core/dual-stack.js';
 import { STORE_PATH_BYTES_MAX } from '../../../core/limits/limits.js';
 import type { RemoteView } from '../../run/logs/logs.js';
 import type { PagePolicy } from '../../../api/policy.js';
-import type { Place } from './places.js';
+import type { RecordSource } from './places.js';
 import { READING_ROUTES } from './reading-routes.js';
 
 /** What is read, as the request names it. Its `topic` may be a view. */
-export type Subject = Place & Pick<Read, 'view' | 'group' | 'filter_digest' | 'inverted'>;
+export type Subject = RecordSource & Pick<Read, 'view' | 'group' | 'filter_digest' | 'inverted'>;
 
 /** The parameters of the route's path. `name` is a view's. */
 export type PathNames = Readonly<Partial<Record<'stream' | 'topic' | 'group' | 'name', string>>>;

@@ -1,7 +1,7 @@
 /** Writes the audit lines of a request that samples records: a preview, a diff, a list of fields, or a view's check. */
 import type { PagePolicy } from '../../../api/policy.js';
 import type { RangeRead } from '../../../api/preview.js';
-import { type PlaceRequest, placesOf } from './places.js';
+import { type SourceRequest, findRecordSources } from './places.js';
 import { digestOf, type RequestAudit } from './request-audit.js';
 
 type SampleAnswer = RangeRead & {
@@ -16,17 +16,17 @@ type SampleAnswer = RangeRead & {
  */
 export function sampleAudit(
   audit: RequestAudit,
-  request: PlaceRequest,
+  request: SourceRequest,
 ): <Answer extends SampleAnswer>(answer: Answer) => Answer {
-  const places = placesOf(request);
-  audit.asks(places);
+  const sources = findRecordSources(request);
+  audit.asks(sources);
   return (answer) => {
     const { examined, records = [], policy, policies } = answer;
     const digests = new Set((policies === undefined ? [policy] : [policies.a, policies.b]).map(digestOf));
     // A record that stops a preview is shown, but doesn't count as examined.
     const counted = Math.max(examined - records.length, 0);
-    for (const place of places)
-      for (const filter_digest of digests) audit.note({ ...place, filter_digest }, records.length, counted);
+    for (const source of sources)
+      for (const filter_digest of digests) audit.note({ ...source, filter_digest }, records.length, counted);
     return answer;
   };
 }

@@ -3,12 +3,12 @@ import type { ScanSpec } from '../../../engine/scan/plan/spec.js';
 import type { ScanQuery } from '../../run/run-request.js';
 import type { ScanObserver, SliceOutput } from '../../run/scan-observer.js';
 import type { PagePolicy } from '../../../api/policy.js';
-import { type Place, type PlaceRequest, placesOf } from './places.js';
+import { type RecordSource, type SourceRequest, findRecordSources } from './places.js';
 import { digestOf, type RequestAudit, type Subject } from './request-audit.js';
 
 export class ScanAudit {
   readonly #audit: RequestAudit;
-  readonly #places: readonly Place[];
+  readonly #sources: readonly RecordSource[];
   /** By the index of the filter. */
   #filters: readonly Pick<Subject, 'group' | 'filter_digest'>[];
   /**
@@ -18,14 +18,14 @@ export class ScanAudit {
   readonly #isJoint: boolean;
 
   /** Create the audit before permissions are checked, so that a refusal is audited too. Keeps no reference to the body. */
-  constructor(audit: RequestAudit, place: PlaceRequest, filters: ScanQuery['filters'], isSparse = false) {
+  constructor(audit: RequestAudit, place: SourceRequest, filters: ScanQuery['filters'], isSparse = false) {
     this.#audit = audit;
-    this.#places = placesOf(place);
+    this.#sources = findRecordSources(place);
     this.#isJoint =
-      (this.#places.length > 1 && filters.length > 1) || (isSparse && this.#places.every(({ inline }) => inline));
+      (this.#sources.length > 1 && filters.length > 1) || (isSparse && this.#sources.every(({ inline }) => inline));
     this.#filters = this.#isJoint ? [] : filters.map(({ group }) => ({ group }));
     const groups = this.#isJoint ? [undefined] : [...new Set(filters.map(({ group }) => group))];
-    audit.asks(this.#places.flatMap((one) => groups.map((group) => ({ ...one, group }))));
+    audit.asks(this.#sources.flatMap((one) => groups.map((group) => ({ ...one, group }))));
   }
 
   createObserver({ framed, reply }: ScanSpec): ScanObserver {
@@ -50,7 +50,7 @@ export class ScanAudit {
   }
 
   #note(filter: number, records: number, counted: number): void {
-    for (const place of this.#places)
+    for (const place of this.#sources)
       this.#audit.note(this.#isJoint ? place : { ...place, ...this.#filters[filter] }, records, counted);
   }
 }
@@ -61,6 +61,6 @@ export function notedOffsets<Page extends { readonly policy: PagePolicy; readonl
   { place }: ScanQuery,
   page: Page,
 ): Page {
-  audit.note({ ...placesOf(place)[0], filter_digest: digestOf(page.policy) }, 0, page.offsets.length);
+  audit.note({ ...findRecordSources(place)[0], filter_digest: digestOf(page.policy) }, 0, page.offsets.length);
   return page;
 }

@@ -18,12 +18,12 @@ export function refuseForeignPage(headers: IncomingHttpHeaders, { http, auth }: 
   // `http.allowed_hosts` turns the check on.
   if (!isFromBrowser(headers) || (isGuarded(auth) && http.allowed_hosts.length === 0)) return;
   const { host = '', origin } = headers;
-  const isListed = (place: string): boolean => http.allowed_hosts.some((entry) => covers(entry, place));
-  const asked = placeOf(host);
+  const isListed = (authority: string): boolean => http.allowed_hosts.some((entry) => covers(entry, authority));
+  const asked = normalizeAuthority(host);
   if (!isListed(asked) && !isOwn(nameOf(asked), http.host)) refuseHeader('Host', host, asked);
   if (origin === undefined) return;
   // Another port is another site, also on localhost. `null` names no site, and an extension has its own scheme.
-  const page = placeOf(/^[\w+.-]+:\/\/(.+)$/.exec(origin)?.[1] ?? '');
+  const page = normalizeAuthority(/^[\w+.-]+:\/\/(.+)$/.exec(origin)?.[1] ?? '');
   if (!(page === asked && /^https?:/i.test(origin)) && !isListed(page)) refuseHeader('Origin', origin, page);
 }
 
@@ -50,24 +50,24 @@ function isOwn(name: string, listening: string): boolean {
 }
 
 /** An entry without a port covers all ports. */
-function covers(entry: string, place: string): boolean {
-  const compared = entry === nameOf(entry) ? nameOf(place) : place;
+function covers(entry: string, authority: string): boolean {
+  const compared = entry === nameOf(entry) ? nameOf(authority) : authority;
   return entry.startsWith('*') ? compared.endsWith(entry.slice(1)) : compared === entry;
 }
 
 /** Returns `NAME` or `NAME:PORT` as the setting has it: in lower case, and without the dot that may end a name. */
-function placeOf(text: string): string {
+function normalizeAuthority(text: string): string {
   return text.toLowerCase().replace(/\.(:\d+)?$/, '$1');
 }
 
-function nameOf(place: string): string {
-  return place.replace(/:\d+$/, '');
+function nameOf(authority: string): string {
+  return authority.replace(/:\d+$/, '');
 }
 
-function refuseHeader(header: string, value: string, place: string): never {
+function refuseHeader(header: string, value: string, authority: string): never {
   // `shown` would cut a long name. DNS allows 253 characters, and a port takes 6.
-  const isEntry = /^[\w.:[\]-]{1,259}$/.test(place);
-  const advice = isEntry ? `add "${place}"` : 'load it from a web server, and add the name of that server';
+  const isEntry = /^[\w.:[\]-]{1,259}$/.test(authority);
+  const advice = isEntry ? `add "${authority}"` : 'load it from a web server, and add the name of that server';
   refuse(
     'forbidden',
     `This service doesn't answer browsers with the ${header} ${shown(value)}. If the page is yours, ${advice} to ` +

@@ -145,7 +145,7 @@ export class RenewedAccess {
 
   #useKeyList(written: unknown): string | undefined {
     const entries = [itemsOf(written)].flat().map(String);
-    const { keys, faults } = usableApiKeys(entries, (place) => `entry ${place}`);
+    const { keys, faults } = usableApiKeys(entries, (index) => `entry ${index}`);
     return this.#useKeys(keys, faults, entries.join());
   }
 
@@ -160,7 +160,7 @@ export class RenewedAccess {
     const last = lines.at(-1);
     // A half-written line could lack a key's denials. Only a last line without a newline can be half written.
     if (mayBeCut) lines[lines.length - 1] = narrowedLastEntry(lines, this.#apiKeys);
-    const { keys, faults } = usableApiKeys(lines, (place) => `line ${place + 1} of ${file}`);
+    const { keys, faults } = usableApiKeys(lines, (index) => `line ${index + 1} of ${file}`);
     if (lines.at(-1) !== last) {
       const isInUse = usableApiKeys(lines.slice(-1), String).keys.length > 0;
       const effect = isInUse ? 'gets no new permissions' : "doesn't work";

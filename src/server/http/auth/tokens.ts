@@ -199,12 +199,12 @@ async function readKeys({ algorithm, key: text }: JwtSettings): Promise<{ keys: 
   if (isJwkSet(text)) {
     const jwks = jwksIn(text);
     if (typeof jwks === 'string') return { keys, faults: [jwks] };
-    for (const [place, jwk] of jwks.entries()) {
+    for (const [index, jwk] of jwks.entries()) {
       // Web Crypto refuses a public key whose `key_ops` also lists "sign".
       const open = (): Promise<CryptoKey | Uint8Array> => importJWK({ ...jwk, alg: algorithm, key_ops: ['verify'] });
       if (jwk['kty'] !== 'oct' && 'd' in jwk)
-        faults.push(`key ${place} is a private key: configure only the public key`);
-      else if (findMissingProperty(jwk, algorithm) === undefined) await add(`key ${place}`, open, jwk['kid']);
+        faults.push(`key ${index} is a private key: configure only the public key`);
+      else if (findMissingProperty(jwk, algorithm) === undefined) await add(`key ${index}`, open, jwk['kid']);
     }
     if (keys.length + faults.length === 0) {
       const why =

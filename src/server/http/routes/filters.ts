@@ -14,7 +14,7 @@ import type { DiffReply, PreviewReply, RangeRead, RangeRequest } from '../../../
 import { DiffReplySchema, DiffRequestSchema, PreviewReplySchema, PreviewRequestSchema } from '../../../api/preview.js';
 import { SchemaListSchema } from '../../../api/schema-list.js';
 import { granted, topicAccess } from '../../../core/access/scan-access.js';
-import { placesOf } from '../audit/places.js';
+import { findRecordSources } from '../audit/places.js';
 import { sampleAudit } from '../audit/sample-audit.js';
 import { type RouteCall, route, type RouteGroup } from '../route.js';
 import { type NamedView, namedView, type ViewCall } from './named-view.js';
@@ -217,7 +217,7 @@ export function explainedByName<Answer extends RangeRead>(call: ViewCall, questi
   const [, request] = question;
   const { source, broker, schemas } = request;
   if (source === undefined || broker === undefined) return explained(call, question);
-  call.trace.audit.asks(placesOf(request));
+  call.trace.audit.asks(findRecordSources(request));
   topicAccess(call.trace, { source, broker });
   return namedView(call, { source, broker, schemas }).then((view) => explained(call, question, request, view));
 }

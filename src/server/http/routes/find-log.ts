@@ -19,19 +19,19 @@ export interface CheckedTopic {
 /** A topic with the broker or store that has it. */
 export type FoundLog = LogSource & { readonly source: CheckedTopic };
 
-/** Looks for the topic in `place`, or else in every broker and store that may have it. Returns a finding if missing. */
+/** Looks for the topic in `onlyLog`, or else in every broker and store that may have it. Returns a finding if missing. */
 export async function findLog(
   call: RouteCall,
   source: CheckedTopic,
-  place?: LogSource,
+  onlyLog?: LogSource,
   signal = call.trace.disconnected,
 ): Promise<FoundLog | Finding> {
   const { config, runner, trace } = call;
   const { stream, topic } = source;
   const brokers = Object.keys(readableBrokers(config));
   const possible = brokers.filter((name) => name === stream || runner().logs.hasStreams(name));
-  const logs: LogSource[] = place
-    ? [place]
+  const logs: LogSource[] = onlyLog
+    ? [onlyLog]
     : [...possible.map((broker) => ({ broker })), ...Object.keys(config.stores).map((store) => ({ store }))];
   const list = (log: LogSource, wanted: Partial<CheckedTopic>): Promise<FoundTopic[]> =>
     runner().logs.topics(log, wanted, { ...trace, signal });

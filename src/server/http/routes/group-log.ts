@@ -4,7 +4,7 @@ import type { Config } from '../../../config/load.js';
 import { hasStreams } from '../../../config/remote-url.js';
 import { refuse } from '../../../core/error-codes.js';
 import { LagMeasurement, type LagOptions } from '../../status/group-lag.js';
-import type { WantedPlace } from '../../run/groups/locate-offset.js';
+import type { WantedOffset } from '../../run/groups/locate-offset.js';
 import type { ResetOffsetRequest } from '../../../api/groups.js';
 import type { AppOptions } from '../app-options.js';
 import type { RequestTrace } from '../trace.js';
@@ -15,7 +15,7 @@ export type Named = Pick<ResetOffsetRequest, 'store' | 'broker'>;
  * Chooses where to read the log: the store or broker in the request, else the one named like the stream, else the only
  * one that can have several streams (a store or an Iggy server).
  */
-export function logOf({ store, broker }: Named, stream: string, config: Config): WantedPlace['log'] {
+export function logOf({ store, broker }: Named, stream: string, config: Config): WantedOffset['log'] {
   if (store !== undefined && broker !== undefined) {
     refuse('invalid_request', 'Both "store" and "broker" are given. Send only one of them.', { field: '/broker' });
   }
@@ -33,7 +33,7 @@ export function logOf({ store, broker }: Named, stream: string, config: Config):
   );
 }
 
-export function defaultLogOf(stream: string, { stores, brokers }: Config): WantedPlace['log'] | undefined {
+export function defaultLogOf(stream: string, { stores, brokers }: Config): WantedOffset['log'] | undefined {
   if (Object.hasOwn(brokers, stream)) return { broker: stream };
   if (Object.hasOwn(stores, stream)) return { store: stream };
   const [only, ...others] = [
@@ -60,7 +60,7 @@ export function isInKafka(
  * Returns the store or broker that the group last read, or else its default. The listener's broker has the name of its
  * stream.
  */
-export async function lastPlaceOf(
+export async function findLastLog(
   { catalog, config, groupMonitor }: Pick<AppOptions, 'config' | 'groupMonitor'> & { catalog(): Catalog },
   key: GroupKey,
 ): Promise<LogSource> {
@@ -75,7 +75,7 @@ export function lagMeasurementOf(
   more: Pick<LagOptions, 'disconnected' | 'groupMsMax' | 'isEstimating' | 'checkAccess' | 'kafka'>,
 ): LagMeasurement {
   const { runner, clock, config, groupMonitor, metrics } = options;
-  const defaultPlace: LagOptions['defaultPlace'] = (stream) =>
+  const defaultPlace: LagOptions['defaultLog'] = (stream) =>
     defaultLogOf(stream, config) ??
     refuse('not_found', "The group's log is not known until it reads from a store or a broker.");
   return new LagMeasurement({
@@ -84,7 +84,7 @@ export function lagMeasurementOf(
     tallies: groupMonitor?.tallies,
     fetches: metrics.fetches,
     isInKafka: (progress) => isInKafka(progress, { config }),
-    defaultPlace,
+    defaultLog: defaultPlace,
     rights: options.trace?.rights,
     callerId: options.trace?.callerId,
     ...more,

@@ -22,7 +22,7 @@ import { refuse } from '../../../core/error-codes.js';
 import { ID_GAP_MIN } from '../../../core/limits/catalog-limits.js';
 import { OFFSET_MAX } from '../../../core/limits/limits.js';
 import { STATUS_LIST_MS } from '../../../core/limits/status-limits.js';
-import { type DefinePlace, type DefineRequest, entryOf, runnableEntryOf } from '../../run/definition.js';
+import { type DefineContext, type DefineRequest, entryOf, runnableEntryOf } from '../../run/definition.js';
 import { inOrder } from '../../status/lag-figures.js';
 import { GroupObjectSchema, LIST_QUERY } from '../../../api/catalog.js';
 import { GroupListSchema, type GroupList, type GroupStatus, type Membership } from '../../../api/group-status.js';
@@ -32,7 +32,7 @@ import { granted, scanAccess } from '../../../core/access/scan-access.js';
 import { mayDo, permitUnnamed } from '../../../core/access/caller.js';
 import { viewKey } from '../../../core/view-key.js';
 import { warning } from '../../../api/findings.js';
-import { placesOf } from '../audit/places.js';
+import { findRecordSources } from '../audit/places.js';
 import { missingTopicWarnings } from './missing-topic.js';
 import { route, type RouteCall, type GroupCall, type Query, type RouteGroup } from '../route.js';
 import { appliedOutcome, applyChange, change, firstOutcome, ifThere, type WantedChange } from './catalog-change.js';
@@ -41,7 +41,7 @@ import { flagOf, GROUP, listQueryOf, numberOf, operationIdOf, topicOf } from './
 import { driftMembers } from './drift-members.js';
 import { READ_HEADERS, unlessCached } from './etag.js';
 import { explained, PREVIEW_REPLY, TEST_REPLY } from './filters.js';
-import { lagMeasurementOf, lastPlaceOf } from './group-log.js';
+import { lagMeasurementOf, findLastLog } from './group-log.js';
 import { DELETIONS, RECORD, SATELLITES, SEGMENTS } from './openapi-examples.js';
 import { withMoreWarnings, withoutSegments, withWarnings } from './warnings.js';
 
@@ -298,11 +298,11 @@ export const GROUPS: RouteGroup = {
 
 async function previewGroup(call: GroupCall, body: PreviewRequest): Promise<PreviewReply> {
   const { group, trace, runner, catalog } = call;
-  if (body.segments !== undefined) trace.audit.asks(placesOf(body));
+  if (body.segments !== undefined) trace.audit.asks(findRecordSources(body));
   const { segments, store, broker } = granted(trace.caller, body);
   const { revision } = await groupFilter(catalog(), group);
   const filter = { ...runnableEntryOf(revision), schemas: body.schemas ?? [] };
-  const place = (segments ?? store ?? broker) === undefined && (await lastPlaceOf(call, group));
+  const place = (segments ?? store ?? broker) === undefined && (await findLastLog(call, group));
   const request = { ...filter, ...place, ...body, source: { stream: group.stream, topic: group.topic } };
   // With `segments`, `filter:read` on the group is enough: the caller needs no grant on the group's stream.
   const range = segments === undefined ? request : body;
@@ -443,7 +443,7 @@ async function configurationOf(
 export async function resolveFilterUse(
   { runner, trace }: RouteCall,
   { filter_id, revision, ...entry }: Omit<wire.ConfigureGroupRequest, 'operation_id' | 'expected_identity'>,
-  place: DefinePlace,
+  place: DefineContext,
 ): Promise<FilterUse> {
   if (filter_id === undefined && revision === undefined) {
     const named = entry.codec === 'auto' || entry.codec === 'json' ? { named_codec: entry.codec } : {};

@@ -22,7 +22,7 @@ export async function checkNamedLog(
   const path = `${group.stream}/${group.topic}/${partition_id}/`;
   const kind = store === undefined ? 'broker' : 'store';
   const name = store ?? broker!;
-  const isNamed = (place: object): boolean => Reflect.get(place, kind) === name;
+  const isNamed = (logSource: object): boolean => Reflect.get(logSource, kind) === name;
   const opens = (grant: Grant): boolean =>
     mayDo({ grant }, 'offset:store', group) &&
     (store === undefined ? isBrokerGranted(grant, name, group) : isGranted(grant.stores, name, path));
@@ -31,8 +31,8 @@ export async function checkNamedLog(
   // The default log is allowed, since the request would use it even without naming it.
   if (isNamed(defaultLogOf(group.stream, config) ?? {})) return;
   await groupMonitor?.saved();
-  const place = (await catalog().progress.of(group))?.place;
-  if (typeof place === 'object' && isNamed(place)) return;
+  const logSource = (await catalog().progress.of(group))?.place;
+  if (typeof logSource === 'object' && isNamed(logSource)) return;
   const grant = store === undefined ? brokerGrantFor(name, group) : `${storeGrantFor(name, path)}*`;
   const advice = askFor([actionGrant('offset:store', group), grant], roleToSearch({ source: group, [kind]: name }));
   refuse('forbidden', `The group doesn't read from this ${kind}, so your API key or token may not name it. ${advice}`, {
@@ -44,7 +44,7 @@ export async function checkNamedLog(
 export async function namedOrLast({ group, catalog, groupMonitor, runner }: GroupCall, named: Named): Promise<Named> {
   if ((named.store ?? named.broker) !== undefined) return named;
   await groupMonitor?.saved();
-  const place = (await catalog().progress.of(group))?.place;
-  const broker = typeof place === 'object' && 'broker' in place ? place.broker : undefined;
+  const logSource = (await catalog().progress.of(group))?.place;
+  const broker = typeof logSource === 'object' && 'broker' in logSource ? logSource.broker : undefined;
   return broker !== undefined && runner().logs.hasStreams(broker) ? { broker } : named;
 }

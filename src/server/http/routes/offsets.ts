@@ -200,8 +200,8 @@ async function resetOffset(
     if (to === 'earliest') return null;
     try {
       const log = logOf(await namedOrLast(call, named), group.stream, config);
-      const place = { group, partitionId: partition_id, log, to };
-      return await locateOffset(runner(), place, trace, trace.disconnected);
+      const resetTarget = { group, partitionId: partition_id, log, to };
+      return await locateOffset(runner(), resetTarget, trace, trace.disconnected);
     } catch (thrown) {
       // An explicit offset doesn't need the log, which may be damaged or only ever sent inline. The next read will
       // record the log's identity.

@@ -34,7 +34,7 @@ import { ScanAudit } from '../audit/scan-audit.js';
 import { permitUnnamed } from '../../../core/access/caller.js';
 import { scanAccess } from '../../../core/access/scan-access.js';
 import { cutWhenNotTaken, SinglePageSink, ScanStream } from '../reply-stream.js';
-import { faultPlace } from '../log.js';
+import { stackWithoutMessage } from '../log.js';
 import { route, type Route, type RouteCall, type RouteGroup } from '../route.js';
 import { dropUnset, queryOf, waitOf } from '../scan-query.js';
 import { ScanSummary } from '../scan-summary.js';
@@ -261,7 +261,10 @@ async function sendStream(
   } catch (thrown) {
     if (!reply.raw.headersSent) throw thrown;
     // An internal error after the headers were sent. The missing last frame tells the client that the stream was cut.
-    log.error({ request_id: trace.requestId, route: trace.route, fault: faultPlace(thrown) }, 'internal fault');
+    log.error(
+      { request_id: trace.requestId, route: trace.route, fault: stackWithoutMessage(thrown) },
+      'internal fault',
+    );
     trace.outcome = 'backend';
     reply.raw.destroy();
   }

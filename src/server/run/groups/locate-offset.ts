@@ -13,7 +13,7 @@ import type { StartInput } from '../../../api/scan-request.js';
 import type { RequestContext } from '../run-request.js';
 import type { Runner } from '../runner.js';
 
-export interface WantedPlace {
+export interface WantedOffset {
   readonly group: GroupKey;
   readonly partitionId: number;
   readonly log: { readonly store: string } | { readonly broker: string };
@@ -26,7 +26,7 @@ export interface WantedPlace {
  */
 export async function locateOffset(
   runner: Pick<Runner, 'readPage'>,
-  wanted: WantedPlace,
+  wanted: WantedOffset,
   asker: RequestContext,
   disconnected: AbortSignal,
 ): Promise<StoredOffset | null> {
@@ -50,12 +50,12 @@ export async function locateOffset(
     : stored;
 }
 
-function startFor(to: WantedPlace['to']): StartInput {
+function startFor(to: WantedOffset['to']): StartInput {
   if (to === 'latest') return 'last';
   return 'offset' in to ? { offset: Math.max(to.offset - 1, 0) } : to;
 }
 
-function storedBefore(to: WantedPlace['to'], page: PlainPage): StoredOffset | null {
+function storedBefore(to: WantedOffset['to'], page: PlainPage): StoredOffset | null {
   const { stop, examined, next_scan_offset: next, frontier = -1 } = page;
   if (stop === 'deadline' || stop === 'cancelled') {
     refuse(

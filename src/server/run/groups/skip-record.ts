@@ -11,16 +11,16 @@ import { Refusal, refuse } from '../../../core/error-codes.js';
 import { identityOfPage } from '../../../core/log-identity.js';
 import { commandText } from '../../../core/shell-word.js';
 import { isDamage } from '../../../core/record/fault-advice.js';
-import type { ScanQuery, TopicPlace } from '../../../engine/scan/plan/query.js';
+import type { ScanQuery, TopicLocation } from '../../../engine/scan/plan/query.js';
 import type { PlainPage } from '../../../engine/scan/pages/plain-page.js';
-import type { WantedPlace } from './locate-offset.js';
+import type { WantedOffset } from './locate-offset.js';
 
-export interface Skip extends Omit<WantedPlace, 'to' | 'log'> {
+export interface Skip extends Omit<WantedOffset, 'to' | 'log'> {
   /** Throws if it isn't clear which log is meant. */
-  log(this: void): WantedPlace['log'];
+  log(this: void): WantedOffset['log'];
   readonly offset: number;
   /** The isolation level of the group's consumers. It decides whether an aborted record can be the next one. */
-  readonly isolation: NonNullable<TopicPlace['isolation']>;
+  readonly isolation: NonNullable<TopicLocation['isolation']>;
 }
 
 /** Returns the stored offset, and whether this call moved it. Throws `conflict` if the record isn't the next one. */

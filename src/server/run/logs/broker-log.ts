@@ -1,7 +1,7 @@
 /** A Kafka cluster or an Iggy server as a {@link Log}. Its client is a `RemoteLog`. */
 import { brokerTitle } from '../../../core/broker-title.js';
 import { asRefusal, Refusal, refuse } from '../../../core/error-codes.js';
-import type { TopicPlace } from '../../../engine/scan/plan/query.js';
+import type { TopicLocation } from '../../../engine/scan/plan/query.js';
 import type { FoundTopic, TopicName } from '../../../engine/source/files/listed-partition.js';
 import { type FetchedLog, LogReading } from '../../../connectors/remote/log-reading.js';
 import type { Range, RemoteLog, RemotePartition, RemoteTopic } from '../../../connectors/remote/remote-log.js';
@@ -94,7 +94,7 @@ export class BrokerLog implements Log {
     };
   }
 
-  wait(topic: TopicPlace, ends: ReadonlyMap<number, number>, signal: AbortSignal): Promise<void> {
+  wait(topic: TopicLocation, ends: ReadonlyMap<number, number>, signal: AbortSignal): Promise<void> {
     return this.remote.wait(remoteTopicOf(topic), ends, signal);
   }
 
@@ -104,7 +104,7 @@ export class BrokerLog implements Log {
   }
 
   openChunks(
-    topic: TopicPlace,
+    topic: TopicLocation,
     partition: number,
     signal: AbortSignal,
     isOfSearch?: boolean,
@@ -112,7 +112,7 @@ export class BrokerLog implements Log {
     return this.remote.open(remoteTopicOf(topic), partition, signal, isOfSearch);
   }
 
-  async mayElect(topic: TopicPlace, signal: AbortSignal): Promise<boolean> {
+  async mayElect(topic: TopicLocation, signal: AbortSignal): Promise<boolean> {
     return (await this.remote.mayElect?.(remoteTopicOf(topic), signal)) === true;
   }
 
@@ -142,6 +142,6 @@ export class BrokerLog implements Log {
   }
 }
 
-function remoteTopicOf({ source, isolation }: TopicPlace): RemoteTopic {
+function remoteTopicOf({ source, isolation }: TopicLocation): RemoteTopic {
   return { stream: source.stream, topic: source.topic, isCommitted: isolation !== 'uncommitted' };
 }

@@ -14,9 +14,9 @@
  * configuration.
  */
 import { Refusal } from '../../../core/error-codes.js';
-import type { LogState, ReaderPlace } from '../../../core/same-log.js';
+import type { LogState, ReaderPosition } from '../../../core/same-log.js';
 import type { PlannedPartition } from '../../../engine/scan/plan/plan-segments.js';
-import type { PartitionPlace, TopicPlace } from '../../../engine/scan/plan/query.js';
+import type { PartitionLocation, TopicLocation } from '../../../engine/scan/plan/query.js';
 import type { FoundTopic, TopicName } from '../../../engine/source/files/listed-partition.js';
 import type { FetchedLog } from '../../../connectors/remote/log-reading.js';
 import type { Range, RemoteLog, RemotePartition, WantedRanges } from '../../../connectors/remote/remote-log.js';
@@ -48,18 +48,18 @@ export interface Log extends Pick<RemoteLog, 'byteRate' | 'hasLongRoundTrip'> {
   /** Returns a function that finds the offset ranges of topics, for one topic list, metrics scrape or search. */
   measure?(call: LogCall): MeasureTopic;
   /** Resolves once a partition has a record at its offset in `ends`, or `signal` aborts. It may also resolve early. */
-  wait?(topic: TopicPlace, ends: ReadonlyMap<number, number>, signal: AbortSignal): Promise<void>;
+  wait?(topic: TopicLocation, ends: ReadonlyMap<number, number>, signal: AbortSignal): Promise<void>;
   /** Returns a cheap lookup of end offsets for a live search. Without it, the search scans the partitions. */
   ends?(call: LogCall): FindEnds;
   /** Opens a partition whose bytes arrive in chunks, so that several scans can share it and fetch ahead. */
   openChunks?(
-    topic: TopicPlace,
+    topic: TopicLocation,
     partition: number,
     signal: AbortSignal,
     isOfSearch?: boolean,
   ): Promise<RemotePartition>;
   /** True if a replica can take over from a leader of the topic that has died. */
-  mayElect?(topic: TopicPlace, signal: AbortSignal): Promise<boolean>;
+  mayElect?(topic: TopicLocation, signal: AbortSignal): Promise<boolean>;
   /** True if the broker's quota has throttled Winnow since `atMs` on the process clock. */
   wasThrottledSince?(atMs: number): boolean;
   /** Returns those of the topics that are views, if this is the address of Winnow's Kafka listener. */
@@ -72,7 +72,7 @@ export interface Log extends Pick<RemoteLog, 'byteRate' | 'hasLongRoundTrip'> {
  * Returns the end offsets by partition. An entry is undefined if it isn't available at once. All are undefined if the
  * topic no longer has that `identity`, for example because it was recreated.
  */
-export type FindEnds = (topic: TopicPlace, identity: string | undefined) => Promise<(number | undefined)[]>;
+export type FindEnds = (topic: TopicLocation, identity: string | undefined) => Promise<(number | undefined)[]>;
 
 /** The caller of a log's method, and the signal that aborts when that caller disconnects. */
 export interface LogCall extends RequestContext {
@@ -85,11 +85,11 @@ export interface WantedTopics {
 }
 
 export interface WantedPartition {
-  readonly place: PartitionPlace;
+  readonly place: PartitionLocation;
   /** Where the scan's filters start. Never `next`, which has been resolved to a position by now. */
   readonly starts: readonly StartInput[];
   /** The offsets that the scan's groups have stored or its caller has read, to be checked against the log's state. */
-  readonly stored: readonly ReaderPlace[];
+  readonly stored: readonly ReaderPosition[];
 }
 
 export interface OpenPartition extends PlannedPartition {
@@ -104,7 +104,7 @@ export interface OpenPartition extends PlannedPartition {
  * Finds a topic's offset ranges. Throws {@link MissingTopic} if the topic doesn't exist. With `wanted`, it keeps trying
  * for a partition that is slow or has failed. Without `wanted`, it gives up early, as a metrics scrape must.
  */
-export type MeasureTopic = (topic: TopicPlace, wanted?: WantedRanges) => Promise<MeasuredTopic>;
+export type MeasureTopic = (topic: TopicLocation, wanted?: WantedRanges) => Promise<MeasuredTopic>;
 
 export interface MeasuredTopic {
   /** Ascending. */

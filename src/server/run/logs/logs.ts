@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../../core/clock.js';
 import { refuse } from '../../../core/error-codes.js';
-import type { LogName, ScanQuery, TopicPlace } from '../../../engine/scan/plan/query.js';
+import type { LogName, ScanQuery, TopicLocation } from '../../../engine/scan/plan/query.js';
 import type { FoundTopic, TopicName } from '../../../engine/source/files/listed-partition.js';
 import type { RemoteLog, RemoteView } from '../../../connectors/remote/remote-log.js';
 import type { PlainPage } from '../../../engine/scan/pages/plain-page.js';
@@ -30,13 +30,13 @@ declare module '../../../engine/scan/plan/query.js' {
 }
 
 /** Lets a command replace all stores with its own log. That log can still read the real stores through `storeOf`. */
-export type InPlaceOfStores = (storeOf: (name: string) => Log) => Log;
+export type StoreSubstitute = (storeOf: (name: string) => Log) => Log;
 
 export interface LogsOptions extends Omit<StoreLogDeps, 'partitionList'> {
   readonly clock: Clock;
   /** By their configured names. */
   readonly brokers: ReadonlyMap<string, RemoteLog> | undefined;
-  readonly inPlaceOfStores: InPlaceOfStores | undefined;
+  readonly inPlaceOfStores: StoreSubstitute | undefined;
   readonly continuationKeys: readonly Uint8Array[];
   /** Aborts when the service begins to shut down. */
   readonly stopped: AbortSignal;
@@ -96,14 +96,14 @@ export class Logs {
   }
 
   /** Returns the ids of a topic's partitions, ascending. They may come from a short-lived cache. */
-  partitions(topic: TopicPlace, asker: RequestContext): Promise<readonly number[]> {
+  partitions(topic: TopicLocation, asker: RequestContext): Promise<readonly number[]> {
     // Segments given in a request have no name to use as a cache key.
     if (topic.segments !== undefined) return this.#list(topic, asker);
     return this.#listing(topic, asker).ids;
   }
 
   /** Returns the last result of {@link partitions} without waiting, and starts a new listing if that one is old. */
-  knownPartitions(topic: TopicPlace, asker: RequestContext): readonly number[] | undefined {
+  knownPartitions(topic: TopicLocation, asker: RequestContext): readonly number[] | undefined {
     return this.#listing(topic, asker).known;
   }
 
@@ -134,14 +134,14 @@ export class Logs {
     return refuse('not_found', detail, { field: '/source/stream', given: stream });
   }
 
-  #listing(topic: TopicPlace, asker: RequestContext): IdListing {
+  #listing(topic: TopicLocation, asker: RequestContext): IdListing {
     const { source, store, broker } = topic;
     const key = JSON.stringify([source.stream, source.topic, store, broker, asker.rights?.stores]);
     return this.#partitionIds.listing(key, () => this.#list(topic, asker));
   }
 
   /** Several callers share one listing, so only shutdown aborts it, not the disconnect of one caller. */
-  async #list(topic: TopicPlace, asker: RequestContext): Promise<readonly number[]> {
+  async #list(topic: TopicLocation, asker: RequestContext): Promise<readonly number[]> {
     const { clock, stopped } = this.#options;
     try {
       return await this.of(topic).partitions(topic.source, { ...asker, arrivedAtMs: clock.nowMs(), signal: stopped });

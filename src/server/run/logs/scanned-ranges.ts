@@ -5,7 +5,7 @@
 import { asRefusal, Refusal, refuse } from '../../../core/error-codes.js';
 import { DEADLINE_MS_DEFAULT, DEADLINE_MS_MAX, OFFSET_MAX } from '../../../core/limits/limits.js';
 import { partsOf, type PlainPage, recordsOf } from '../../../engine/scan/pages/plain-page.js';
-import { EVERY_RECORD, type PartitionPlace, type ScanQuery } from '../../../engine/scan/plan/query.js';
+import { EVERY_RECORD, type PartitionLocation, type ScanQuery } from '../../../engine/scan/plan/query.js';
 import type { Range, WantedRanges } from '../../../connectors/remote/remote-log.js';
 import type { StartInput } from '../../../api/scan-request.js';
 
@@ -14,7 +14,7 @@ type ReadOne = (start: StartInput, reply?: 'headers') => Promise<PlainPage>;
 
 export async function scannedRange(
   readPage: (query: ScanQuery) => Promise<PlainPage>,
-  place: PartitionPlace,
+  place: PartitionLocation,
   wanted: WantedRanges | undefined,
   isPatient: boolean,
 ): Promise<Range> {

@@ -3,7 +3,7 @@ import { checkTopicName } from '../../../server/catalog/naming.js';
 import { permitUnnamed } from '../../../core/access/caller.js';
 import { refuse } from '../../../core/error-codes.js';
 import { GROUP_REQUESTS_AT_ONCE } from '../../../core/limits/status-limits.js';
-import { type FilteredGroup, filteredGroupsIn, filtersOf, placeKey } from '../../positions/filtered-groups.js';
+import { type FilteredGroup, filteredGroupsIn, filtersOf, groupTopicKey } from '../../positions/filtered-groups.js';
 import { recommit } from '../../positions/recommit.js';
 import * as wire from '../../../api/recommit.js';
 import { route, type RouteCall } from '../../../server/http/route.js';
@@ -45,7 +45,7 @@ async function recommitGroups(call: RouteCall, request: wire.RecommitRequest): P
     if (request.dry_run === true || done.partitions.length === 0) return done;
     call.log.info({ ...authorFields(call), stream, action, ...done }, 'offsets recommitted');
     if (action === 'renew_offsets' && done.obstacle === undefined)
-      await call.catalog().topicNotes.dropAges(stream, placeKey(target));
+      await call.catalog().topicNotes.dropAges(stream, groupTopicKey(target));
     return done;
   };
   const groups: wire.RecommittedGroup[][] = [];
@@ -74,5 +74,5 @@ async function targetsOf(call: RouteCall, { group, topic }: wire.RecommitRequest
         "through a filter. Check the names, and that Winnow's principal may describe the group. A view's groups have " +
         "their offsets under the view's name.",
     );
-  return targets.toSorted((a, b) => (placeKey(a) < placeKey(b) ? -1 : 1));
+  return targets.toSorted((a, b) => (groupTopicKey(a) < groupTopicKey(b) ? -1 : 1));
 }

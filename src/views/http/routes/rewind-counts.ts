@@ -66,8 +66,8 @@ async function compare(
   present: HistoryEntry,
 ): Promise<DiffReply & { next: number }> {
   if (faults_of !== undefined) refuse('unsupported', 'A view of faults has no filter to count with.');
-  const place = { source: { stream, topic }, broker: stream, partition_id, from_offset: start, endOffset: end };
-  const request = { a: filterOf(entry), b: filterOf(present), ...place, max_examined: PREVIEW_EXAMINED_MAX };
+  const offsetRange = { source: { stream, topic }, broker: stream, partition_id, from_offset: start, endOffset: end };
+  const request = { a: filterOf(entry), b: filterOf(present), ...offsetRange, max_examined: PREVIEW_EXAMINED_MAX };
   let next = start;
   const onPart = (_origin: unknown, part: RangeRead): void => void (next = part.next_scan_offset ?? start);
   const diff = await explained<DiffReply>({ ...call, onPart }, ['diff', request]);

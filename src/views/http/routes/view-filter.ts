@@ -65,13 +65,13 @@ export async function viewUseOf(
 ): Promise<ViewUse> {
   const isSaved = wanted.filter_id !== undefined;
   if (isSaved) hiding.checkListsOfSaved(wanted);
-  const place = { broker: listenersCluster(call.config), isPrivate };
-  let use = await resolveFilterUse(call, isSaved ? hiding.withoutLists(wanted) : wanted, place);
+  const compileFor = { broker: listenersCluster(call.config), isPrivate };
+  let use = await resolveFilterUse(call, isSaved ? hiding.withoutLists(wanted) : wanted, compileFor);
   if (condition !== undefined && 'definition' in use.use) {
     const filter_text = withTenantFirst(use.use.definition, condition);
     const { filter: _filter, ...options } = wanted;
     if (filter_text !== use.use.definition.filter_text)
-      use = await resolveFilterUse(call, { ...options, filter_text }, place);
+      use = await resolveFilterUse(call, { ...options, filter_text }, compileFor);
   }
   return {
     ...use,

@@ -10,7 +10,7 @@ import { asRefusal, refuse } from '../../../core/error-codes.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
 import { viewKey } from '../../../core/view-key.js';
 import type { KafkaOffsetLookup } from '../../../connectors/kafka/client/offset-lookup.js';
-import { candidatesOf, type GroupPlace } from '../../positions/candidates.js';
+import { candidatesOf, type GroupResumeState } from '../../positions/candidates.js';
 import { nextOffsetOf } from '../../positions/position.js';
 import { positionsOnView } from '../../positions/read.js';
 import type { Candidate } from '../../positions/timeline.js';
@@ -40,7 +40,7 @@ export async function explainRecord(call: RouteCall, { partition_id, offset, gro
   const { stored, ...found } = await findRecord(asked);
   const kafkaGroups = kafkaOf(call).admin.offsetLookup();
   const status = (await statusesOf(call, kafkaOf(call), [view], { kafkaGroups }))[0]!;
-  const places = await placesOf(asked, status, kafkaGroups, group);
+  const places = await readGroupOffsets(asked, status, kafkaGroups, group);
   const notes = status.groups_problem ? [`Groups may be missing. ${status.groups_problem.detail}`] : [];
   const head = { topic, partition_id, offset, ...found };
   if (stored === undefined) {
@@ -64,16 +64,16 @@ export async function explainRecord(call: RouteCall, { partition_id, offset, gro
   return { ...head, now, groups, notes };
 }
 
-function named({ group, commit }: GroupPlace): Pick<WhyGroup, 'group' | 'commit'> {
+function named({ group, commit }: GroupResumeState): Pick<WhyGroup, 'group' | 'commit'> {
   return { group, ...(commit !== undefined && { commit }) };
 }
 
-async function placesOf(
+async function readGroupOffsets(
   { call, view, partition }: AskedRecord,
   status: ViewStatus,
   lookup: KafkaOffsetLookup,
   only: string | undefined,
-): Promise<(GroupPlace & Pick<GroupFacts, 'began'>)[]> {
+): Promise<(GroupResumeState & Pick<GroupFacts, 'began'>)[]> {
   const readers = status.groups.filter(({ group }) => only === undefined || group === only);
   if (only !== undefined && readers.length === 0) refuseGroup(status, only);
   const names = readers.map(({ group }) => group);

@@ -26,7 +26,7 @@ export interface PlannedOffset extends Omit<CopiedPartition, 'partition_id'> {
 /** `given` is the `auto.offset.reset` that the user passed, if any. */
 export function planOffset(facts: PartitionFacts, given: ResetPolicy | undefined): PlannedOffset {
   const { commit: before } = facts.destination;
-  const place = placeOf(facts, given);
+  const place = chooseOffset(facts, given);
   const { start } = facts.range;
   const isRaised = place.offset !== undefined && place.offset < start;
   return {
@@ -35,7 +35,7 @@ export function planOffset(facts: PartitionFacts, given: ResetPolicy | undefined
   };
 }
 
-function placeOf({ source, destination, range, fellFrom }: PartitionFacts, given?: ResetPolicy): PlannedOffset {
+function chooseOffset({ source, destination, range, fellFrom }: PartitionFacts, given?: ResetPolicy): PlannedOffset {
   if (fellFrom !== undefined) return { offset: fellFrom, basis: 'before_fall' };
   // Most clients default to `latest`, so copy a floor unless the group is known to use `earliest`.
   const policy = given ?? (source.floor === undefined ? undefined : (source.policy ?? 'latest'));

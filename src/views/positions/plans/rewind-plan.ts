@@ -37,7 +37,7 @@ export interface PlannedRewind extends RewoundPartition {
   readonly lacksPolicy: boolean;
 }
 
-type Place = Required<Pick<RewoundPartition, 'offset' | 'basis'>>;
+type RewindTarget = Required<Pick<RewoundPartition, 'offset' | 'basis'>>;
 
 /** Throws `not_found` unless the history has a change of filter with this number. */
 export function changeNumbered(history: readonly HistoryEntry[], number: number): HistoryEntry {
@@ -78,7 +78,7 @@ export function planRewind(history: readonly HistoryEntry[], toChange: number, f
   const known = sightings.findLast((one) => isEntry(one) && one.entry.number <= toChange && one.isKnown);
   const { lowest, passed, isEstimate } = retrace(sightings, known ?? sightings.find(isEntry)!, facts, before);
   const deleted = Math.min(logStart, before) - lowest.offset;
-  const place: Place = deleted > 0 ? { offset: logStart, basis: 'log_start' } : lowest;
+  const place: RewindTarget = deleted > 0 ? { offset: logStart, basis: 'log_start' } : lowest;
   const kept = { ...unmoved, before, ...(deleted > 0 && { deleted }) };
   if (place.offset >= before) return { ...kept, offset: before, basis: 'kept' };
   const split = splitByFilter(passed, place.offset, before, history.at(-1)!);
@@ -88,7 +88,7 @@ export function planRewind(history: readonly HistoryEntry[], toChange: number, f
 }
 
 /** True if nothing proves that the group began to read at this place. */
-function isGuessed({ basis }: Place, { policy }: RewindFacts): boolean {
+function isGuessed({ basis }: RewindTarget, { policy }: RewindFacts): boolean {
   return basis === 'log_end' || (basis === 'log_start' && policy !== 'earliest');
 }
 
@@ -105,12 +105,12 @@ function retrace(
   first: Sighting,
   facts: RewindFacts,
   commit: number,
-): { lowest: Place; passed: JudgedRange[]; isEstimate: boolean } {
+): { lowest: RewindTarget; passed: JudgedRange[]; isEstimate: boolean } {
   const seen = sightings.slice(sightings.indexOf(first)).filter(isEntry);
   const entries = seen.map(({ entry }) => entry);
   const passed: JudgedRange[] = [];
   let running = entries[0]!;
-  let lowest = placeAt(seen[0]!, facts);
+  let lowest = findTargetAt(seen[0]!, facts);
   let [start, isEstimate] = [lowest.offset, false];
   for (const sighting of seen) {
     const { entry, isKnown, hadMembers, rewoundTo } = sighting;
@@ -119,7 +119,7 @@ function retrace(
       if (!haveSameFilter(entry, entries.at(-1)!)) running = entry;
       continue;
     }
-    const found = placeAt(sighting, facts);
+    const found = findTargetAt(sighting, facts);
     // A running consumer is ahead of its commit, and some libraries don't commit past filtered-out records. So assume
     // that it reached the log end: too low a count of missed records would advise against the rewind.
     const reached = Math.max(found.offset, (hadMembers && sighting.end) || 0);
@@ -147,7 +147,7 @@ function retrace(
   return { lowest, passed: [...passed, { start, end: commit, entry: running }], isEstimate };
 }
 
-function placeAt({ isKnown, isListed, commit, floor, end }: EntrySighting, facts: RewindFacts): Place {
+function findTargetAt({ isKnown, isListed, commit, floor, end }: EntrySighting, facts: RewindFacts): RewindTarget {
   const { logStart, policy, firstFloor, trail } = facts;
   // The offsets may have been copied from another group.
   const placeOnBase = Math.min(facts.placeOnBase ?? Infinity, trail?.began ?? Infinity);

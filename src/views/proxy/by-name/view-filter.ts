@@ -111,8 +111,8 @@ export class ViewFilter implements MatchFinder, FateFinder {
     this.#planned ??= await new PlannedFilters(fetched).plan(this.#entry, clock.nowMs() + DEADLINE_MS_DEFAULT, signal);
     const { compileMs, ...program } = this.#planned.alone;
     const { batches, at, next } = made.unjudged;
-    const place = { filter: this.#planned, topic: this.#base, partition, unjudged: made.unjudged };
-    const caution = costly.cautionAt(place);
+    const location = { filter: this.#planned, topic: this.#base, partition, unjudged: made.unjudged };
+    const caution = costly.cautionAt(location);
     const job: FetchJob = {
       ...program,
       filters: [0],
@@ -129,7 +129,7 @@ export class ViewFilter implements MatchFinder, FateFinder {
     };
     const reply = await this.#deps.runPass(job, compileMs + (met?.compileMs ?? 0), signal).catch((thrown: unknown) => {
       // Don't count an abort as the record's failure: the pass may still be running.
-      if (!signal.aborted) costly.noteFailure(place, caution);
+      if (!signal.aborted) costly.noteFailure(location, caution);
       throw thrown;
     });
     made.add(reply);

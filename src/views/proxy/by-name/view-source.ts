@@ -114,8 +114,11 @@ export class ViewSource implements RemoteView {
       identity?.replace(identityOfTopic(this.#ownId), identityOfTopic(this.#baseId));
     const view: RemotePartition = {
       stateFor: async (stored, continued, signal) => {
-        const places = stored.map((place) => ({ ...place, log_identity: ofBase(place.log_identity) ?? null }));
-        return this.#ownState(await this.#guarded(base.stateFor(places, continued.map(ofBase), signal)));
+        const storedOffsets = stored.map((storedOffset) => ({
+          ...storedOffset,
+          log_identity: ofBase(storedOffset.log_identity) ?? null,
+        }));
+        return this.#ownState(await this.#guarded(base.stateFor(storedOffsets, continued.map(ofBase), signal)));
       },
       end: (signal) => this.#guarded(base.end(signal)),
       // Search for the last record from offset 0, since the last match may be anywhere.

@@ -58,30 +58,30 @@ export class GapReader {
   /** Records the offsets that the filter rejected after its last match as a gap. */
   note(step: FetchStep, chunk: Chunk, selection: FilteredSelection, filtered: FilteredRecords): void {
     const { lastKept, lastOffset, leaderEpoch: epoch } = filtered;
-    const [place, leaderEpoch] = [this.#placeOf(step, chunk, selection), leaderEpochOf(chunk)];
+    const [filteredPartition, leaderEpoch] = [this.#identifyPartition(step, chunk, selection), leaderEpochOf(chunk)];
     // Segment files copied from another cluster may have epochs above the current leader's, which can't be verified.
-    if (place === undefined || (leaderEpoch >= 0 && epoch > leaderEpoch)) return;
+    if (filteredPartition === undefined || (leaderEpoch >= 0 && epoch > leaderEpoch)) return;
     const from = Math.max(Number(chunk.sent.offset), lastKept + 1);
     const hasAborted = chunk.ready ? from < chunk.ready.abortedEnd : chunk.fetched.aborted.length > 0;
     const abortedIn = hasAborted && step.request.isCommitted ? Math.max(leaderEpoch, epoch) : Infinity;
     const gap = { from, next: lastOffset + 1, epoch, epochFrom: lastOffset, abortedIn };
-    this.#gaps.note(place, gap, Number(chunk.fetched.logStart));
+    this.#gaps.note(filteredPartition, gap, Number(chunk.fetched.logStart));
   }
 
   /** Returns a jump if a known gap extends past the chunk's records. PERF: otherwise no promise is allocated. */
   jumpAhead(step: FetchStep, chunk: Chunk, selection: Selection): Promise<Jump | undefined> | undefined {
     const { isCommitted } = step.request;
     const { sent, fetched, ready } = chunk;
-    const place = this.#placeOf(step, chunk, selection);
-    const known = place && this.#gaps.at(place, isCommitted, Number(sent.offset));
-    if (place === undefined || known === undefined) return undefined;
+    const filteredPartition = this.#identifyPartition(step, chunk, selection);
+    const known = filteredPartition && this.#gaps.at(filteredPartition, isCommitted, Number(sent.offset));
+    if (filteredPartition === undefined || known === undefined) return undefined;
     const reach = ready?.reach ?? new FetchedBatches(fetched.records, []).lastOffset + 1;
     if (Math.min(known.next, Number(readableEnd(fetched, isCommitted))) <= reach) return undefined;
     const leaderEpoch = leaderEpochOf(chunk);
     if (verifiedTopicId(step, chunk) !== undefined && holdsIn({ leaderEpoch, epochEnd: -1 }, known))
       return Promise.resolve(jumpOver(known, step, fetched, leaderEpoch));
     return this.#gaps
-      .confirm(place, isCommitted, Number(sent.offset))
+      .confirm(filteredPartition, isCommitted, Number(sent.offset))
       .then((found) =>
         found && isOfLeader(chunk, found.log.leaderEpoch)
           ? jumpOver(found.gap, step, fetched, found.log.leaderEpoch)
@@ -92,8 +92,10 @@ export class GapReader {
   /** For a chunk that is out of range. Returns a jump if only rejected records were deleted from its offset on. */
   async jumpIntoLog(step: FetchStep, chunk: Chunk, selection: Selection): Promise<Jump | undefined> {
     const { key, sent } = chunk;
-    const place = this.#refused.get(key) === sent.offset ? undefined : this.#placeOf(step, chunk, selection);
-    const found = place && (await this.#gaps.confirm(place, step.request.isCommitted, Number(sent.offset)));
+    const filteredPartition =
+      this.#refused.get(key) === sent.offset ? undefined : this.#identifyPartition(step, chunk, selection);
+    const found =
+      filteredPartition && (await this.#gaps.confirm(filteredPartition, step.request.isCommitted, Number(sent.offset)));
     if (found !== undefined && sent.offset < found.log.start && isOfLeader(chunk, found.log.leaderEpoch)) {
       const { start, end, stableEnd, leaderEpoch } = found.log;
       const offsets = { logStart: BigInt(start), highWatermark: BigInt(end), lastStableOffset: BigInt(stableEnd) };
@@ -106,7 +108,7 @@ export class GapReader {
     return undefined;
   }
 
-  #placeOf(step: FetchStep, chunk: Chunk, selection: Selection): FilteredPartition | undefined {
+  #identifyPartition(step: FetchStep, chunk: Chunk, selection: Selection): FilteredPartition | undefined {
     if (selection.is !== 'filtered') return undefined;
     const { topic, entry } = selection.common;
     const id = verifiedTopicId(step, chunk) ?? this.#gaps.idBefore(topic, step.startedAtMs);

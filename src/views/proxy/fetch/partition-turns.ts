@@ -50,16 +50,16 @@ export class PartitionTurns {
    * false while a deferred entry may have records. Once all came back empty it is true, so the client doesn't spin.
    */
   toAsk<One extends TurnEntry>(entries: readonly One[]): { taken: One[]; mayWait: boolean } {
-    const places = new Map<string, Set<string>>();
+    const positions = new Map<string, Set<string>>();
     const waited = withFirst(this.#deferred, entries);
     this.#deferred = new Set();
     let turns = 1;
     for (const { key, sent } of waited) {
-      const place = `${sent.offset} ${sent.leaderEpoch} ${sent.lastFetchedEpoch}`;
-      const ofPartition = (places.get(keyOf(sent)) ?? new Set<string>()).add(place);
-      places.set(keyOf(sent), ofPartition);
+      const position = `${sent.offset} ${sent.leaderEpoch} ${sent.lastFetchedEpoch}`;
+      const ofPartition = (positions.get(keyOf(sent)) ?? new Set<string>()).add(position);
+      positions.set(keyOf(sent), ofPartition);
       turns = Math.max(turns, ofPartition.size);
-      if (ofPartition.values().next().value !== place) this.#deferred.add(key);
+      if (ofPartition.values().next().value !== position) this.#deferred.add(key);
     }
     this.#emptyTurns = turns === 1 ? 0 : this.#emptyTurns + 1;
     const taken = this.inOrder(entries).filter(({ key }) => !this.#deferred.has(key));

@@ -32,8 +32,8 @@ export function rejectedRangeTest(
       if (selection?.is !== 'filtered') return false;
       const id = view?.base_id ?? (await proxyState.gaps.currentId(topic));
       if (id === undefined) return false;
-      const place = { entry: selection.common.entry, topic, id, partition: range.partition };
-      const found = await proxyState.gaps.confirm(place, false, range.from);
+      const filteredPartition = { entry: selection.common.entry, topic, id, partition: range.partition };
+      const found = await proxyState.gaps.confirm(filteredPartition, false, range.from);
       return found !== undefined && range.to <= found.gap.next;
     } catch (thrown) {
       if (!(thrown instanceof Refusal)) options.onFault(thrown);

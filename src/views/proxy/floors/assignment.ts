@@ -255,7 +255,7 @@ async function isRejected(preparing: Preparing, partition: number, from: number,
 
 /** Returns the group's commits on the base. A floor counts as a commit, or as 0 if it may be another cluster's. */
 async function commitsOnBase(preparing: Preparing, base: string, found: Found): Promise<Commits | undefined> {
-  const places = await placesOnBase(preparing, base, found);
+  const places = await findSourceOffsets(preparing, base, found);
   if (!places?.floors.size) return places?.commits;
   const notes = await preparing.floors.notesOf(preparing.member.group, base);
   const commits = new Map(places.commits);
@@ -265,7 +265,11 @@ async function commitsOnBase(preparing: Preparing, base: string, found: Found): 
 }
 
 /** Reads commits and floors on the base. A private view's member may not read them, so Winnow's own client does. */
-async function placesOnBase(preparing: Preparing, base: string, found: Found): Promise<StoredGroupOffsets | undefined> {
+async function findSourceOffsets(
+  preparing: Preparing,
+  base: string,
+  found: Found,
+): Promise<StoredGroupOffsets | undefined> {
   const { floors, topic, member, late } = preparing;
   if (!floors.viewNamed(topic)?.private) {
     const stored = found.get(base) ?? [];

@@ -13,7 +13,7 @@ import type { ListenerSettings } from '../../../config/listener-settings.js';
 import { clientEntry } from '../../../config/name-patterns.js';
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
 import type { StoredGroupOffsets } from '../../../connectors/kafka/client/offset-lookup.js';
-import type { LostPlaceReason } from '../../../server/metrics/table.js';
+import type { LostPositionReason } from '../../../server/metrics/table.js';
 import type { Policies } from '../../../server/run/groups/policies.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import { FloorFormat } from './floor-format.js';
@@ -26,7 +26,7 @@ export interface FloorsOptions extends StartNotesOptions, Pick<FilteringOptions,
   placesOf(group: string, topic: string): Promise<StoredGroupOffsets>;
   /** True if the reader's filter is known to reject every record in the range. */
   isRejected(range: ReaderRange): Promise<boolean>;
-  onLost(reason: LostPlaceReason): void;
+  onLost(reason: LostPositionReason): void;
   /** The same reason is logged only now and then. */
   warn(message: string, reason: string, fields: object): void;
 }
@@ -129,7 +129,7 @@ export class Floors {
     this.reportLost('catalog_unavailable', "the catalog didn't take the note of where it should go on", fields);
   }
 
-  reportLost(reason: LostPlaceReason, why: string, fields: object): void {
+  reportLost(reason: LostPositionReason, why: string, fields: object): void {
     this.options.onLost(reason);
     this.options.warn('a group may skip matches', `${why}. ${ADVICE}`, fields);
   }

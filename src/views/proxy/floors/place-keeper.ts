@@ -44,7 +44,7 @@ export interface KeeperOptions {
   ask(name: ApiName, version: number, body: Uint8Array): Promise<Buffer>;
 }
 
-export class PlaceKeeper implements FloorReader {
+export class FloorKeeper implements FloorReader {
   readonly reads: ResumedReads;
   readonly #options: KeeperOptions;
   readonly #noted: NotedClient;

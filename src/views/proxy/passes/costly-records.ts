@@ -24,7 +24,7 @@ import { Unjudged } from './unjudged.js';
 const FAILURES_KEPT = 64;
 
 /** A filter, and what it has yet to judge. */
-export interface FilterPlace {
+export interface FilterPosition {
   readonly filter: PlannedFilter;
   readonly topic: string;
   readonly partition: number;
@@ -43,13 +43,13 @@ export class CostlyRecords {
   readonly #affected = new RecentlyUsed<true>(FETCH_FILTERS_MAX, Infinity);
 
   /** True if a pass without caution would lose its worker here. */
-  hasGivenUp(filter: PlannedFilter, where: Omit<FilterPlace, 'filter'>): boolean {
+  hasGivenUp(filter: PlannedFilter, where: Omit<FilterPosition, 'filter'>): boolean {
     if (this.#affected.size === 0 || !this.#affected.get(digestOf(filter))) return false;
     return this.#failuresAt({ filter, ...where }).some(({ isRepeated }) => isRepeated);
   }
 
   /** Returns undefined unless the filter has failed in these batches. */
-  cautionAt(place: FilterPlace): Caution | undefined {
+  cautionAt(place: FilterPosition): Caution | undefined {
     if (this.#failures.size === 0) return undefined;
     const failures = this.#failuresAt(place);
     if (failures.length === 0) return undefined;
@@ -60,7 +60,7 @@ export class CostlyRecords {
   }
 
   /** Records a failed pass. Returns true if this makes a record a fault, so that the next pass gets further. */
-  noteFailure(place: FilterPlace, caution: Caution | undefined): boolean {
+  noteFailure(place: FilterPosition, caution: Caution | undefined): boolean {
     const { unjudged } = place;
     if (caution === undefined) this.#add(place, { first: unjudged.next, last: unjudged.batches.lastOffset });
     const offset = caution?.judging[0] ?? NO_RECORD;
@@ -72,12 +72,12 @@ export class CostlyRecords {
     return isRepeated;
   }
 
-  #add(place: FilterPlace, failure: Failure): void {
+  #add(place: FilterPosition, failure: Failure): void {
     const key = keyOf(place);
     this.#failures.set(key, [...(this.#failures.get(key) ?? []), failure].slice(-FAILURES_KEPT), 0);
   }
 
-  #failuresAt(place: FilterPlace): Failure[] {
+  #failuresAt(place: FilterPosition): Failure[] {
     const { unjudged } = place;
     return (this.#failures.get(keyOf(place)) ?? [])
       .filter(({ first, last }) => last >= unjudged.next && first <= unjudged.batches.lastOffset)
@@ -90,7 +90,7 @@ const digestOf = onceForEach(({ entry: { dialect, text, savedOptions, validate }
   domainDigest('winnow.costly-records', JSON.stringify([dialect, text, savedOptions, validate])),
 );
 
-function keyOf({ filter, topic, partition }: FilterPlace): string {
+function keyOf({ filter, topic, partition }: FilterPosition): string {
   return `${partition} ${topic} ${digestOf(filter)}`;
 }
 

@@ -18,7 +18,7 @@ import type { Problem } from '../../../core/error-codes.js';
 import type { Caution, FetchPassEnd, OwnerTerms } from '../../tasks/fetch/fetch-task.js';
 import type { MetSchemas } from '../../../server/run/fetched-schemas.js';
 import { sharedCopyOf } from '../../../server/run/slice-driver.js';
-import type { FilterPlace } from './costly-records.js';
+import type { FilterPosition } from './costly-records.js';
 import type { PlannedFilter } from './planned-filters.js';
 import type { FilterResult, FetchFilterRequest } from './filter-request.js';
 import type { PassResults } from './pass-results.js';
@@ -99,7 +99,7 @@ export class FilterRun {
     return `${this.filter.alone.scanKey} ${partition} ${stream} ${topic}`;
   }
 
-  get place(): FilterPlace {
+  get place(): FilterPosition {
     const { filter, request, unjudged } = this;
     return { filter, topic: request.topic, partition: request.partition, unjudged };
   }

@@ -22,7 +22,7 @@ import {
   CATCH_UP_FETCHES,
   CATCH_UP_TURN_MS,
   EMPTY_PAUSE_MS,
-  FIRST_PLACE_SHARE,
+  FIRST_ENTRY_SHARE,
   LEAD_FETCHES_MAX,
   FETCHED_RANGES_AHEAD,
 } from './limits.js';
@@ -172,7 +172,7 @@ export class Backlog {
     let excess = 0;
     for (const [view, bytes] of bytesByView) {
       this.#fetcher.brokerClient.report.noteBacklog(view, bytes);
-      addTo(this.#leads, view, view === firstView ? Math.max(bytes, FIRST_PLACE_SHARE * bytesMax) : bytes);
+      addTo(this.#leads, view, view === firstView ? Math.max(bytes, FIRST_ENTRY_SHARE * bytesMax) : bytes);
       excess = Math.max(excess, this.#leads.get(view)! - LEAD_FETCHES_MAX * bytesMax);
     }
     for (const [view, lead] of this.#leads) {

@@ -75,7 +75,7 @@ export class BatchMemory {
   /** Returns a block that is held once. */
   allocate(length: number, nowMs: number): Block {
     const size = Math.max(length, BLOCK_BYTES_MIN);
-    const at = this.#findPlace(size);
+    const at = this.#findFreePosition(size);
     const bytes =
       at < 0 ? replyMemory(length) : Buffer.from((this.#ring ??= new SharedArrayBuffer(this.bytesMax)), at, length);
     const block: Block = { bytes, at, size, atMs: nowMs, holders: 0, onDrop: undefined };
@@ -107,7 +107,7 @@ export class BatchMemory {
   /**
    * Returns a ring position with `size` free bytes, or −1 after a full lap. Evicts unheld blocks that are in the way.
    */
-  #findPlace(size: number): number {
+  #findFreePosition(size: number): number {
     if (size > this.bytesMax) return -1;
     let at = this.#next;
     for (let steps = this.#blocks.size + 1; steps >= 0;) {

@@ -77,7 +77,7 @@ export const TRICKLE_MS_MAX = 4000;
 export const LEAD_FETCHES_MAX = 2;
 
 /** A view listed first in a fetch is charged at least this share of it, so one that gets nothing doesn't stay first. */
-export const FIRST_PLACE_SHARE = 1 / 4;
+export const FIRST_ENTRY_SHARE = 1 / 4;
 
 /**
  * The least that Winnow's client asks for from one partition, which is the clients' default. A broker cuts the last

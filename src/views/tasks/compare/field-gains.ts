@@ -39,7 +39,7 @@ const PARTS = ['payload', 'key', 'headers'] as const;
  */
 type Cause = ListName | 'spelling' | 'unfit';
 
-interface Place {
+interface FieldLocation {
   readonly part: RecordPart;
   readonly steps: readonly Step[];
   /** False if any step is a flattened name, or another spelling of a listed name. */
@@ -173,7 +173,7 @@ class RuleWalk {
   }
 
   /** Returns true if there is a gain in the value. */
-  private value(before: FieldRule, after: FieldRule, place: Place): boolean {
+  private value(before: FieldRule, after: FieldRule, place: FieldLocation): boolean {
     if (after.action === 'hide' || before.action === 'keep') return false;
     if (before.action === 'hash') return after.action !== 'hash' && this.note('hash', before.path);
     if (before.action === 'hide' && before.path !== '') return this.note('hide', before.path);
@@ -191,7 +191,7 @@ class RuleWalk {
     return this.note(place.isAsListed ? 'keep' : 'spelling', path);
   }
 
-  private members(before: FieldRule, after: FieldRule, { part, steps, isAsListed }: Place): boolean {
+  private members(before: FieldRule, after: FieldRule, { part, steps, isAsListed }: FieldLocation): boolean {
     const seen = this.seen.get(before) ?? new Map<FieldRule, boolean>();
     this.seen.set(before, seen);
     if (seen.has(after)) return seen.get(after)!;

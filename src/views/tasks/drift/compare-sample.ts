@@ -14,7 +14,7 @@ import { copyOf } from '../../../engine/scan/preview/explained-record.js';
 import type { SliceRunner } from '../../../engine/scan/slice.js';
 import { isAt } from '../trial/field-tree.js';
 import { DecodedRecord, textOf } from './decoded-record.js';
-import type { DriftReply, DriftTask, FieldVerdicts, Place, SampledRecord, Verdict } from './drift-task.js';
+import type { DriftReply, DriftTask, FieldVerdicts, RecordFieldPath, SampledRecord, Verdict } from './drift-task.js';
 import { mayHaveDrifted, observeField, type SoughtField, decideVerdict } from './field-drift.js';
 import { findTenants, judgeTenants, type TenantOf } from './tenant-verdicts.js';
 
@@ -24,7 +24,7 @@ const TASK_MS_MAX = 100;
 /**
  * A hidden pattern like `**.email` is matched against this many records, to this depth, for at most this many paths.
  */
-const [SEARCHED_RECORDS, SEARCHED_DEPTH, HIDDEN_PLACES_MAX] = [8, 8, 4];
+const [SEARCHED_RECORDS, SEARCHED_DEPTH, HIDDEN_PATHS_MAX] = [8, 8, 4];
 
 export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner, task: DriftTask): DriftReply {
   const startedAtMs = clock.nowMs();
@@ -46,16 +46,16 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
   const hiddenNames = watched
     .flatMap((field) => ('part' in field ? field.steps.slice(-1) : []))
     .filter((step) => typeof step === 'string');
-  let places: Place[] | undefined;
+  let places: RecordFieldPath[] | undefined;
   const soughtAt = (path: RecordPath): SoughtField[] => {
     places ??= spread.flatMap((record) => record.below([], SEARCHED_DEPTH).map(({ place }) => place));
     const found = new Map(places.filter((place) => isHiddenBy(path, place)).map((one) => [JSON.stringify(one), one]));
     return [...found.values()]
-      .slice(0, HIDDEN_PLACES_MAX)
+      .slice(0, HIDDEN_PATHS_MAX)
       .map((place) => ({ place, isOptional: false, isHidden: true, hiddenNames }));
   };
   const tenantsAt = new Map<string, TenantOf>();
-  const judge = (field: SoughtField, tenantAt: Place | undefined): FieldVerdicts => {
+  const judge = (field: SoughtField, tenantAt: RecordFieldPath | undefined): FieldVerdicts => {
     // Usually the new records are like the old ones, and the rest of the sample needn't be decoded.
     const fresh = [...spread, ...added.map(decoded)];
     const isSteady = task.wasSteady && !mayHaveDrifted(fresh, field);
@@ -101,7 +101,7 @@ function weightOf(verdict: Verdict): number {
   return typeof verdict === 'object' ? 2 : Number(verdict === 'fits');
 }
 
-function isHiddenBy(path: RecordPath, [part, ...steps]: Place): boolean {
+function isHiddenBy(path: RecordPath, [part, ...steps]: RecordFieldPath): boolean {
   if (part !== path.part || typeof steps.at(-1) !== 'string') return false;
   return isAt(path, { part, steps: steps.filter((step) => typeof step === 'string') }, false);
 }

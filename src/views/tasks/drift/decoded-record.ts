@@ -8,7 +8,7 @@ import { isScaled } from '../../../engine/filter/term-decimals.js';
 import { meantOf } from '../../../engine/filter/typed-values.js';
 import { foundOf } from '../../../engine/scan/describe/describe-records.js';
 import type { RecordDecoder } from '../../../engine/scan/describe/record-decoder.js';
-import type { Place, SampledRecord, ValueType } from './drift-task.js';
+import type { RecordFieldPath, SampledRecord, ValueType } from './drift-task.js';
 
 const IN_TEXT = { maxPayloadBytes: PAYLOAD_BYTES_MAX, maxDepth: EMBEDDED_JSON_DEPTH_MAX };
 
@@ -16,7 +16,7 @@ const IN_TEXT = { maxPayloadBytes: PAYLOAD_BYTES_MAX, maxDepth: EMBEDDED_JSON_DE
 const VERSION = /[._-]?v\d+/gi;
 
 /** `below` lists at most this many paths of one record. That takes under a millisecond. */
-const PLACES_MAX = 1000;
+const PATHS_MAX = 1000;
 
 const DATE_FORMATS: readonly (readonly [RegExp, string])[] = [
   [/^\d{4}-\d\d-\d\dT\d/, 'a time like 2026-01-31T08:00'],
@@ -53,7 +53,7 @@ export class DecodedRecord {
   }
 
   /** Returns the value at a path, or undefined if the record has none there. */
-  at(place: Place, from: Value = this.#root): Value | undefined {
+  at(place: RecordFieldPath, from: Value = this.#root): Value | undefined {
     return place.reduce<Value | undefined>(
       (value, step) => (step === null ? this.#jsonIn(plainOf(value)) : childOf(value, step)),
       from,
@@ -61,25 +61,25 @@ export class DecodedRecord {
   }
 
   /** The member names of the object at a path, normalized by `bareName`. */
-  bareNamesAt(place: Place): ReadonlySet<string> {
+  bareNamesAt(place: RecordFieldPath): ReadonlySet<string> {
     const value = this.at(place);
     if (!this.#bareNames.has(value)) this.#bareNames.set(value, new Set(this.namesAt(place).map(bareName)));
     return this.#bareNames.get(value)!;
   }
 
-  namesAt(place: Place): string[] {
+  namesAt(place: RecordFieldPath): string[] {
     const value = plainOf(unwrapped(this.at(place)));
     return value instanceof Map ? Array.from(value.keys(), String) : [];
   }
 
   /** Returns the paths up to `depth` steps below `outer` with their values, breadth first. */
-  below(outer: Place, depth: number): { place: Place; value: Value | undefined }[] {
+  below(outer: RecordFieldPath, depth: number): { place: RecordFieldPath; value: Value | undefined }[] {
     const found = [{ place: outer, value: this.at(outer) }];
     for (const { place, value } of found) {
       if (place.length === outer.length + depth) break;
       const plain = plainOf(unwrapped(value));
       for (const step of plain instanceof Map ? plain.keys() : [Array.isArray(plain) ? 0 : null]) {
-        const inner = found.length < PLACES_MAX ? this.at([step], value ?? null) : undefined;
+        const inner = found.length < PATHS_MAX ? this.at([step], value ?? null) : undefined;
         if (inner !== undefined) found.push({ place: [...place, step], value: inner });
       }
     }
@@ -97,7 +97,7 @@ export class DecodedRecord {
 }
 
 /** Normalizes a name, so that `orderId` and `order_id` are equal. */
-export function bareName(step: Place[number] | undefined): string {
+export function bareName(step: RecordFieldPath[number] | undefined): string {
   return String(step).toLowerCase().replaceAll(/[._-]/g, '');
 }
 
@@ -142,7 +142,7 @@ export function formatOf(value: Value | undefined): string | undefined {
   return unit && `a time in ${unit}`;
 }
 
-export function placeText([part, ...steps]: Place): string {
+export function formatFieldPath([part, ...steps]: RecordFieldPath): string {
   return steps.reduce<string>(
     (text, step) => (step === null ? `json(${text})` : EXPRESSIONS.writing!.fieldText([step], text)),
     part === 'key' ? 'record.key' : String(part),

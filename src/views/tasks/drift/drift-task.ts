@@ -6,13 +6,13 @@ import type { FilterTextSpec, SchemaSpec } from '../../../engine/scan/plan/spec.
  * A field's path, such as `['payload', 'order', 'id']`. It begins with `payload`, `headers` or `key`. A null step
  * parses a string as JSON and continues inside it.
  */
-export type Place = readonly (string | number | null)[];
+export type RecordFieldPath = readonly (string | number | null)[];
 
 export type ValueType = 'text' | 'a number' | 'a boolean' | 'a time' | 'binary' | 'a list' | 'an object';
 
 /** A field that a filter tests. The first element of a list stands for all. */
 export interface TestedField {
-  readonly place: Place;
+  readonly place: RecordFieldPath;
   /**
    * The types that the filter can test there. Empty if any type will do, and absent if the filter doesn't show which.
    */
@@ -26,7 +26,9 @@ export interface TestedField {
 /**
  * `hidden` is a path from a view's `hide` or `hash` list. In a tenant's view, `tenantAt` is the tenant field's path.
  */
-export type WatchedField = (TestedField | { readonly hidden: string }) & { readonly tenantAt?: Place | undefined };
+export type WatchedField = (TestedField | { readonly hidden: string }) & {
+  readonly tenantAt?: RecordFieldPath | undefined;
+};
 
 export interface FilterFields {
   /** Equal for filters that decode records alike. */
@@ -56,7 +58,7 @@ export interface DriftTask extends OfFilter {
   readonly kind: 'drift';
   readonly fields: readonly WatchedField[];
   /** The fields that tell kinds of events apart: those with `isKind`, of all filters on the source topic. */
-  readonly kinds: readonly Place[];
+  readonly kinds: readonly RecordFieldPath[];
   /** By ascending offset. */
   readonly sample: readonly SampledRecord[];
   readonly chunks: readonly (Pick<LogChunk, 'bytes' | 'aborted' | 'nextOffset'> & { readonly from: number })[];
@@ -99,7 +101,7 @@ export interface Drift {
   /** Completes a sentence that starts with "the newest records", as in "lack `region`". */
   readonly change: string;
   /** Where the field seems to be now. `listed` is its path for `hide`. */
-  readonly successor?: { readonly place: Place; readonly listed: string } | undefined;
+  readonly successor?: { readonly place: RecordFieldPath; readonly listed: string } | undefined;
   /** An expression with the field's value in old and new records alike. Only if the records prove it. */
   readonly either?: string | undefined;
   /** True if the fields around it have moved too. */

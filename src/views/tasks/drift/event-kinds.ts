@@ -7,7 +7,7 @@
  * kinds. Each field is weighed by itself, because a sample has few pairs of records that agree in many fields at once.
  */
 import { type DecodedRecord, isFilled, textOf, withoutVersion } from './decoded-record.js';
-import type { Place } from './drift-task.js';
+import type { RecordFieldPath } from './drift-task.js';
 
 /** A record, and what is wrong with the checked field in it. `fault` is undefined if the field is as expected. */
 interface Sided {
@@ -19,7 +19,7 @@ interface Sided {
 const REPEATS_MIN = 4;
 
 /** Words are sought as deep as Kafka Connect's `payload.source.table`, and at most this many per record. */
-const [WORD_DEPTH, WORD_PLACES_MAX] = [4, 32];
+const [WORD_DEPTH, WORD_PATHS_MAX] = [4, 32];
 
 /**
  * A word that no filter compares names a kind if it occurs only with, or only without, a fault, and the probability of
@@ -33,19 +33,19 @@ const ONE_SIDED_CHANCE = 1e-3;
  */
 export function keepSharedKinds<One extends Sided>(
   all: readonly One[],
-  judged: Place,
-  kinds: readonly Place[],
-  movedTo: (one: One) => Place | undefined,
+  judged: RecordFieldPath,
+  kinds: readonly RecordFieldPath[],
+  movedTo: (one: One) => RecordFieldPath | undefined,
 ): One[] {
   const old = all.findLast(({ fault }) => !fault)?.record;
   const words = (old?.below([], WORD_DEPTH) ?? []).filter(({ value }) => isWord(textOf(value)));
-  const places = [...kinds, ...words.slice(0, WORD_PLACES_MAX).map(({ place }) => place)];
+  const places = [...kinds, ...words.slice(0, WORD_PATHS_MAX).map(({ place }) => place)];
   const others = new Set<One>();
   for (const place of new Map(places.map((one) => [JSON.stringify(one), one])).values()) {
     if (startsWith(place, judged)) continue;
     const byValue = new Map<string, One[]>();
     for (const one of all) {
-      const now = placeAfterMove(place, judged, movedTo(one));
+      const now = pathAfterMove(place, judged, movedTo(one));
       const value = now && one.record.at(now);
       const text = isFilled(value) ? textOf(value) : undefined;
       if (text === undefined) continue;
@@ -78,7 +78,11 @@ function isWord(text: string | undefined): boolean {
  * Maps a path after a move: if `region` has moved to `data.region`, `type` is now `data.type`. Returns undefined for a
  * member of an envelope that was removed.
  */
-function placeAfterMove(place: Place, from: Place, to: Place | undefined): Place | undefined {
+function pathAfterMove(
+  place: RecordFieldPath,
+  from: RecordFieldPath,
+  to: RecordFieldPath | undefined,
+): RecordFieldPath | undefined {
   if (to === undefined) return place;
   const shared = from.toReversed().findIndex((step, at) => step !== to.at(-1 - at) || at === from.length - 1);
   const [was, is] = [from.slice(0, from.length - shared), to.slice(0, to.length - shared)];
@@ -86,6 +90,6 @@ function placeAfterMove(place: Place, from: Place, to: Place | undefined): Place
   return startsWith(place, is) ? undefined : place;
 }
 
-function startsWith(place: Place, start: Place): boolean {
+function startsWith(place: RecordFieldPath, start: RecordFieldPath): boolean {
   return start.every((step, at) => step === place[at]);
 }

@@ -12,20 +12,20 @@ import { plainOf, unwrapped } from '../../../engine/codec/value.js';
 import { shown } from '../../../engine/filter/dialect/filter-reader.js';
 import type { RecordPart } from '../../../engine/rewrite/field-rule.js';
 import { listedText } from '../../../engine/scan/plan/field-lists.js';
-import { bareName, type DecodedRecord, formatOf, isFilled, placeText, textOf, typeOf } from './decoded-record.js';
-import type { Drift, Place, TestedField, ValueType, Verdict } from './drift-task.js';
+import { bareName, type DecodedRecord, formatOf, isFilled, formatFieldPath, textOf, typeOf } from './decoded-record.js';
+import type { Drift, RecordFieldPath, TestedField, ValueType, Verdict } from './drift-task.js';
 import { keepSharedKinds } from './event-kinds.js';
 import { envelopesIn, type Successor, successorsIn } from './likeness.js';
 
 export interface SoughtField extends TestedField {
   readonly isHidden?: true;
   /** For a hidden field: the names of all hidden fields. A producer may rename `email` and `phone` in one release. */
-  readonly hiddenNames?: Place;
+  readonly hiddenNames?: RecordFieldPath;
 }
 
 /** What `decideVerdict` needs to know besides each record's `Sight`. */
 interface Terms extends Pick<SoughtField, 'place' | 'types' | 'isHidden' | 'hiddenNames'> {
-  readonly kinds: readonly Place[];
+  readonly kinds: readonly RecordFieldPath[];
   /** The records that can show that a name isn't new. */
   readonly earlier: readonly DecodedRecord[];
   /** True if the sights are those of one tenant. */
@@ -69,7 +69,7 @@ const SHAPES_MAX = 32;
 const OTHER_NAMES_MAX = 7;
 
 /** The row images of a CDC event. A create has only `after`, and a delete only `before`. */
-const IMAGES: Place = ['before', 'after'];
+const IMAGES: RecordFieldPath = ['before', 'after'];
 
 /** Leaves out records that show nothing about the field, such as tombstones, or a null or empty list along its path. */
 export function observeField(
@@ -138,7 +138,7 @@ export function decideVerdict(all: readonly Sight[], field: Terms, alike = alike
     const unsetShare = before.filter(({ fault }) => fault).length / before.length;
     if (unsetShare ** lacking.length > (field.isOfTenant ? CHANCE_MAX.proven : UNSET_CHANCE_MAX)) return 'unsure';
   }
-  const recursAt = (to: Place): boolean =>
+  const recursAt = (to: RecordFieldPath): boolean =>
     2 * lacking.filter(({ record }) => oldValues.has(textOf(record.at(to))!)).length >= lacking.length;
   const was = sights.slice(0, split).findLast(({ record }) => typeOf(record.at(place)))?.record ?? old;
   const { isProven, ...change } =
@@ -159,7 +159,7 @@ export function decideVerdict(all: readonly Sight[], field: Terms, alike = alike
     ? !isProven
     : newest.fault === 'format' || (newest.fault === 'type' && !field.types);
   const { offset, timeMs } = lacking[0]!.record;
-  const drift = { field: placeText(place), ...change, isOpenEnded, offsetBefore: old.offset, offset, timeMs };
+  const drift = { field: formatFieldPath(place), ...change, isOpenEnded, offsetBefore: old.offset, offset, timeMs };
   if (!field.isHidden || isProven || change.successor === undefined) return drift;
   // If `email` and `phone` become `contact` and `tel` at once, either new name may have the e-mail addresses.
   const otherLeaks = successors
@@ -181,7 +181,7 @@ export function decideVerdict(all: readonly Sight[], field: Terms, alike = alike
 export function alikeAmong(all: readonly Sight[], { place, kinds, earlier, hiddenNames }: Terms) {
   const oldValues = new Set(all.flatMap(({ record, fault }) => (fault ? [] : (textOf(record.at(place)) ?? []))));
   const shapes = groupByShape(all, place);
-  const compare = (isTaken: (to: Place) => boolean) => {
+  const compare = (isTaken: (to: RecordFieldPath) => boolean) => {
     const successors = compareShapes(shapes, place, oldValues, isTaken, hiddenNames);
     const movedTo = (sight: Sight) => sight.fault && successors.get(sight)!.find(({ isMoved }) => isMoved)?.place;
     const alike = all.filter((sight) => successors.has(sight));
@@ -189,7 +189,7 @@ export function alikeAmong(all: readonly Sight[], { place, kinds, earlier, hidde
   };
   const first = compare(() => false);
   // A path can't be a successor if a record had it before the change, or has it together with the field.
-  const isTaken = (to: Place): boolean => {
+  const isTaken = (to: RecordFieldPath): boolean => {
     const has = (record: DecodedRecord): boolean => record.at(to) !== undefined;
     const changedAt = first.sights.findIndex(({ record, fault }) => fault && has(record));
     const lastOld = first.sights.findLast(({ fault }, at) => !fault && at < changedAt)?.record.offset ?? Infinity;
@@ -209,7 +209,7 @@ export function alikeAmong(all: readonly Sight[], { place, kinds, earlier, hidde
 }
 
 /** Groups the records by their member names at each level of the field's path. Empty if no record has a fault. */
-function groupByShape(all: readonly Sight[], place: Place): Sight[][] {
+function groupByShape(all: readonly Sight[], place: RecordFieldPath): Sight[][] {
   const levels = place.map((_, at) => place.slice(0, at)).slice(1);
   if (place[0] !== 'payload') levels.push(['payload']);
   const shapes = new Map<string, Sight[]>();
@@ -226,10 +226,10 @@ function groupByShape(all: readonly Sight[], place: Place): Sight[][] {
 /** Returns the successors for each record that has a counterpart (see `alikeAmong`). Each shape is compared once. */
 function compareShapes(
   shapes: readonly Sight[][],
-  place: Place,
+  place: RecordFieldPath,
   oldValues: ReadonlySet<string>,
-  isTaken: (to: Place) => boolean,
-  hiddenNames: Place | undefined,
+  isTaken: (to: RecordFieldPath) => boolean,
+  hiddenNames: RecordFieldPath | undefined,
 ): Map<Sight, Successor[]> {
   const having = shapes.filter(([one]) => !one!.fault);
   const successors = new Map<Sight, Successor[]>();
@@ -255,10 +255,10 @@ function compareShapes(
 type Change = Pick<Drift, 'change' | 'successor' | 'either' | 'isMoved'> & { readonly isProven: boolean };
 
 function describeAbsence(
-  place: Place,
+  place: RecordFieldPath,
   { record, depth }: Sight,
   found: Successor[],
-  recursAt: (to: Place) => boolean,
+  recursAt: (to: RecordFieldPath) => boolean,
 ): Change {
   const proven = found.filter(
     ({ place: to }) =>
@@ -274,16 +274,16 @@ function describeAbsence(
   // `has()` is true for a field that stays as null.
   const isWritable =
     proven.length === 1 && record.at(place) === undefined && typeof place[depth] === 'string' && !place.includes(0);
-  const either = `(has(${placeText(place.slice(0, depth + 1))}) ? ${placeText(place)} : ${placeText(to)})`;
+  const either = `(has(${formatFieldPath(place.slice(0, depth + 1))}) ? ${formatFieldPath(place)} : ${formatFieldPath(to)})`;
   const successor = { place: to, listed: listedText(to[0] as RecordPart, names) };
   return { change, successor, either: isWritable ? either : undefined, isMoved, isProven: proven.length > 0 };
 }
 
 function describeOtherForm(
-  place: Place,
+  place: RecordFieldPath,
   old: DecodedRecord,
   { record, fault }: Sight,
-  recursAt: (to: Place) => boolean,
+  recursAt: (to: RecordFieldPath) => boolean,
 ): Change {
   if (fault === 'unreadable')
     return { change: `can't be decoded, so ${quoted(place)} isn't found`, isMoved: true, isProven: false };
@@ -293,7 +293,7 @@ function describeOtherForm(
   const names = record.namesAt(place);
   const inner = names.length === 1 ? [...place, names[0]!] : place;
   const isProven = fault === 'type' && recursAt(inner);
-  const [field, value] = [placeText(place), placeText(inner)];
+  const [field, value] = [formatFieldPath(place), formatFieldPath(inner)];
   const isWhole = /^-?\d+$/.test(textOf(record.at(inner)) ?? '');
   const conversions: Partial<Record<`${ValueType} to ${ValueType}`, string | false>> = {
     'a number to text': `type(${field}) == string ? ${isWhole ? 'int' : 'double'}(${field})`,
@@ -306,6 +306,6 @@ function describeOtherForm(
   return { change, either: conversion ? `(${conversion} : ${field})` : undefined, isMoved: false, isProven };
 }
 
-function quoted(place: Place): string {
-  return `\`${shown(placeText(place))}\``;
+function quoted(place: RecordFieldPath): string {
+  return `\`${shown(formatFieldPath(place))}\``;
 }

@@ -2,15 +2,15 @@
 import { forEachLeaf, type Leaf, type Literal, type ValueSource } from '../../../engine/filter/ir.js';
 import { type ExpressionLeaf, operandsOf, type Term, type TermInput } from '../../../engine/filter/term.js';
 import type { ScanCompiler } from '../../../engine/scan/compile/compile.js';
-import { placeText } from './decoded-record.js';
-import type { FilterFields, FilterFieldsTask, Place, TestedField, ValueType } from './drift-task.js';
+import { formatFieldPath } from './decoded-record.js';
+import type { FilterFields, FilterFieldsTask, RecordFieldPath, TestedField, ValueType } from './drift-task.js';
 
 /**
  * One mention of a field in a filter: its path, and the types that the test expects. `has` means a test for presence,
  * and `type` a test of its type. For `isKind`, see {@link TestedField}.
  */
 type Use = readonly [
-  place: Place | undefined,
+  place: RecordFieldPath | undefined,
   types: readonly ValueType[] | 'has' | 'type' | undefined,
   isKind?: boolean,
 ];
@@ -37,20 +37,20 @@ export function filterFields(compiler: ScanCompiler, task: FilterFieldsTask): Fi
   ).lowered;
   const uses: Use[] = [];
   forEachLeaf(root, (leaf) => uses.push(...usesIn(leaf)));
-  const byPlace = new Map<string, { place: Place; all: Use[1][]; isKind: boolean }>();
+  const byPath = new Map<string, { place: RecordFieldPath; all: Use[1][]; isKind: boolean }>();
   for (const [place = [], use, isKind = false] of uses) {
     const key = JSON.stringify(place);
-    if (!byPlace.has(key)) byPlace.set(key, { place, all: [], isKind });
-    byPlace.get(key)!.isKind ||= isKind;
-    byPlace.get(key)!.all.push(use);
+    if (!byPath.has(key)) byPath.set(key, { place, all: [], isKind });
+    byPath.get(key)!.isKind ||= isKind;
+    byPath.get(key)!.all.push(use);
   }
-  const tested = [...byPlace.values()].map(({ place, all, isKind }): TestedField => {
+  const tested = [...byPath.values()].map(({ place, all, isKind }): TestedField => {
     const named = [...new Set(all.flatMap((use) => (typeof use === 'object' ? use : [])))].sort();
     const types = all.includes('type') ? [] : all.includes(undefined) ? undefined : named;
     return { place, types, isOptional: all.includes('has'), isKind };
   });
   const hidden = [...(filter.hide ?? []), ...(filter.hash ?? [])].map((path) => ({ hidden: path }));
-  const tenantAt = tested.find(({ place }) => tenantCondition?.startsWith(`${placeText(place)} ==`))?.place;
+  const tenantAt = tested.find(({ place }) => tenantCondition?.startsWith(`${formatFieldPath(place)} ==`))?.place;
   return {
     reading: JSON.stringify([filter.dialect, codec, schemaRefs, readerSchema]),
     fields: [...tested.filter(({ place }) => place.length > 1), ...hidden].map((field) => ({ ...field, tenantAt })),
@@ -59,7 +59,7 @@ export function filterFields(compiler: ScanCompiler, task: FilterFieldsTask): Fi
 
 function usesIn(leaf: Leaf): Use[] {
   if (leaf.node === 'expression') return usesInTerm(leaf, leaf.term, []);
-  const place = placeOf(leaf.source);
+  const place = fieldPathOf(leaf.source);
   if (leaf.node === 'presence') return [[place, 'has']];
   if (leaf.node === 'text') return [[place, ['text'], leaf.kind === 'equals']];
   if (leaf.node === 'coerce' && leaf.coercion.kind === 'number') return [[place, CONVERTED]];
@@ -68,38 +68,38 @@ function usesIn(leaf: Leaf): Use[] {
 }
 
 /** `elements` has the field path that each loop's variable stands for, by the loop's nesting level. */
-function usesInTerm(leaf: ExpressionLeaf, term: Term, elements: readonly (Place | undefined)[]): Use[] {
-  const below = (outer: Term, step: Place[number]): Place | undefined => {
-    const place = placeOfTerm(outer);
+function usesInTerm(leaf: ExpressionLeaf, term: Term, elements: readonly (RecordFieldPath | undefined)[]): Use[] {
+  const below = (outer: Term, step: RecordFieldPath[number]): RecordFieldPath | undefined => {
+    const place = pathOfTerm(outer);
     return place && [...place, step];
   };
-  const placeOfTerm = (one: Term): Place | undefined => {
-    if (one.term === 'input') return placeOf(leaf.inputs[one.index]!);
+  const pathOfTerm = (one: Term): RecordFieldPath | undefined => {
+    if (one.term === 'input') return fieldPathOf(leaf.inputs[one.index]!);
     if (one.term === 'variable') return elements[one.level];
     if (one.term === 'call') return one.callee.name === 'json' ? below(one.args[0]!, null) : undefined;
     const key = one.term === 'member' && one.key.term === 'constant' && one.key.value;
     return one.term === 'member' && typeof key === 'string' ? below(one.of, key) : undefined;
   };
-  if (term.term === 'present') return [[placeOf(leaf.inputs[term.index]!), 'has']];
+  if (term.term === 'present') return [[fieldPathOf(leaf.inputs[term.index]!), 'has']];
   if (term.term === 'has') return [[below(term.of, term.key), 'has']];
   if (term.term === 'in' && term.item.term === 'constant' && typeof term.item.value === 'string')
     return [...usesInTerm(leaf, term.of, elements), [below(term.of, term.item.value), 'has']];
-  const own = placeOfTerm(term);
+  const own = pathOfTerm(term);
   if (own !== undefined) return [[own, undefined]];
-  const argument = term.term === 'call' && term.args[0] && placeOfTerm(term.args[0]);
+  const argument = term.term === 'call' && term.args[0] && pathOfTerm(term.args[0]);
   if (argument && term.callee.name === 'type') return [[argument, 'type']];
   if (argument && CONVERSIONS.includes(term.callee.name)) return [[argument, CONVERTED]];
   const operands = operandsOf(term);
   const isEquality = term.term === 'among' || (term.term === 'relation' && EQUALITIES.includes(term.op));
   const variables = operands.filter((operand) => operand.term !== 'constant');
-  const compared = isEquality && variables.length === 1 && placeOfTerm(variables[0]!);
+  const compared = isEquality && variables.length === 1 && pathOfTerm(variables[0]!);
   if (compared) return [[compared, undefined, true]];
   const inner = [...elements];
   if (term.term === 'quantify' || term.term === 'collect') inner[term.level] = below(term.of, 0);
   return operands.flatMap((operand) => usesInTerm(leaf, operand, inner));
 }
 
-function placeOf(source: ValueSource | TermInput): Place | undefined {
+function fieldPathOf(source: ValueSource | TermInput): RecordFieldPath | undefined {
   if (source.from === 'payload' || source.from === 'within') return ['payload', ...source.path];
   if (source.from === 'header') return ['headers', source.key];
   return source.from === 'key' ? ['key', ...source.keyPath] : undefined;

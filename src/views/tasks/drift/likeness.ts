@@ -6,11 +6,11 @@
  * disappeared, the record is another kind of event.
  */
 import { bareName, type DecodedRecord, textOf, typeOf } from './decoded-record.js';
-import type { Place } from './drift-task.js';
+import type { RecordFieldPath } from './drift-task.js';
 
 /** Where the field may be now. */
 export interface Successor {
-  readonly place: Place;
+  readonly place: RecordFieldPath;
   /** True if it has moved together with the fields around it. */
   readonly isMoved: boolean;
 }
@@ -25,7 +25,7 @@ const ENVELOPE_DEPTH_MAX = 3;
  * Finds new envelopes. `now` has only the first `depth` steps of `place`. Returns the paths below those steps under
  * which the remaining steps exist, such as `payload.data` if `payload.region` is now `payload.data.region`.
  */
-export function envelopesIn(now: DecodedRecord, place: Place, depth: number): Place[] {
+export function envelopesIn(now: DecodedRecord, place: RecordFieldPath, depth: number): RecordFieldPath[] {
   const rest = place.slice(depth);
   return now
     .below(place.slice(0, depth), ENVELOPE_DEPTH_MAX)
@@ -40,15 +40,20 @@ export function envelopesIn(now: DecodedRecord, place: Place, depth: number): Pl
  */
 export function successorsIn(
   [old, now]: readonly [DecodedRecord, DecodedRecord],
-  place: Place,
+  place: RecordFieldPath,
   depth: number,
-  envelopes: readonly Place[],
+  envelopes: readonly RecordFieldPath[],
   oldValues: ReadonlySet<string | undefined>,
-  isTaken: (to: Place) => boolean,
-  renamable: Place = [],
+  isTaken: (to: RecordFieldPath) => boolean,
+  renamable: RecordFieldPath = [],
 ): Successor[] | undefined {
   const [holder, rest] = [place.slice(0, depth), place.slice(depth)];
-  const areTwins = (was: Place, is: Place, share = DIFFERENT_SHARE_IF_RECURRING, ...ignored: Place): boolean => {
+  const areTwins = (
+    was: RecordFieldPath,
+    is: RecordFieldPath,
+    share = DIFFERENT_SHARE_IF_RECURRING,
+    ...ignored: RecordFieldPath
+  ): boolean => {
     const [before, after] = [old.bareNamesAt(was), now.bareNamesAt(is)];
     const passed = ignored.map(bareName);
     const lacking = (some: ReadonlySet<string>, other: ReadonlySet<string>): string[] =>
@@ -60,7 +65,7 @@ export function successorsIn(
     );
     return Math.max(disconnected.length, added.length) - renamed <= share * Math.max(before.size, after.size);
   };
-  const isAlikeAround = (to?: Place): boolean => {
+  const isAlikeAround = (to?: RecordFieldPath): boolean => {
     const recurs = to !== undefined && oldValues.has(textOf(now.at(to)));
     const share = recurs ? DIFFERENT_SHARE_IF_RECURRING : DIFFERENT_SHARE;
     const levels = place.slice(1, depth + 1).map((_, at) => place.slice(0, at + 1));
@@ -68,7 +73,7 @@ export function successorsIn(
     return levels.every((level) => areTwins(level, level, share, ...rest.slice(0, 1), to?.[depth] ?? null));
   };
   const type = typeOf(old.at(place));
-  const isNew = (to: Place): boolean =>
+  const isNew = (to: RecordFieldPath): boolean =>
     now.at(to) !== undefined &&
     old.at(to) === undefined &&
     !isTaken(to) &&

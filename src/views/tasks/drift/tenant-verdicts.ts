@@ -5,7 +5,7 @@
  * a change in many tenants, or in records whose tenant can't be told.
  */
 import { type DecodedRecord, isFilled, textOf } from './decoded-record.js';
-import type { FieldVerdicts, Place } from './drift-task.js';
+import type { FieldVerdicts, RecordFieldPath } from './drift-task.js';
 import { keepSharedKinds } from './event-kinds.js';
 import { alikeAmong, type Sight, observeField, type SoughtField, decideVerdict } from './field-drift.js';
 
@@ -15,8 +15,9 @@ const TENANTS_FOR_ALL = 16;
 export type TenantOf = (record: DecodedRecord) => string | undefined;
 
 /** Returns a function that gives a record's tenant. It follows the tenant field if that was renamed or moved. */
-export function findTenants(records: readonly DecodedRecord[], place: Place): TenantOf {
-  const nameAt = (record: DecodedRecord, at: Place) => (isFilled(record.at(at)) ? textOf(record.at(at)) : undefined);
+export function findTenants(records: readonly DecodedRecord[], place: RecordFieldPath): TenantOf {
+  const nameAt = (record: DecodedRecord, at: RecordFieldPath) =>
+    isFilled(record.at(at)) ? textOf(record.at(at)) : undefined;
   const sights = observeField(records, { place, types: [], isOptional: false });
   const names = new Set(records.flatMap((record) => nameAt(record, place) ?? []));
   const moved = new Map<DecodedRecord, string | undefined>();
@@ -32,8 +33,8 @@ export function findTenants(records: readonly DecodedRecord[], place: Place): Te
 export function judgeTenants(
   records: readonly DecodedRecord[],
   field: SoughtField,
-  kinds: readonly Place[],
-  [tenantAt, tenantOf]: readonly [Place, TenantOf],
+  kinds: readonly RecordFieldPath[],
+  [tenantAt, tenantOf]: readonly [RecordFieldPath, TenantOf],
 ): FieldVerdicts {
   const all = observeField(records, field);
   const terms = { ...field, kinds: kinds.filter((kind) => String(kind) !== String(tenantAt)), earlier: records };

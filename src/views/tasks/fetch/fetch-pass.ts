@@ -26,7 +26,7 @@ import {
   type OwnerTerms,
   NO_RECORD,
 } from './fetch-task.js';
-import { type PassJob, PassPlace } from './pass-place.js';
+import { type PassJob, PassProgress } from './pass-place.js';
 import { packResults } from './pass-reply.js';
 import type { ViewPassResult } from './view-task.js';
 
@@ -44,7 +44,7 @@ const NONE_SLOW: FetchPassReply['slow'] = [];
 
 export class FetchPass {
   private readonly cursor: FrameCursor;
-  private readonly place: PassPlace;
+  private readonly progress: PassProgress;
   /** By the filter's number in the program. PERF: one is created only when a record first might match that filter. */
   private readonly batchers: (FilterBatcher | undefined)[] = [];
   private readonly owner: FilterBatcher | undefined;
@@ -71,7 +71,7 @@ export class FetchPass {
   constructor(job: PassJob, compiler: ScanCompiler, compiled: CompiledFilterSet, cursor: FrameCursor, turn: PassTurn) {
     const { program } = compiled;
     this.cursor = cursor;
-    this.place = new PassPlace(job, cursor);
+    this.progress = new PassProgress(job, cursor);
     this.job = job;
     this.compiler = compiler;
     this.compiled = compiled;
@@ -93,7 +93,7 @@ export class FetchPass {
     const [startedAtMs, bytesBefore, workBefore] = [clock.nowMs(), control.bytes, control.work];
     this.end = this.walk();
     this.work = control.work - workBefore;
-    this.place.mark();
+    this.progress.mark();
     const passMs = clock.nowMs() - startedAtMs;
     if (passMs <= SLOW_PASS_MS) return;
     const idleMs = this.turn.idleMs();
@@ -108,7 +108,7 @@ export class FetchPass {
   reply(): FetchPassReply {
     const { end, slow, work } = this;
     const results = this.job.filters.map((filter) => this.ended(this.batcherOf(filter)));
-    const { bytes, cells, leftOut, starts } = packResults(this.place.marks, results);
+    const { bytes, cells, leftOut, starts } = packResults(this.progress.marks, results);
     return { bytes, cells, leftOut, starts, end: end && this.explained(end), faults: this.owner?.faults, slow, work };
   }
 
@@ -117,7 +117,7 @@ export class FetchPass {
       const batcher = this.batchers[filter];
       return batcher === undefined || batcher.hasRejectedAll ? undefined : this.ended(batcher);
     });
-    return { hasEnded: this.end !== null, marks: this.place.marks, results, slow: this.slow };
+    return { hasEnded: this.end !== null, marks: this.progress.marks, results, slow: this.slow };
   }
 
   /**
@@ -140,7 +140,11 @@ export class FetchPass {
     if (known !== undefined) return known;
     const { schemas, filters } = this.compiled;
     this.factsOf ??= faultFacts(schemas, this.compiler.limits, this.control);
-    return (this.batchers[filter] = new FilterBatcher(new Output(filters[filter]!, this.factsOf), this.place, terms));
+    return (this.batchers[filter] = new FilterBatcher(
+      new Output(filters[filter]!, this.factsOf),
+      this.progress,
+      terms,
+    ));
   }
 
   private ended(batcher: FilterBatcher): FilterBatcher {
@@ -150,15 +154,15 @@ export class FetchPass {
 
   /** Returns null if there is more to do in another turn. It always gets past one record or batch, or ends. */
   private walk(): FetchPassEnd | null {
-    const { cursor, control, owner, place } = this;
+    const { cursor, control, owner, progress } = this;
     const caution = this.job.owner?.caution;
     const isPlain = this.job.acquired === undefined && caution === undefined;
     this.open();
     if (caution !== undefined) cursor.prefilter = null;
     let end: FetchPassEnd | null = null;
     do {
-      if (cursor.leftInBatch === 0) place.mark();
-      const maySkip = isPlain && !place.hasCutsLeft && (this.isQuiet || cursor.rows.isNextRuledOut);
+      if (cursor.leftInBatch === 0) progress.mark();
+      const maySkip = isPlain && !progress.hasCutsLeft && (this.isQuiet || cursor.rows.isNextRuledOut);
       if (maySkip && this.skipRejected()) continue;
       const status = cursor.next();
       if (status === CURSOR_FRAME) {
@@ -167,10 +171,10 @@ export class FetchPass {
         if (owner !== undefined) end = owner.end;
         else if (this.running === 0) end = {};
       } else if (status === CURSOR_SKIPPED) {
-        place.mark();
+        progress.mark();
         control.noteSkip();
       } else if (status === CURSOR_DAMAGED && cursor.fault === 'unpacked_size' && owner && !this.job.acquired) {
-        place.mark();
+        progress.mark();
         return owner.takeOversized();
       } else {
         end = status === CURSOR_DAMAGED ? { damage: cursor.fault } : {};
@@ -180,7 +184,7 @@ export class FetchPass {
   }
 
   private goesOn(): boolean {
-    if (this.place.isFull || this.cursor.reachedOffset >= this.lastOffset) return false;
+    if (this.progress.isFull || this.cursor.reachedOffset >= this.lastOffset) return false;
     return this.control.check() === CHECK_GO_ON || this.finishesBatch();
   }
 
@@ -188,7 +192,7 @@ export class FetchPass {
   private finishesBatch(): boolean {
     const { turn, cursor } = this;
     // Outside a run of batches, `leftInBatch` is infinite, and only the last mark shows that a batch has ended.
-    const isInBatch = cursor.leftInBatch > 0 && cursor.reachedOffset > this.place.lastOffset;
+    const isInBatch = cursor.leftInBatch > 0 && cursor.reachedOffset > this.progress.lastOffset;
     return this.owner === undefined && isInBatch && !turn.isOverdue(turn.clock.nowMs());
   }
 
@@ -240,13 +244,13 @@ export class FetchPass {
     const frameBytes = frame.frameEnd - frame.frameStart;
     control.countFrames(frameBytes);
     if (!this.isWanted(frame.offset)) return;
-    this.place.markCuts(frame.offset);
+    this.progress.markCuts(frame.offset);
     this.begin();
     const count = program.select();
     this.isQuiet = count === 0;
     if (count > 0) this.evaluate(count, frameBytes);
-    this.place.examined += 1;
-    this.place.unvalidated += program.unvalidated;
+    this.progress.examined += 1;
+    this.progress.unvalidated += program.unvalidated;
   }
 
   /**
@@ -258,7 +262,7 @@ export class FetchPass {
     this.control.noteSkip();
     if (givenUp.includes(offset) && this.isWanted(offset)) {
       this.owner!.giveUp();
-      this.place.examined += 1;
+      this.progress.examined += 1;
       // Reply now: the next record may get the worker killed too, and this progress would be lost.
       return this.control.endSlice();
     }
@@ -325,8 +329,8 @@ export class FetchPass {
     control.countFrames(cursor.rows.bytesOf(from, from + count), count);
     control.countEvaluations(program.evaluatedInSkipping);
     cursor.takeRows(count);
-    this.place.examined += count;
-    this.place.unvalidated += program.unvalidated;
+    this.progress.examined += count;
+    this.progress.unvalidated += program.unvalidated;
     return true;
   }
 }

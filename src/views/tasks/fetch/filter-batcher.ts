@@ -29,7 +29,7 @@ import { FilteredBatches, recordsFrom } from '../../../engine/segment/kafka/filt
 import type { RecordFault } from '../../../engine/source/log-chunk.js';
 import type { Output } from '../../../engine/scan/output.js';
 import { type FetchPassEnd, type OwnerTerms, MARK_CELLS, MARK_LAST_OFFSET, MARK_STORED_BYTES } from './fetch-task.js';
-import type { PassPlace } from './pass-place.js';
+import type { PassProgress } from './pass-place.js';
 import type { FilterResults } from './pass-reply.js';
 
 const NONE = -1;
@@ -45,7 +45,7 @@ export class FilterBatcher implements FilterResults {
   readonly batches: FilteredBatches;
   readonly steps: number[] = [];
   readonly leftOut: number[] = [];
-  private readonly place: PassPlace;
+  private readonly progress: PassProgress;
   /** Undefined unless this filter is the pass's owner, whose reader waits for the result. */
   private readonly terms: OwnerTerms | undefined;
   /** Where the last step ended. */
@@ -59,12 +59,12 @@ export class FilterBatcher implements FilterResults {
   private unevaluated = 0;
   private dropped = 0;
 
-  constructor(output: Output, place: PassPlace, terms: OwnerTerms | undefined) {
+  constructor(output: Output, progress: PassProgress, terms: OwnerTerms | undefined) {
     this.output = output;
-    this.place = place;
+    this.progress = progress;
     this.terms = terms;
-    this.batches = new FilteredBatches(place.fetched, place.job.compression);
-    this.lastOffset = place.job.from - 1;
+    this.batches = new FilteredBatches(progress.fetched, progress.job.compression);
+    this.lastOffset = progress.job.from - 1;
   }
 
   get bytes(): Uint8Array {
@@ -82,7 +82,7 @@ export class FilterBatcher implements FilterResults {
       if (reasonOf(outcome) !== NO_REASON) this.leaveOut(reasonOf(outcome));
       return;
     }
-    const { bytes, frame } = this.place.cursor;
+    const { bytes, frame } = this.progress.cursor;
     const fate = this.output.take(outcome, bytes, frame);
     if (fate === 'pass') return this.deliver();
     if (fate === 'reject') return;
@@ -111,11 +111,11 @@ export class FilterBatcher implements FilterResults {
    * only to a batch of one record, because any other may hold matches of an ordinary size.
    */
   takeOversized(): FetchPassEnd | null {
-    const { place, terms } = this;
+    const { progress, terms } = this;
     const { first, last, count } = recordsFrom(
-      place.fetched,
-      place.cursor.framePosition,
-      place.cursor.reachedOffset + 1,
+      progress.fetched,
+      progress.cursor.framePosition,
+      progress.cursor.reachedOffset + 1,
     );
     if (terms?.listsFaults === true) {
       const listed = Math.min(last + 1 - first, VIEW_FAULTS_MAX);
@@ -123,7 +123,7 @@ export class FilterBatcher implements FilterResults {
       this.step(first + listed - 1);
     } else if (terms?.skips.includes(first) || (count === 1 && this.output.dropsFaults)) {
       this.drop(TOO_LARGE, count);
-      this.step(last, place.examined + count);
+      this.step(last, progress.examined + count);
     } else {
       const detail = `the batch with the offsets ${first} to ${last} is too large to decompress`;
       this.step(first - 1);
@@ -134,15 +134,15 @@ export class FilterBatcher implements FilterResults {
 
   /** Ends before the current record. */
   stop(end: FetchPassEnd): void {
-    this.step(this.place.cursor.frame.offset - 1);
+    this.step(this.progress.cursor.frame.offset - 1);
     this.end = end;
   }
 
   /** Ends a step at `lastOffset`. */
-  step(lastOffset: number, examined: number = this.place.examined): void {
+  step(lastOffset: number, examined: number = this.progress.examined): void {
     if (this.pausedAt !== NONE) this.stepAtMark(this.pausedAt);
     if (this.end !== null || lastOffset <= this.lastOffset) return;
-    this.place.writeMark(this.steps, lastOffset, examined);
+    this.progress.writeMark(this.steps, lastOffset, examined);
     this.finishStep();
   }
 
@@ -153,7 +153,7 @@ export class FilterBatcher implements FilterResults {
   }
 
   private stepAtMark(mark: number): void {
-    this.place.copyMark(this.steps, mark);
+    this.progress.copyMark(this.steps, mark);
     this.finishStep();
   }
 
@@ -171,16 +171,16 @@ export class FilterBatcher implements FilterResults {
 
   /** Makes the current record part of a step. Count it only afterwards, because the step before may end here. */
   private open(): void {
-    const { place } = this;
+    const { progress } = this;
     if (this.from !== NONE && this.pausedAt === NONE) return;
     if (this.pausedAt !== NONE && !this.canJoin()) this.stepAtMark(this.pausedAt);
-    if (this.from === NONE) this.from = Math.max(place.lastOffset, this.lastOffset) + 1;
+    if (this.from === NONE) this.from = Math.max(progress.lastOffset, this.lastOffset) + 1;
     this.pausedAt = NONE;
-    place.opened.push(this);
+    progress.opened.push(this);
   }
 
   private canJoin(): boolean {
-    const { job, cursor, lastCut } = this.place;
+    const { job, cursor, lastCut } = this.progress;
     const spanMax = job.owner === undefined ? Infinity : JOINED_SPAN_BYTES_MAX;
     return lastCut <= this.from && this.batches.canJoin(cursor.framePosition, spanMax);
   }
@@ -200,21 +200,21 @@ export class FilterBatcher implements FilterResults {
   }
 
   private deliver(): void {
-    const { batches, terms, place, output } = this;
+    const { batches, terms, progress, output } = this;
     const { frameStart, frameEnd, offset } = output.frame;
     const room = terms?.room ?? Infinity;
     const mustKeep = terms?.isFirst === true && batches.length === 0;
     if (!mustKeep && !this.makeRoom(frameEnd - frameStart, room)) return this.stop({});
-    if (terms === undefined && !place.takeRoom(frameEnd - frameStart)) return this.stop({});
+    if (terms === undefined && !progress.takeRoom(frameEnd - frameStart)) return this.stop({});
     if (batches.isTooFar(offset)) this.step(offset - 1);
     this.open();
-    batches.add(output.bytes, frameStart, frameEnd, place.cursor.framePosition, output.isAsStored);
+    batches.add(output.bytes, frameStart, frameEnd, progress.cursor.framePosition, output.isAsStored);
     this.lastKept = offset;
     this.matched += 1;
     if (output.reason !== NO_REASON) this.unevaluated += 1;
     if (batches.length <= room) return;
     // Not even a control batch fits after this record.
-    this.step(offset, place.examined + 1);
+    this.step(offset, progress.examined + 1);
     this.end = {};
   }
 

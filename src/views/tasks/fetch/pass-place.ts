@@ -14,7 +14,7 @@ export interface PassJob extends FetchJob {
   readonly cuts?: readonly number[] | undefined;
 }
 
-export class PassPlace {
+export class PassProgress {
   readonly job: PassJob;
   readonly cursor: FrameCursor;
   readonly fetched: DataView;

@@ -10,7 +10,15 @@ import type { NamedFault } from '../../../core/record/fault-advice.js';
 import { isName } from '../../../engine/rewrite/listed-path.js';
 import { listedText, type RecordPath } from '../../../engine/scan/plan/field-lists.js';
 import { isKeyHeader } from './feed-sample.js';
-import { type Field, type FieldPlace, hidesEveryMember, isAt, isHidden, lastNameOf, pathText } from './field-tree.js';
+import {
+  type Field,
+  type FieldLocation,
+  hidesEveryMember,
+  isAt,
+  isHidden,
+  lastNameOf,
+  pathText,
+} from './field-tree.js';
 
 /** A delivered field that gives a hidden or hashed field away, by having the same name or containing its text. */
 export interface Twin {
@@ -63,11 +71,11 @@ export function noteEffects(
   const texts = new HiddenTexts(hidden, delivered);
   // Find map keys in the stored record. A JSON map is recognized by its similar values, and hiding can change those.
   const keyed = new Map(
-    before.flatMap((field) => (field.keySteps.length > 0 ? [[placeKey(field), field.keySteps]] : [])),
+    before.flatMap((field) => (field.keySteps.length > 0 ? [[locationKey(field), field.keySteps]] : [])),
   );
   const written = (field: Field): string => {
     const { part, steps } = field;
-    const keySteps = keyed.get(placeKey(field)) ?? [];
+    const keySteps = keyed.get(locationKey(field)) ?? [];
     const isData = (step: string, at: number): boolean =>
       !(keySteps.includes(at) && at < steps.length - 1) &&
       (step.length > LISTED_PATH_LENGTH_MAX || texts.inName(step) !== undefined);
@@ -181,7 +189,7 @@ function isListed({ rule }: Field): boolean {
   return rule.path !== '';
 }
 
-function placeKey({ part, steps }: FieldPlace): string {
+function locationKey({ part, steps }: FieldLocation): string {
   return JSON.stringify([part, steps]);
 }
 

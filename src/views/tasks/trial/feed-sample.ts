@@ -26,7 +26,7 @@ import {
 import type { Field } from './field-tree.js';
 
 /** A field and value that mark an event as a delete, such as `__deleted` = "true". The path starts at the payload. */
-export interface PlacedMark {
+export interface LocatedMark {
   readonly path: readonly string[];
   readonly value: Mark['values'][number];
 }
@@ -37,7 +37,7 @@ export interface FeedSample {
   /** The path of the event in the payload: empty, or `payload` in Kafka Connect's envelope. */
   event?: readonly string[];
   /** The delete marks seen. Only for formats whose deletes carry the row where other events do. */
-  deleteMarks: readonly PlacedMark[];
+  deleteMarks: readonly LocatedMark[];
   /** Also true for flattened rows, which keep Debezium's headers. */
   isDebezium: boolean;
   connector?: Connector | undefined;
@@ -115,7 +115,7 @@ export function noteFeed(feed: FeedSample, fields: readonly Field[], isMatch = f
 }
 
 /** Picks the form of the mark's value that fits the field's type: the string "true" or the boolean true. */
-function placed({ values }: Mark, field: Field | undefined): PlacedMark[] {
+function placed({ values }: Mark, field: Field | undefined): LocatedMark[] {
   if (field === undefined) return [];
   const isText = field.contents.some(({ text, mayBeText }) => text !== undefined || mayBeText);
   return [{ path: field.steps, value: values.at(isText ? 0 : -1)! }];

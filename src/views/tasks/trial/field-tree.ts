@@ -63,7 +63,7 @@ export type FieldTree = { readonly [Part in RecordPart]?: readonly Content[] | u
   readonly encrypted?: EncryptedParts;
 };
 
-export interface FieldPlace {
+export interface FieldLocation {
   readonly part: RecordPart;
   readonly steps: readonly string[];
   /** The indexes of the steps that are a map's keys. */
@@ -71,7 +71,9 @@ export interface FieldPlace {
 }
 
 export interface Field
-  extends FieldPlace, Pick<Member, 'contents' | 'isFilled' | 'isNullable' | 'image' | 'mayNeverCome' | 'isMetadata'> {
+  extends
+    FieldLocation,
+    Pick<Member, 'contents' | 'isFilled' | 'isNullable' | 'image' | 'mayNeverCome' | 'isMetadata'> {
   readonly keySteps: readonly number[];
   /** True if it is inside an implied content, so that the record doesn't really have it. */
   readonly isImplied: boolean;
@@ -178,7 +180,11 @@ export function hidesEveryMember(rule: FieldRule): boolean {
 }
 
 /** True if the path leads to this place, with a whole name for each step. */
-export function isAt(path: { part: RecordPart; steps: readonly Step[] }, place: FieldPlace, isExact: boolean): boolean {
+export function isAt(
+  path: { part: RecordPart; steps: readonly Step[] },
+  place: FieldLocation,
+  isExact: boolean,
+): boolean {
   const takes = (step: Step, name: string): boolean =>
     !isName(step) || step === name || (!isExact && inLowerCase(step) === inLowerCase(name));
   const { part, steps } = place;
@@ -194,7 +200,7 @@ export function lastNameOf({ steps, keySteps }: { steps: readonly Step[]; keySte
 }
 
 /** Writes a path as the lists take it, with `*` for a map's key. */
-export function pathText({ part, steps, keySteps = [] }: FieldPlace): string {
+export function pathText({ part, steps, keySteps = [] }: FieldLocation): string {
   return listedText(
     part,
     steps.map((step, at) => (keySteps.includes(at) ? EVERY_KEY : step)),

@@ -19,7 +19,7 @@ import {
 import type { Evaluator } from '../../../engine/filter/reference/evaluate.js';
 import type { Finding } from '../../../api/filter-request.js';
 import { findingAt } from '../../../api/findings.js';
-import type { PlacedMark } from './feed-sample.js';
+import type { LocatedMark } from './feed-sample.js';
 import { type IsEvent, mayMatch, namesIn, type Test, testsOf } from './private-notes.js';
 
 type Source = ReturnType<typeof sourcesOf>[number];
@@ -79,7 +79,7 @@ export function deleteFindings(
   root: Predicate,
   holdsFor: HoldsFor,
   isEvent: IsEvent,
-  seen: readonly PlacedMark[] | undefined,
+  seen: readonly LocatedMark[] | undefined,
 ): Finding[] {
   const tests = testsOf(root);
   const marks = seen ?? marksMeantBy(tests);
@@ -114,7 +114,7 @@ export function deleteFindings(
 }
 
 /** True if the filter can match a delete that has these marks and its row. */
-export function mayMatchDelete(root: Predicate, holdsFor: HoldsFor, marks: readonly PlacedMark[]): boolean {
+export function mayMatchDelete(root: Predicate, holdsFor: HoldsFor, marks: readonly LocatedMark[]): boolean {
   return mayMatch(root, (test) => {
     const sources = sourcesOf(test.leaf);
     if (sources.every((source) => tellsKind(source, test.leaf, marks))) return holdsFor(test, modelOf(marks));
@@ -125,14 +125,14 @@ export function mayMatchDelete(root: Predicate, holdsFor: HoldsFor, marks: reado
 /**
  * Guesses the delete marks without a sample: those of each format whose row field, such as `data`, the filter reads.
  */
-function marksMeantBy(tests: readonly Test[]): PlacedMark[] {
+function marksMeantBy(tests: readonly Test[]): LocatedMark[] {
   const read = new Set(tests.flatMap(({ leaf }) => sourcesOf(leaf).flatMap((source) => pathOf(source)?.[0] ?? [])));
   const feeds = CHANGE_FEEDS.filter(({ row, deleteHasRow }) => deleteHasRow && row !== undefined && read.has(row));
   return feeds.flatMap(({ deleteMarks }) => deleteMarks.map(({ path, values }) => ({ path, value: values[0]! })));
 }
 
 /** True if the condition `leaf` learns from `source` only the kind of record, such as a delete, and not its owner. */
-export function tellsKind(source: Source, leaf: Leaf, marks: readonly PlacedMark[] = []): boolean {
+export function tellsKind(source: Source, leaf: Leaf, marks: readonly LocatedMark[] = []): boolean {
   if (source.from === 'header') return MARK_HEADERS.has(source.key);
   const path = pathOf(source);
   if (path === undefined) return false;
@@ -142,13 +142,13 @@ export function tellsKind(source: Source, leaf: Leaf, marks: readonly PlacedMark
   );
 }
 
-function isMark(source: Source, marks: readonly PlacedMark[]): boolean {
+function isMark(source: Source, marks: readonly LocatedMark[]): boolean {
   const path = pathOf(source);
   return path !== undefined && marks.some((mark) => pathKey(mark.path) === pathKey(path));
 }
 
 /** The marks of one feed are members of one object. */
-function modelOf(marks: readonly PlacedMark[]): Model {
+function modelOf(marks: readonly LocatedMark[]): Model {
   const members = Object.fromEntries(marks.map(({ path, value }) => [path.at(-1), value]));
   return inside(marks[0]!.path.slice(0, -1), members);
 }

@@ -1,7 +1,7 @@
 /** A long list costs as much as a short one, whatever stands in it: counted in literals that a value is compared with. */
 import { expect, it } from 'vitest';
 import { SLOT_DOUBLE, Slots } from '../../../../src/core/record/slots.js';
-import { NumberPlaces, TextTable } from '../../../../src/engine/filter/compiled/literal-table.js';
+import { NumberTable, TextTable } from '../../../../src/engine/filter/compiled/literal-table.js';
 
 const ITEMS = 256;
 
@@ -34,7 +34,7 @@ it.each<[string, string[]]>([
   compared = 0;
   for (const [place, item] of items.entries()) {
     const bytes = new TextEncoder().encode(item);
-    expect(table.placeOf(bytes, 0, bytes.length)).toBe(place);
+    expect(table.findIndex(bytes, 0, bytes.length)).toBe(place);
   }
   expect(compared / ITEMS).toBeLessThan(8);
 });
@@ -49,7 +49,7 @@ it.each<[string, (i: number) => number]>([
   ['tiny numbers', (i) => i * 2 ** -1000],
 ])('a number is compared with few of %s', (_, numberOf) => {
   const numbers = Array.from({ length: ITEMS }, (__, i) => numberOf(i));
-  const places = new NumberPlaces(numbers);
+  const places = new NumberTable(numbers);
   let compared = 0;
   const counted = new Proxy(numbers, { get: (target, at) => ((compared += 1), Reflect.get(target, at)) });
   Object.assign(places, { numbers: counted });
@@ -57,7 +57,7 @@ it.each<[string, (i: number) => number]>([
   slots.kinds[0] = SLOT_DOUBLE;
   for (const [place, number] of numbers.entries()) {
     slots.numbers[0] = number;
-    expect(places.placeOf(slots, 0)).toBe(place);
+    expect(places.findIndex(slots, 0)).toBe(place);
   }
   expect(compared / ITEMS).toBeLessThan(8);
 });

@@ -3,7 +3,7 @@ import { schemaHash } from '../../../../src/engine/codec/schema-source.js';
 import { firstSliceTask, inSharedMemory } from '../../../../src/server/run/slice-driver.js';
 import { planSegments } from '../../../../src/engine/scan/plan/plan-segments.js';
 import { planScan } from '../../../../src/engine/scan/plan/plan.js';
-import { placeOfSegments } from '../../../../src/engine/scan/plan/query.js';
+import { locateSegments } from '../../../../src/engine/scan/plan/query.js';
 import type { ScanState } from '../../../../src/engine/scan/task.js';
 import { kafkaBatch } from '../../../support/kafka/kafka-writer.js';
 import { CAPS, newRunner, WIDE_BOUNDS } from '../../../support/scan/scan-harness.js';
@@ -43,7 +43,7 @@ export function scan(
   const bytes = kafkaBatch({
     records: payloads.map((value, at) => ({ key: `k${at % 3}`, value, timestamp: timeMsAt(at) ?? -1 })),
   });
-  const place = { ...placeOfSegments([{ format: 'kafka', bytes }]), source: { stream: 'shop', topic: 'orders' } };
+  const place = { ...locateSegments([{ format: 'kafka', bytes }]), source: { stream: 'shop', topic: 'orders' } };
   const filters = [
     { dialect: 'cel', filter_text: where, codec, fault_policy: 'pass', foreign_policy: 'pass' } as const,
   ];

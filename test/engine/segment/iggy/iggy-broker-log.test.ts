@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { openPlace } from '../../../../src/engine/scan/segment-place.js';
+import { openSegmentSource } from '../../../../src/engine/scan/segment-place.js';
 import { encodeHeaders } from '../../../../src/engine/segment/header-encode.js';
 import { fileNameOf } from '../../../../src/engine/source/files/segment-name.js';
 import { Stores } from '../../../../src/engine/source/files/store.js';
@@ -34,7 +34,7 @@ afterEach(() => rmSync(store, { recursive: true }));
 function scannedFiles(files: readonly IggyFile[]) {
   for (const { baseOffset, bytes } of files) writeFileSync(join(folder, fileNameOf(baseOffset)), bytes);
   const stores = new Stores({ data: { folder: store } });
-  const runner = newRunner({ openSegment: openPlace.bind(undefined, stores) });
+  const runner = newRunner({ openSegment: openSegmentSource.bind(undefined, stores) });
   const request = {
     v: 1,
     source: { stream: '0', topic: '0' },

@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { openPlace } from '../../../../src/engine/scan/segment-place.js';
+import { openSegmentSource } from '../../../../src/engine/scan/segment-place.js';
 import { HEADER_KIND_CODES } from '../../../../src/engine/segment/header-encode.js';
 import { fileNameOf } from '../../../../src/engine/source/files/segment-name.js';
 import { Stores } from '../../../../src/engine/source/files/store.js';
@@ -30,7 +30,7 @@ for (const [id, { files }] of partitions.entries()) {
 }
 const stores = new Stores({ data: { folder: store } });
 
-const openSegment = openPlace.bind(undefined, stores);
+const openSegment = openSegmentSource.bind(undefined, stores);
 const ENGINES = { kernel: newKernel(), walker: undefined };
 
 /** Slices end inside batches, and another worker goes on. */

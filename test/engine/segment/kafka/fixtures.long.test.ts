@@ -6,7 +6,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openPlace } from '../../../../src/engine/scan/segment-place.js';
+import { openSegmentSource } from '../../../../src/engine/scan/segment-place.js';
 import type { SegmentSpec } from '../../../../src/engine/scan/plan/spec.js';
 import { kafkaReader } from '../../../../src/engine/segment/kafka/reader.js';
 import { Stores } from '../../../../src/engine/source/files/store.js';
@@ -49,7 +49,7 @@ const EVERYTHING = {
 const MORE = { filters: [{ id: 'f', filter: JSON.stringify(EVERYTHING) }], count: 1000 };
 
 function runnerOf(kernel: (typeof ENGINES)[number][1]) {
-  return newRunner({ kernel, openSegment: (...wanted) => openPlace(stores, ...wanted) });
+  return newRunner({ kernel, openSegment: (...wanted) => openSegmentSource(stores, ...wanted) });
 }
 
 /** The records of the pages, each page read as the Kafka batches that it holds. */

@@ -57,7 +57,7 @@ import { type CompiledInput, TermCompiler } from './terms.js';
 /** The parts of a program that its leaves use. */
 export interface ProgramParts extends SearchParts {
   /** Returns the slot that has the value of a filter's leaf. */
-  readonly placeOf: (filter: LoweredFilter, source: ValueSource) => readonly [source: SlotSource, slot: number];
+  readonly slotFor: (filter: LoweredFilter, source: ValueSource) => readonly [source: SlotSource, slot: number];
   /** Returns a reader of that slot's value with its logical type, or undefined if the filter ignores such types. */
   readonly typedOf: (filter: LoweredFilter, source: ValueSource) => TypedReader | undefined;
   readonly tapeTests: TapeTests;
@@ -104,8 +104,8 @@ export function expressionTest(
     if (payload !== null && !payload.isReady && !payload.load()) return FAULTED;
     for (let at = 0; at < loads.length; at++) if ((record.fault = loads[at]!()) !== NO_REASON) return FAULTED;
     for (let at = 0; at < known.length; at++) known[at] = null;
-    for (let place = 0; place < searches.length; place++) {
-      const { at, test } = searches[place]!;
+    for (let searchIndex = 0; searchIndex < searches.length; searchIndex++) {
+      const { at, test } = searches[searchIndex]!;
       const truth = test();
       if (truth !== MATCH && truth !== NO_MATCH) return truth;
       known[at] = truth === MATCH ? YES : NO;
@@ -156,7 +156,7 @@ function inputOf(filter: LoweredFilter, input: Exclude<TermInput, SearchInput>, 
     const value = () => read(parts, out, parts.record.isPayloadNull ? null : named);
     return { value, isPresent: () => input.field === 'key' || value() !== IS_ABSENT };
   }
-  const [{ slots, record }, slot] = parts.placeOf(filter, input);
+  const [{ slots, record }, slot] = parts.slotFor(filter, input);
   const cellOf = input.from === 'payload' ? parts.tapeTests.finder(filter, input) : null;
   return {
     isPresent: () => (slots.kinds[slots.base + slot]! & SLOT_PLAIN) !== SLOT_MISSING,

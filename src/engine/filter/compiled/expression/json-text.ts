@@ -44,9 +44,9 @@ function writeEntries(run: TermRun, container: Operand, depth: number): boolean 
   if (fields === 'lost') return false;
   const { used } = run.room;
   writeAscii(isObject ? '{' : '[');
-  for (let place = 0; place < container.entries; place++) {
-    const cell = fields?.[place] ?? cells.entry(container, place);
-    if (place > 0) writeAscii(',');
+  for (let entryIndex = 0; entryIndex < container.entries; entryIndex++) {
+    const cell = fields?.[entryIndex] ?? cells.entry(container, entryIndex);
+    if (entryIndex > 0) writeAscii(',');
     if (isObject) {
       writeText(printed(cells.keyOf(cell, piece), piece, run.room), true);
       writeAscii(':');
@@ -68,7 +68,7 @@ export function declaredOrder(cells: TermCells, container: Operand): number[] | 
 /** Returns the fields of a message in their declared order, or undefined for a map. Allocates. */
 function fieldsOf(cells: TermCells, object: Operand): number[] | undefined {
   const { keyKinds, keyStarts } = cells.tape;
-  const members = Array.from({ length: object.entries }, (_, place) => cells.entry(object, place));
+  const members = Array.from({ length: object.entries }, (_, entryIndex) => cells.entry(object, entryIndex));
   const areFields = members.every((cell) => keyKinds[cell] === SLOT_STRING_ESCAPED && keyStarts[cell]! >= 0);
   return areFields ? members.sort((a, b) => keyStarts[a]! - keyStarts[b]!) : undefined;
 }

@@ -105,8 +105,8 @@ function isList({ kind, typing }: Operand): boolean {
 
 function putAll(run: TermRun, list: Operand): boolean {
   const cells = run.cellsOf(list);
-  for (let place = 0; place < list.entries; place++)
-    if (!put(run, nextCell(run), unwrap(cells.value(cells.entry(list, place), element)))) return false;
+  for (let entryIndex = 0; entryIndex < list.entries; entryIndex++)
+    if (!put(run, nextCell(run), unwrap(cells.value(cells.entry(list, entryIndex), element)))) return false;
   return true;
 }
 

@@ -77,7 +77,8 @@ function entriesOf(run: TermRun, container: Operand, looksInside: boolean): Plai
   const order = looksInside ? declaredOrder(cells, container) : undefined;
   // The decoder didn't keep the order of the members. Fault, so that the caller evaluates the original record.
   if (order === 'lost') throw new Fault(TOO_LARGE);
-  const entries = order ?? Array.from({ length: container.entries }, (_, place) => cells.entry(container, place));
+  const entries =
+    order ?? Array.from({ length: container.entries }, (_, entryIndex) => cells.entry(container, entryIndex));
   const { used } = run.room;
   const entry = new Operand();
   const valueAt = (cell: number): Value =>

@@ -251,8 +251,8 @@ export class RecordSearch {
     // Bytes that aren't UTF-8 print as a list of numbers, so those numbers are searched too.
     if (kind === BYTES && isUtf8(bytes, start, end)) return isFound;
     const cells = run.cellsOf(value);
-    for (let place = 0; place < value.entries && run.workLeft >= 0; place++) {
-      if (this.isInValue(cells.value(cells.entry(value, place), run.spare(depth)), depth + 1)) isFound = true;
+    for (let entryIndex = 0; entryIndex < value.entries && run.workLeft >= 0; entryIndex++) {
+      if (this.isInValue(cells.value(cells.entry(value, entryIndex), run.spare(depth)), depth + 1)) isFound = true;
       run.room.used = used;
     }
     return isFound;

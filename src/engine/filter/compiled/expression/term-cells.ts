@@ -241,14 +241,14 @@ export class TermCells {
     return shared < 0 ? NOWHERE : this.member(shared, key);
   }
 
-  /** Returns the cell of an entry. `place` must be below `container.entries`. Shared keys come first. */
-  entry({ cell, entries }: Operand, place: number): number {
+  /** Returns the cell of an entry. `entryIndex` must be below `container.entries`. Shared keys come first. */
+  entry({ cell, entries }: Operand, entryIndex: number): number {
     const { pool, indexes, room } = this;
     const index = indexes[cell]!;
     const sharedCount = entries - pool[index + OWN]!;
-    if (place >= sharedCount) return pool[index + HEAD_WORDS + place - sharedCount]!;
+    if (entryIndex >= sharedCount) return pool[index + HEAD_WORDS + entryIndex - sharedCount]!;
     const { used } = room;
-    const fallback = pool[indexes[this.tape.sharedOf(cell)]! + HEAD_WORDS + place]!;
+    const fallback = pool[indexes[this.tape.sharedOf(cell)]! + HEAD_WORDS + entryIndex]!;
     const member = this.member(cell, this.keyOf(fallback, this.key));
     room.used = used;
     return member;

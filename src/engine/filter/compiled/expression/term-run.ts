@@ -127,10 +127,10 @@ export class TermRun {
     if (value.kind !== LIST) return value;
     const cells = this.cellsOf(value);
     const start = this.room.take(value.entries);
-    for (let place = 0; place < value.entries; place++) {
-      const { kind, number } = cells.value(cells.entry(value, place), this.element);
+    for (let entryIndex = 0; entryIndex < value.entries; entryIndex++) {
+      const { kind, number } = cells.value(cells.entry(value, entryIndex), this.element);
       if (kind !== INTEGER || number < 0 || number > 255) return value;
-      this.room.bytes[start + place] = number;
+      this.room.bytes[start + entryIndex] = number;
     }
     return out.setBytes(BYTES, this.room.bytes, start, start + value.entries);
   }
@@ -154,8 +154,8 @@ export class TermRun {
     if (container.kind === OBJECT) return this.memberCell(container, item) !== NOWHERE;
     const cells = this.cellsOf(container);
     const { used } = this.room;
-    for (let place = 0; place < container.entries && this.workLeft >= 0; place++) {
-      const cell = cells.entry(container, place);
+    for (let entryIndex = 0; entryIndex < container.entries && this.workLeft >= 0; entryIndex++) {
+      const cell = cells.entry(container, entryIndex);
       const kind = cells.tape.slots.kinds[cell]!;
       // Skip without decoding or charging if exactly one of the two is a text, and neither has a logical type.
       const areUntyped = kind < SLOT_TYPED && item.typing === null;
@@ -174,8 +174,8 @@ export class TermRun {
     if (value.kind < LIST) return true;
     const cells = this.cellsOf(value);
     const { used } = this.room;
-    for (let place = 0; place < value.entries; place++) {
-      const cell = cells.entry(value, place);
+    for (let entryIndex = 0; entryIndex < value.entries; entryIndex++) {
+      const cell = cells.entry(value, entryIndex);
       if (value.kind === OBJECT) this.spend(sizeWork(cells.keyOf(cell, this.spare(depth))));
       if (!this.spendOn(cells.value(cell, this.spare(depth)), depth + 1)) return false;
       this.room.used = used;
@@ -205,10 +205,10 @@ export class TermRun {
     const second = this.spare(2 * depth + 1);
     const { used } = this.room;
     let isEqual = true;
-    for (let place = 0; place < left.entries && isEqual; place++) {
-      const cell = lefts.entry(left, place);
+    for (let entryIndex = 0; entryIndex < left.entries && isEqual; entryIndex++) {
+      const cell = lefts.entry(left, entryIndex);
       const other =
-        left.kind === LIST ? rights.entry(right, place) : rights.member(right.cell, lefts.keyOf(cell, first));
+        left.kind === LIST ? rights.entry(right, entryIndex) : rights.member(right.cell, lefts.keyOf(cell, first));
       isEqual = this.isEqual(lefts.value(cell, first), rights.value(other, second), depth + 1);
       this.room.used = used;
     }

@@ -61,7 +61,7 @@ interface Loop {
   range: Operand;
   /** The cells of the entries in schema order, if that differs from their stored order. */
   order: readonly number[] | undefined;
-  place: number;
+  entryIndex: number;
 }
 
 export class TermCompiler {
@@ -310,7 +310,7 @@ export class TermCompiler {
       loop.range = container;
       let result = booleanOf(decisive === NO);
       let count = 0;
-      for (loop.place = 0; loop.place < container.entries; loop.place++) {
+      for (loop.entryIndex = 0; loop.entryIndex < container.entries; loop.entryIndex++) {
         const holds = conditionOf(run, test);
         if (holds === decisive || holds.kind >= stopsAt) return holds;
         if (holds.kind > result.kind) result = holds;
@@ -333,7 +333,7 @@ export class TermCompiler {
       loop.range = container;
       loop.order = order;
       const list = nextCell(run);
-      for (loop.place = 0; loop.place < container.entries; loop.place++) {
+      for (loop.entryIndex = 0; loop.entryIndex < container.entries; loop.entryIndex++) {
         const holds = collector === 'filter' ? conditionOf(run, body) : YES;
         if (holds === NO) continue;
         if (holds !== YES) return holds;
@@ -350,11 +350,11 @@ export class TermCompiler {
   private loopAt(level: number): Loop {
     const { run } = this;
     const out = new Operand();
-    const loop: Loop = { range: out, order: undefined, place: 0 };
+    const loop: Loop = { range: out, order: undefined, entryIndex: 0 };
     this.variables[level] = () => {
-      const { range, order, place } = loop;
+      const { range, order, entryIndex } = loop;
       const cells = run.cellsOf(range);
-      const cell = order === undefined ? cells.entry(range, place) : order[place]!;
+      const cell = order === undefined ? cells.entry(range, entryIndex) : order[entryIndex]!;
       return range.kind === LIST ? cells.value(cell, out) : cells.keyOf(cell, out);
     };
     return loop;
@@ -405,7 +405,8 @@ function memberOf(run: TermRun, of: Operand, key: Operand, out: Operand): Operan
       ? IS_UNSET
       : cells.value(cell, out);
   }
-  const place = key.number | 0;
-  const isElement = of.kind === LIST && key.isNumber && place === key.number && place >= 0 && place < of.entries;
-  return isElement ? cells.value(cells.entry(of, place), out) : IS_ABSENT;
+  const entryIndex = key.number | 0;
+  const isElement =
+    of.kind === LIST && key.isNumber && entryIndex === key.number && entryIndex >= 0 && entryIndex < of.entries;
+  return isElement ? cells.value(cells.entry(of, entryIndex), out) : IS_ABSENT;
 }

@@ -48,7 +48,7 @@ function namesOf(meaning: Meaning): Names {
 }
 
 export function hasName(meaning: Meaning, bytes: Uint8Array, start: number, end: number): boolean {
-  return namesOf(meaning).table.placeOf(bytes, start, end) >= 0;
+  return namesOf(meaning).table.findIndex(bytes, start, end) >= 0;
 }
 
 /** Returns a typed copy of `plain`. A scalar gets its logical value here; for a container, the caller sets it. */

@@ -43,7 +43,7 @@ function isName(step: string | number | undefined): step is string {
   );
 }
 
-export function placeText({ root, path }: ValueAddress): string {
+export function addressText({ root, path }: ValueAddress): string {
   const steps = path.map((step) => (isName(step) ? `.${step}` : `[${JSON.stringify(step)}]`)).join('');
   return root === 'payload' && isName(path[0]) ? steps.slice(1) : root + steps;
 }
@@ -82,18 +82,18 @@ export function isOtherThan(type: 'text' | 'number' | 'list', value: string): Ce
   return or(plain, `${value} * 0 == 0`, isList(value), isObject(value));
 }
 
-export function isPresent(place: ValueAddress): CelPart {
-  const value = placeText(place);
-  return typeof place.path.at(-1) === 'string' ? `has(${value})` : `${value} == ${value}`;
+export function isPresent(address: ValueAddress): CelPart {
+  const value = addressText(address);
+  return typeof address.path.at(-1) === 'string' ? `has(${value})` : `${value} == ${value}`;
 }
 
 /** True if some step of the path is missing, or doesn't fit the value before it. A payload path starts with a key. */
-export function isMissing(place: ValueAddress): CelPart {
-  const { root, path } = place;
+export function isMissing(address: ValueAddress): CelPart {
+  const { root, path } = address;
   const step = path.at(-1);
   if (step === undefined) return or();
   const parent = { root, path: path.slice(0, -1) };
-  const value = placeText(parent);
+  const value = addressText(parent);
   if (typeof step === 'number') return or(isMissing(parent), `size(${value}) <= ${step}`, isOtherThan('list', value));
-  return or(isMissing(parent), `!has(${placeText(place)})`);
+  return or(isMissing(parent), `!has(${addressText(address)})`);
 }

@@ -27,7 +27,7 @@ import {
   type CelPart,
   partText,
   type ValueAddress,
-  placeText,
+  addressText,
 } from './convert-parts.js';
 import {
   globAsRegex,
@@ -69,18 +69,18 @@ function written(node: Predicate, wanted: boolean, level: number): CelPart {
           : '`timestamp(…)` is close, but it reads other forms of a time.',
       );
     case 'presence': {
-      const places = placesOf(node, level);
-      return node.wanted === wanted ? or(...places.map(isPresent)) : missing(node, places);
+      const addresses = addressesOf(node, level);
+      return node.wanted === wanted ? or(...addresses.map(isPresent)) : missing(node, addresses);
     }
     default: {
-      const places = placesOf(node, level);
+      const addresses = addressesOf(node, level);
       const ifMissing = node.node === 'some' ? NO_MATCH : node.undecided.missing;
-      const tests = places.map((place) => {
-        if (node.node === 'compare') return comparison(node, place, wanted);
-        const value = placeText(place);
+      const tests = addresses.map((address) => {
+        if (node.node === 'compare') return comparison(node, address, wanted);
+        const value = addressText(address);
         return node.node === 'some' ? elements(node, value, wanted, level) : textMatch(node, value, wanted);
       });
-      return ifMissing === (wanted ? MATCH : NO_MATCH) ? or(missing(node, places), ...tests) : or(...tests);
+      return ifMissing === (wanted ? MATCH : NO_MATCH) ? or(missing(node, addresses), ...tests) : or(...tests);
     }
   }
 }
@@ -89,10 +89,10 @@ function inexact(leaf: Leaf, why: string): never {
   return refuse('invalid_request', `The test \`${shown(labelOf(leaf))}\` has no exact form in CEL. ${why}`);
 }
 
-function missing(leaf: Leaf, places: readonly ValueAddress[]): CelPart {
-  if (places.some(({ root, path }) => root === 'payload' && typeof path[0] !== 'string'))
+function missing(leaf: Leaf, addresses: readonly ValueAddress[]): CelPart {
+  if (addresses.some(({ root, path }) => root === 'payload' && typeof path[0] !== 'string'))
     inexact(leaf, 'It selects a record without a payload, and CEL has no test for that.');
-  return and(...places.map(isMissing));
+  return and(...addresses.map(isMissing));
 }
 
 function variable(level: number): string {
@@ -100,7 +100,7 @@ function variable(level: number): string {
 }
 
 /** A step of digits is a key or an index, so a leaf may have several paths. A record has at most one of them. */
-function placesOf(leaf: ValueLeaf, level: number): readonly ValueAddress[] {
+function addressesOf(leaf: ValueLeaf, level: number): readonly ValueAddress[] {
   const { source } = leaf;
   switch (source.from) {
     case 'payload':
@@ -126,12 +126,12 @@ function seesHeaderAlike(leaf: ValueLeaf): boolean {
 }
 
 function stepped(leaf: Leaf, start: ValueAddress, steps: readonly Step[]): readonly ValueAddress[] {
-  let places = [start];
+  let addresses = [start];
   for (const { key, index } of steps) {
-    places = places.flatMap((place) => (index < 0 ? [key] : [index, key]).map((step) => below(place, step)));
-    if (places.length > CONVERTED_PATHS_MAX) inexact(leaf, 'Too many of its steps may be either a key or an index.');
+    addresses = addresses.flatMap((address) => (index < 0 ? [key] : [index, key]).map((step) => below(address, step)));
+    if (addresses.length > CONVERTED_PATHS_MAX) inexact(leaf, 'Too many of its steps may be either a key or an index.');
   }
-  return places;
+  return addresses;
 }
 
 /** Converts `some`. It needs a test for a list, because CEL's `exists` and `all` also loop over an object's keys. */
@@ -143,18 +143,18 @@ function elements({ where }: SomeLeaf, value: string, wanted: boolean, level: nu
     : or(`${value}.all(${test})`, isOtherThan('list', value));
 }
 
-function comparison(leaf: CompareLeaf, place: ValueAddress, wanted: boolean): CelPart {
+function comparison(leaf: CompareLeaf, address: ValueAddress, wanted: boolean): CelPart {
   const { op, literals } = leaf;
-  const numbers = literals.flatMap((literal) => numbersIn(literal, place));
+  const numbers = literals.flatMap((literal) => numbersIn(literal, address));
   if (leaf.numbers === 'doubles' && numbers.some(({ value }) => Math.abs(Number(value)) >= ROUNDED_FROM))
     inexact(leaf, 'It rounds integers from 2^53 on, and CEL compares them exactly.');
-  const value = placeText(place);
+  const value = addressText(address);
   if (op === 'eq' || op === 'ne' || op === 'in') {
     const isEqual = (op !== 'ne') === wanted;
     return and(equality(leaf, value, isEqual), ...(leaf.numbers === 'spelled' ? spelling(leaf, numbers, isEqual) : []));
   }
   const literal = literals[0]!;
-  if (op === 'contains') return containment(place, literal, wanted);
+  if (op === 'contains') return containment(address, literal, wanted);
   const test =
     op === 'prefix'
       ? `${wanted ? '' : '!'}${value}.startsWith(${constant(literal)})`
@@ -184,30 +184,31 @@ function isOrdered(value: string, literal: Literal): CelPart {
   return literal.kind === 'integer' && BigInt(Number(literal.value)) !== literal.value ? isInteger(value) : and();
 }
 
-interface PlacedNumber {
-  readonly place: ValueAddress;
+interface AddressedNumber {
+  readonly address: ValueAddress;
   readonly value: bigint | number;
 }
 
-function numbersIn(literal: Literal, place: ValueAddress): readonly PlacedNumber[] {
-  if (literal.kind === 'array') return literal.items.flatMap((item, index) => numbersIn(item, below(place, index)));
-  if (literal.kind === 'object') return [...literal.members].flatMap(([key, one]) => numbersIn(one, below(place, key)));
-  return literal.kind === 'integer' || literal.kind === 'double' ? [{ place, value: literal.value }] : [];
+function numbersIn(literal: Literal, address: ValueAddress): readonly AddressedNumber[] {
+  if (literal.kind === 'array') return literal.items.flatMap((item, index) => numbersIn(item, below(address, index)));
+  if (literal.kind === 'object')
+    return [...literal.members].flatMap(([key, one]) => numbersIn(one, below(address, key)));
+  return literal.kind === 'integer' || literal.kind === 'double' ? [{ address, value: literal.value }] : [];
 }
 
 /** In `net`, 5 is not 5.0. An expression can require an integer, but not a double. */
-function spelling(leaf: Leaf, numbers: readonly PlacedNumber[], isEqual: boolean): readonly CelPart[] {
+function spelling(leaf: Leaf, numbers: readonly AddressedNumber[], isEqual: boolean): readonly CelPart[] {
   const whole = numbers.filter(({ value }) => Number.isInteger(Number(value)));
   if (whole.some(({ value }) => !isEqual || typeof value === 'number'))
     inexact(leaf, 'It selects a number such as 5.0 without selecting 5, and in CEL the two are equal.');
-  return whole.map(({ place }) => isInteger(placeText(place)));
+  return whole.map(({ address }) => isInteger(addressText(address)));
 }
 
 /** `contains` takes a text or a list. `in` also takes the keys of an object. */
-function containment(place: ValueAddress, literal: Literal, wanted: boolean): CelPart {
-  const value = placeText(place);
+function containment(address: ValueAddress, literal: Literal, wanted: boolean): CelPart {
+  const value = addressText(address);
   const inText = literal.kind === 'string' ? `${wanted ? '' : '!'}${value}.contains(${constant(literal)})` : or();
-  if (place.root === 'headers') return inText;
+  if (address.root === 'headers') return inText;
   const test = `${constant(literal)} in ${value}`;
   return or(inText, wanted ? and(test, hasElements(value)) : and(`!(${test})`, isList(value)));
 }

@@ -43,23 +43,23 @@ export class OptionalRewriter {
     return { ...spanOf(member), kind: 'optional', tests: [...before, ...testsOfStep(member)], value: member };
   }
 
-  or(first: Optional, second: Optional, place: TextSpan, depth: number): Optional {
-    const either = call(place, '||', [...chainedBy('||', allOf(first)), ...chainedBy('||', allOf(second))]);
-    const value = this.orValue(first, second.value, place, depth);
-    return { ...place, kind: 'optional', tests: [this.bounded(either, depth)], value };
+  or(first: Optional, second: Optional, span: TextSpan, depth: number): Optional {
+    const either = call(span, '||', [...chainedBy('||', allOf(first)), ...chainedBy('||', allOf(second))]);
+    const value = this.orValue(first, second.value, span, depth);
+    return { ...span, kind: 'optional', tests: [this.bounded(either, depth)], value };
   }
 
-  orValue(optional: Optional, fallback: CelNode, place: TextSpan, depth: number): CelNode {
-    return this.bounded(call(place, '?:', [allOf(optional), optional.value, fallback]), depth);
+  orValue(optional: Optional, fallback: CelNode, span: TextSpan, depth: number): CelNode {
+    return this.bounded(call(span, '?:', [allOf(optional), optional.value, fallback]), depth);
   }
 
   /**
    * The result is `TESTS ? true : false`, which is lowered to one condition. With a bare `&&`, each test would be a
    * condition of its own, and hints and explanations would need a written text for each.
    */
-  hasValue(optional: Optional, place: TextSpan, depth: number): CelNode {
-    const flag: Optional = { ...optional, value: { ...place, kind: 'literal', value: true } };
-    return this.orValue(flag, { ...place, kind: 'literal', value: false }, place, depth);
+  hasValue(optional: Optional, span: TextSpan, depth: number): CelNode {
+    const flag: Optional = { ...optional, value: { ...span, kind: 'literal', value: true } };
+    return this.orValue(flag, { ...span, kind: 'literal', value: false }, span, depth);
   }
 
   /** Refuses a rewrite that is too large or too deep. The canonical text must stay within the limits of any text. */
@@ -80,18 +80,18 @@ function testsOnPath(node: CelNode): CelNode[] {
 /** The conditions under which the last step of a path finds a value. `has` takes only names, so an index needs others. */
 function testsOfStep(member: NodeOf<'member'>): CelNode[] {
   const { key } = member;
-  const place = spanOf(member);
-  const make = (name: string, ...args: CelNode[]): CelNode => call(place, name, args);
+  const span = spanOf(member);
+  const make = (name: string, ...args: CelNode[]): CelNode => call(span, name, args);
   if (textOf(key) !== undefined) return [make('has', member)];
   if (member.of.kind === 'map' || isRoot(member.of, 'headers')) return [make('in', key, member.of)];
   const of = isRecordKey(member.of) ? make('decoded', member.of) : member.of;
   const isOfType = (value: string): CelNode =>
-    make('==', make('type', of), { ...place, kind: 'literal', value, isType: true });
+    make('==', make('type', of), { ...span, kind: 'literal', value, isType: true });
   const isIndex = key.kind === 'literal' && typeof key.value === 'bigint' && key.value >= 0n;
   if (isIndex && !isMade(of)) return [isOfType('list'), make('>', make('size', of), key)];
   // The key may be a name or an index, and without `dyn` the checker would refuse a name beside `<`.
   const index = make('dyn', key);
-  const isNotNegative = make('>=', index, { ...place, kind: 'literal', value: 0n });
+  const isNotNegative = make('>=', index, { ...span, kind: 'literal', value: 0n });
   const isInList = make('&&', isNotNegative, make('<', index, make('size', of)));
   return [make('?:', isOfType('list'), isInList, make('&&', isOfType('map'), make('in', key, of)))];
 }
@@ -100,8 +100,8 @@ function allOf(optional: Optional): CelNode {
   return optional.tests.length === 1 ? optional.tests[0]! : call(spanOf(optional), '&&', optional.tests);
 }
 
-function call(place: TextSpan, name: string, args: readonly CelNode[]): CelNode {
-  return { ...place, kind: 'call', name, args };
+function call(span: TextSpan, name: string, args: readonly CelNode[]): CelNode {
+  return { ...span, kind: 'call', name, args };
 }
 
 function spanOf({ start, end, at }: TextSpan): TextSpan {

@@ -104,7 +104,7 @@ class TreeBuilder {
         return {
           kind: 'list',
           items: part.value.elements.map((item) => this.node(item, depth + 1)),
-          ...this.place(index),
+          ...this.textSpan(index),
         };
       case 'structExpr':
         return this.map(part.value, index, depth);
@@ -119,31 +119,31 @@ class TreeBuilder {
 
   private literal({ constantKind: constant }: Part<'constExpr'>, index: number): CelNode {
     const token = this.tokens[index]!;
-    const place = this.place(index, token.text === '-' ? [this.place(index + 1)] : []);
-    if (isPlainText(token)) return { kind: 'literal', value: token.text.slice(1, -1), ...place };
+    const textSpan = this.textSpan(index, token.text === '-' ? [this.textSpan(index + 1)] : []);
+    if (isPlainText(token)) return { kind: 'literal', value: token.text.slice(1, -1), ...textSpan };
     const value = constant.case === 'nullValue' ? null : (constant.value as LiteralValue | Uint8Array);
     if (typeof value === 'bigint' && (value < INT_MIN || value > UINT_MAX)) {
-      this.refuseAt(place.at, 'This integer does not fit in 64 bits. Add `.0` to make it a double.');
+      this.refuseAt(textSpan.at, 'This integer does not fit in 64 bits. Add `.0` to make it a double.');
     }
-    if (value === Infinity || value === -Infinity) this.refuseAt(place.at, 'This number is too large for a double.');
-    return { kind: 'literal', value, isUnsigned: constant.case === 'uint64Value', ...place };
+    if (value === Infinity || value === -Infinity) this.refuseAt(textSpan.at, 'This number is too large for a double.');
+    return { kind: 'literal', value, isUnsigned: constant.case === 'uint64Value', ...textSpan };
   }
 
   private map({ entries: given }: Part<'structExpr'>, index: number, depth: number): CelNode {
     const entries = given.map(
       ({ keyKind, value }) => [this.node(keyKind.value as Expr, depth + 1), this.node(value!, depth + 1)] as const,
     );
-    return { kind: 'map', entries, ...this.place(index) };
+    return { kind: 'map', entries, ...this.textSpan(index) };
   }
 
   private name(index: number): CelNode {
     const name = this.tokens[index]!.text;
-    const place = this.place(index);
+    const textSpan = this.textSpan(index);
     const level = this.variables.findLastIndex((variable) => variable.name === name);
-    if (level >= 0) return { kind: 'variable', ...this.variables[level]!, level, ...place };
+    if (level >= 0) return { kind: 'variable', ...this.variables[level]!, level, ...textSpan };
     return ROOTS.has(name)
-      ? { kind: 'root', name, ...place }
-      : this.field({ kind: 'root', name: 'payload', ...place }, index);
+      ? { kind: 'root', name, ...textSpan }
+      : this.field({ kind: 'root', name: 'payload', ...textSpan }, index);
   }
 
   /** Reads a field or an index, whose `.` or `[` is the token at `index`. A step from an optional is optional too. */
@@ -160,8 +160,8 @@ class TreeBuilder {
   }
 
   private field(of: CelNode, index: number): NodeOf<'member'> {
-    const key: CelNode = { kind: 'literal', value: this.tokens[index]!.text, ...this.place(index) };
-    return { kind: 'member', of, key, ...this.place(index, [of]) };
+    const key: CelNode = { kind: 'literal', value: this.tokens[index]!.text, ...this.textSpan(index) };
+    return { kind: 'member', of, key, ...this.textSpan(index, [of]) };
   }
 
   private operator(call: Part<'callExpr'>, index: number, depth: number): CelNode | Optional {
@@ -169,13 +169,13 @@ class TreeBuilder {
     if (name === '[]') {
       return this.step(call.args[0]!, index, depth, (of) => {
         const key = this.node(call.args[1]!, depth + 1);
-        return { kind: 'member', of: joining(of), key, ...this.place(index, [of, key]) };
+        return { kind: 'member', of: joining(of), key, ...this.textSpan(index, [of, key]) };
       });
     }
     const operands = name === '&&' || name === '||' ? chainOf(call) : call.args;
     const args = operands.map((operand) => this.node(operand, depth + 1));
-    const place = this.place(index, args);
-    const node: CelNode = { kind: 'call', name, args: operandsOf(name, args), ...place };
+    const textSpan = this.textSpan(index, args);
+    const node: CelNode = { kind: 'call', name, args: operandsOf(name, args), ...textSpan };
     return name === '+' && args.some(isMade) ? joining(node) : node;
   }
 
@@ -193,16 +193,16 @@ class TreeBuilder {
     // `a.map(x, p, f)` becomes `a.filter(x, p).map(x, f)`, which is one level deeper.
     const below = depth + (name === 'map' && given.length === 3 ? 2 : 1);
     const targets = target === undefined || qualified !== undefined ? [] : [this.nodeOrOptional(target, below)];
-    const before = qualified === undefined ? targets : [this.place(index - 2)];
-    const place = this.place(index, [...before, this.place(index + 1)]);
+    const before = qualified === undefined ? targets : [this.textSpan(index - 2)];
+    const textSpan = this.textSpan(index, [...before, this.textSpan(index + 1)]);
     const declared =
       FUNCTIONS.get(name) ??
-      this.refuseAt(place.at, `A filter has no function \`${shown(name)}\`. ${insteadOf(name)}`.trimEnd());
+      this.refuseAt(textSpan.at, `A filter has no function \`${shown(name)}\`. ${insteadOf(name)}`.trimEnd());
     const args = targets.map((one) => this.required(one));
     const isMethod = declared.form === 'method';
     const hasForm = declared.isCalledBothWays === true || isMethod === args.length > 0;
     if (!hasForm || !declared.overloads.some(({ takes }) => takes.length === args.length + given.length)) {
-      this.refuseAt(place.at, `Call \`${name}\` as in \`${declared.example.call}\`.`);
+      this.refuseAt(textSpan.at, `Call \`${name}\` as in \`${declared.example.call}\`.`);
     }
     const quantifier = LOOPS.find((one) => one === name);
     if (quantifier === undefined) {
@@ -210,21 +210,21 @@ class TreeBuilder {
         const types = parametersAt(declared.overloads, at).flatMap((parameter) => parameter.types);
         return types.length > 0 && types.every((type) => type === 'a list or an object') ? joining(arg) : arg;
       });
-      return { kind: 'call', name, args: all, isMethod, ...place };
+      return { kind: 'call', name, args: all, isMethod, ...textSpan };
     }
     const { text: variable, start, kind } = this.tokens[index + 2]!;
     if (kind !== 'name' || given[0]!.exprKind.case !== 'identExpr' || ROOTS.has(variable)) {
       this.refuseAt(start, `\`${name}\` first needs a new name for the element, as in \`${declared.example.call}\`.`);
     }
-    const of = given.length === 3 ? this.loop('filter', args[0]!, variable, given[1]!, below, place) : args[0]!;
-    return this.loop(quantifier, of, variable, given.at(-1)!, depth + 1, place);
+    const of = given.length === 3 ? this.loop('filter', args[0]!, variable, given[1]!, below, textSpan) : args[0]!;
+    return this.loop(quantifier, of, variable, given.at(-1)!, depth + 1, textSpan);
   }
 
   private has(argument: Expr, index: number, depth: number): CelNode {
     const field = this.nodeOrOptional(argument, depth + 1);
-    const place = this.place(index, [this.place(index + 1)]);
-    if (field.kind === 'optional') return this.optionals.hasValue(field, place, depth);
-    return { kind: 'call', name: 'has', args: [field], isMethod: false, ...place };
+    const textSpan = this.textSpan(index, [this.textSpan(index + 1)]);
+    if (field.kind === 'optional') return this.optionals.hasValue(field, textSpan, depth);
+    return { kind: 'call', name: 'has', args: [field], isMethod: false, ...textSpan };
   }
 
   /** The first of `args` is the method's target. */
@@ -239,10 +239,10 @@ class TreeBuilder {
       return this.refuseAt(node.start, `\`${name}\` needs an optional field. ${advice}`);
     };
     const target = optionalAt(0);
-    const place = this.place(index, [target, this.place(index + 1)]);
-    if (name === 'or') return this.optionals.or(target, optionalAt(1), place, depth);
-    if (name === 'orValue') return this.optionals.orValue(target, this.node(args[1]!, depth + 1), place, depth);
-    return name === 'hasValue' ? this.optionals.hasValue(target, place, depth) : { ...target.value, ...place };
+    const textSpan = this.textSpan(index, [target, this.textSpan(index + 1)]);
+    if (name === 'or') return this.optionals.or(target, optionalAt(1), textSpan, depth);
+    if (name === 'orValue') return this.optionals.orValue(target, this.node(args[1]!, depth + 1), textSpan, depth);
+    return name === 'hasValue' ? this.optionals.hasValue(target, textSpan, depth) : { ...target.value, ...textSpan };
   }
 
   private loop(
@@ -251,12 +251,12 @@ class TreeBuilder {
     variable: string,
     body: Expr,
     depth: number,
-    place: TextSpan,
+    textSpan: TextSpan,
   ): CelNode {
     const level = this.variables.push({ name: variable, isMade: isMade(of) }) - 1;
     const where = this.node(body, depth);
     this.variables.pop();
-    return { kind: 'loop', quantifier, variable, level, of: joining(of), where, ...place };
+    return { kind: 'loop', quantifier, variable, level, of: joining(of), where, ...textSpan };
   }
 
   /**
@@ -270,7 +270,7 @@ class TreeBuilder {
   }
 
   /** Returns the shortest range of the text that covers a token and the `others`, and in which all brackets pair up. */
-  private place(index: number, others: readonly TextSpan[] = []): TextSpan {
+  private textSpan(index: number, others: readonly TextSpan[] = []): TextSpan {
     const { tokens } = this;
     let first = index;
     let last = index;

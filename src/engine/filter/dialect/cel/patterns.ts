@@ -50,7 +50,7 @@ export class Patterns {
     }
     refuseOver(refuseAt, start, Buffer.byteLength(written), PATTERN_BYTES_MAX, 'bytes in a pattern');
     const pattern = fromRe2(written, (index, detail) =>
-      refuseAt(readText(this.text, start, refuseAt).places[index]!, detail),
+      refuseAt(readText(this.text, start, refuseAt).positions[index]!, detail),
     );
     const bytes = flaggedProgramBytes(pattern, (_, detail, more) => refuseAt(start, detail, more));
     refuseOver(refuseAt, start, bytes, REGEX_PROGRAM_BYTES_MAX, 'bytes in the compiled program of a pattern');

@@ -13,10 +13,10 @@ export function parseTextList(text: string, refuseAt: RefuseAt): CelNode | undef
   const texts = list === undefined ? undefined : textsIn(list);
   if (texts === undefined) return undefined;
   refuseOver(refuseAt, 0, texts.length, SEARCH_TEXTS_MAX, 'texts to search for');
-  const place = { at: 0, start: 0, end: text.length };
-  const literal = (value: string): CelNode => ({ kind: 'literal', value, ...place });
-  const args: CelNode[] = [{ kind: 'list', items: texts.map(literal), ...place }];
-  return { kind: 'call', name: 'search', args: flag === undefined ? args : [...args, literal('i')], ...place };
+  const span = { at: 0, start: 0, end: text.length };
+  const literal = (value: string): CelNode => ({ kind: 'literal', value, ...span });
+  const args: CelNode[] = [{ kind: 'list', items: texts.map(literal), ...span }];
+  return { kind: 'call', name: 'search', args: flag === undefined ? args : [...args, literal('i')], ...span };
 }
 
 function textsIn(list: string): string[] | undefined {

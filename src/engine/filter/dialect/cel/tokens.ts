@@ -73,10 +73,10 @@ function tokenAt(text: string, start: number, refuseAt: RefuseAt): Token {
   return { kind: word === 'in' ? 'mark' : KEYWORDS.has(word) ? 'constant' : 'name', text: word, start };
 }
 
-/** Checks the text literal at `start`. `places` says where each UTF-16 unit of its value is written. */
-export function readText(text: string, start: number, refuseAt: RefuseAt): { end: number; places: number[] } {
+/** Checks the text literal at `start`. `positions` says where each UTF-16 unit of its value is written. */
+export function readText(text: string, start: number, refuseAt: RefuseAt): { end: number; positions: number[] } {
   const [opening, bytes, raw, quote = ''] = matchAt(QUOTE, text, start)!;
-  const places: number[] = [];
+  const positions: number[] = [];
   let at = start + opening.length;
   while (!text.startsWith(quote, at)) {
     if (at === text.length || (quote.length === 1 && '\r\n'.includes(text[at]!))) {
@@ -95,11 +95,11 @@ export function readText(text: string, start: number, refuseAt: RefuseAt): { end
     if (point > 0x10ffff || (point >= 0xd800 && point <= 0xdfff)) {
       refuseAt(at, 'This is not a Unicode character. Write one above U+FFFF as in `\\U0001F600`.');
     }
-    places.push(at);
-    if (point > 0xffff) places.push(at);
+    positions.push(at);
+    if (point > 0xffff) positions.push(at);
     at += length;
   }
-  return { end: at + quote.length, places };
+  return { end: at + quote.length, positions };
 }
 
 interface Opened {

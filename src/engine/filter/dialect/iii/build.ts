@@ -87,10 +87,10 @@ export function iiiPath<Start extends DocumentRoot | typeof ELEMENT>(
   return `${start}${escaped.join('')}` as PathFrom<Start>;
 }
 
-/** Returns the sorted clauses of a filter, with `$and` flattened. `place` names the filter in errors. */
-function clausesOf(filter: unknown, place: string): readonly NormalMember[] {
-  const clauses = entriesOf(filter, place).flatMap(([key, operand]): readonly NormalMember[] => {
-    const inner = `${place}[${JSON.stringify(key)}]`;
+/** Returns the sorted clauses of a filter, with `$and` flattened. `location` names the filter in errors. */
+function clausesOf(filter: unknown, location: string): readonly NormalMember[] {
+  const clauses = entriesOf(filter, location).flatMap(([key, operand]): readonly NormalMember[] => {
+    const inner = `${location}[${JSON.stringify(key)}]`;
     switch (key) {
       case '$and':
         return itemsOf(operand, inner).flatMap((member, index) => clausesOf(member, `${inner}[${index}]`));
@@ -109,47 +109,47 @@ function clausesOf(filter: unknown, place: string): readonly NormalMember[] {
   return orderClauses(clauses);
 }
 
-function operatorsText(operators: unknown, place: string): string {
-  const members = entriesOf(operators, place).map(([key, operand]) => {
-    const inner = `${place}.${key}`;
+function operatorsText(operators: unknown, location: string): string {
+  const members = entriesOf(operators, location).map(([key, operand]) => {
+    const inner = `${location}.${key}`;
     return { key, text: key === '$any' ? conditionText(operand, inner) : jsonText(operand, inner) };
   });
   return objectText(orderOperators(members));
 }
 
 /** Writes the operand of `$any`. Its first key shows whether it is a set of operators or a filter. */
-function conditionText(condition: unknown, place: string): string {
-  const first = entriesOf(condition, place)[0]?.[0];
+function conditionText(condition: unknown, location: string): string {
+  const first = entriesOf(condition, location)[0]?.[0];
   const isOperators = OPERATORS.some((name) => name === first);
-  return isOperators ? operatorsText(condition, place) : filterText(clausesOf(condition, place));
+  return isOperators ? operatorsText(condition, location) : filterText(clausesOf(condition, location));
 }
 
 /** Like `JSON.stringify`, but throws instead of dropping or changing values that JSON can't represent. */
-function jsonText(value: unknown, place: string): string {
+function jsonText(value: unknown, location: string): string {
   if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) {
     return JSON.stringify(value);
   }
   if (typeof value === 'bigint') {
     if (Number.isSafeInteger(Number(value))) return String(value);
     throw new TypeError(
-      `${place} is ${value}, but iii rounds integers beyond ±(2^53−1). Use cel to compare it exactly.`,
+      `${location} is ${value}, but iii rounds integers beyond ±(2^53−1). Use cel to compare it exactly.`,
     );
   }
   if (Array.isArray(value))
-    return `[${Array.from(value, (item, index) => jsonText(item, `${place}[${index}]`)).join(',')}]`;
-  const members = entriesOf(value, place);
+    return `[${Array.from(value, (item, index) => jsonText(item, `${location}[${index}]`)).join(',')}]`;
+  const members = entriesOf(value, location);
   return objectText(
-    members.map(([key, member]) => ({ key, text: jsonText(member, `${place}[${JSON.stringify(key)}]`) })),
+    members.map(([key, member]) => ({ key, text: jsonText(member, `${location}[${JSON.stringify(key)}]`) })),
   );
 }
 
-function itemsOf(value: unknown, place: string): readonly unknown[] {
+function itemsOf(value: unknown, location: string): readonly unknown[] {
   if (Array.isArray(value)) return value;
-  throw new TypeError(`${place} must be an array.`);
+  throw new TypeError(`${location} must be an array.`);
 }
 
-function entriesOf(value: unknown, place: string): [string, unknown][] {
+function entriesOf(value: unknown, location: string): [string, unknown][] {
   const prototype: unknown = typeof value === 'object' && value !== null ? Object.getPrototypeOf(value) : undefined;
   if (prototype === null || prototype === Object.prototype) return Object.entries(value as object);
-  throw new TypeError(`${place} cannot be written as JSON: ${String(value)}.`);
+  throw new TypeError(`${location} cannot be written as JSON: ${String(value)}.`);
 }

@@ -13,14 +13,14 @@ import { SCHEMA_BYTES_MAX } from '../../../../core/limits/limits.js';
 import { OPTION_FIELD, type FilterOptions, type FilterWarning } from '../compiled-filter.js';
 import { type FilterReader, nameOfKind, shown, type Spot } from '../filter-reader.js';
 import { nearKey } from '../nearest-word.js';
-import { ANY_ELEMENT, JsonSchema, type SchemaPlace } from './json-schema.js';
-import { segmentPlace } from './parse-path.js';
+import { ANY_ELEMENT, JsonSchema, type SchemaLookup } from './json-schema.js';
+import { segmentRange } from './parse-path.js';
 import type { ParsedIiiFilter, IiiOperator, IiiPath, IiiRoot } from './tree.js';
 
 /** A schema document, and the part of it that describes a root or an element. */
 interface Described {
   readonly schema: JsonSchema;
-  readonly place: JsonNode;
+  readonly schemaNode: JsonNode;
 }
 
 /** The roots that a schema describes. */
@@ -57,7 +57,7 @@ function readSchema(name: string, text: string): Described {
   if (root.kind !== 'object' && root.kind !== 'boolean') {
     refuse('invalid_request', `\`${name}\` must be an object or a boolean, not ${nameOfKind(root)}.`, { field });
   }
-  return { schema, place: root };
+  return { schema, schemaNode: root };
 }
 
 /** Refuses paths that a schema rules out (`INVALID_FILTER_PATH`). Returns warnings about others in written order. */
@@ -104,11 +104,11 @@ class SchemaCheck {
   }
 
   /** The schema at the end of a path. */
-  private path(key: Spot, path: IiiPath, { schema, place }: Described): Described | undefined {
-    const found = schema.follow(place, path.steps);
-    if (found.kind === 'declared') return { schema, place: found.schema };
+  private path(key: Spot, path: IiiPath, { schema, schemaNode }: Described): Described | undefined {
+    const found = schema.follow(schemaNode, path.steps);
+    if (found.kind === 'declared') return { schema, schemaNode: found.schema };
     // The root is the first segment.
-    const { start, end } = segmentPlace(path.text, found.step + 1);
+    const { start, end } = segmentRange(path.text, found.step + 1);
     const holder = `\`${shown(path.text.slice(0, Math.max(0, start - 1)))}\``;
     const wanted = `\`${shown(path.text.slice(start, end))}\``;
     if (found.kind === 'impossible') {
@@ -124,9 +124,9 @@ class SchemaCheck {
   }
 
   /** The schema of the elements that an `$any` looks at. */
-  private element(any: Spot, { schema, place }: Described): Described | undefined {
-    const found = schema.follow(place, [ANY_ELEMENT]);
-    if (found.kind === 'declared') return { schema, place: found.schema };
+  private element(any: Spot, { schema, schemaNode }: Described): Described | undefined {
+    const found = schema.follow(schemaNode, [ANY_ELEMENT]);
+    if (found.kind === 'declared') return { schema, schemaNode: found.schema };
     if (found.kind === 'impossible') {
       const detail = 'According to the schema, this array has no elements, so `$any` can never match.';
       this.reader.refuse(any, detail, { filter_code: 'INVALID_FILTER_PATH' });
@@ -137,7 +137,7 @@ class SchemaCheck {
 
   private warn(
     { pointer }: Spot,
-    found: Exclude<SchemaPlace, { readonly kind: 'declared' | 'impossible' }>,
+    found: Exclude<SchemaLookup, { readonly kind: 'declared' | 'impossible' }>,
     lacking: string,
     undeclared: string,
   ): void {

@@ -34,7 +34,7 @@ type Stepped =
   | { readonly kind: 'not followed'; readonly construct: string };
 
 /** The result for a whole path. `step` is the index of the undeclared step, or −1 if the first schema is `false`. */
-export type SchemaPlace =
+export type SchemaLookup =
   | (Stepped & { readonly kind: 'declared' })
   | (Exclude<Stepped, { readonly kind: 'declared' }> & { readonly step: number });
 
@@ -53,7 +53,7 @@ export class JsonSchema {
   }
 
   /** Follows steps from a schema of this document. */
-  follow(from: JsonNode, steps: readonly SchemaStep[]): SchemaPlace {
+  follow(from: JsonNode, steps: readonly SchemaStep[]): SchemaLookup {
     if (this.isFalse(from)) return { ...RULED_OUT, step: -1 };
     let schema = from;
     for (const [step, wanted] of steps.entries()) {

@@ -55,7 +55,7 @@ function splitPath(reader: FilterReader, key: Spot, text: string): string[] {
 }
 
 /** Returns the range of segment number `wanted` in the text of a path, as UTF-16 indices. */
-export function segmentPlace(text: string, wanted: number): { readonly start: number; readonly end: number } {
+export function segmentRange(text: string, wanted: number): { readonly start: number; readonly end: number } {
   let segment = 0;
   let start = 0;
   for (let at = 0; at < text.length; at += 1) {

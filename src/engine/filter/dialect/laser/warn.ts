@@ -40,7 +40,7 @@ export function warnLaser(filter: LaserFilter, regex: RegexEngine): readonly Fil
 }
 
 /** A lowered leaf and its pointer in the filter. */
-interface PlacedLeaf {
+interface LocatedLeaf {
   readonly pointer: string;
   readonly leaf: ValueLeaf;
 }
@@ -48,7 +48,7 @@ interface PlacedLeaf {
 /** What the enclosing groups tell us about a node. */
 interface Surroundings {
   /** Leaves that must also match for the filter to select a record through this node. */
-  readonly required: readonly PlacedLeaf[];
+  readonly required: readonly LocatedLeaf[];
   /** Sources for which an enclosing group says what happens if they are missing or null. */
   readonly settled: ReadonlySet<string>;
   /** True below a `not`. The warning about missing fields is then given once for the `not`, and not for each leaf. */
@@ -101,7 +101,7 @@ class WarningWalk {
     else this.warnOfHeavyFirst(group);
     const settled = new Set([...around.settled, ...settledBy(group)]);
     // A leaf is checked against the sibling leaves before it, and a group against all its sibling leaves.
-    const siblings = group.node === 'all' ? children.filter(isLeaf).map(placed) : [];
+    const siblings = group.node === 'all' ? children.filter(isLeaf).map(locateLeaf) : [];
     let before = 0;
     for (const child of children) {
       if (child.node === group.node) {
@@ -136,7 +136,7 @@ class WarningWalk {
     for (const child of group.children) {
       const inner = child.node === 'not' ? child.child : child;
       if (!isLeaf(inner)) continue;
-      const { leaf } = placed(inner);
+      const { leaf } = locateLeaf(inner);
       if (!isAlwaysDecided(leaf)) continue;
       const kinds = child.node === 'not' ? ALL_KINDS & ~kindsMatched(leaf) : kindsMatched(leaf);
       const before = covered.get(sourceKey(leaf)) ?? 0;
@@ -151,9 +151,11 @@ class WarningWalk {
   private warnOfHeavyFirst(group: Group): void {
     for (const [index, child] of group.children.entries()) {
       if (!isLeaf(child)) continue;
-      const { leaf, pointer } = placed(child);
+      const { leaf, pointer } = locateLeaf(child);
       if (leaf.source.from !== 'payload' || !isHeavyLeaf(leaf)) continue;
-      const cheaper = group.children.slice(index + 1).find((later) => isLeaf(later) && isCheapPayload(placed(later)));
+      const cheaper = group.children
+        .slice(index + 1)
+        .find((later) => isLeaf(later) && isCheapPayload(locateLeaf(later)));
       if (cheaper === undefined) continue;
       const hint = `Payload tests in an \`all\` run in written order. Move this after ${cheaper.spot.pointer}, which is cheaper.`;
       this.warn(pointer, 'heavy_first', hint);
@@ -180,7 +182,7 @@ class WarningWalk {
   }
 
   private visitLeaf(node: LeafNode, around: Surroundings): void {
-    const { leaf, pointer } = placed(node);
+    const { leaf, pointer } = locateLeaf(node);
     if (leaf.source.from === 'header') this.meetKey(node, leaf.source.key);
     this.warnOfNever(pointer, leaf, around);
     if (!around.isNegated) this.warnOfMissing(node, around);
@@ -226,11 +228,11 @@ class WarningWalk {
   }
 }
 
-function placed(node: LeafNode): PlacedLeaf {
+function locateLeaf(node: LeafNode): LocatedLeaf {
   return { pointer: node.spot.pointer, leaf: lowerLeaf(node) };
 }
 
-function isCheapPayload({ leaf }: PlacedLeaf): boolean {
+function isCheapPayload({ leaf }: LocatedLeaf): boolean {
   return leaf.source.from === 'payload' && !isHeavyLeaf(leaf);
 }
 

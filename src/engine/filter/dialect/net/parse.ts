@@ -111,9 +111,13 @@ type GivenKeys = ReadonlyMap<string, GivenKey>;
 function givenKeys({ members }: JsonObject, pointer: string): GivenKeys {
   const keys = new Map<string, GivenKey>();
   for (const { key, value } of members) {
-    const place = `${pointer}/${pointerToken(key.value)}`;
+    const memberPointer = `${pointer}/${pointerToken(key.value)}`;
     const isRepeated = keys.has(key.value);
-    keys.set(key.value, { key: { json: key, pointer: place }, value: { json: value, pointer: place }, isRepeated });
+    keys.set(key.value, {
+      key: { json: key, pointer: memberPointer },
+      value: { json: value, pointer: memberPointer },
+      isRepeated,
+    });
   }
   return keys;
 }

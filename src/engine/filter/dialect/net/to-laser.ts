@@ -102,7 +102,7 @@ class Conversion {
         if (node.children.length === 0) return wanted ? NO_RECORD : EVERY_RECORD;
         const children = node.children.map((child) => this.matching(child, wanted));
         const group = groupOf((node.node === 'and') === wanted ? 'all' : 'any', children);
-        return this.placed({ filter: node.spot, path: node.spot, value: node.spot }, group);
+        return this.recordOrigin({ filter: node.spot, path: node.spot, value: node.spot }, group);
       }
       case 'eq':
         return wanted ? this.equality(node) : this.negation(node);
@@ -246,10 +246,10 @@ class Conversion {
       const detail = `A filter may have at most ${FILTER_NODES_MAX} nodes; here it reaches ${this.leaves}.`;
       this.refuseOverLimit(origin.filter, detail, FILTER_NODES_MAX, this.leaves);
     }
-    return leaves.map((leaf) => this.placed(origin, leaf));
+    return leaves.map((leaf) => this.recordOrigin(origin, leaf));
   }
 
-  private placed(origin: Origin, node: LaserNode): LaserNode {
+  private recordOrigin(origin: Origin, node: LaserNode): LaserNode {
     if (!this.origins.has(node)) this.origins.set(node, origin);
     return node;
   }

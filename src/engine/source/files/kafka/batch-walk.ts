@@ -48,15 +48,15 @@ interface WalkedFiles {
 }
 
 /** Where a batch starts. */
-export interface BatchPlace {
+export interface BatchLocation {
   /** Index in `KafkaFiles.segments`. */
   readonly segment: number;
   readonly position: number;
 }
 
-/** Calls `use` with a walk that starts at `place`, and closes the walk's file afterwards. */
-export function walking<T>(files: WalkedFiles, place: BatchPlace, use: (walk: BatchWalk) => T): T {
-  const walk = new BatchWalk(files, place);
+/** Calls `use` with a walk that starts at `location`, and closes the walk's file afterwards. */
+export function walking<T>(files: WalkedFiles, location: BatchLocation, use: (walk: BatchWalk) => T): T {
+  const walk = new BatchWalk(files, location);
   try {
     return use(walk);
   } finally {
@@ -120,7 +120,7 @@ export class BatchWalk {
   #isMessage = false;
   #producerAt = 0;
 
-  constructor(files: WalkedFiles, { segment, position }: BatchPlace) {
+  constructor(files: WalkedFiles, { segment, position }: BatchLocation) {
     this.#files = files;
     this.segment = segment;
     this.position = position;

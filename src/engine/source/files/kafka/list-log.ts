@@ -19,10 +19,10 @@ import type {
 } from '../listed-partition.js';
 import { fileNameOf, offsetsNamed } from '../segment-name.js';
 import { readAborted, refuseTooManyAborted } from './aborted-transactions.js';
-import { type BatchPlace, type BatchWalk, type KafkaFiles, lengthOf, segmentAt } from './batch-walk.js';
+import { type BatchLocation, type BatchWalk, type KafkaFiles, lengthOf, segmentAt } from './batch-walk.js';
 import { type LogFacts, readLogFacts } from './log-facts.js';
 import { findOpenTransactions, refuseDamage } from './open-transactions.js';
-import { placeOfLast, placeOfOffset, placeOfTime } from './places.js';
+import { locateLastBatch, locateBatchByOffset, locateBatchByTime } from './places.js';
 
 export interface LogListing {
   readonly seen: PartitionSeen;
@@ -48,7 +48,7 @@ export function listLog(
   let known = tail === undefined ? seen : { ...seen, tail };
   if (facts === undefined) return { seen: known };
   let visibleEnd = facts.highWatermark;
-  let unknownFrom: BatchPlace | undefined;
+  let unknownFrom: BatchLocation | undefined;
   let aborted: readonly AbortedTransaction[] = [];
   if (wanted.isolation === 'committed') {
     const { isDone, damage, ...transactions } = findOpenTransactions(files, visibleEnd, seen.transactions, isOver);
@@ -72,15 +72,15 @@ export function listLog(
     visibleEnd,
     ...(heldBack > 0 && { heldBack }),
   };
-  const place = findPlace(files, log, wanted, aborted, seen.time, isOver);
-  if ('checksum' in place) return { seen: { ...known, time: place } };
+  const startLocation = locateStart(files, log, wanted, aborted, seen.time, isOver);
+  if ('checksum' in startLocation) return { seen: { ...known, time: startLocation } };
   // A scan that starts after the damage would never meet it, and would deliver records of open transactions.
-  if (unknownFrom !== undefined && isBefore(unknownFrom, place)) refuseDamage(files, unknownFrom);
-  checkNoneLost(files, place.segment);
-  return { seen: known, found: { log, segments: segmentsFrom(files, place, log, facts, aborted) } };
+  if (unknownFrom !== undefined && isBefore(unknownFrom, startLocation)) refuseDamage(files, unknownFrom);
+  checkNoneLost(files, startLocation.segment);
+  return { seen: known, found: { log, segments: segmentsFrom(files, startLocation, log, facts, aborted) } };
 }
 
-function isBefore(a: BatchPlace, b: BatchPlace): boolean {
+function isBefore(a: BatchLocation, b: BatchLocation): boolean {
   return (a.segment - b.segment || a.position - b.position) < 0;
 }
 
@@ -90,20 +90,20 @@ function lowestOffset({ offset = 0, timestamp, isLast }: WantedRecords): number 
 }
 
 /** Returns a location at or before the first wanted record, or the search's progress if the turn ended first. */
-function findPlace(
+function locateStart(
   files: KafkaFiles,
   { start, visibleEnd }: ListedLog,
   wanted: WantedRecords,
   aborted: readonly AbortedTransaction[],
   time: BatchMark | undefined,
   isOver: () => boolean,
-): BatchPlace | BatchMark {
+): BatchLocation | BatchMark {
   const first = files.segments[0]!.baseOffset;
   const isInTiers = start < first;
   const offset = wanted.offset === undefined ? undefined : Math.max(wanted.offset, start);
   // Timestamps needn't ascend, so a search by time may also need the records that are only in tiered storage.
   if (isInTiers && (wanted.timestamp !== undefined || (offset ?? first) < first)) refuseBelowSegments(files, start);
-  const places = offset === undefined ? [] : [placeOfOffset(files, offset)];
+  const candidates = offset === undefined ? [] : [locateBatchByOffset(files, offset)];
   if (wanted.isLast === true) {
     const left = new AbortedBatches(aborted);
     const isVisible = (walk: BatchWalk): boolean =>
@@ -111,34 +111,34 @@ function findPlace(
       !walk.isControl &&
       walk.lastOffset >= start &&
       !(walk.isTransactional && left.has(walk.producerId, walk.firstOffset));
-    const last = placeOfLast(files, visibleEnd, isVisible, isOver);
+    const last = locateLastBatch(files, visibleEnd, isVisible, isOver);
     if (last === undefined && isInTiers) refuseBelowSegments(files, start);
-    places.push(last ?? { segment: 0, position: 0 });
+    candidates.push(last ?? { segment: 0, position: 0 });
   }
   if (wanted.timestamp !== undefined) {
-    const found = placeOfTime(files, wanted.timestamp, time, isOver);
+    const found = locateBatchByTime(files, wanted.timestamp, time, isOver);
     if ('checksum' in found) return found;
-    places.push(found);
+    candidates.push(found);
   }
-  return places.reduce((a, b) => (isBefore(b, a) ? b : a));
+  return candidates.reduce((a, b) => (isBefore(b, a) ? b : a));
 }
 
 /**
- * Returns the segments from `place` to the visible end. The first is always included, as it shows how far the log goes.
+ * Returns the segments from `startLocation` to the visible end. The first is always included, as it shows how far the log goes.
  */
 function segmentsFrom(
   { segments }: KafkaFiles,
-  place: BatchPlace,
+  startLocation: BatchLocation,
   { visibleEnd }: ListedLog,
   { lastSegmentBytes, isLastFinished }: LogFacts,
   aborted: readonly AbortedTransaction[],
 ): ListedSegment[] {
   let told = 0;
   const listed: ListedSegment[] = [];
-  for (let at = place.segment; at < segments.length; at += 1) {
+  for (let at = startLocation.segment; at < segments.length; at += 1) {
     const file = segments[at]!;
     const { baseOffset } = file;
-    if (at > place.segment && baseOffset >= visibleEnd) break;
+    if (at > startLocation.segment && baseOffset >= visibleEnd) break;
     const next = segments[at + 1];
     const touching = aborted.filter(
       ({ firstOffset, lastOffset }) => lastOffset >= baseOffset && firstOffset < (next?.baseOffset ?? Infinity),
@@ -151,7 +151,7 @@ function segmentsFrom(
       // A scan takes a broken batch for damage in a sealed file, and for an unfinished write in any other.
       isSealed: next !== undefined || isLastFinished,
       ...(next === undefined ? {} : { endsBefore: next.baseOffset }),
-      ...(at === place.segment && place.position > 0 ? { startsAt: place.position } : {}),
+      ...(at === startLocation.segment && startLocation.position > 0 ? { startsAt: startLocation.position } : {}),
       ...(touching.length === 0 ? {} : { aborted: touching }),
     });
   }

@@ -16,7 +16,7 @@ import type { FileFolder } from '../file-folder.js';
 import type { BatchMark, PartitionName } from '../listed-partition.js';
 import { fileNameOf } from '../segment-name.js';
 import { type KafkaFiles, walking } from './batch-walk.js';
-import { placeOfMark, placeOfOffset } from './places.js';
+import { locateBatchByMark, locateBatchByOffset } from './places.js';
 
 /** The largest Kafka checkpoint file: enough for 40,000 partitions with names of 90 characters. */
 const CHECKPOINT_BYTES_MAX = 4 * 1024 * 1024;
@@ -129,7 +129,7 @@ function startByEpochs(files: KafkaFiles): number {
  */
 function isCutAt(files: KafkaFiles, { epoch, startOffset }: LeaderEpoch): boolean {
   if (startOffset <= files.segments[0]!.baseOffset) return false;
-  return walking(files, placeOfOffset(files, startOffset - 1), (walk) => {
+  return walking(files, locateBatchByOffset(files, startOffset - 1), (walk) => {
     let epochBelow = -1;
     while (walk.step() && walk.firstOffset < startOffset) epochBelow = walk.leaderEpoch;
     return epochBelow === epoch;
@@ -160,9 +160,9 @@ function readTail(
   isOver: () => boolean,
 ): { readonly tail?: Tail; readonly mark: BatchMark | undefined } {
   const last = files.segments.at(-1)!;
-  const indexed = placeOfOffset(files, OFFSET_MAX);
+  const indexed = locateBatchByOffset(files, OFFSET_MAX);
   const isAhead = seen?.baseOffset === last.baseOffset && seen.position > indexed.position;
-  const marked = isAhead ? placeOfMark(files, seen) : undefined;
+  const marked = isAhead ? locateBatchByMark(files, seen) : undefined;
   return walking(files, marked ?? indexed, (walk) => {
     let mark = marked && seen;
     let nextMark: BatchMark | undefined;

@@ -10,8 +10,8 @@ import { refuse } from '../../../../core/error-codes.js';
 import { readOpenTransactions } from '../../../segment/kafka/side-files.js';
 import type { TransactionsSeen } from '../listed-partition.js';
 import { fileNameOf, offsetsNamed } from '../segment-name.js';
-import { type BatchPlace, type BatchWalk, type KafkaFiles, walking } from './batch-walk.js';
-import { placeOfMark, placeOfOffset } from './places.js';
+import { type BatchLocation, type BatchWalk, type KafkaFiles, walking } from './batch-walk.js';
+import { locateBatchByMark, locateBatchByOffset } from './places.js';
 
 /** The largest `.snapshot` file. It has 46 bytes for each producer of the last day, so this allows a million. */
 const PRODUCER_SNAPSHOT_BYTES_MAX = 46 * 1024 * 1024;
@@ -28,10 +28,10 @@ interface TransactionsFound extends TransactionsSeen {
   readonly lastAborted?: { readonly firstOffset: number; readonly lastOffset: number };
 }
 
-/** The first batch of an open transaction. `place` is set if the current search found it. */
+/** The first batch of an open transaction. `batchLocation` is set if the current search found it. */
 interface Opening {
   readonly firstOffset: number;
-  readonly place?: BatchPlace;
+  readonly batchLocation?: BatchLocation;
 }
 
 /**
@@ -44,14 +44,15 @@ export function findOpenTransactions(
   end: number,
   seen: TransactionsFound | undefined,
   isOver: () => boolean,
-): TransactionsFound & { readonly isDone: boolean; readonly damage?: BatchPlace } {
-  const known = seen?.mark === undefined || seen.nextOffset > end ? undefined : placeOfMark(files, seen.mark);
+): TransactionsFound & { readonly isDone: boolean; readonly damage?: BatchLocation } {
+  const known = seen?.mark === undefined || seen.nextOffset > end ? undefined : locateBatchByMark(files, seen.mark);
   const from = known === undefined ? snapshotBelow(files, end) : seen!;
   const open = new Map<bigint, Opening>(from.open.map(({ producerId, firstOffset }) => [producerId, { firstOffset }]));
-  return walking(files, known ?? placeOfOffset(files, from.nextOffset), (walk) => {
+  return walking(files, known ?? locateBatchByOffset(files, from.nextOffset), (walk) => {
     let { mark, nextOffset, lastAborted } = from;
     const answer = (isDone: boolean) => {
-      for (const { place } of open.values()) if (place !== undefined) checkOpening(files, place);
+      for (const { batchLocation } of open.values())
+        if (batchLocation !== undefined) checkOpening(files, batchLocation);
       return {
         isDone,
         ...(mark === undefined ? {} : { mark }),
@@ -92,7 +93,7 @@ function note(open: Map<bigint, Opening>, walk: BatchWalk): Opening | undefined 
     open.delete(producerId);
     return opening;
   }
-  if (opening === undefined) open.set(producerId, { firstOffset, place: { segment, position } });
+  if (opening === undefined) open.set(producerId, { firstOffset, batchLocation: { segment, position } });
   if (open.size <= OPEN_TRANSACTIONS_MAX) return undefined;
   return refuse('too_large', 'Too many transactions are open in the partition; read it through the broker.', {
     limit: OPEN_TRANSACTIONS_MAX,
@@ -110,11 +111,12 @@ function jumpsOver({ segments }: KafkaFiles, walk: BatchWalk, nextOffset: number
 }
 
 /** A damaged header can seem to open a transaction, which no marker would ever end. */
-function checkOpening(files: KafkaFiles, place: BatchPlace): void {
-  if (!walking(files, place, (walk) => walk.step() && walk.hasRightChecksum())) refuseDamage(files, place);
+function checkOpening(files: KafkaFiles, batchLocation: BatchLocation): void {
+  if (!walking(files, batchLocation, (walk) => walk.step() && walk.hasRightChecksum()))
+    refuseDamage(files, batchLocation);
 }
 
-export function refuseDamage({ folder, segments }: KafkaFiles, { segment, position }: BatchPlace): never {
+export function refuseDamage({ folder, segments }: KafkaFiles, { segment, position }: BatchLocation): never {
   const name = fileNameOf(segments[segment]!.baseOffset);
   return folder.refuseFile(
     name,

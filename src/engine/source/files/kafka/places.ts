@@ -12,56 +12,60 @@
 import { readLong } from '../../../segment/kafka/layout.js';
 import type { BatchMark } from '../listed-partition.js';
 import { fileNameOf } from '../segment-name.js';
-import { type BatchPlace, type BatchWalk, type KafkaFiles, segmentAt, walking } from './batch-walk.js';
+import { type BatchLocation, type BatchWalk, type KafkaFiles, segmentAt, walking } from './batch-walk.js';
 
 const INDEX_ENTRY_BYTES = 8;
 const TIME_ENTRY_BYTES = 12;
 
 /** Returns a batch location such that all earlier records are below `offset`. */
-export function placeOfOffset(files: KafkaFiles, offset: number): BatchPlace {
+export function locateBatchByOffset(files: KafkaFiles, offset: number): BatchLocation {
   const segment = segmentAt(files, offset);
   const { baseOffset } = files.segments[segment]!;
   const entry = lastEntry(files, fileNameOf(baseOffset, 'index'), INDEX_ENTRY_BYTES, (view) => {
     const relative = view.getInt32(0);
     return relative > 0 && baseOffset + relative <= offset;
   });
-  const place = { segment, position: Math.max(entry?.getInt32(4) ?? 0, 0) };
-  const isRight = walking(files, place, (walk) => {
+  const batchLocation = { segment, position: Math.max(entry?.getInt32(4) ?? 0, 0) };
+  const isRight = walking(files, batchLocation, (walk) => {
     if (!walk.step() || walk.segment !== segment || walk.firstOffset > offset || !walk.hasRightChecksum()) return false;
     // No checksum covers the batch's offset. The entry or the next batch has to confirm it.
     const { lastOffset } = walk;
     if (lastOffset === baseOffset + (entry?.getInt32(0) ?? 0)) return true;
     return walk.step() && walk.firstOffset === lastOffset + 1;
   });
-  return isRight ? place : { segment, position: 0 };
+  return isRight ? batchLocation : { segment, position: 0 };
 }
 
 /** Returns the location of a batch that was seen earlier, or undefined if that batch is no longer there. */
-export function placeOfMark(files: KafkaFiles, { baseOffset, position, checksum }: BatchMark): BatchPlace | undefined {
-  const place = { segment: segmentAt(files, baseOffset), position };
-  if (files.segments[place.segment]!.baseOffset !== baseOffset) return undefined;
+export function locateBatchByMark(
+  files: KafkaFiles,
+  { baseOffset, position, checksum }: BatchMark,
+): BatchLocation | undefined {
+  const batchLocation = { segment: segmentAt(files, baseOffset), position };
+  if (files.segments[batchLocation.segment]!.baseOffset !== baseOffset) return undefined;
   const isThere = walking(
     files,
-    place,
+    batchLocation,
     (walk) => walk.step() && walk.position === position && walk.checksum === checksum,
   );
-  return isThere ? place : undefined;
+  return isThere ? batchLocation : undefined;
 }
 
 /**
  * Returns a batch location such that all earlier records are older than `timestamp` (ms). If the time is up first
  * (`isOver`), returns the last batch read, to pass as `seen` next time.
  */
-export function placeOfTime(
+export function locateBatchByTime(
   files: KafkaFiles,
   timestamp: number,
   seen: BatchMark | undefined,
   isOver: () => boolean,
-): BatchPlace | BatchMark {
-  let place = (seen === undefined ? undefined : placeOfMark(files, seen)) ?? placeOfOlder(files, 0, timestamp);
+): BatchLocation | BatchMark {
+  let batchLocation =
+    (seen === undefined ? undefined : locateBatchByMark(files, seen)) ?? locateByTimeIndex(files, 0, timestamp);
   for (;;) {
-    const from = place.segment;
-    const found = walking(files, place, (walk) => {
+    const from = batchLocation.segment;
+    const found = walking(files, batchLocation, (walk) => {
       while (walk.step()) {
         if (walk.maxTimestamp >= timestamp) return { segment: walk.segment, position: walk.position };
         // The next segment has an index of its own.
@@ -71,7 +75,7 @@ export function placeOfTime(
       return { segment: walk.segment, position: walk.next };
     });
     if (typeof found !== 'number') return found;
-    place = placeOfOlder(files, found, timestamp);
+    batchLocation = locateByTimeIndex(files, found, timestamp);
   }
 }
 
@@ -79,17 +83,17 @@ export function placeOfTime(
  * Returns a batch location at or before the last visible record below `end`. Returns undefined if there is none, or if
  * the time is up (`isOver`) while skipping markers and aborted batches.
  */
-export function placeOfLast(
+export function locateLastBatch(
   files: KafkaFiles,
   end: number,
   isVisible: (walk: BatchWalk) => boolean,
   isOver: () => boolean,
-): BatchPlace | undefined {
+): BatchLocation | undefined {
   let below = end;
   while (below > files.segments[0]!.baseOffset && !isOver()) {
-    const from = placeOfOffset(files, below - 1);
+    const from = locateBatchByOffset(files, below - 1);
     const found = walking(files, from, (walk) => {
-      let visible: BatchPlace | undefined;
+      let visible: BatchLocation | undefined;
       let lowest = from.position === 0 ? files.segments[from.segment]!.baseOffset : below;
       while (walk.step() && walk.firstOffset < below) {
         lowest = Math.min(lowest, walk.firstOffset);
@@ -105,7 +109,7 @@ export function placeOfLast(
 }
 
 /** Uses a segment's time index to find a batch location such that all earlier records are older than `timestamp`. */
-function placeOfOlder(files: KafkaFiles, segment: number, timestamp: number): BatchPlace {
+function locateByTimeIndex(files: KafkaFiles, segment: number, timestamp: number): BatchLocation {
   const { baseOffset } = files.segments[segment]!;
   const beginning = { segment, position: 0 };
   const entry = lastEntry(files, fileNameOf(baseOffset, 'timeindex'), TIME_ENTRY_BYTES, (view) => {
@@ -114,7 +118,7 @@ function placeOfOlder(files: KafkaFiles, segment: number, timestamp: number): Ba
   });
   if (entry === undefined) return beginning;
   const offset = baseOffset + entry.getInt32(8);
-  return walking(files, placeOfOffset(files, offset), (walk) => {
+  return walking(files, locateBatchByOffset(files, offset), (walk) => {
     while (walk.step() && walk.lastOffset < offset);
     const isRight = walk.segment === segment && walk.firstOffset <= offset && walk.maxTimestamp === readLong(entry, 0);
     return isRight ? { segment, position: walk.position } : beginning;

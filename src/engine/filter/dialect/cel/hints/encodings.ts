@@ -121,8 +121,8 @@ export function ofSearch(record: Specimen, input: SearchInput, read: Read, holds
 
 /** No expression reads the raw bytes of a payload, so the fix selects the record by its partition and offset. */
 function ofBinaryPayload(read: Read): Sighting {
-  const places = ['record.partition', 'record.offset'].map((field) => [field, read(field)] as const);
-  const test = places
+  const coordinates = ['record.partition', 'record.offset'].map((field) => [field, read(field)] as const);
+  const test = coordinates
     .flatMap(([field, value]) => (value === undefined ? [] : `${field} == ${bytesOf(value).toString()}`))
     .join(' && ');
   const advice = `no filter reads such a payload, so search for \`${test}\``;

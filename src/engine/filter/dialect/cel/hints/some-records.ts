@@ -91,8 +91,8 @@ function ofSecondType(record: Specimen, site: Site, suspect: Suspect, expects: (
     if (!decides && fixes === undefined) return NOTHING;
     return { symptom: { ...symptom, isOfType: true, isAdvisory: true }, fixes: decides ? (fixes ?? []) : [] };
   };
-  const offer = (place: CelNode, meant: string | undefined): Fix[] =>
-    meant === undefined ? [] : whole(edited(site, [place, meant]), 'for both types, write');
+  const offer = (replaced: CelNode, meant: string | undefined): Fix[] =>
+    meant === undefined ? [] : whole(edited(site, [replaced, meant]), 'for both types, write');
   // A field may hold a list or an object for another reason, so only a changed result shows a mistake.
   const proven = (fixes: Fix[]): Fix[] => fixes.filter((one) => changesResult(record, site, suspect, one));
 
