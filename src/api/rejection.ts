@@ -2,7 +2,7 @@
 import type { TableForm } from '../core/options/filter-options.js';
 import type { TestedField } from './view-why.js';
 
-export interface RejectionQuestion {
+export interface RejectionRequest {
   readonly asTable: TableForm | undefined;
   /** True if field values may appear in the result. Otherwise only missing fields are named. */
   readonly mayQuote: boolean;
@@ -16,7 +16,7 @@ export interface Rejection {
 }
 
 export interface AsksWhy {
-  readonly why?: RejectionQuestion | undefined;
+  readonly why?: RejectionRequest | undefined;
 }
 
 export interface WithRejection {

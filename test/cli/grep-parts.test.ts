@@ -2,13 +2,14 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Columns, csvLine } from '../../src/cli/search/grep/columns.js';
 import { timeAdvice, timeUsAt } from '../../src/cli/search/grep/line-times.js';
-import { isQuick, questionOf, textOffer } from '../../src/cli/search/grep/question.js';
+import { isQuick, parseGrepQuery, textOffer } from '../../src/cli/search/grep/question.js';
 import { GrepStatus } from '../../src/cli/search/grep/status.js';
 import { Tally } from '../../src/cli/search/grep/tally.js';
 import { microsOf, timeNotes } from '../../src/cli/search/time-options.js';
 import { partitionsText } from '../../src/cli/terminal-text.js';
 
-const asked = (argument: string, options = {}) => questionOf(argument, { color: 'never', messages: true, ...options });
+const asked = (argument: string, options = {}) =>
+  parseGrepQuery(argument, { color: 'never', messages: true, ...options });
 
 it.each([
   [{}, 'all'],

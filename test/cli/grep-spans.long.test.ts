@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { bytesFrom } from '../../src/cli/input/bytes.js';
 import { type LinePosition, lineChunks } from '../../src/cli/input/lines.js';
-import { questionOf } from '../../src/cli/search/grep/question.js';
+import { parseGrepQuery } from '../../src/cli/search/grep/question.js';
 import { type GrepResult, GrepSearch } from '../../src/cli/search/grep/search.js';
 import { grepSpans } from '../../src/cli/search/grep/spans.js';
 import { GrepStatus } from '../../src/cli/search/grep/status.js';
@@ -35,7 +35,7 @@ interface Way {
 /** `rest` is the first line that the workers left to the command. */
 async function grep(expression: string, given: object, { strideBytes, meanwhile, ...limits }: Way) {
   const options = { color: 'never', messages: true, count: false, unsealed: false, ...given } as const;
-  const question = questionOf(expression, options);
+  const question = parseGrepQuery(expression, options);
   const search = new GrepSearch({ ...engine, ...limits }, question);
   const seen = { lines: [] as string[], matched: 0, examined: 0 };
   const take = async ({ found, counted = 0, examined }: GrepResult): Promise<void> => {
@@ -137,7 +137,7 @@ it.each([
   // The shortest span has 66 such lines.
   writeFileSync(file, line.repeat(1 + 32 * 66));
   const options = { color: 'never', messages: true } as const;
-  const question = questionOf('a == 1', options);
+  const question = parseGrepQuery('a == 1', options);
   let nowMs = engine.clock.nowMs();
   const search = new GrepSearch(
     { ...engine, replyBytesMax: Infinity, clock: { nowMs: () => (nowMs += stepMs) } },

@@ -1,7 +1,7 @@
 /** The cases for hidden fields, through the search of `winnow grep`. Each is a Kafka log that ends with a tombstone. */
 import { afterAll, expect, it } from 'vitest';
 import { logOf } from '../../src/cli/input/list.js';
-import { questionOf } from '../../src/cli/search/grep/question.js';
+import { parseGrepQuery } from '../../src/cli/search/grep/question.js';
 import { GrepSearch } from '../../src/cli/search/grep/search.js';
 import { partsOf } from '../../src/engine/scan/pages/plain-page.js';
 import { locateSegments } from '../../src/engine/scan/plan/query.js';
@@ -49,7 +49,7 @@ function withIdsMoved(record: BytesRecord, shift: number): BytesRecord {
 async function grep({ name, options }: HiddenCase, record: BytesRecord): Promise<FoundRecord[]> {
   const { where = 'true', secret, ...given } = options;
   const flags = Object.entries(given).map(([flag, value]) => [flag, Array.isArray(value) ? value.join() : value]);
-  const search = new GrepSearch(engines.get(secret)!.engine, questionOf(where, Object.fromEntries(flags)));
+  const search = new GrepSearch(engines.get(secret)!.engine, parseGrepQuery(where, Object.fromEntries(flags)));
   writeUnder(folder, name, kafkaBatch({ records: [record, { value: null }] }));
   const log = logOf(locateSegments([{ format: 'kafka', store: 'file', path: name }]));
   const found: FoundRecord[] = [];

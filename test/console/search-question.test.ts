@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { loadGrepSetting } from '../../src/console/search/command-dialog.js';
 import { curlOf, grepOf, type GrepSetting } from '../../src/console/search/command.js';
-import { expressionOf, narrowed, questionOf, typedAs } from '../../src/console/search/question.js';
+import { expressionOf, narrowed, buildSearchQuery, typedAs } from '../../src/console/search/question.js';
 import { scopeOf } from '../../src/console/search/scope.js';
 
 const PLACE = { kind: 'store', name: 'shop', stream: 'shop', topic: 'orders' } as const;
@@ -43,11 +43,14 @@ test('a condition stays a condition, however it looks', () => {
 });
 
 test('an expression validates every record, and text only the candidates', () => {
-  expect(['a == 1', 'abc'].map((q) => questionOf(PLACE, { q }, NOW_MS).filter.validate)).toEqual(['all', 'candidates']);
+  expect(['a == 1', 'abc'].map((q) => buildSearchQuery(PLACE, { q }, NOW_MS).filter.validate)).toEqual([
+    'all',
+    'candidates',
+  ]);
 });
 
 test('a time is how long ago, or has a zone', () => {
-  const { since, until } = questionOf(PLACE, { since: '1h30m', until: '2026-01-31T08:00:00+01:00' }, NOW_MS);
+  const { since, until } = buildSearchQuery(PLACE, { since: '1h30m', until: '2026-01-31T08:00:00+01:00' }, NOW_MS);
   expect([since, until]).toEqual([new Date('2026-01-31T06:30:00Z'), new Date('2026-01-31T07:00:00Z')]);
 });
 
@@ -63,17 +66,21 @@ test.each([
   { from: '9007199254740993' },
   { from: '5', to: '4' },
 ])('%j is refused, not ignored', (params) => {
-  expect(() => questionOf(PLACE, params, NOW_MS)).toThrow();
+  expect(() => buildSearchQuery(PLACE, params, NOW_MS)).toThrow();
 });
 
 test('a command has no character that a terminal acts on, and names the key without showing it', () => {
-  const command = curlOf(questionOf(PLACE, { q: '\u001b[201~\u009b\u202e' }, NOW_MS), 'http://localhost:7373', true);
+  const command = curlOf(
+    buildSearchQuery(PLACE, { q: '\u001b[201~\u009b\u202e' }, NOW_MS),
+    'http://localhost:7373',
+    true,
+  );
   expect(command).toMatch(/^[ -~\n]+$/);
   expect(command).toContain('Bearer $WINNOW_TOKEN');
 });
 
 function grepFor(params: Record<string, string>, address: string, setting: Partial<GrepSetting> = {}): object {
-  const question = questionOf(scopeOf({ broker: 'main', stream: 'my shop', ...params })!, params, NOW_MS);
+  const question = buildSearchQuery(scopeOf({ broker: 'main', stream: 'my shop', ...params })!, params, NOW_MS);
   const source = { kind: 'broker', name: 'main', address } as const;
   const service = { address: 'https://w', path: ['main'] };
   return grepOf(question, { source, service, hasView: false, listener: undefined, isLive: false, ...setting });

@@ -4,12 +4,12 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Winnow } from '../../src/client/client.js';
 import { CountRun } from '../../src/console/counts/count-run.js';
 import { Export } from '../../src/console/search/export.js';
-import { questionOf } from '../../src/console/search/question.js';
+import { buildSearchQuery } from '../../src/console/search/question.js';
 import { SearchReader, UNASKED } from '../../src/console/search/reading.js';
 import { LIMITS, SearchRun } from '../../src/console/search/run.js';
 import { describeSkipped, cannotResume, statusOf } from '../../src/console/search/status.js';
 
-const QUESTION = questionOf({ kind: 'store', name: 'shop', stream: 'shop', topic: 'orders' }, { q: 'n > 1' }, 0);
+const QUESTION = buildSearchQuery({ kind: 'store', name: 'shop', stream: 'shop', topic: 'orders' }, { q: 'n > 1' }, 0);
 const PROBLEM = { code: 'unavailable', detail: 'The broker is gone.', retryable: false };
 
 /** The requests so far. A test writes the frames of each reply. */

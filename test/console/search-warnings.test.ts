@@ -1,7 +1,7 @@
 /** The console's status line says what a search has found out about its keys. */
 import { expect, test } from 'vitest';
 import { Winnow } from '../../src/client/client.js';
-import { questionOf } from '../../src/console/search/question.js';
+import { buildSearchQuery } from '../../src/console/search/question.js';
 import { SearchReader } from '../../src/console/search/reading.js';
 import { statusOfReading } from '../../src/console/search/status.js';
 
@@ -13,7 +13,11 @@ test('a key in several partitions makes the status a warning', async () => {
     address: 'http://winnow.test',
     fetch: async () => new Response(`${JSON.stringify(end)}\n`),
   });
-  const question = questionOf({ kind: 'store', name: 'shop', stream: 'shop', topic: 'orders' }, { latest: '1' }, 0);
+  const question = buildSearchQuery(
+    { kind: 'store', name: 'shop', stream: 'shop', topic: 'orders' },
+    { latest: '1' },
+    0,
+  );
   const reading = new SearchReader(winnow, question, { onChange: () => undefined });
   await reading.read();
   expect(statusOfReading(reading)).toEqual({ text: expect.stringContaining(warnings[0]!.hint), tone: 'warn' });
@@ -32,7 +36,9 @@ test('a deleted key is sent as a key, and its topic is not called empty', async 
     },
   });
   const scope = { kind: 'store', name: 'shop', stream: 'shop', topic: 'orders' };
-  const reading = new SearchReader(winnow, questionOf(scope, { key: 'c1', latest: '1' }, 0), { onChange: () => {} });
+  const reading = new SearchReader(winnow, buildSearchQuery(scope, { key: 'c1', latest: '1' }, 0), {
+    onChange: () => {},
+  });
   await reading.read();
   expect(requests).toMatchObject([{ key: 'c1', latest: true }]);
   expect(statusOfReading(reading).text).toBe('No match. The key was deleted.');

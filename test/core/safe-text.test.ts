@@ -1,7 +1,7 @@
 /** The masking of passwords and the escaping of control characters. */
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { type GrepQuestion, textOffer } from '../../src/cli/search/grep/question.js';
+import { type GrepQuery, textOffer } from '../../src/cli/search/grep/question.js';
 import { masked, safeJson } from '../../src/core/safe-text.js';
 import { shellWord } from '../../src/core/shell-word.js';
 import { problemDocument } from '../../src/api/problem.js';
@@ -55,7 +55,7 @@ it('masks the problem of an error frame', () => {
 });
 
 it('offers no search for a text that would be printed otherwise than it was given', () => {
-  const offer = (filter_text: string) => textOffer({ filter: { filter_text } } as GrepQuestion);
+  const offer = (filter_text: string) => textOffer({ filter: { filter_text } } as GrepQuery);
   expect(offer('http://u:secret@h')).toBe('To search for this as text, add -F.');
   expect(offer('a\tb')).toBe(String.raw`To search for this as text, give -F 'a'$'\x09''b'`);
 });

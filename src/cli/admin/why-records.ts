@@ -17,7 +17,7 @@ const RECORDS_MAX = 10;
 /** The options that the search copies from the view, so that it decodes the source topic in the same way. */
 const DECODING_OPTIONS = ['codec', 'schema_refs', 'reader_schema'];
 
-export interface WhyQuestion {
+export interface WhyQuery {
   readonly view: string;
   readonly partition?: number | undefined;
   readonly offset?: number | undefined;
@@ -37,7 +37,7 @@ export const NOTHING_FOUND =
   'No record in the searched range of the base matches. Check the names of the fields and the types of the values. ' +
   'Retention or compaction may also have deleted it.';
 
-export async function askWhy(winnow: Winnow, question: WhyQuestion): Promise<WhyFindings> {
+export async function askWhy(winnow: Winnow, question: WhyQuery): Promise<WhyFindings> {
   const { view, partition, offset, filter, since, group } = question;
   const isPlace = partition !== undefined && offset !== undefined && (filter ?? since) === undefined;
   if (!isPlace && (filter === undefined || offset !== undefined))
@@ -56,7 +56,7 @@ export async function askWhy(winnow: Winnow, question: WhyQuestion): Promise<Why
 
 async function findRecordOffsets(
   winnow: Winnow,
-  { view, partition, since, deadlineMs }: WhyQuestion,
+  { view, partition, since, deadlineMs }: WhyQuery,
   filter: string,
 ): Promise<{ places: WhyRequest[]; doubts: string[] }> {
   const { stream, topic, revision } = await winnow.view(view).status();

@@ -21,7 +21,7 @@ import { type ByteChunks, peek } from './bytes.js';
 import { COMMA, ValueSplitter, type ValuesForm } from './json-values.js';
 import { LINE_FEED, lineEnd } from './lines.js';
 
-export interface FormQuestion {
+export interface FormHints {
   readonly filter: LoweredFilter;
   readonly limits: EvaluationLimits;
   /** Whether the output fields expect an object or a list as payload. Used only if the filter implies neither. */
@@ -36,7 +36,7 @@ const AROUND_BYTES = 5;
 /** `follows` means that the text has no end to wait for. Returns the form, and the stream from its start. */
 export async function detectJsonForm(
   source: ByteChunks,
-  question: FormQuestion | undefined,
+  question: FormHints | undefined,
   follows: boolean,
 ): Promise<['lines' | ValuesForm, ByteChunks]> {
   const { root, seeksText } = question === undefined ? {} : needsOf(question.filter);

@@ -14,7 +14,7 @@ import { refuseEach } from './each-path.js';
 import { eachChunks } from './each-records.js';
 import { followed } from './follow.js';
 import { gathered, inFullChunks } from './gather.js';
-import { detectJsonForm, type FormQuestion } from './json-form.js';
+import { detectJsonForm, type FormHints } from './json-form.js';
 import { valueChunks, ValueSplitter } from './json-values.js';
 import { type LineChunk, type LineChunks, lineChunks } from './lines.js';
 import { type Input, type InputSource, SPOOL_STORE } from './list.js';
@@ -38,7 +38,7 @@ export interface PlainFile {
 
 export interface InputReader {
   /** The filter, which decides whether a single top-level array is split into records. By default it is split. */
-  readonly question?: FormQuestion | undefined;
+  readonly question?: FormHints | undefined;
   /** True if offsets must equal line counts, as in a store. Then no multi-line JSON, Avro or joined lines are read. */
   readonly keepsLines?: boolean;
   /** Is called again each time a followed file was rotated. */

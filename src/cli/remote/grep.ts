@@ -4,7 +4,7 @@ import { refuse } from '../../core/error-codes.js';
 import { type Adviser, localAdviser, schemaText, SERVICE_ADVISER } from '../faults.js';
 import { NO_TOPIC } from '../input/list.js';
 import { topicChoiceOf } from '../search/grep/addresses.js';
-import type { GrepQuestion } from '../search/grep/question.js';
+import type { GrepQuery } from '../search/grep/question.js';
 import type { GrepInput } from '../search/grep/run-share.js';
 import type { RemoteGrep } from '../search/grep/shared.js';
 import { RemotePayloads } from './payloads.js';
@@ -12,11 +12,7 @@ import { LIST_ADVICE, resolveRemotePath, type RemoteLocation } from './places.js
 import { remoteProblem } from './problem.js';
 import { RemoteSearch } from './search.js';
 
-export async function remoteGrep(
-  winnow: Winnow,
-  names: readonly string[],
-  question: GrepQuestion,
-): Promise<RemoteGrep> {
+export async function remoteGrep(winnow: Winnow, names: readonly string[], question: GrepQuery): Promise<RemoteGrep> {
   if (names.length === 0) refuse('invalid_request', `After the expression, name a SOURCE/TOPIC. ${LIST_ADVICE}`);
   if ([question.sinceUs, question.untilUs].some((us = 0) => us % 1000 !== 0))
     refuse('invalid_request', 'With --address, --since and --until take at most three decimals of a second.');
@@ -41,7 +37,7 @@ export async function remoteGrep(
 }
 
 /** Advises flags only for codec problems. For schemas and limits it names the service's settings. */
-function adviserOf({ filter }: GrepQuestion): Adviser {
+function adviserOf({ filter }: GrepQuery): Adviser {
   const local = localAdviser(filter, {});
   return (fault) => {
     if (['foreign_codec', 'schema_mismatch', 'missing_schema', 'packed'].includes(fault.reason)) return local(fault);

@@ -36,9 +36,9 @@ const BAD_TIME_MESSAGE = /^Signature (expired|not yet current)/;
 export async function getSchemaVersion(
   connection: RegistryConnection,
   { region, endpoint: url }: GlueSettings,
-  question: object,
+  parameters: object,
 ): Promise<ReplyBody | undefined> {
-  const request = { method: 'POST', headers: HEADERS, body: JSON.stringify(question) };
+  const request = { method: 'POST', headers: HEADERS, body: JSON.stringify(parameters) };
   let held: HeldKeys;
   const exchange: Exchange = {
     url,

@@ -1,7 +1,7 @@
 /** Has the service count all matches of a search, by field and by time, in one pass. It needs no DOM. */
 import type { Winnow } from '../../client/client.js';
 import { errorOf } from '../parts/use-load.js';
-import type { SearchQuestion } from '../search/question.js';
+import type { SearchQuery } from '../search/question.js';
 import { SearchReader } from '../search/reading.js';
 import { intervalFor } from './chart.js';
 import { type CountPlan, countsOfProgress, type MatchCounts } from './match-counts.js';
@@ -12,12 +12,12 @@ export class CountRun {
   counts: MatchCounts | undefined;
   error: Error | undefined;
   readonly #winnow: Pick<Winnow, 'search'>;
-  readonly #question: SearchQuestion;
+  readonly #question: SearchQuery;
   readonly #plan: CountPlan;
   readonly #onChange: () => void;
   #running: AbortController | undefined;
 
-  constructor(winnow: Pick<Winnow, 'search'>, question: SearchQuestion, plan: CountPlan, onChange: () => void) {
+  constructor(winnow: Pick<Winnow, 'search'>, question: SearchQuery, plan: CountPlan, onChange: () => void) {
     this.#winnow = winnow;
     this.#question = question;
     this.#plan = plan;

@@ -8,14 +8,14 @@ import type { Params } from '../parts/address.js';
 import { Select } from '../parts/controls.js';
 import { counted, countText, sumOf } from '../parts/format.js';
 import { escaped } from '../records/hidden.js';
-import type { SearchQuestion } from '../search/question.js';
+import type { SearchQuery } from '../search/question.js';
 import { type Chart, chartOf, chartTimeText, stepText, TIME_MS_MAX } from './chart.js';
 import { Coverage } from './coverage.js';
 import type { ShownCounts } from './use-counts.js';
 
 interface HistogramProps {
   readonly shown: ShownCounts;
-  readonly question: SearchQuestion;
+  readonly question: SearchQuery;
   readonly split: string | undefined;
   /** The fields that it offers to split by. */
   readonly splits: readonly string[];

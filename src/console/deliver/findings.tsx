@@ -71,9 +71,9 @@ export function useFindings(
   isReviewedLater?: () => Promise<boolean>,
 ): Checking {
   const { winnow } = useSession();
-  const question = useMemo(() => ({}), [JSON.stringify(target), filter]);
+  const checkIdentity = useMemo(() => ({}), [JSON.stringify(target), filter]);
   const [agreed, setAgreed] = useState<object>();
-  const widen = agreed === question;
+  const widen = agreed === checkIdentity;
   const askNow = async (): Promise<FilterCheck> => {
     if (!target || !filter) return new Promise<never>(() => {});
     const asked = { ...target, ...(widen && { widen }) };
@@ -88,10 +88,10 @@ export function useFindings(
       await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
       return signal.aborted ? { findings: [] } : askNow();
     },
-    [question, widen],
+    [checkIdentity, widen],
   );
   const isHiding = filter !== undefined && hidesFields(filter);
-  return { ...load, askNow, isHiding, widen, setWiden: (isAgreed) => setAgreed(isAgreed ? question : undefined) };
+  return { ...load, askNow, isHiding, widen, setWiden: (isAgreed) => setAgreed(isAgreed ? checkIdentity : undefined) };
 }
 
 /**

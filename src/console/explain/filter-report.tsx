@@ -38,13 +38,13 @@ const COSTS = {
 export function FilterReport(props: FilterReportProps): VNode {
   const { place, filter, isNoMatch } = props;
   const session = useSession();
-  const question = JSON.stringify([place, filter]);
-  const preview = useLoad(() => readPreview(session, place, filter), [question]);
+  const requestKey = JSON.stringify([place, filter]);
+  const preview = useLoad(() => readPreview(session, place, filter), [requestKey]);
   const title = isNoMatch ? 'Why nothing matched' : 'What the filter does';
   return (
     <section class="report stack" aria-label={title}>
       <h2>{title}</h2>
-      <Loaded load={preview}>{(value) => <Findings key={question} {...props} preview={value} />}</Loaded>
+      <Loaded load={preview}>{(value) => <Findings key={requestKey} {...props} preview={value} />}</Loaded>
     </section>
   );
 }

@@ -11,10 +11,10 @@ import { type Session, UI_KEY_NAME, useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
 import { curlOf, grepOf, type GrepSetting, serverOf } from './command.js';
-import type { SearchQuestion } from './question.js';
+import type { SearchQuery } from './question.js';
 
 interface CommandDialogProps {
-  readonly question: SearchQuestion;
+  readonly question: SearchQuery;
   readonly isLive: boolean;
   readonly onClose: () => void;
 }
@@ -51,7 +51,7 @@ export function CommandDialog({ question, isLive, onClose }: CommandDialogProps)
 
 export async function loadGrepSetting(
   { winnow, me, address }: Session,
-  question: SearchQuestion,
+  question: SearchQuery,
   isLive: boolean,
 ): Promise<GrepSetting> {
   const { broker, store, topics: names = [question.source.topic] } = question;
@@ -110,7 +110,7 @@ function TokenStep(): VNode | null {
   );
 }
 
-function CurlLine({ question }: { question: SearchQuestion }): VNode {
+function CurlLine({ question }: { question: SearchQuery }): VNode {
   const { me, address } = useSession();
   const { name } = me.info;
   return (

@@ -9,7 +9,7 @@ import { commandText, shellWord } from '../../core/shell-word.js';
 import { searchedText } from '../cel/literals.js';
 import { operandOf } from '../cel/parts.js';
 import { escapeOf } from '../records/hidden.js';
-import type { SearchQuestion } from './question.js';
+import type { SearchQuery } from './question.js';
 
 export interface GrepSetting {
   readonly source: Source | undefined;
@@ -22,7 +22,7 @@ export interface GrepSetting {
   readonly isLive: boolean;
 }
 
-export function grepOf(question: SearchQuestion, setting: GrepSetting): { line: string } | { whyNot: string } {
+export function grepOf(question: SearchQuery, setting: GrepSetting): { line: string } | { whyNot: string } {
   const { filter, partitions, offsets, key, latest, since, until, order, topics = [question.source.topic!] } = question;
   const { source, service, isLive } = setting;
   const server = serverOf(question, setting);
@@ -55,24 +55,20 @@ export function grepOf(question: SearchQuestion, setting: GrepSetting): { line: 
 }
 
 /** Returns where a command can read the records itself. Undefined if it must ask the service. */
-export function serverOf({ topics }: SearchQuestion, { source, hasView, listener }: GrepSetting): string | undefined {
+export function serverOf({ topics }: SearchQuery, { source, hasView, listener }: GrepSetting): string | undefined {
   if (!hasView || source?.address === undefined) return source?.address;
   // Only the service reads views and topics in one search.
   return topics === undefined ? listener : undefined;
 }
 
-function addressOf(server: string, { source, topics = [source.topic!] }: SearchQuestion): string {
+function addressOf(server: string, { source, topics = [source.topic!] }: SearchQuery): string {
   const stream = server.startsWith('iggy') ? `/${encodeURIComponent(source.stream)}` : '';
   const path = `${stream}/${topics.map(encodeURIComponent).join(',')}`;
   return server.replace(/\/?(?=\?|$)/, () => path);
 }
 
 /** Writes the request to the service at `address`. */
-export function curlOf(
-  { filter, since, until, ...rest }: SearchQuestion,
-  address: string,
-  needsToken: boolean,
-): string {
+export function curlOf({ filter, since, until, ...rest }: SearchQuery, address: string, needsToken: boolean): string {
   const { filter: filter_text, ...options } = filter;
   const micros = (time: Date | undefined): object | undefined => time && { timestamp: time.getTime() * 1000 };
   const body = JSON.stringify({ ...rest, ...options, filter_text, since: micros(since), until: micros(until) });

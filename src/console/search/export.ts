@@ -8,7 +8,7 @@ import { csvCell } from '../../core/safe-text.js';
 import { sumOf } from '../parts/format.js';
 import { typeOf } from '../../core/json/json-levels.js';
 import { pathOf, plainText, type ShownValue, valueAt } from '../records/values.js';
-import type { SearchQuestion } from './question.js';
+import type { SearchQuery } from './question.js';
 import { SearchReader } from './reading.js';
 import { statusOfReading } from './status.js';
 
@@ -34,7 +34,7 @@ export class Export {
 
   constructor(
     winnow: Pick<Winnow, 'search'>,
-    question: SearchQuestion,
+    question: SearchQuery,
     format: Format,
     columns: readonly string[],
     onChange: () => void,

@@ -10,7 +10,7 @@ import { scopeMembers, type SearchScope } from './scope.js';
 /** The filter box's text `q`. Whether it is plain text or CEL is guessed, unless `as` is `text` or `filter`. */
 export type FilterBoxText = { readonly q: string; readonly as: string | undefined };
 
-export type SearchQuestion = Pick<
+export type SearchQuery = Pick<
   SearchOptions,
   'source' | 'topics' | 'store' | 'broker' | 'partitions' | 'offsets' | 'key' | 'latest' | 'order' | 'since' | 'until'
 > & {
@@ -47,7 +47,7 @@ export function narrowed(typed: FilterBoxText, condition: string): FilterBoxText
 }
 
 /** Throws if a time, a partition or an offset can't be read, because a search without it would be wider than asked. */
-export function questionOf(scope: SearchScope, params: Params, nowMs: number): SearchQuestion {
+export function buildSearchQuery(scope: SearchScope, params: Params, nowMs: number): SearchQuery {
   const typed = { q: params['q'] ?? '', as: params['as'] };
   const [since, until] = [timeOf(params['since'], nowMs), timeOf(params['until'], nowMs)];
   if (since !== undefined && until !== undefined && since >= until)
@@ -66,7 +66,7 @@ export function questionOf(scope: SearchScope, params: Params, nowMs: number): S
 }
 
 /** Reads `partitions`, and the offsets `from` and `to`, which are both included. Throws for a mistake. */
-export function positionsOf({ partitions, from, to }: Params): Pick<SearchQuestion, 'partitions' | 'offsets'> {
+export function positionsOf({ partitions, from, to }: Params): Pick<SearchQuery, 'partitions' | 'offsets'> {
   if (partitions && !/^\d{1,9}( *, *\d{1,9})*$/.test(partitions))
     throw new Error(`"${partitions}" is not a list of partitions such as 0,2.`);
   const offsets = { ...(from && { start: offsetOf(from) }), ...(to && { end: offsetOf(to) + 1 }) };

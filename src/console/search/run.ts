@@ -6,7 +6,7 @@
  * Invariant: the rows have no gap and no repeat. So once the oldest live rows are dropped, all `past` rows are too.
  */
 import type { SearchProgress, SearchRecord, Winnow } from '../../client/client.js';
-import type { SearchQuestion } from './question.js';
+import type { SearchQuery } from './question.js';
 import { partKey, SearchReader } from './reading.js';
 
 export const LIMITS = {
@@ -44,7 +44,7 @@ export class SearchRun {
   dropped = 0;
   readonly past: SearchReader;
   readonly live: SearchReader | undefined;
-  readonly question: SearchQuestion;
+  readonly question: SearchQuery;
   /** Awaited before each follow-up request of the live search, which then catches up. Used to pause a hidden tab. */
   whenSeen: (() => Promise<unknown>) | undefined;
   readonly #onRedraw: () => void;
@@ -63,7 +63,7 @@ export class SearchRun {
 
   constructor(
     winnow: Pick<Winnow, 'search'>,
-    question: SearchQuestion,
+    question: SearchQuery,
     isLive: boolean,
     onRedraw: () => void,
     limits = LIMITS,

@@ -4,12 +4,12 @@ import type { Params } from '../parts/address.js';
 import { Select } from '../parts/controls.js';
 import { useSession } from '../parts/session.js';
 import { OffsetRange } from './offset-range.js';
-import { isLive, type SearchQuestion } from './question.js';
+import { isLive, type SearchQuery } from './question.js';
 import { TimeRange } from './time-range.js';
 
 interface SearchOptionsProps {
   readonly params: Params;
-  readonly question: SearchQuestion | undefined;
+  readonly question: SearchQuery | undefined;
   readonly partitionCount: number | undefined;
   /** True for the lines of a file, which have neither times nor keys. */
   readonly isTimeless: boolean;

@@ -37,7 +37,7 @@ import {
   isLive,
   isPlainText,
   narrowed,
-  questionOf,
+  buildSearchQuery,
   type FilterBoxText,
   typedAs,
 } from './question.js';
@@ -359,7 +359,7 @@ function useRun(
   const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
   const running = useMemo((): Running => {
     try {
-      const run = new SearchRun(winnow, questionOf(scope, params, Date.now()), isLive(params), redraw);
+      const run = new SearchRun(winnow, buildSearchQuery(scope, params, Date.now()), isLive(params), redraw);
       // A hidden tab gets no animation frames, so its live search pauses and frees its connection and scan slot.
       run.whenSeen = () => new Promise(requestAnimationFrame);
       return { run };

@@ -8,12 +8,12 @@ import { useSession } from '../parts/session.js';
 import { Message, Notes } from '../parts/states.js';
 import { CommandDialog } from './command-dialog.js';
 import { Export, EXPORT_BYTES_MAX, type Format } from './export.js';
-import type { SearchQuestion } from './question.js';
+import type { SearchQuery } from './question.js';
 import { Gaps } from './status-line.js';
 import { cannotResume, statusOfReading } from './status.js';
 
 interface TakeAwayProps {
-  readonly question: SearchQuestion;
+  readonly question: SearchQuery;
   readonly columns: readonly string[];
 }
 

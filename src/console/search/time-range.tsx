@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import type { Params } from '../parts/address.js';
 import { Dialog } from '../parts/dialog.js';
 import { timeText, zoneText } from '../parts/format.js';
-import type { SearchQuestion } from './question.js';
+import type { SearchQuery } from './question.js';
 
 const PRESETS: Readonly<Record<string, string>> = {
   '': 'All time',
@@ -19,7 +19,7 @@ const PRESETS: Readonly<Record<string, string>> = {
 interface TimeRangeProps {
   readonly params: Params;
   /** Absent if the URL's range can't be read. */
-  readonly question: SearchQuestion | undefined;
+  readonly question: SearchQuery | undefined;
   readonly onRange: (range: Params) => void;
 }
 

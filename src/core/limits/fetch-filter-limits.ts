@@ -145,4 +145,4 @@ export const FETCH_FILTER_REST_MS_MAX = 60_000;
 export const SCHEMA_WAIT_MS = 500;
 
 /** The partitions whose pending schema lookup is remembered. For an evicted one, the next Fetch starts a new lookup. */
-export const SCHEMA_QUESTIONS_KEPT = 4096;
+export const SCHEMA_LOOKUPS_KEPT = 4096;

@@ -19,7 +19,7 @@ export class BrokerSocket extends MessageSocket {
   /** `parts[0]` must contain the request's header. */
   override write(parts: readonly Uint8Array[]): Promise<void> {
     if (this.#next !== undefined) this.#awaitedId ??= Buffer.from(parts[0]!).readInt32BE(CORRELATION_ID_AT);
-    return this.writeQuestion(parts);
+    return this.writeRequest(parts);
   }
 
   /** Writes a request that expects no reply (acks=0). Call it only while no other reply is outstanding. */

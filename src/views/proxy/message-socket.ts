@@ -142,7 +142,7 @@ export class MessageSocket<Socket extends Duplex = Duplex> {
   }
 
   /** Like `write`, for a request that will get a reply. A small request waits only if the socket's buffer is full. */
-  protected async writeQuestion(parts: readonly Uint8Array[]): Promise<void> {
+  protected async writeRequest(parts: readonly Uint8Array[]): Promise<void> {
     if (lengthOf(parts) > COPIED_BYTES_MAX || this.socket.writableNeedDrain) await this.writeInSteps(parts);
     else if (this.socket.writable) this.socket.write(copyOf(parts));
   }

@@ -13,7 +13,7 @@ import { missingExpression } from './slips.js';
 import { lineBreakNote, searchFor, type TextList, textsOfArgument } from './texts.js';
 import { microsOf } from '../time-options.js';
 
-export interface GrepQuestion {
+export interface GrepQuery {
   readonly filter: GivenFilter;
   /** True if the first argument is text to search for. */
   readonly isText: boolean;
@@ -36,7 +36,7 @@ const LIST_OFFER = 'To find many ids, in any field, put one on each line of a fi
 const COSTLY_CALL = /\b(?!(has|contains|startsWith|endsWith|size)\()\w+\(/;
 
 /** `listed` are the texts of `-f`, which take the place of the argument. */
-export function questionOf(argument: string, options: GrepArguments, listed?: TextList): GrepQuestion {
+export function parseGrepQuery(argument: string, options: GrepArguments, listed?: TextList): GrepQuery {
   const { fixedStrings = false, ignoreCase = false, since, until } = options;
   if (ignoreCase && !fixedStrings && CEL_MARK.test(argument))
     refuse('invalid_request', '-i is for text. Add -F, or in an expression write name.matches("(?i)text").');
@@ -79,34 +79,29 @@ export function questionOf(argument: string, options: GrepArguments, listed?: Te
 }
 
 /** True if the selected records come rewritten. With `--faults` they come as they are stored. */
-export function isRewritten({ filter }: GrepQuestion): boolean {
+export function isRewritten({ filter }: GrepQuery): boolean {
   return hidesFields(filter) && filter.deliversFaults !== true;
 }
 
 /** Asks for every record, with the same fields hidden. */
-export function forEveryRecord(question: GrepQuestion): GrepQuestion {
+export function forEveryRecord(question: GrepQuery): GrepQuery {
   return { ...question, filter: { ...question.filter, filter_text: 'true' }, isText: false, isInverted: false };
 }
 
 /** Guesses from the text whether the filter is cheap. The number of threads is chosen before it can be compiled. */
-export function isQuick({ filter, isText }: GrepQuestion): boolean {
+export function isQuick({ filter, isText }: GrepQuery): boolean {
   if (hidesFields(filter)) return false;
   return isText ? filter.validate === 'candidates' : !COSTLY_CALL.test(filter.filter_text);
 }
 
 /** For a search that found nothing. Offers `-F` if the expression is only a field, such as `example.com`. */
-export function textOffer({ filter: { filter_text: text } }: GrepQuestion): string | undefined {
+export function textOffer({ filter: { filter_text: text } }: GrepQuery): string | undefined {
   if (CEL_MARK.test(text) || text.includes('["') || text === 'true' || text === 'false') return undefined;
   return offerOf(text);
 }
 
 /** Throws the refusal of an expression again, with the offer of `-F` if it is about the text. */
-export function refuseExpression(
-  thrown: unknown,
-  question: GrepQuestion,
-  options: GrepArguments,
-  isAlone = false,
-): never {
+export function refuseExpression(thrown: unknown, question: GrepQuery, options: GrepArguments, isAlone = false): never {
   const { filter, isText } = question;
   if (!(thrown instanceof Refusal) || thrown.problem.position === undefined || isText) throw thrown;
   const slip = missingExpression(filter.filter_text, options, isAlone);

@@ -24,7 +24,7 @@ import { InputGrep } from './input.js';
 import { timePathOf } from './line-times.js';
 import { notesOf } from './notes.js';
 import { GrepPrinter } from './print.js';
-import { isQuick, isRewritten, questionOf, refuseExpression } from './question.js';
+import { isQuick, isRewritten, parseGrepQuery, refuseExpression } from './question.js';
 import { GrepSearch } from './search.js';
 import type { GrepRun } from './shared.js';
 import { expressionBesideList, missingExpression, swappedAdvice } from './slips.js';
@@ -47,7 +47,7 @@ export async function runGrep(
 ): Promise<number> {
   const { quiet = false, filesWithMatches = false } = options;
   const listed = options.file && (await listOfFiles(options.file, files));
-  const question = questionOf(argument, options, listed);
+  const question = parseGrepQuery(argument, options, listed);
   for (const warning of question.listWarnings) WARNINGS_OUTPUT.error(warning);
   if (question.lineBreakNote !== undefined && options.messages) WARNINGS_OUTPUT.error(question.lineBreakNote);
   const swapped = question.isText ? expressionBesideList(files, options) : swappedAdvice(argument, files, options);

@@ -14,7 +14,7 @@ import { addLeftOut } from '../../faults.js';
 import { filterOf, type GivenFilter } from '../../filter-options.js';
 import type { LineChunk } from '../../input/lines.js';
 import { createCliContext, type LocalEngine } from '../../local-engine.js';
-import { type GrepQuestion, isRewritten } from './question.js';
+import { type GrepQuery, isRewritten } from './question.js';
 import { BUDGETS, NORMAL_STOPS, queryOf, readAll } from '../reader/read.js';
 
 /**
@@ -60,9 +60,9 @@ const EVERY_RECORD = filterOf(undefined, { where: 'true', faultPolicy: 'pass' })
 
 export class GrepSearch {
   readonly engine: LocalEngine;
-  private readonly question: GrepQuestion;
+  private readonly question: GrepQuery;
 
-  constructor(engine: LocalEngine, question: GrepQuestion) {
+  constructor(engine: LocalEngine, question: GrepQuery) {
     this.engine = engine;
     this.question = question;
   }
@@ -71,7 +71,7 @@ export class GrepSearch {
    * Filters a chunk of lines. The engine returns only offsets, because we have the lines already, unless it rewrites
    * them.
    */
-  async lines(chunk: LineChunk, question: GrepQuestion = this.question, countBy?: RowSpec): Promise<GrepResult> {
+  async lines(chunk: LineChunk, question: GrepQuery = this.question, countBy?: RowSpec): Promise<GrepResult> {
     const { filter, isInverted } = question;
     const wantsRecords = isRewritten(question);
     const pages: PlainPage[] = [];

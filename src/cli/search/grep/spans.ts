@@ -14,7 +14,7 @@ import type { LinePosition } from '../../input/lines.js';
 import type { PlainFile } from '../../input/open.js';
 import type { GrepArguments } from './arguments.js';
 import { isUtf8Between } from './encoding.js';
-import type { GrepQuestion } from './question.js';
+import type { GrepQuery } from './question.js';
 import type { GrepResult, GrepMatch, GrepSearch } from './search.js';
 import type { GrepStatus } from './status.js';
 import { type LineSpan, textSpans } from '../reader/line-spans.js';
@@ -24,7 +24,7 @@ import { CUT_STRIDE_BYTES, SPAN_BUDGETS, SPAN_BYTES_MIN, SPAN_MS, STRIDE_LINES }
 
 export interface SpanRun {
   readonly options: GrepArguments;
-  readonly question: GrepQuestion;
+  readonly question: GrepQuery;
   readonly search: GrepSearch;
   readonly status?: GrepStatus;
   readonly workers: number;
@@ -37,7 +37,7 @@ export interface SpanRun {
 }
 
 /** False if the filter or the output may use `record.offset`, which skips blank lines, unlike a span's offsets. */
-export function mayReadSpans(question: GrepQuestion, paths: readonly string[] = []): boolean {
+export function mayReadSpans(question: GrepQuery, paths: readonly string[] = []): boolean {
   return (question.isText || !mayReadOffsets([question.filter])) && !paths.some((path) => /^record\b/.test(path));
 }
 

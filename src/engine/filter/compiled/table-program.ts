@@ -175,7 +175,7 @@ export class TableProgram implements Program {
       trigger,
       part: (one) => this.partOf(one),
       shared: sharedIn(made),
-      ofSchema: (question) => this.schemaTest(filter, question),
+      ofSchema: (schemaCheck) => this.schemaTest(filter, schemaCheck),
       timeMicros: () => (this.entry === undefined ? 0 : this.entry.timestampHigh * 2 ** 32 + this.entry.timestampLow),
     };
     const { judge, isOrdinary } = tableJudge(filter, maker);
@@ -185,8 +185,8 @@ export class TableProgram implements Program {
     return { ...idle, judge, family };
   }
 
-  private schemaTest(filter: LoweredFilter, question: (schema: SchemaOutline) => boolean): () => boolean {
-    const answerFor = onceForEach((schema: FamilySchema) => ({ value: question(this.outlineOf(schema)) }));
+  private schemaTest(filter: LoweredFilter, schemaCheck: (schema: SchemaOutline) => boolean): () => boolean {
+    const answerFor = onceForEach((schema: FamilySchema) => ({ value: schemaCheck(this.outlineOf(schema)) }));
     return () => {
       const schema = this.places.payloadOf(filter).named?.writer;
       return schema !== undefined && answerFor(schema).value;

@@ -40,7 +40,7 @@ export interface PartMaker {
   /** Caches the result of `make` under `name`, for all views that decode payloads in the same way. */
   shared<Made>(name: string, make: () => Made): Made;
   /** Tests the current payload's schema. A part must have read the payload first. Gives false without a schema. */
-  ofSchema(question: (schema: SchemaOutline) => boolean): () => boolean;
+  ofSchema(schemaTest: (schema: SchemaOutline) => boolean): () => boolean;
   /** The timestamp of the current record, or 0 if it has none. */
   timeMicros(): number;
 }

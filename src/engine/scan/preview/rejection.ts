@@ -17,7 +17,7 @@ import { EVENT_KINDS, type EventKind, kindTest } from '../../filter/table/event-
 import { withInfiniteTimes } from '../../filter/table/infinite-times.js';
 import { atomText } from '../../filter/term-values.js';
 import { isContainer, readableJson, shownAs, type TermValue } from '../../filter/typed-values.js';
-import type { Rejection, RejectionQuestion } from '../../../api/rejection.js';
+import type { Rejection, RejectionRequest } from '../../../api/rejection.js';
 import type { TestedField } from '../../../api/view-why.js';
 import { pathText } from './field-counts.js';
 
@@ -34,7 +34,7 @@ export interface JudgedRecord {
   evaluatorOf(root: Predicate): Evaluator;
 }
 
-export function explainRejection(judged: JudgedRecord, { asTable, mayQuote }: RejectionQuestion): Rejection {
+export function explainRejection(judged: JudgedRecord, { asTable, mayQuote }: RejectionRequest): Rejection {
   const { filter, record, limits } = judged;
   const kind = asTable === 'debezium' ? findEventKind(judged) : 'create';
   const isRemoval = kind === 'delete' || kind === 'truncate';

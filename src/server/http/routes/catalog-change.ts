@@ -121,9 +121,9 @@ export async function firstOutcome(call: RouteCall, operationId: string): Promis
 }
 
 /** Runs a catalog lookup and turns `not_found` into `undefined`. */
-export async function ifThere<T>(question: () => Promise<T>): Promise<T | undefined> {
+export async function ifThere<T>(readCatalog: () => Promise<T>): Promise<T | undefined> {
   try {
-    return await question();
+    return await readCatalog();
   } catch (thrown) {
     if (thrown instanceof Refusal && thrown.code === 'not_found') return undefined;
     throw thrown;

@@ -198,26 +198,29 @@ export const FILTERS: RouteGroup = {
  */
 export function explained<Answer extends RangeRead>(
   { trace, runner, onPart }: Pick<RouteCall, 'trace' | 'runner'> & Pick<SampleContext, 'onPart'>,
-  question: SampleRequest,
-  request: RangeRequest = question[1],
+  sampleRequest: SampleRequest,
+  request: RangeRequest = sampleRequest[1],
   view?: NamedView,
 ): Promise<Answer> {
-  const noted = sampleAudit(trace.audit, question[1]);
+  const noted = sampleAudit(trace.audit, sampleRequest[1]);
   const { source, segments, partition_id } = granted(trace.caller, request);
   const partitions = partition_id === undefined ? undefined : [partition_id];
   const mayScan = source && segments === undefined && topicAccess(trace, { ...request, source, partitions });
   const mayRead = mayScan && ((): boolean => mayScan() && view?.mayRead() !== false);
   const { shard, callerId, arrivedAtMs, requestId, mayList, baseOfView, rights, disconnected } = trace;
   const asker = { shard, callerId, arrivedAtMs, requestId, mayList, baseOfView, rights, ...(mayRead && { mayRead }) };
-  return explainRange<Answer>(runner(), question, { ...asker, onPart }, disconnected, view?.log).then(noted);
+  return explainRange<Answer>(runner(), sampleRequest, { ...asker, onPart }, disconnected, view?.log).then(noted);
 }
 
 /** Like {@link explained}, but the topic may be a view. */
-export function explainedByName<Answer extends RangeRead>(call: ViewCall, question: SampleRequest): Promise<Answer> {
-  const [, request] = question;
+export function explainedByName<Answer extends RangeRead>(
+  call: ViewCall,
+  sampleRequest: SampleRequest,
+): Promise<Answer> {
+  const [, request] = sampleRequest;
   const { source, broker, schemas } = request;
-  if (source === undefined || broker === undefined) return explained(call, question);
+  if (source === undefined || broker === undefined) return explained(call, sampleRequest);
   call.trace.audit.asks(findRecordSources(request));
   topicAccess(call.trace, { source, broker });
-  return namedView(call, { source, broker, schemas }).then((view) => explained(call, question, request, view));
+  return namedView(call, { source, broker, schemas }).then((view) => explained(call, sampleRequest, request, view));
 }

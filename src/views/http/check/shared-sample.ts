@@ -27,15 +27,15 @@ export function namesSample({ request }: RouteCall): boolean {
   return request.headers[SAMPLE_HEADER] !== undefined;
 }
 
-/** Calls `read` once for each header value and `question`. Without the header, nothing is cached. */
+/** Calls `read` once for each header value and `cacheKey`. Without the header, nothing is cached. */
 export async function oncePerSample<Result>(
   call: RouteCall,
-  question: unknown,
+  cacheKey: unknown,
   read: () => Promise<Result>,
 ): Promise<Result> {
   if (!namesSample(call)) return read();
   const { request, trace, config } = call;
-  const key = JSON.stringify([trace.callerId, request.headers[SAMPLE_HEADER], question]);
+  const key = JSON.stringify([trace.callerId, request.headers[SAMPLE_HEADER], cacheKey]);
   const nowMs = PROCESS_CLOCK.nowMs();
   const kept = keptBy(config).get(key);
   if (kept !== undefined && nowMs < kept.staleAtMs) return kept.result as Result;

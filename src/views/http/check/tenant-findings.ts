@@ -55,8 +55,8 @@ export async function checkAsTenant(
   const sharedFindings = async (policy?: { fault_policy: 'drop' }): Promise<readonly Finding[]> => {
     // If no record has the field, all tenants get the same result. Use a real tenant's filter, since hints quote it.
     const tried = { ...(sampled.lacksField ? filter : ofAll), ...policy };
-    const question = ['findings', log, isPrivate, { ...ofAll, ...policy, hash_context: undefined }];
-    return (await oncePerSample(call, question, () => check(tried))).findings;
+    const cacheKey = ['findings', log, isPrivate, { ...ofAll, ...policy, hash_context: undefined }];
+    return (await oncePerSample(call, cacheKey, () => check(tried))).findings;
   };
   const findings = await sharedFindings();
   // Under `drop`, a few `not_rewritable` matches are only a note. They may be most of this tenant's matches, or none.

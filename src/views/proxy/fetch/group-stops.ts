@@ -15,7 +15,7 @@ import { STOPPED } from '../../../server/status/reader-waits.js';
 import type { PartitionWait } from '../../../api/group-status.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
 import type { FilteringOptions } from '../fetch-options.js';
-import type { SchemaQuestion } from '../passes/schema-question.js';
+import type { SchemaAccessCheck } from '../passes/schema-question.js';
 
 export interface Stop extends NamedFault {
   readonly offset: number;
@@ -29,7 +29,7 @@ export function stopOf({ fault, damage, lastOffset }: FilteredRecords): Stop | u
 
 export function schemaWait(
   partition_id: number,
-  { offset, names }: SchemaQuestion,
+  { offset, names }: SchemaAccessCheck,
   { detail }: Problem,
 ): PartitionWait {
   return { partition_id, offset, reason: 'schema_pending', ...schemaMembers(names[0]), detail };
@@ -50,7 +50,7 @@ export class GroupStops {
   /**
    * Pending schema lookups, by partition. Only for share groups, which can't reread a record to see if it works now.
    */
-  readonly #questions = new Map<number, SchemaQuestion>();
+  readonly #schemaLookups = new Map<number, SchemaAccessCheck>();
   /** By partition: the stops seen by this replica, which the catalog may lack so far. `#saved` has the catalog's. */
   readonly #met = new Map<number, Stop>();
   #saved = new Map<number, Stop>();
@@ -76,7 +76,7 @@ export class GroupStops {
     for (const [partition, { offset }] of this.#met) {
       if (!this.skipsIn(partition).includes(offset)) continue;
       this.#met.delete(partition);
-      this.#questions.delete(partition);
+      this.#schemaLookups.delete(partition);
     }
   }
 
@@ -104,25 +104,25 @@ export class GroupStops {
     else waits.note(this.reader.group, wait);
   }
 
-  noteQuestion(partition: number, question: SchemaQuestion): void {
-    this.#questions.set(partition, question);
+  noteSchemaLookup(partition: number, lookup: SchemaAccessCheck): void {
+    this.#schemaLookups.set(partition, lookup);
   }
 
   /**
    * Returns the schema lookup that blocks a partition, and retries it. Any answer of the registry ends a mere wait, but
    * a stop ends only when the schema is found.
    */
-  openQuestionIn(partition: number): SchemaQuestion | undefined {
-    const question = this.#questions.get(partition);
-    if (question === undefined) return undefined;
-    if (question.problem === undefined) this.noteWait(partition, undefined);
-    const isStop = this.#met.get(partition)?.offset === question.offset;
-    if (isStop ? question.isOpen : question.problem !== undefined) {
-      void question.ask();
-      return question;
+  retrySchemaLookup(partition: number): SchemaAccessCheck | undefined {
+    const lookup = this.#schemaLookups.get(partition);
+    if (lookup === undefined) return undefined;
+    if (lookup.problem === undefined) this.noteWait(partition, undefined);
+    const isStop = this.#met.get(partition)?.offset === lookup.offset;
+    if (isStop ? lookup.isOpen : lookup.problem !== undefined) {
+      void lookup.ask();
+      return lookup;
     }
-    this.#questions.delete(partition);
-    if (isStop) this.noteProgress(partition, question.offset);
+    this.#schemaLookups.delete(partition);
+    if (isStop) this.noteProgress(partition, lookup.offset);
     return undefined;
   }
 

@@ -29,7 +29,7 @@ import type { FetchFilterRequest } from '../passes/filter-request.js';
 import type { FetchCall } from '../exchange.js';
 import { problemWait, schemaWait, type Stop, stopOf } from './group-stops.js';
 import type { Warnings } from './warnings.js';
-import type { SchemaQuestion } from '../passes/schema-question.js';
+import type { SchemaAccessCheck } from '../passes/schema-question.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import type { FilteredSelection, KnownReader, Selection, Selections } from './selections.js';
 import { advertise } from '../replies.js';
@@ -191,10 +191,11 @@ export class ShareFetches {
   #isHeld(reading: Reading, selection: FilteredSelection, partition: number): boolean {
     const { stops, common } = selection;
     if (stops === undefined) return false;
-    const question = stops.openQuestionIn(partition);
-    if (question?.problem !== undefined) this.#wait(reading, selection, partition, question, question.problem);
+    const schemaLookup = stops.retrySchemaLookup(partition);
+    if (schemaLookup?.problem !== undefined)
+      this.#wait(reading, selection, partition, schemaLookup, schemaLookup.problem);
     const stop = stops.stopIn(partition);
-    if (stop === undefined) return question !== undefined;
+    if (stop === undefined) return schemaLookup !== undefined;
     if (stops.hasMet(partition)) stops.noteStop(partition, stop);
     else if (stop.reason === 'unknown_schema')
       stops.noteWait(partition, {
@@ -256,17 +257,17 @@ export class ShareFetches {
         break;
       }
       const stop = stopOf(filtered);
-      const { question, unanswered } = filtered;
+      const { question: schemaLookup, unanswered } = filtered;
       if (stop !== undefined && faults === 0) this.#stop(reading, selection, partition, stop);
       // The first obstacle decides when the partition goes on.
-      if (question !== undefined && faults === 0) stops?.noteQuestion(partition, question);
+      if (schemaLookup !== undefined && faults === 0) stops?.noteSchemaLookup(partition, schemaLookup);
       if (filtered.fault === undefined || faults === SHARE_FAULTS_MAX) {
         metrics.fetches.recordFiltered(stops?.reader.group, partition, filtered);
         call.load?.noteFiltered(source, filtered);
         noteDelivered(call, source, selection, filtered.counts.matched);
         stops?.noteServed(filtered);
         stops?.noteWait(partition, undefined);
-        if (unanswered !== undefined) this.#wait(reading, selection, partition, question!, unanswered);
+        if (unanswered !== undefined) this.#wait(reading, selection, partition, schemaLookup!, unanswered);
         return { ...fetched, records: filtered.records, acquired: within(acquired, from, filtered.lastOffset) };
       }
       const { offset } = filtered.fault;
@@ -284,10 +285,10 @@ export class ShareFetches {
     { call, reader }: Reading,
     { stops, common }: FilteredSelection,
     partition: number,
-    question: SchemaQuestion,
+    schemaLookup: SchemaAccessCheck,
     problem: Problem,
   ): void {
-    const wait = schemaWait(partition, question, problem);
+    const wait = schemaWait(partition, schemaLookup, problem);
     stops?.noteWait(partition, wait);
     this.#warnings.schemaPending(call, reader, common.topic, wait);
   }

@@ -118,13 +118,13 @@ function checkCertificateUse({ socket }: MessageSocket): 0 {
 /** Returns a function that sends SASL requests. Every broker since Kafka 2.2 supports their newest versions. */
 function askerOf(broker: MessageSocket, next: Request): SendRequest {
   return async ({ api, write, read }) => {
-    const question = requestAfter(next, api.name, api.newest, Buffer.from(write(api.newest)));
-    await broker.write([question.header, question.body]);
+    const saslRequest = requestAfter(next, api.name, api.newest, Buffer.from(write(api.newest)));
+    await broker.write([saslRequest.header, saslRequest.body]);
     // Don't wait for the memory budget: the caller may already hold some of it, which could deadlock.
     const reply = await broker.read(false);
     if (reply === undefined) throw new Silence();
     try {
-      return read(Buffer.from(replyBody(question, reply.bytes)), api.newest);
+      return read(Buffer.from(replyBody(saslRequest, reply.bytes)), api.newest);
     } finally {
       reply.release();
     }

@@ -32,7 +32,7 @@ import { FilterRun } from './filter-run.js';
 import type { PassResults } from './pass-results.js';
 import { type PlannedFilter, PlannedFilters } from './planned-filters.js';
 import { ResultMemory } from './result-memory.js';
-import { SchemaQuestions } from './schema-questions.js';
+import { SchemaAccessChecks } from './schema-questions.js';
 import { type PlannedPass, SharedPasses } from './shared-passes.js';
 import { SizeStops } from './size-stops.js';
 import { ProgramsByTopic } from './topic-programs.js';
@@ -61,7 +61,7 @@ export class FetchFilter implements FiltersFetches {
   private readonly options: FetchFilterOptions;
   private readonly filters: PlannedFilters;
   private readonly sharing: SharedPasses;
-  private readonly questions: SchemaQuestions;
+  private readonly questions: SchemaAccessChecks;
   private readonly losses = new WorkerLosses();
   private readonly stops = new SizeStops();
   private readonly turns: Turns;
@@ -76,7 +76,7 @@ export class FetchFilter implements FiltersFetches {
     const room = Math.min(SHARED_PASS_BYTES_MAX, keptBytesMax * SHARED_PASS_SHARE);
     this.sharing = new SharedPasses(programs, this.memory, clock, room);
     this.viewPasses = new ViewPasses(this.turns, programs, clock, room);
-    this.questions = new SchemaQuestions(clock);
+    this.questions = new SchemaAccessChecks(clock);
   }
 
   find(entry: ResolvedEntry): PlannedFilter | undefined {

@@ -7,7 +7,7 @@ import type { CostlyRecords } from './costly-records.js';
 import type { PlannedFilter } from './planned-filters.js';
 import type { FilterCounts } from './ready-batches.js';
 import type { ResultMemory } from './result-memory.js';
-import type { SchemaQuestion } from './schema-question.js';
+import type { SchemaAccessCheck } from './schema-question.js';
 import type { ViewPasses } from './view-passes.js';
 
 /** The fetched records of one partition, to be filtered for one reader. */
@@ -47,7 +47,7 @@ export interface FilteredRecords extends Omit<FetchPassEnd, 'wanted'> {
   /** Why the schema registry hasn't said what the next record's schema is. */
   readonly unanswered?: Problem;
   /** Present with `unanswered`, and with a `fault` that the registry can fix by getting the schema. */
-  readonly question?: SchemaQuestion;
+  readonly question?: SchemaAccessCheck;
 }
 
 /** A problem means that nothing was judged: the filter can't run, no worker had time, or the client is gone. */

@@ -23,7 +23,7 @@ import type { PlannedFilter } from './planned-filters.js';
 import type { FilterResult, FetchFilterRequest } from './filter-request.js';
 import type { PassResults } from './pass-results.js';
 import { type Judged, noCounts } from './ready-batches.js';
-import type { SchemaQuestion } from './schema-question.js';
+import type { SchemaAccessCheck } from './schema-question.js';
 import { Unjudged } from './unjudged.js';
 
 export type RunState =
@@ -47,7 +47,7 @@ export class FilterRun {
   #state = RUNNING;
   #isAlone = false;
   #caution: Caution | undefined;
-  #question: SchemaQuestion | undefined;
+  #question: SchemaAccessCheck | undefined;
   #room: number;
   #lastKept = -1;
   #last: Judged | undefined;
@@ -84,7 +84,7 @@ export class FilterRun {
   }
 
   /** Its last question to the schema registry. */
-  get question(): SchemaQuestion | undefined {
+  get question(): SchemaAccessCheck | undefined {
     return this.#question;
   }
 
@@ -150,7 +150,7 @@ export class FilterRun {
   }
 
   /** Goes on with the registry's answer once that is there, or ends without one. */
-  waitFor(asked: Promise<SchemaQuestion>, problemOf: (thrown: unknown) => Problem): void {
+  waitFor(asked: Promise<SchemaAccessCheck>, problemOf: (thrown: unknown) => Problem): void {
     const over = asked.then(
       (question) => {
         const { problem } = question;

@@ -6,7 +6,7 @@ import { DEADLINE_MS_DEFAULT } from '../../../core/limits/limits.js';
 import type { MetSchemas } from '../../../server/run/fetched-schemas.js';
 import type { SchemaName } from '../../tasks/fetch/fetch-task.js';
 
-export class SchemaQuestion {
+export class SchemaAccessCheck {
   readonly offset: number;
   /** The schemas of the record's payload and key, as far as a worker lacks them. */
   readonly names: readonly SchemaName[];

@@ -8,19 +8,19 @@
  */
 import type { Clock } from '../../../core/clock.js';
 import type { Problem } from '../../../core/error-codes.js';
-import { SCHEMA_QUESTIONS_KEPT, SCHEMA_WAIT_MS } from '../../../core/limits/fetch-filter-limits.js';
+import { SCHEMA_LOOKUPS_KEPT, SCHEMA_WAIT_MS } from '../../../core/limits/fetch-filter-limits.js';
 import { PAUSE_MS } from '../../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import type { MetSchemas } from '../../../server/run/fetched-schemas.js';
 import type { SchemaName } from '../../tasks/fetch/fetch-task.js';
 import type { FilterRun } from './filter-run.js';
-import { SchemaQuestion } from './schema-question.js';
+import { SchemaAccessCheck } from './schema-question.js';
 
 const NOT_YET: Problem = { code: 'unavailable', detail: "The schema registry hasn't answered yet." };
 
-export class SchemaQuestions {
+export class SchemaAccessChecks {
   readonly #clock: Clock;
-  readonly #open = new RecentlyUsed<SchemaQuestion>(SCHEMA_QUESTIONS_KEPT, Infinity);
+  readonly #open = new RecentlyUsed<SchemaAccessCheck>(SCHEMA_LOOKUPS_KEPT, Infinity);
   /** After a timeout, fetches don't wait until this time. Otherwise the waits of many partitions could add up. */
   #impatientUntilMs = -Infinity;
 
@@ -29,12 +29,12 @@ export class SchemaQuestions {
   }
 
   /** Returns the question once it is answered, or else with its `problem`. */
-  async ask(run: FilterRun, names: readonly SchemaName[], met: MetSchemas): Promise<SchemaQuestion> {
+  async ask(run: FilterRun, names: readonly SchemaName[], met: MetSchemas): Promise<SchemaAccessCheck> {
     const key = keyOf(run);
     const kept = this.#open.get(key);
     this.#open.delete(key);
     if (kept !== undefined && names.every((name) => kept.names.includes(name))) return kept;
-    const question = new SchemaQuestion(run.next, names, met, this.#clock);
+    const question = new SchemaAccessCheck(run.next, names, met, this.#clock);
     question.problem = NOT_YET;
     const isPatient = this.#clock.nowMs() >= this.#impatientUntilMs;
     let timer: NodeJS.Timeout | undefined;
@@ -51,13 +51,13 @@ export class SchemaQuestions {
   /**
    * Returns the open question at which a run has ended, if any. Keeps it for the next fetch, and asks again meanwhile.
    */
-  leftBy(run: FilterRun): SchemaQuestion | undefined {
+  leftBy(run: FilterRun): SchemaAccessCheck | undefined {
     const { next, met, state } = run;
     const fault = state.is === 'stopped' ? state.fault : undefined;
     let question = run.question?.offset === next ? run.question : undefined;
     // After too many unknown schemas, lookups are paused, and a worker reports a new one as unknown without asking.
     const name = fault?.schema_id ?? fault?.schema_guid;
-    if (name !== undefined && met !== undefined) question ??= new SchemaQuestion(next, [name], met, this.#clock);
+    if (name !== undefined && met !== undefined) question ??= new SchemaAccessCheck(next, [name], met, this.#clock);
     const isLeft = state.is === 'unanswered' || (fault?.reason === 'unknown_schema' && question?.isOpen);
     if (question === undefined || !isLeft) return undefined;
     this.#open.set(keyOf(run), question, 0);

@@ -44,7 +44,7 @@ interface Check {
 interface JointCheck {
   readonly version: number;
   readonly isCommitted: boolean;
-  readonly questions: Map<string, { readonly question: AskedPartition; readonly checks: Check[] }>;
+  readonly fetchEntries: Map<string, { readonly entry: AskedPartition; readonly checks: Check[] }>;
 }
 
 /** The bases that the broker has, with their ids unchanged. */
@@ -112,20 +112,20 @@ function joined(checks: readonly Check[]): JointCheck[] {
     const kind = `${version} ${isCommitted}`;
     const joints = byKind.get(kind) ?? [];
     byKind.set(kind, joints);
-    const question = questionOf(check);
-    const key = keyOf(question);
-    let joint = joints.find(({ questions }) =>
-      questions.has(key) ? isSame(question, questions.get(key)!.question) : questions.size < CHECK_PARTITIONS_MAX,
+    const entry = buildFetchEntry(check);
+    const key = keyOf(entry);
+    let joint = joints.find(({ fetchEntries }) =>
+      fetchEntries.has(key) ? isSame(entry, fetchEntries.get(key)!.entry) : fetchEntries.size < CHECK_PARTITIONS_MAX,
     );
     if (joint === undefined && joints.length === CHECK_FETCHES_MAX) continue;
-    if (joint === undefined) joints.push((joint = { version, isCommitted, questions: new Map() }));
-    if (!joint.questions.has(key)) joint.questions.set(key, { question, checks: [] });
-    joint.questions.get(key)!.checks.push(check);
+    if (joint === undefined) joints.push((joint = { version, isCommitted, fetchEntries: new Map() }));
+    if (!joint.fetchEntries.has(key)) joint.fetchEntries.set(key, { entry, checks: [] });
+    joint.fetchEntries.get(key)!.checks.push(check);
   }
   return [...byKind.values()].flat();
 }
 
-function questionOf({ position: { base, asked }, version, needsOwnOffset }: Check): AskedPartition {
+function buildFetchEntry({ position: { base, asked }, version, needsOwnOffset }: Check): AskedPartition {
   const [cache] = needsOwnOffset ? [] : base.cachesOf(asked.index);
   const isKnown = cache !== undefined && asked.lastFetchedEpoch < 0 && isWithin(asked, cache.offsets);
   const offset = isKnown ? cache.offsets.highWatermark : asked.offset;
@@ -139,17 +139,17 @@ function questionOf({ position: { base, asked }, version, needsOwnOffset }: Chec
 
 /** Sends one Fetch, and ends the checks that the broker's answer decides. */
 async function ask(brokerClient: BrokerClient, joint: JointCheck, before: Outlines, clock: Clock): Promise<void> {
-  const entries = [...joint.questions.values()];
+  const entries = [...joint.fetchEntries.values()];
   const all = entries.flatMap(({ checks }) => checks);
   try {
-    const partitions = entries.map(({ question }) => question);
+    const partitions = entries.map(({ entry }) => entry);
     const wait = all.some(({ wasBlank }) => wasBlank) ? REMOTE_WAIT : STORAGE_WAIT;
     const request = { ...wait, bytesMax: 1, isCommitted: joint.isCommitted, partitions };
     const reply = await brokerClient.fetch(request, joint.version);
     const answers = new Map(reply.partitions.map((answer) => [keyOf(answer), answer]));
     const withoutEpoch = all.filter(({ position }) => position.asked.leaderEpoch < 0);
     const after = await outlinesFor(withoutEpoch, clock);
-    for (const [key, { question, checks }] of joint.questions) {
+    for (const [key, { entry, checks }] of joint.fetchEntries) {
       const answer = answers.get(key);
       if (answer === undefined && reply.throttleMs > 0) continue;
       checks[0]!.position.base.noteFetched(answer?.records.length ?? 0);
@@ -161,7 +161,7 @@ async function ask(brokerClient: BrokerClient, joint: JointCheck, before: Outlin
           base.failWith(answer?.error ?? -1);
           position.join(undefined, clock.nowMs());
         } else if (isBlank(answer) && !isRefusal(answer)) check.wasBlank = true;
-        else if (question.offset !== asked.offset && (answer.error !== KAFKA_ERRORS.none || !isWithin(asked, answer)))
+        else if (entry.offset !== asked.offset && (answer.error !== KAFKA_ERRORS.none || !isWithin(asked, answer)))
           check.needsOwnOffset = true;
         else if (leaderEpoch === undefined) continue;
         else if (isRefusal(answer)) position.refuse({ ...answer, records: new Uint8Array(0) }, reply.endpoints);

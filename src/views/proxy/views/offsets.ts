@@ -215,8 +215,8 @@ async function askAsWinnow(
   const { version } = call.request;
   const topics = bases.map((base) => ({ ...base, partitions: base.partitions.map((one) => ({ ...one, tags: [] })) }));
   const asked = { ...request, replicaId: CONSUMER_ID, topics, tags: [] };
-  const question = speak(messagesOf(call.request), version, version).createRequest(asked, (reply) => reply.topics);
-  const answered = (await call.privateBases.send(call.broker(), question, purpose)) ?? [];
+  const brokerRequest = speak(messagesOf(call.request), version, version).createRequest(asked, (reply) => reply.topics);
+  const answered = (await call.privateBases.send(call.broker(), brokerRequest, purpose)) ?? [];
   return answered.filter(({ partitions }) => partitions.every(({ error }) => error !== KAFKA_ERRORS.topicForbidden));
 }
 

@@ -226,8 +226,8 @@ function nothingBegun(spot: Spot, keys: GivenKeys): Misfit {
   if (first === undefined) return { at: spot, detail: `${WHAT_FITS}; this one is empty.` };
   const [name, { key }] = first;
   const meant = nearestWord(name, KNOWN_KEYS);
-  const question = meant === undefined ? '' : ` Did you mean \`${meant}\`?`;
-  return { at: key, detail: `Unknown member \`${shown(name)}\`.${question} ${WHAT_FITS}.` };
+  const suggestion = meant === undefined ? '' : ` Did you mean \`${meant}\`?`;
+  return { at: key, detail: `Unknown member \`${shown(name)}\`.${suggestion} ${WHAT_FITS}.` };
 }
 
 /** Returns the keys of an object that the chosen form doesn't use, in written order. */
