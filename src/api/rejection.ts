@@ -15,7 +15,7 @@ export interface Rejection {
   readonly isRemoval: boolean;
 }
 
-export interface AsksWhy {
+export interface WithRejectionRequest {
   readonly why?: RejectionRequest | undefined;
 }
 

@@ -1,5 +1,5 @@
 /** Derives the tables of HTTP routes in the docs from the routes' declarations. */
-import { askedBy } from '../server/http/auth/access.js';
+import { acceptedPermissions } from '../server/http/auth/access.js';
 import type { Route } from '../server/http/route.js';
 import { RESOURCES } from '../app/resources.js';
 import { code, codeList, table } from './markdown.js';
@@ -21,5 +21,5 @@ function routeRow({ method, url, summary, query, access }: Route): string[] {
 
 function needsOf(access: Route['access']): string {
   if (access === 'open') return 'nothing';
-  return access === 'known' ? 'any key' : codeList(askedBy(access));
+  return access === 'known' ? 'any key' : codeList(acceptedPermissions(access));
 }

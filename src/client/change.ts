@@ -6,7 +6,7 @@ import { refuse } from '../core/error-codes.js';
 import type { OutcomeReply } from '../api/catalog.js';
 import type { FilterEntryInput, SchemaInput } from '../api/scan-request.js';
 import type { Warning } from '../api/warnings.js';
-import type { Ask, Connection } from './connection.js';
+import type { ServiceRequest, Connection } from './connection.js';
 import { documentText } from './document-text.js';
 import { pathNamed } from './group-address.js';
 
@@ -67,10 +67,10 @@ export function definitionBody(definition: FilterDefinition): object {
 /** Sends a change, with retries, and resolves to the changed object. */
 export async function change<R extends Result>(
   connection: Connection,
-  { body, ...ask }: Pick<Ask, 'method' | 'path'> & { readonly body?: object },
+  { body, ...ask }: Pick<ServiceRequest, 'method' | 'path'> & { readonly body?: object },
   { operationId = newOperationId(), ifChangedAt }: ChangeOptions = {},
 ): Promise<Warned<R>> {
-  const outcome = await connection.askAgain<OutcomeReply>({
+  const outcome = await connection.sendWithRetries<OutcomeReply>({
     ...ask,
     body: body ?? {},
     headers: { 'idempotency-key': operationId, ...(ifChangedAt !== undefined && { 'if-match': `"${ifChangedAt}"` }) },

@@ -57,7 +57,7 @@ export interface ConnectionOptions extends WinnowOptions {
 }
 
 /** One HTTP request to the service. */
-export interface Ask {
+export interface ServiceRequest {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   /** From `/v1` on, already encoded. */
   readonly path: string;
@@ -125,7 +125,7 @@ export class Connection {
   }
 
   /** Makes one attempt and resolves to the parsed reply. The reply isn't checked against `T`. */
-  async ask<T>(ask: Ask): Promise<T> {
+  async ask<T>(ask: ServiceRequest): Promise<T> {
     const exchange = await this.open(ask, 'application/json');
     try {
       const text = await exchange.wait(exchange.response.text());
@@ -143,7 +143,7 @@ export class Connection {
   }
 
   /** Like {@link ask}, but retries temporary failures with doubling waits. The request must be safe to repeat. */
-  async askAgain<T>(ask: Ask): Promise<T> {
+  async sendWithRetries<T>(ask: ServiceRequest): Promise<T> {
     let isOutcomeUnknown = false;
     const attempt = (): Promise<T> =>
       this.ask<T>(ask).catch((error: unknown) => {
@@ -217,7 +217,7 @@ export class Connection {
    * Sends a request and waits for the reply's headers. The caller must end the exchange. Throws `ServiceError` for a
    * refusal, `ConnectionError` if the service is unreachable or silent, and the reason of an aborted `signal`.
    */
-  async open(ask: Ask, accept: string): Promise<Exchange> {
+  async open(ask: ServiceRequest, accept: string): Promise<Exchange> {
     const { method = 'GET', path, body, headers, signal, silenceMs = this.silenceMs } = ask;
     signal?.throwIfAborted();
     // A URL drops these parts, so deleting the filter of the group "." would delete the group "filter".
@@ -282,7 +282,7 @@ export class Connection {
     const untilMs = this.timer.nowMs() + silenceMs;
     while (!over.aborted && this.timer.nowMs() < untilMs) {
       await this.timer.sleep(LIVE_CHECK_MS, over);
-      const fault = await this.askAgain({ path: '/livez', signal: over }).catch((error: unknown) => error);
+      const fault = await this.sendWithRetries({ path: '/livez', signal: over }).catch((error: unknown) => error);
       if (fault instanceof ConnectionError) return;
     }
   }
@@ -297,7 +297,7 @@ export class Connection {
 }
 
 /** True if the request changes state. Some POSTs, such as scans, only read. Those listed here change without an id. */
-function isChange({ method = 'GET', path, headers = {} }: Ask): boolean {
+function isChange({ method = 'GET', path, headers = {} }: ServiceRequest): boolean {
   return method === 'POST'
     ? 'idempotency-key' in headers || /\/(?:skip|acks|copy-offsets|recommit|rewind)$/.test(path)
     : method !== 'GET';

@@ -214,11 +214,11 @@ export class SavedFilters {
   }
 
   private get<T>(path: string): Promise<T> {
-    return this.connection.askAgain({ path });
+    return this.connection.sendWithRetries({ path });
   }
 
   private post<T>(path: string, body: object): Promise<T> {
-    return this.connection.askAgain({ method: 'POST', path, body });
+    return this.connection.sendWithRetries({ method: 'POST', path, body });
   }
 }
 

@@ -52,7 +52,7 @@ export async function resolveLog(
 export async function groupName(connection: Connection, { stream, topic, group }: GroupAddress): Promise<string> {
   if (typeof group === 'string') return group;
   const path = `/v1/groups/${[stream, topic].map(encodeURIComponent).join('/')}/by-id/${group}`;
-  return (await connection.askAgain<{ readonly group: string }>({ path })).group;
+  return (await connection.sendWithRetries<{ readonly group: string }>({ path })).group;
 }
 
 /** The path of the routes of a group, by its name. */

@@ -91,7 +91,7 @@ export class GroupFilter {
 
   /** Returns the group's filter. Throws `not_found` if it has none. */
   async get(): Promise<BoundFilter> {
-    return this.connection.askAgain({ path: await this.path() });
+    return this.connection.sendWithRetries({ path: await this.path() });
   }
 
   /** Returns one page, newest first. `page` counts from 0, and takes a request for each earlier page. */
@@ -139,7 +139,11 @@ export class GroupFilter {
   async test(given: TestRecord | string | Uint8Array, limits?: TestRequest['limits']): Promise<TestReply> {
     const record =
       typeof given === 'string' ? { payload_text: given } : given instanceof Uint8Array ? { payload: given } : given;
-    return this.connection.askAgain({ method: 'POST', path: await this.path('/test'), body: { record, limits } });
+    return this.connection.sendWithRetries({
+      method: 'POST',
+      path: await this.path('/test'),
+      body: { record, limits },
+    });
   }
 
   /** Shows what the group's filter does with a range or sample of records, and how many each condition rejects. */
@@ -158,7 +162,7 @@ export class GroupFilter {
         ...others,
       } as GroupPreview);
     }
-    return this.connection.askAgain({ method: 'POST', path: await this.path('/preview'), body: range });
+    return this.connection.sendWithRetries({ method: 'POST', path: await this.path('/preview'), body: range });
   }
 
   private async path(more = ''): Promise<string> {

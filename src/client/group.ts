@@ -92,7 +92,7 @@ export class ConsumerGroup {
   }
 
   async info(): Promise<GroupInfo> {
-    return infoOf(await this.connection.askAgain({ path: await groupPath(this.connection, this.address) }));
+    return infoOf(await this.connection.sendWithRetries({ path: await groupPath(this.connection, this.address) }));
   }
 
   /** Deletes the group and its offsets. A later group with the same name inherits nothing. */
@@ -107,7 +107,7 @@ export class ConsumerGroup {
   /** Returns the stored offsets by partition. A partition without one is left out, since 0 means record 0 is done. */
   async offsets(): Promise<ReadonlyMap<number, number>> {
     const path = `${await groupPath(this.connection, this.address)}/offsets`;
-    const { offsets } = await this.connection.askAgain<StoredOffsets>({ path });
+    const { offsets } = await this.connection.sendWithRetries<StoredOffsets>({ path });
     return new Map(offsets.map(({ partition_id, offset }) => [partition_id, offset]));
   }
 
@@ -132,13 +132,14 @@ export class ConsumerGroup {
     const { store, broker, isolation } = this.address;
     const path = `${await groupPath(this.connection, this.address)}/offsets/skip`;
     const body = { partition_id: partitionId, offset, store, broker, isolation };
-    return (await this.connection.askAgain<{ readonly offset: number }>({ method: 'POST', path, body })).offset;
+    return (await this.connection.sendWithRetries<{ readonly offset: number }>({ method: 'POST', path, body })).offset;
   }
 
   /** Clears the schema drift warning for `fields`, taken from `schema_drift.fields`. Returns those that had one. */
   async acceptDrift(fields: readonly string[]): Promise<string[]> {
     const path = `${await groupPath(this.connection, this.address)}/accept-drift`;
-    return (await this.connection.askAgain<{ fields: string[] }>({ method: 'POST', path, body: { fields } })).fields;
+    return (await this.connection.sendWithRetries<{ fields: string[] }>({ method: 'POST', path, body: { fields } }))
+      .fields;
   }
 
   /** The group's filter. */

@@ -322,7 +322,7 @@ export class PartitionReading {
     };
     const path = `${pathNamed(this.group, await this.name())}/acks`;
     // Retrying is safe, because the stored offset never goes back.
-    const reply = this.connection.askAgain({ method: 'POST', path, body }).catch((cause: unknown) => {
+    const reply = this.connection.sendWithRetries({ method: 'POST', path, body }).catch((cause: unknown) => {
       if (!(cause instanceof ServiceError && cause.problem.field === '/member')) throw cause;
       this.isLost = true;
       throw new PartitionLostError(this.partitionId, { cause });

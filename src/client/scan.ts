@@ -81,8 +81,8 @@ export function openScan(connection: Connection, request: ScanOptions, signal?: 
     if (filter) documentText(filter, entry.dialect);
     return entry;
   });
-  const ask = { method: 'POST', path: '/v1/scan', body: { ...request, filters }, signal } as const;
-  return connection.open(ask, 'application/x-ndjson');
+  const httpRequest = { method: 'POST', path: '/v1/scan', body: { ...request, filters }, signal } as const;
+  return connection.open(httpRequest, 'application/x-ndjson');
 }
 
 export function expectedPageOf(request: ScanOptions): ExpectedPage {

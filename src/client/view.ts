@@ -83,7 +83,7 @@ export class View {
    */
   check(topic: string, options?: Pick<CreateViewOptions, 'private'>): Promise<ViewCheck> {
     const body = { topic, ...privacyOf(options) };
-    return this.connection.askAgain({ method: 'POST', path: `${this.path}/check`, body });
+    return this.connection.sendWithRetries({ method: 'POST', path: `${this.path}/check`, body });
   }
 
   /**
@@ -124,23 +124,24 @@ export class View {
 
   /** Returns the view with its filter, problems, faults and groups. */
   status(options?: ViewStatusOptions): Promise<ViewStatus> {
-    return askStatus(this.connection, this.path, options);
+    return fetchStatus(this.connection, this.path, options);
   }
 
   /** Says for each group what became of one record. Needs `filter:read`, and the right to search the source topic. */
   why(record: WhyRequest): Promise<WhyReply> {
-    return this.connection.askAgain({ method: 'POST', path: `${this.path}/why`, body: record });
+    return this.connection.sendWithRetries({ method: 'POST', path: `${this.path}/why`, body: record });
   }
 
   /** Returns the filters that the view has run, oldest first, with its groups' offsets at each change. */
   history(): Promise<ViewHistory> {
-    return this.connection.askAgain({ path: `${this.path}/history` });
+    return this.connection.sendWithRetries({ path: `${this.path}/history` });
   }
 
   /** Clears the schema drift warning for `fields`, taken from `schema_drift.fields`. Returns those that had one. */
   async acceptDrift(fields: readonly string[]): Promise<string[]> {
     const path = `${this.path}/accept-drift`;
-    return (await this.connection.askAgain<{ fields: string[] }>({ method: 'POST', path, body: { fields } })).fields;
+    return (await this.connection.sendWithRetries<{ fields: string[] }>({ method: 'POST', path, body: { fields } }))
+      .fields;
   }
 
   /** Consumers then get nothing, and keep their positions. */
@@ -160,7 +161,7 @@ export class View {
   /** Drops one record for all readers. Throws `conflict` unless the view is stuck at it. */
   async skip(partitionId: number, offset: number): Promise<void> {
     const body = { partition_id: partitionId, offset };
-    await this.connection.askAgain({ method: 'POST', path: `${this.path}/skip`, body });
+    await this.connection.sendWithRetries({ method: 'POST', path: `${this.path}/skip`, body });
   }
 
   /**
@@ -169,8 +170,9 @@ export class View {
    */
   async skipInAllViews(partitionId: number, offset: number): Promise<number> {
     const body = { partition_id: partitionId, offset, all_views: true };
-    return (await this.connection.askAgain<{ views: number }>({ method: 'POST', path: `${this.path}/skip`, body }))
-      .views;
+    return (
+      await this.connection.sendWithRetries<{ views: number }>({ method: 'POST', path: `${this.path}/skip`, body })
+    ).views;
   }
 
   /**
@@ -210,16 +212,16 @@ export interface ViewStatusOptions {
 }
 
 /** Fetches a status. A service up to 0.6.0 rejects the parameter `match_lag`, so the request is retried without it. */
-export async function askStatus<Reply>(
+export async function fetchStatus<Reply>(
   connection: Connection,
   path: string,
   options?: ViewStatusOptions,
 ): Promise<Reply> {
-  if (!options?.matchLag) return connection.askAgain({ path });
+  if (!options?.matchLag) return connection.sendWithRetries({ path });
   try {
-    return await connection.askAgain({ path: `${path}${path.includes('?') ? '&' : '?'}match_lag=true` });
+    return await connection.sendWithRetries({ path: `${path}${path.includes('?') ? '&' : '?'}match_lag=true` });
   } catch (thrown) {
     if ((thrown as { code?: string }).code !== 'invalid_request') throw thrown;
-    return connection.askAgain({ path });
+    return connection.sendWithRetries({ path });
   }
 }

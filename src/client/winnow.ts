@@ -24,7 +24,7 @@ import { type ScanEnd, type ScanOptions, scanPages } from './scan.js';
 import { Search, type SearchOptions } from './search.js';
 import { scanSparse, type SparseScanOptions, type SparseScanResult } from './sparse-scan.js';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
-import { askStatus, View, type ViewStatusOptions } from './view.js';
+import { fetchStatus, View, type ViewStatusOptions } from './view.js';
 
 const OPTIONS: OptionNames<WinnowOptions> = {
   address: true,
@@ -56,17 +56,17 @@ export class Winnow {
 
   /** What the service evaluates, reads and allows. */
   capabilities(): Promise<Capabilities> {
-    return this.connection.askAgain({ path: '/v1/capabilities' });
+    return this.connection.sendWithRetries({ path: '/v1/capabilities' });
   }
 
   /** Who the caller is, and what it may do. */
   async me(): Promise<Me> {
-    return new Me(await this.connection.askAgain({ path: '/v1/me' }));
+    return new Me(await this.connection.sendWithRetries({ path: '/v1/me' }));
   }
 
   /** What a web page needs for single sign-on. It takes no key. */
   signInOptions(): Promise<SignInReply> {
-    return this.connection.askAgain({ path: '/v1/sign-in' });
+    return this.connection.sendWithRetries({ path: '/v1/sign-in' });
   }
 
   /**
@@ -92,7 +92,7 @@ export class Winnow {
 
   /** Returns the brokers and stores that this caller may read. */
   async sources(): Promise<Source[]> {
-    return (await this.connection.askAgain<SourceList>({ path: '/v1/sources' })).sources;
+    return (await this.connection.sendWithRetries<SourceList>({ path: '/v1/sources' })).sources;
   }
 
   /** Yields the topics of a source that this caller may read, by name. `offsets: false` omits their offsets. */
@@ -103,7 +103,7 @@ export class Winnow {
     const named = typeof source === 'string' ? { source } : { source: source.name, kind: source.kind };
     return listed(this.connection, async (after?: string) => {
       const path = `/v1/topics${queryText({ ...named, ...options, after })}`;
-      const page = await this.connection.askAgain<TopicList>({ path });
+      const page = await this.connection.sendWithRetries<TopicList>({ path });
       return [page.topics, page.next_after];
     });
   }
@@ -115,12 +115,12 @@ export class Winnow {
 
   /** Returns the paths, types and top values in a sample of records. */
   fields(request: FieldsRequest): Promise<FieldsReply> {
-    return this.connection.askAgain({ method: 'POST', path: '/v1/fields', body: request });
+    return this.connection.sendWithRetries({ method: 'POST', path: '/v1/fields', body: request });
   }
 
   /** Returns the outcome of a change that this caller made, even long ago. */
   operation(operationId: string): Promise<OutcomeReply> {
-    return this.connection.askAgain({ path: `/v1/operations/${operationId}` });
+    return this.connection.sendWithRetries({ path: `/v1/operations/${operationId}` });
   }
 
   /** Yields the groups that this caller may read, newest first, with their lag and faults. */
@@ -132,7 +132,7 @@ export class Winnow {
     } = {},
   ): AsyncGenerator<GroupStatus> {
     return listed(this.connection, async (before_id?: number) => {
-      const page = await this.connection.askAgain<GroupList>({
+      const page = await this.connection.sendWithRetries<GroupList>({
         path: `/v1/groups${queryText({ ...only, before_id })}`,
       });
       return [page.groups, page.next_before_id];
@@ -143,14 +143,14 @@ export class Winnow {
   views(options?: ViewStatusOptions): AsyncGenerator<ViewStatus> {
     return listed(this.connection, async (after?: string) => {
       const path = `/v1/views${queryText({ page_size: LIST_PAGE_MAX, after })}`;
-      const page = await askStatus<ViewList>(this.connection, path, options);
+      const page = await fetchStatus<ViewList>(this.connection, path, options);
       return [page.views, page.next_after];
     });
   }
 
   /** Returns the last minute's load on the Kafka listener of the replica that answers, largest first. */
   kafkaLoad(options: { only?: LoadList; sort?: LoadSort; limit?: number } = {}): Promise<KafkaLoad> {
-    return this.connection.askAgain({ path: `/v1/kafka/load${queryText(options)}` });
+    return this.connection.sendWithRetries({ path: `/v1/kafka/load${queryText(options)}` });
   }
 
   view(name: string): View {

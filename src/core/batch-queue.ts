@@ -21,7 +21,7 @@ export class BatchQueue<Part, Answer> {
   }
 
   /** If a batch fails, all queued requests fail too. So none overtakes another, and an outage builds no queue. */
-  ask(part: Part): Promise<Answer> {
+  request(part: Part): Promise<Answer> {
     return new Promise((resolve, reject) => {
       if (this.#waiting.push({ part, resolve, reject }) === 1) void this.#drain();
     });

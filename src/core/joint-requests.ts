@@ -15,7 +15,11 @@ export class JointRequests<Part, Answer> {
   }
 
   /** Parts with the same `key` may share a request. The first part's `send` is used, and answers all in order. */
-  async ask(key: string, part: Part, send: (parts: readonly Part[]) => Promise<readonly Answer[]>): Promise<Answer> {
+  async request(
+    key: string,
+    part: Part,
+    send: (parts: readonly Part[]) => Promise<readonly Answer[]>,
+  ): Promise<Answer> {
     let request = this.#open.get(key);
     if (request === undefined || !this.#hasRoom(request.parts, part)) {
       const parts: Part[] = [];

@@ -257,8 +257,8 @@ function driftWatchOf(
       ),
     run: (task) => {
       const { runner, listenersRegistry } = running();
-      const asker = { shard: STATUS_SHARD, arrivedAtMs: PROCESS_CLOCK.nowMs() };
-      return runner.task(task, runner.registries.of(listenersRegistry), asker, stopped);
+      const requester = { shard: STATUS_SHARD, arrivedAtMs: PROCESS_CLOCK.nowMs() };
+      return runner.task(task, runner.registries.of(listenersRegistry), requester, stopped);
     },
     onWork: (bytes, workerMs) => metrics.recordDriftWatch(bytes, workerMs),
     warn: (fields, message) => log.warn(fields, message),

@@ -1,14 +1,14 @@
 /** A command gives up on a service that doesn't answer, and says what it knows. The time is virtual. */
 import { expect, it } from 'vitest';
-import { type Ask, Connection } from '../../src/client/connection.js';
+import { type ServiceRequest, Connection } from '../../src/client/connection.js';
 import { Patience } from '../../src/client/network/patience.js';
 import { readFrames } from '../../src/client/scan.js';
 import { VirtualTimer } from '../support/client/virtual-timer.js';
 
 type Service = (path: string, signal: AbortSignal, timer: VirtualTimer) => Promise<Response>;
 
-const LIST: Ask = { path: '/v1/views' };
-const BUILD: Ask = { method: 'POST', path: '/v1/index/build', silenceMs: 300_000 };
+const LIST: ServiceRequest = { path: '/v1/views' };
+const BUILD: ServiceRequest = { method: 'POST', path: '/v1/index/build', silenceMs: 300_000 };
 const UNKNOWN = 'may have been made';
 
 const hung: Service = (_, signal) =>
@@ -53,7 +53,8 @@ function stage(service: Service, { isCommand = true, ...options }: { isCommand?:
     },
   });
   /** Resolves to the reply, or to the error's message. */
-  const call = (ask: Ask) => timer.until(connection.askAgain(ask)).catch((error: Error) => error.message);
+  const call = (ask: ServiceRequest) =>
+    timer.until(connection.sendWithRetries(ask)).catch((error: Error) => error.message);
   return { timer, connection, asked, call, seconds: () => (timer.nowMs() - startedAtMs) / 1000 };
 }
 
@@ -104,7 +105,7 @@ it('a program still tries six times', async () => {
   expect(asked).toHaveLength(6);
 });
 
-it.each<Ask>([
+it.each<ServiceRequest>([
   { method: 'POST', path: '/v1/filters', headers: { 'idempotency-key': '1' } },
   { method: 'DELETE', path: '/v1/index' },
   { method: 'POST', path: '/v1/views/v/skip' },

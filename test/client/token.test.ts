@@ -17,7 +17,7 @@ function connectionWith(token: NonNullable<WinnowOptions['token']>) {
       return { ok: true, text: async () => '{}' } as Response;
     },
   });
-  return { sent, ask: () => connection.askAgain({ path: '/v1/me' }) };
+  return { sent, ask: () => connection.sendWithRetries({ path: '/v1/me' }) };
 }
 
 it('each request has the current token, and a function that fails or hangs is called again', async () => {

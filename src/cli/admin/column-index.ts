@@ -48,7 +48,7 @@ export function register(program: Command): void {
   serviceCommand(parent, 'status', 'show which topics have columns, and their size').action(
     (options: ServiceArguments) =>
       withService('index status', options, async ({ connection, output }) => {
-        const status = await connection.askAgain<IndexStatus>({ path: '/v1/index' });
+        const status = await connection.sendWithRetries<IndexStatus>({ path: '/v1/index' });
         for (const line of options.json === true ? [JSON.stringify(status)] : statusLines(status)) output.out(line);
         return EXIT_DONE;
       }),
@@ -78,7 +78,7 @@ export function register(program: Command): void {
         const query = new URLSearchParams();
         if (stream !== undefined) query.set('stream', stream);
         if (topic !== undefined) query.set('topic', topic);
-        const size = await connection.askAgain<IndexSize>({ method: 'DELETE', path: `/v1/index?${query}` });
+        const size = await connection.sendWithRetries<IndexSize>({ method: 'DELETE', path: `/v1/index?${query}` });
         output.out(options.json === true ? JSON.stringify(size) : `dropped ${sizeText(size)}`);
         if (size.blocks === 0 && /[/*]/.test([stream, topic].join('')))
           output.error(
@@ -99,7 +99,7 @@ async function build({ connection, output }: ServiceAccess, source: object, opti
     let built: IndexBuilt | undefined;
     do {
       const body: object = { ...request, partition_id, from_path: built?.next_path };
-      built = await connection.askAgain<IndexBuilt>({
+      built = await connection.sendWithRetries<IndexBuilt>({
         method: 'POST',
         path: '/v1/index/build',
         body,

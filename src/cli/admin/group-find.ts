@@ -38,7 +38,7 @@ export function findHint(group = 'GROUP'): string {
  * Prints nothing if the caller can't see any view.
  */
 export async function hintAtViews({ connection, output }: ServiceAccess, group: string | undefined): Promise<void> {
-  const page = await unless(connection.askAgain<ViewList>({ path: '/v1/views?page_size=1' }));
+  const page = await unless(connection.sendWithRetries<ViewList>({ path: '/v1/views?page_size=1' }));
   if (page?.views.length) output.error(findHint(group));
 }
 

@@ -390,7 +390,7 @@ async function acknowledge(
     ...numbers,
   };
   const path = `${pathNamed({ stream, topic }, group)}/acks`;
-  const { offset, kafka_unmoved } = await connection.askAgain<{ offset: number; kafka_unmoved?: true }>({
+  const { offset, kafka_unmoved } = await connection.sendWithRetries<{ offset: number; kafka_unmoved?: true }>({
     method: 'POST',
     path,
     body,

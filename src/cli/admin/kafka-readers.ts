@@ -45,7 +45,7 @@ const STRICT_ADVICE =
  * release without views answers `not_found`.
  */
 export function summaryOf({ connection }: ServiceAccess, ...codes: string[]): Promise<KafkaSummary | undefined> {
-  return unless(connection.askAgain<KafkaSummary>({ path: '/v1/kafka' }), ...codes);
+  return unless(connection.sendWithRetries<KafkaSummary>({ path: '/v1/kafka' }), ...codes);
 }
 
 /** Returns the views that clients wait for although the catalog doesn't have them. */
@@ -110,7 +110,7 @@ export async function checkReaders(
 }
 
 async function oldFloorWarnings({ connection }: ServiceAccess): Promise<string[]> {
-  const summary = await unless(connection.askAgain<KafkaSummary>({ path: '/v1/kafka?old_floors=true' }));
+  const summary = await unless(connection.sendWithRetries<KafkaSummary>({ path: '/v1/kafka?old_floors=true' }));
   const { groups = [], problem } = summary?.old_floors ?? {};
   const warnings = problem === undefined ? [] : [`Couldn't look at all groups for floors of 0.6.0. ${problem}`];
   if (groups.length > 0)

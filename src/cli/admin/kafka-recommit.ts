@@ -49,7 +49,7 @@ function recommit(command: string, action: RecommitRequest['action'], options: R
     if ((group === undefined) === (allGroups === undefined))
       refuse('invalid_request', 'Give either --group or --all-groups.');
     const body = { action, group, all_groups: allGroups, topic, auto_offset_reset: autoOffsetReset, dry_run: dryRun };
-    const reply = await connection.askAgain<Recommit>({ method: 'POST', path: '/v1/kafka/recommit', body });
+    const reply = await connection.sendWithRetries<Recommit>({ method: 'POST', path: '/v1/kafka/recommit', body });
     for (const line of options.json ? [JSON.stringify(reply)] : linesOf(reply, dryRun === true)) output.out(line);
     const refused = reply.groups.filter(({ obstacle }) => obstacle !== undefined);
     for (const one of refused)

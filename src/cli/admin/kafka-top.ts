@@ -38,7 +38,7 @@ export function addTopCommand(kafka: Command): void {
 function top(options: TopArguments): Promise<void> {
   return withService('kafka top', options, async ({ connection, output }) => {
     const query = { only: options.only, sort: options.sort, limit: countOf(options.limit, '--limit', LOAD_ROWS_MAX) };
-    const load = await connection.askAgain<KafkaLoad>({ path: `/v1/kafka/load${queryText(query)}` });
+    const load = await connection.sendWithRetries<KafkaLoad>({ path: `/v1/kafka/load${queryText(query)}` });
     for (const line of options.json ? [JSON.stringify(load)] : linesOf(load)) output.out(line);
     return EXIT_DONE;
   });

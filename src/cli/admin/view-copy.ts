@@ -73,7 +73,7 @@ export async function copyOffsets(call: CopyCall): Promise<[reply: object, lines
   const path = `/v1/views/${encodeURIComponent(name)}/copy-offsets`;
   const copy =
     base === undefined
-      ? await connection.askAgain<OffsetCopy>({ method: 'POST', path, body }).catch(offerBypass)
+      ? await connection.sendWithRetries<OffsetCopy>({ method: 'POST', path, body }).catch(offerBypass)
       : await (await import('./view-copy-direct.js')).copyAtBroker(name, base, body, options);
   printWarnings(output, copy.warnings);
   if (copy.obstacles.length === 0) return [copy, [...tableOf(copy), '', shown(outcomeOf(copy, options))]];

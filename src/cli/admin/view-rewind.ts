@@ -60,7 +60,7 @@ export async function rewind(call: RewindCall): Promise<[reply: object, lines: s
   };
   for (const note of timeNotes(options)) output.error(note);
   const path = `/v1/views/${encodeURIComponent(name)}/rewind`;
-  const reply = await connection.askAgain<Rewind>({ method: 'POST', path, body }).catch(explainOldService);
+  const reply = await connection.sendWithRetries<Rewind>({ method: 'POST', path, body }).catch(explainOldService);
   printWarnings(output, reply.warnings);
   const lines = [...tableOf(reply), '', ...reply.groups.map((group) => shown(outcomeOf(group)))];
   if (reply.obstacles.length === 0) return [reply, options.dryRun ? [...lines, 'Nothing was changed.'] : lines];

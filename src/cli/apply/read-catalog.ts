@@ -123,7 +123,7 @@ export async function everyGroup({ connection }: ServiceAccess): Promise<GroupFi
   let before_id: number | undefined;
   do {
     const path = `/v1/group-filters${queryText({ page_size: LIST_PAGE_MAX, before_id })}`;
-    const page: GroupFilterList = await connection.askAgain({ path });
+    const page: GroupFilterList = await connection.sendWithRetries({ path });
     for (const group of page.groups) groups.push(group);
     before_id = page.next_before_id;
   } while (before_id !== undefined);

@@ -30,7 +30,7 @@ const NO_MATCH =
   'Nothing matched. A misspelt field, or a string compared with a number, looks the same. If the filter names a ' +
   'field, ask the tool why_no_match before you answer.';
 
-export interface AskedSearch extends Pick<Session, 'clientFor'> {
+export interface ToolSearch extends Pick<Session, 'clientFor'> {
   readonly options: SearchOptions;
   /** Set if the matches are to get a note on compacted topics. */
   readonly compacted?: CompactedTopics | undefined;
@@ -42,7 +42,7 @@ export interface AskedSearch extends Pick<Session, 'clientFor'> {
 
 /** `earlierNotes` are repeated in every reply. */
 export async function searchFindings(
-  asked: AskedSearch,
+  asked: ToolSearch,
   signal: AbortSignal,
   earlierNotes: readonly string[] = [],
 ): Promise<Findings> {

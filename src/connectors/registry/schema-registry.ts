@@ -17,9 +17,9 @@ import {
   REGISTRY_LATEST_MS,
   REGISTRY_LIKELY_IDS_AHEAD,
   REGISTRY_MISSES_OF_ALL,
-  REGISTRY_MISSES_PER_ASKER,
+  REGISTRY_MISSES_PER_TOPIC,
   REGISTRY_SPARE_MISSES_OF_ALL,
-  REGISTRY_SPARE_MISSES_PER_ASKER,
+  REGISTRY_LIKELY_MISSES_PER_TOPIC,
 } from '../../core/limits/registry-limits.js';
 import type { Diagnosis } from '../../core/record/diagnosis.js';
 import { ConfluentApi } from './confluent-api.js';
@@ -59,8 +59,8 @@ export class SchemaRegistry {
     const connection = { ...settings, closed: this.closing.signal };
     this.api = settings.glue === undefined ? new ConfluentApi(connection) : new GlueApi(connection, settings.glue);
     this.clock = clock;
-    this.misses = new MissBudget(clock, REGISTRY_MISSES_PER_ASKER, REGISTRY_MISSES_OF_ALL);
-    this.spareMisses = new MissBudget(clock, REGISTRY_SPARE_MISSES_PER_ASKER, REGISTRY_SPARE_MISSES_OF_ALL);
+    this.misses = new MissBudget(clock, REGISTRY_MISSES_PER_TOPIC, REGISTRY_MISSES_OF_ALL);
+    this.spareMisses = new MissBudget(clock, REGISTRY_LIKELY_MISSES_PER_TOPIC, REGISTRY_SPARE_MISSES_OF_ALL);
     this.subjects = new SchemaSubjects(this.api, clock);
     this.earlier = new EarlierVersions(this.api, clock, (name) => this.lookUp(name));
     setMaxListeners(REGISTRY_FETCHES_MAX, this.closing.signal);

@@ -53,7 +53,7 @@ export const TYPING_MS = 300;
 
 export interface Checking extends Load<FilterCheck> {
   /** Runs the check at once, without the debounce delay. Without a target or a filter, the promise never settles. */
-  readonly askNow: () => Promise<FilterCheck>;
+  readonly checkNow: () => Promise<FilterCheck>;
   /** True if the filter hides fields. Only this check finds leaks, so the user is warned if it read too few records. */
   readonly isHiding: boolean;
   /** True if the user has agreed that consumers get more data. Changing the filter or the target resets it. */
@@ -74,7 +74,7 @@ export function useFindings(
   const checkIdentity = useMemo(() => ({}), [JSON.stringify(target), filter]);
   const [agreed, setAgreed] = useState<object>();
   const widen = agreed === checkIdentity;
-  const askNow = async (): Promise<FilterCheck> => {
+  const checkNow = async (): Promise<FilterCheck> => {
     if (!target || !filter) return new Promise<never>(() => {});
     const asked = { ...target, ...(widen && { widen }) };
     const check = await winnow.filters.check(asked, filter, hidesFields(filter) ? SAMPLE : undefined);
@@ -86,12 +86,18 @@ export function useFindings(
   const load = useLoad(
     async (signal) => {
       await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
-      return signal.aborted ? { findings: [] } : askNow();
+      return signal.aborted ? { findings: [] } : checkNow();
     },
     [checkIdentity, widen],
   );
   const isHiding = filter !== undefined && hidesFields(filter);
-  return { ...load, askNow, isHiding, widen, setWiden: (isAgreed) => setAgreed(isAgreed ? checkIdentity : undefined) };
+  return {
+    ...load,
+    checkNow,
+    isHiding,
+    widen,
+    setWiden: (isAgreed) => setAgreed(isAgreed ? checkIdentity : undefined),
+  };
 }
 
 /**
@@ -99,7 +105,7 @@ export function useFindings(
  * would refuse the change. If pressed before the checks are done, it waits for them. It then proceeds only if they find
  * no mistake, and no sign that the view would have more readers, or show more data, than the user may expect.
  */
-export function afterChecks(action: DialogAction, { value, error, askNow, isHiding, widen }: Checking): DialogAction {
+export function afterChecks(action: DialogAction, { value, error, checkNow, isHiding, widen }: Checking): DialogAction {
   if (leavesTenant(error) || (value !== undefined && isRefused(value))) return { ...action, isDisabled: true };
   const isRisky = value !== undefined && hasMistake(value);
   const mustBeSeen = (check: FilterCheck): boolean =>
@@ -110,7 +116,7 @@ export function afterChecks(action: DialogAction, { value, error, askNow, isHidi
     (isHiding && has(check, 'records_not_checked')) ||
     (has(check, 'shows_more') && !widen);
   const run = async (): Promise<unknown> => {
-    const isStopped = (value ?? error) === undefined && (await askNow().then(mustBeSeen, () => true));
+    const isStopped = (value ?? error) === undefined && (await checkNow().then(mustBeSeen, () => true));
     return isStopped ? undefined : action.run();
   };
   return { ...action, label: isRisky ? `${action.label} anyway` : action.label, isRisky: isRisky || widen, run };

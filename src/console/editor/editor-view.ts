@@ -98,7 +98,7 @@ export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () 
     shown().onSubmit(view.state.doc.toString());
     return true;
   };
-  const ask = (view: EditorView, isUp: boolean): boolean => {
+  const openListAtEdge = (view: EditorView, isUp: boolean): boolean => {
     const { doc: text, selection } = view.state;
     const [caret, edge] = [selection.main.head, isUp ? 0 : text.length].map((at) => view.coordsAtPos(at));
     // If the text has a line above (or below) the caret, let the arrow key move the caret instead.
@@ -109,8 +109,8 @@ export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () 
   const keys = [
     { key: 'Enter', run: (view: EditorView) => acceptCompletion(view) || submit(view), shift: insertNewline },
     { key: 'Tab', run: (view: EditorView) => acceptCompletion(view) || takeFirst(view) },
-    { key: 'ArrowDown', run: (view: EditorView) => moveCompletionSelection(true)(view) || ask(view, false) },
-    { key: 'ArrowUp', run: (view: EditorView) => moveCompletionSelection(false)(view) || ask(view, true) },
+    { key: 'ArrowDown', run: (view: EditorView) => moveCompletionSelection(true)(view) || openListAtEdge(view, false) },
+    { key: 'ArrowUp', run: (view: EditorView) => moveCompletionSelection(false)(view) || openListAtEdge(view, true) },
     { key: 'Escape', run: closeCompletion, stopPropagation: true },
     { key: 'Ctrl-Space', run: startCompletion },
   ];

@@ -78,11 +78,11 @@ export function FilterEditor(props: FilterEditorProps): VNode {
   useLayoutEffect(() => write(text), [text, isPlainText, isChecked, label, check]);
   useEffect(() => {
     let isWanted = true;
-    const ask = async (): Promise<void> => {
+    const runCheck = async (): Promise<void> => {
       const found = isChecked ? await fetchFindings(winnow, text, place) : [];
       if (isWanted) setCheck({ checked: text, findings: found });
     };
-    const timer = setTimeout(ask, isChecked ? CHECK_DELAY_MS : 0);
+    const timer = setTimeout(runCheck, isChecked ? CHECK_DELAY_MS : 0);
     return () => {
       isWanted = false;
       clearTimeout(timer);

@@ -8,12 +8,12 @@ import type { ShownCluster } from './place.js';
  */
 export async function withRegistry<T>(
   cluster: ShownCluster | undefined,
-  ask: (named?: { readonly registry: string }) => Promise<T>,
+  send: (named?: { readonly registry: string }) => Promise<T>,
 ): Promise<T> {
   try {
-    return await ask(cluster && { registry: cluster.name });
+    return await send(cluster && { registry: cluster.name });
   } catch (thrown) {
-    if (thrown instanceof ServiceError && thrown.problem.field === '/registry') return ask();
+    if (thrown instanceof ServiceError && thrown.problem.field === '/registry') return send();
     throw thrown;
   }
 }

@@ -69,16 +69,16 @@ function SavedFilter({ filter, latest, place, reload }: SavedFilterProps): VNode
   const { id, name, state, group_count: groupCount = 0, view_count: viewCount = 0 } = filter;
   const searchable = place && me.maySearch(toRequestFields(place)) ? place : undefined;
   const onClose = (): void => setDialog(undefined);
-  const asking = (verb: string, what: string, effect: string, change: () => Promise<unknown>): VNode => {
+  const confirmButton = (verb: string, what: string, effect: string, change: () => Promise<unknown>): VNode => {
     const isRisky = verb === 'Delete';
     const action = { label: verb, isRisky, isDisabled: isRisky && viewCount > 0, run: () => change().then(reload) };
-    const ask = (): void =>
+    const openDialog = (): void =>
       setDialog(
         <Dialog title={`${verb} ${what}?`} action={action} onClose={onClose}>
           {effect}
         </Dialog>,
       );
-    return <button onClick={ask}>{verb}</button>;
+    return <button onClick={openDialog}>{verb}</button>;
   };
   const drop = async (): Promise<void> => {
     if (((await winnow.filters.one(id)).group_count ?? 0) > groupCount)
@@ -104,7 +104,7 @@ function SavedFilter({ filter, latest, place, reload }: SavedFilterProps): VNode
             Search with it
           </a>
         )}
-        {me.may('filter:admin') && asking(verb, `revision ${one.revision}`, effect, toggle)}
+        {me.may('filter:admin') && confirmButton(verb, `revision ${one.revision}`, effect, toggle)}
       </>
     );
   };
@@ -123,8 +123,8 @@ function SavedFilter({ filter, latest, place, reload }: SavedFilterProps): VNode
         </h1>
         {me.may('filter:delete') &&
           isActive &&
-          asking('Archive', name, archiveEffect, () => winnow.filters.archive(id))}
-        {me.may('filter:delete') && asking('Delete', name, dropEffect, drop)}
+          confirmButton('Archive', name, archiveEffect, () => winnow.filters.archive(id))}
+        {me.may('filter:delete') && confirmButton('Delete', name, dropEffect, drop)}
         {me.may('filter:write') && isActive && (
           <button class="primary" onClick={revise}>
             Add a revision

@@ -121,11 +121,11 @@ export class SearchReader {
     const before = this.progress;
     const gained = (name: keyof Work | 'matched'): number =>
       (this.progress?.totals[name] ?? 0) - (before?.totals[name] ?? 0);
-    const mustAsk = (): boolean =>
+    const needsConfirmation = (): boolean =>
       limit !== undefined &&
       (gained('examined') >= UNASKED.examined || gained('examined_bytes') >= UNASKED.examined_bytes);
     let phase = await this.#reply(limit, signal);
-    while (phase === 'spent' && !mustAsk()) {
+    while (phase === 'spent' && !needsConfirmation()) {
       await this.#listener.whenWanted?.();
       phase = await this.#reply(limit && limit - gained('matched'), signal);
     }

@@ -1,7 +1,7 @@
 /**
  * The search screen. The URL holds its whole state, and only what is typed but not yet searched for is kept here.
  *
- * URL parameters: the topics (scope.ts), `ASKED`, `columns` (one path on each line), `split` (the histogram's field),
+ * URL parameters: the topics (scope.ts), `QUERY_PARAMS`, `columns` (one path on each line), `split` (the histogram's field),
  * `record` (`PARTITION:OFFSET`) with its `record_topic` if there are several topics, `switched` (switched-search.tsx),
  * and the panes `fields`, `conditions` and `explain`.
  */
@@ -55,7 +55,7 @@ import { TopicPicker } from './topic-picker.js';
 const NARROWING = ['q', 'partitions', 'from', 'to', 'since', 'until', 'key', 'latest'];
 
 /** A change of one of these starts another search. */
-const ASKED = [...NARROWING, 'as', 'codec', 'order', 'live'];
+const QUERY_PARAMS = [...NARROWING, 'as', 'codec', 'order', 'live'];
 
 /** A link can name any number of columns, and each costs a cell in every visible row. */
 const COLUMNS_MAX = 100;
@@ -366,7 +366,7 @@ function useRun(
     } catch (thrown) {
       return { error: errorOf(thrown) };
     }
-  }, [round, ...ASKED.map((name) => params[name])]);
+  }, [round, ...QUERY_PARAMS.map((name) => params[name])]);
   useEffect(() => {
     running.run?.resume();
     return () => running.run?.stop();

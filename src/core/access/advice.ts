@@ -27,7 +27,7 @@ interface TopicLocation {
   readonly broker?: string | undefined;
 }
 
-export function askFor(grants: readonly string[], role?: string): string {
+export function formatGrantRequest(grants: readonly string[], role?: string): string {
   const words = `the grant${grants.length > 1 ? 's' : ''} ${grants.join(' ')}`;
   // The sentence doesn't end with a grant, so that nobody copies the full stop along with the grant.
   return `Ask for ${role === undefined ? words : `the role ${role} or ${words}`} to do this.`;
@@ -37,7 +37,7 @@ export function askFor(grants: readonly string[], role?: string): string {
 export function askForAction(actions: readonly Action[], resource: Resource): string {
   const isIn = (role: 'operator' | 'owner'): boolean => actions.some((action) => ACTIONS_OF[role].includes(action));
   const role = actions[0] === 'source:read' ? 'searcher' : (['operator', 'owner'] as const).find(isIn);
-  return askFor([actionGrant(actions[0]!, resource)], role && roleFor(role, resource ?? {}));
+  return formatGrantRequest([actionGrant(actions[0]!, resource)], role && roleFor(role, resource ?? {}));
 }
 
 /**
@@ -47,17 +47,17 @@ export function askForRoute(asked: readonly (Scope | Action)[], params: unknown,
   const { name, stream = streamOfViews, topic = name, group } = params as Partial<Record<string, string>>;
   const resource = stream && topic ? { ...viewKey(stream, topic), ...(group && { group }) } : undefined;
   const [first] = asked;
-  if (first === 'admin' || first === 'index') return askFor([first], roleFor('operator', {}));
+  if (first === 'admin' || first === 'index') return formatGrantRequest([first], roleFor('operator', {}));
   const advice =
     first === 'scan'
-      ? askFor(['scan', 'stream:*/*'], roleFor('searcher', {}))
+      ? formatGrantRequest(['scan', 'stream:*/*'], roleFor('searcher', {}))
       : askForAction(asked as readonly Action[], resource);
   return resource === undefined ? `${advice} For less, put a stream and a topic in place of */*.` : advice;
 }
 
 /** Advice for reading a topic with any filter. */
 export function askToSearch(place: TopicLocation): string {
-  return askFor(grantsToSearch(place), roleToSearch(place));
+  return formatGrantRequest(grantsToSearch(place), roleToSearch(place));
 }
 
 export function roleToSearch({ source, broker }: TopicLocation): string {

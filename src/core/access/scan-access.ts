@@ -16,7 +16,7 @@
 import { isAllowed, refuse } from '../error-codes.js';
 import {
   actionGrant,
-  askFor,
+  formatGrantRequest,
   askToSearch,
   brokerGrantFor,
   grantsToSearch,
@@ -200,7 +200,7 @@ export function granted<W extends Wanted>(caller: Caller | undefined, wanted: W)
   if (lack === undefined) return wanted;
   if (source !== undefined && files.length === 0) refuseLack(lack, askToSearch({ ...wanted, source }));
   // `scan` needs some stream, even where a request names none.
-  return refuseLack(lack, askFor([...grantsToSearch({ source: source ?? ANY_LABEL }), ...files]));
+  return refuseLack(lack, formatGrantRequest([...grantsToSearch({ source: source ?? ANY_LABEL }), ...files]));
 }
 
 /** Returns `undefined` if one part alone allows the request. Otherwise returns what is missing, for the error. */
@@ -274,9 +274,9 @@ function scanAdvice(request: WantedScan, group: string | undefined, listenersBro
   const { source, segments = [], broker } = request;
   const files = storeGrantsFor(segments);
   const role = files.length === 0 ? roleToSearch(request) : undefined;
-  if (group === undefined) return askFor([...grantsToSearch(request), ...files], role);
+  if (group === undefined) return formatGrantRequest([...grantsToSearch(request), ...files], role);
   const onBroker = broker !== undefined && broker === listenersBroker ? [brokerGrantFor(broker, source)] : [];
-  return askFor([actionGrant('source:read', { ...source, group }), ...onBroker, ...files], role);
+  return formatGrantRequest([actionGrant('source:read', { ...source, group }), ...onBroker, ...files], role);
 }
 
 /** Returns a grant for each folder of the stored segments. */

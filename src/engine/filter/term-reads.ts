@@ -121,8 +121,8 @@ function readsOfExpression({ inputs, term: whole }: ExpressionLeaf): LeafRead[] 
         const { item } = term;
         read(item, true);
         const location = locateTerm(term.of);
-        const asked = item.term === 'constant' && typeof item.value === 'string' && { member: item.value };
-        if (location !== undefined) reads.push({ ...location, isDeep: true, ...asked });
+        const testedMember = item.term === 'constant' && typeof item.value === 'string' && { member: item.value };
+        if (location !== undefined) reads.push({ ...location, isDeep: true, ...testedMember });
         return undefined;
       }
       case 'call':

@@ -258,7 +258,7 @@ export class ScanPass {
     if (chunk !== undefined) {
       this.nextChunkBytesMax = activeFilters.worthReading(cursor.averageFrameBytes);
       if (chunk.nextOffset < chunk.end) {
-        this.askForChunkAfter(mark.previousOffset);
+        this.requestChunkAfter(mark.previousOffset);
         return;
       }
       // That was the last chunk. The log may end in offsets without records, so move the filters past those too.
@@ -274,7 +274,7 @@ export class ScanPass {
   }
 
   /** Brokers send whole batches, so the next chunk may begin with records that were read already. */
-  private askForChunkAfter(previousOffset: number): void {
+  private requestChunkAfter(previousOffset: number): void {
     this.chunk = undefined;
     this.segment = 0;
     this.mark = { position: 0, ordinal: INSIDE_A_BATCH, previousOffset };
@@ -321,7 +321,7 @@ export class ScanPass {
       this.mark = allStartAtLast ? { ...last.mark } : firstMark(context.spec);
     } else {
       activeFilters.startAtLast(hasFoundLast ? last.offset : Math.max(this.chunk.end - 1, 0));
-      this.askForChunkAfter(this.findLowestWantedOffset() - 1);
+      this.requestChunkAfter(this.findLowestWantedOffset() - 1);
     }
     activeFilters.gather(this.mark.previousOffset);
   }

@@ -25,7 +25,7 @@ import type { LeftOut, PageFault } from '../../api/page.js';
 import type { PagePolicy } from '../../api/policy.js';
 import type { StartInput } from '../../api/scan-request.js';
 import type { DiffPart, DiffReply, Origin, PreviewRecord, PreviewReply } from '../../api/preview.js';
-import type { AsksWhy, WithRejection } from '../../api/rejection.js';
+import type { WithRejectionRequest, WithRejection } from '../../api/rejection.js';
 import type { TenantMatches } from '../../api/tenant-sample.js';
 import type { Warning } from '../../api/warnings.js';
 import type { LogState, ReaderPosition } from '../../core/same-log.js';
@@ -383,7 +383,7 @@ export interface Explaining<Found> {
   readonly origin?: Origin | undefined;
 }
 
-export interface PreviewTask extends Explaining<PreviewFound>, AsksWhy {
+export interface PreviewTask extends Explaining<PreviewFound>, WithRejectionRequest {
   readonly kind: 'preview';
   readonly maxRecords: number;
   readonly explain: boolean;

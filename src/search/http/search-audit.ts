@@ -26,7 +26,7 @@ export class SearchAudit {
       group,
       ...(invert && { inverted: true }),
     };
-    audit.asks(topics.map((topic) => this.#of(topic)));
+    audit.setSubjects(topics.map((topic) => this.#of(topic)));
   }
 
   begin({ policy, topics }: SearchBegin): void {
@@ -53,7 +53,8 @@ export class SearchAudit {
       this.#audit.fails(problem.code, [this.#of(topic)]);
     }
     // If a grant is revoked, the audit should name the topics that the patterns found. `follow` can find more.
-    if (this.#counted.size > known) this.#audit.asks(Array.from(this.#counted.keys(), (topic) => this.#of(topic)));
+    if (this.#counted.size > known)
+      this.#audit.setSubjects(Array.from(this.#counted.keys(), (topic) => this.#of(topic)));
   }
 
   end(end: SearchEnd): void {
@@ -61,7 +62,7 @@ export class SearchAudit {
     if (end.sampledForHints !== undefined && !this.#disconnected.aborted)
       this.#audit.note(this.#subject, 0, end.sampledForHints);
     // If the broker has refused one topic, the reply ends with that problem, although the others were read.
-    if (end.problem === undefined) this.#audit.asks(Array.from(this.#refused, (topic) => this.#of(topic)));
+    if (end.problem === undefined) this.#audit.setSubjects(Array.from(this.#refused, (topic) => this.#of(topic)));
   }
 
   #read(topic: string | undefined, matched: number): void {

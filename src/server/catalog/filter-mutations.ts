@@ -73,14 +73,14 @@ function checkId(id: number): void {
 
 export async function revise(
   change: Change,
-  asked: { readonly filter_id: number; readonly expected_revision: number; readonly definition: Definition },
+  request: { readonly filter_id: number; readonly expected_revision: number; readonly definition: Definition },
 ): Promise<Revision> {
-  const encoded = encodeDefinition(asked.definition);
-  const filter = await livingFilter(change.sql, asked.filter_id);
-  if (filter.revision !== asked.expected_revision) {
+  const encoded = encodeDefinition(request.definition);
+  const filter = await livingFilter(change.sql, request.filter_id);
+  if (filter.revision !== request.expected_revision) {
     refuse(
       'conflict',
-      `The latest revision is ${filter.revision}, but expected_revision is ${asked.expected_revision}. Review ` +
+      `The latest revision is ${filter.revision}, but expected_revision is ${request.expected_revision}. Review ` +
         'the latest revision and try again.',
       {
         field: '/expected_revision',
@@ -131,18 +131,18 @@ export async function describe(
 /** Pauses or resumes a revision. The policy generation of bound groups doesn't change. */
 export async function setRevisionEnabled(
   change: Change,
-  asked: { readonly filter_id: number; readonly revision: number; readonly enabled: boolean },
+  request: { readonly filter_id: number; readonly revision: number; readonly enabled: boolean },
 ): Promise<Revision> {
-  const revision = await readRevision(change.sql, asked.filter_id, asked.revision);
-  if (revision.enabled === asked.enabled) return revision;
-  await change.sql.run('UPDATE filters SET changed_at = ? WHERE id = ?', change.make(), asked.filter_id);
+  const revision = await readRevision(change.sql, request.filter_id, request.revision);
+  if (revision.enabled === request.enabled) return revision;
+  await change.sql.run('UPDATE filters SET changed_at = ? WHERE id = ?', change.make(), request.filter_id);
   await change.sql.run(
     'UPDATE filter_revisions SET enabled = ? WHERE filter_id = ? AND revision = ?',
-    asked.enabled ? 1 : 0,
-    asked.filter_id,
-    asked.revision,
+    request.enabled ? 1 : 0,
+    request.filter_id,
+    request.revision,
   );
-  return { ...revision, enabled: asked.enabled };
+  return { ...revision, enabled: request.enabled };
 }
 
 export async function archive(change: Change, { filter_id }: { filter_id: number }): Promise<FilterObject> {

@@ -97,8 +97,8 @@ export class BackgroundBuilds {
   /** Acquires a turn and returns its release function. Returns undefined at shutdown, or if busy and not `mayWait`. */
   private async turn(mayWait: boolean): Promise<(() => void) | undefined> {
     const { turns, clock, stopped } = this.deps;
-    const ask = { shard: SHARD, units: 1, deadlineAtMs: mayWait ? Infinity : -Infinity };
-    const turn = await acquire(turns, ask, clock, stopped);
+    const permitRequest = { shard: SHARD, units: 1, deadlineAtMs: mayWait ? Infinity : -Infinity };
+    const turn = await acquire(turns, permitRequest, clock, stopped);
     return turn === null || 'refusal' in turn ? undefined : () => void turn.permit.release(clock.nowMs());
   }
 

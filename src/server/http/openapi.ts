@@ -4,7 +4,7 @@ import type { FastifyInstance, FastifySchema } from 'fastify';
 import type { Schema } from '../../api/check.js';
 import { ProblemSchema } from '../../api/problem.js';
 import { JSON_TYPE, LENIENT_TYPES, MSGPACK_TYPE, OBJECT_TYPES, PROBLEM_TYPE } from './accept.js';
-import { askedBy } from './auth/access.js';
+import { acceptedPermissions } from './auth/access.js';
 import { published } from './openapi-schemas.js';
 import type { RouteGroup, Route } from './route.js';
 import { BAD_REQUEST, PATH_EXAMPLES, UNAVAILABLE } from './routes/openapi-examples.js';
@@ -117,7 +117,7 @@ function paramsOf({ url, params }: Route): object {
 /** Returns the alternatives that let a caller in. */
 function securityOf({ access }: Route): Record<string, string[]>[] {
   if (access === 'open') return [];
-  return access === 'known' ? [{ caller: [] }] : askedBy(access).map((one) => ({ caller: [one] }));
+  return access === 'known' ? [{ caller: [] }] : acceptedPermissions(access).map((one) => ({ caller: [one] }));
 }
 
 function contentOf(app: FastifyInstance, { reply }: Route): object {

@@ -46,11 +46,11 @@ export function readinessOf(
 }
 
 /** Caches a check, and lets concurrent requests share one run of it. `silence` is the result if it doesn't answer. */
-function shared(clock: Clock, ask: ReadinessCheck, silence?: string): ReadinessCheck {
+function shared(clock: Clock, runCheck: ReadinessCheck, silence?: string): ReadinessCheck {
   let last = { fault: silence, atMs: -Infinity };
   let open: { readonly answered: Promise<void>; readonly sinceMs: number } | undefined;
   const renew = async (): Promise<void> => {
-    last = { fault: await ask(), atMs: clock.nowMs() };
+    last = { fault: await runCheck(), atMs: clock.nowMs() };
     open = undefined;
   };
   return async () => {

@@ -19,7 +19,7 @@ import { checked, type Checked, type Schema } from '../../api/check.js';
 import { encodeMsgpack } from '../../api/msgpack.js';
 import { Accept, CBOR_TYPE, JSON_TYPE, lenientReplyType, objectReplyType, type ObjectType } from './accept.js';
 import type { AppOptions, GaugeRounds } from './app-options.js';
-import { askedBy } from './auth/access.js';
+import { acceptedPermissions } from './auth/access.js';
 import { type CountedRoute, enterCaller } from './caller-limit.js';
 import { groupOf } from './routes/catalog-request.js';
 import type { RequestTrace } from './trace.js';
@@ -143,7 +143,7 @@ export function routeOptions(declared: Route, { needsCatalog }: RouteGroup, deps
       const { trace } = request;
       if (hasShard) trace.shard = shardOf(request.headers['winnow-shard']);
       if ('schema' in form && !isLenient) negotiateReplyType(request);
-      if (isOfGroup) trace.permit(askedBy(access) as readonly Action[], groupOf(request));
+      if (isOfGroup) trace.permit(acceptedPermissions(access) as readonly Action[], groupOf(request));
       if (needsCatalog) deps.catalog();
       await enterCaller(declared, request, deps.runner().callers);
       await declared.before?.({ ...deps, request, reply, trace });

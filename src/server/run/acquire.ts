@@ -25,13 +25,13 @@ export interface PermitRequest {
  */
 export function acquire(
   semaphore: FairSemaphore,
-  ask: PermitRequest,
+  wanted: PermitRequest,
   clock: Clock,
   signal: AbortSignal,
 ): Promise<{ readonly permit: Permit } | { readonly refusal: SemaphoreRefusal } | null> {
   if (signal.aborted) return Promise.resolve(null);
   let settle: (outcome: { readonly permit: Permit } | { readonly refusal: SemaphoreRefusal } | null) => void;
-  const { shard, units, deadlineAtMs, isDeferrable } = ask;
+  const { shard, units, deadlineAtMs, isDeferrable } = wanted;
   const decision = semaphore.take({ shard, units, deadlineAtMs, isDeferrable, nowMs: clock.nowMs() }, (refusal) =>
     settle(refusal === null && decision.state !== 'refused' ? { permit: decision.permit } : { refusal: refusal! }),
   );
@@ -53,25 +53,25 @@ export function acquire(
     };
     // A timer can fire slightly early, so set it again until the semaphore has answered.
     const awaitDeadline = (): void => {
-      const leftMs = Math.min(Math.max(ask.deadlineAtMs - clock.nowMs(), 1), TIMER_MS_MAX);
+      const leftMs = Math.min(Math.max(wanted.deadlineAtMs - clock.nowMs(), 1), TIMER_MS_MAX);
       timer = setTimeout(() => {
         semaphore.expire(clock.nowMs());
         if (!isSettled) awaitDeadline();
       }, leftMs);
     };
     signal.addEventListener('abort', onAbort, { once: true });
-    if (Number.isFinite(ask.deadlineAtMs)) awaitDeadline();
+    if (Number.isFinite(wanted.deadlineAtMs)) awaitDeadline();
   });
 }
 
 /** Like {@link acquire}, but counts a refusal and throws it. It also throws if `signal` aborts. */
 export async function acquireOrRefuse(
   semaphore: FairSemaphore,
-  ask: PermitRequest,
+  wanted: PermitRequest,
   { clock, metrics }: { readonly clock: Clock; readonly metrics: Pick<RunMetrics, 'recordRefusal'> },
   signal: AbortSignal,
 ): Promise<Permit> {
-  const entry = await acquire(semaphore, ask, clock, signal);
+  const entry = await acquire(semaphore, wanted, clock, signal);
   if (entry === null) return refuseClientGone();
   if ('permit' in entry) return entry.permit;
   metrics.recordRefusal(entry.refusal.reason);

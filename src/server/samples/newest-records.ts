@@ -46,7 +46,7 @@ export type SampleRequest =
 export function explainRange<Answer extends RangeRead>(
   runner: Runner,
   [kind, request]: SampleRequest,
-  asker: SampleContext,
+  context: SampleContext,
   disconnected: AbortSignal,
   view?: RemoteView,
 ): Promise<Answer> {
@@ -61,12 +61,12 @@ export function explainRange<Answer extends RangeRead>(
       runner,
       { ...request, view },
       plan,
-      { ...asker, arrivedAtMs: PROCESS_CLOCK.nowMs() },
+      { ...context, arrivedAtMs: PROCESS_CLOCK.nowMs() },
       disconnected,
     );
   // Use no `await` here: an async function would keep the request, whose body can be large, in memory.
   return runner
-    .prepareExplain(plan, request, asker, disconnected)
+    .prepareExplain(plan, request, context, disconnected)
     .then(({ prepared, job }) => runner.explain<Answer>(prepared, job, disconnected))
     .then(({ answer }) => answer);
 }
@@ -75,7 +75,7 @@ async function explainTopic<Answer extends RangeRead>(
   runner: Runner,
   request: RangeRequest & Pick<SearchedLog, 'view'> & RangeEnd,
   plan: (input: RangeInput) => ExplainPlan,
-  asker: SampleContext,
+  context: SampleContext,
   disconnected: AbortSignal,
 ): Promise<Answer> {
   const { source, store, broker, view, isolation, partition_id, from_offset, endOffset } = request;
@@ -87,9 +87,9 @@ async function explainTopic<Answer extends RangeRead>(
     });
   }
   const log = { source, view, ...(store && { store }), ...(broker && { broker }), ...(isolation && { isolation }) };
-  const sample = await Sample.begin<Answer>(runner, plan, request, asker, disconnected);
+  const sample = await Sample.begin<Answer>(runner, plan, request, context, disconnected);
   const partitions = partition_id === undefined ? undefined : [partition_id];
-  const ranges = await rangesOf(runner, { ...log, partitions }, { wantsVisibleEnd: true }, asker, disconnected);
+  const ranges = await rangesOf(runner, { ...log, partitions }, { wantsVisibleEnd: true }, context, disconnected);
   if (from_offset === undefined) await readNewest(sample, tailsOf(sample, log, ranges));
   else {
     const [origin, from] = [

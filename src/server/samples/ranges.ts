@@ -51,13 +51,13 @@ export async function rangesOf(
   runner: Runner,
   log: SearchedLog,
   times: Omit<WantedRanges, 'indexes'>,
-  asker: RequestContext,
+  context: RequestContext,
   signal: AbortSignal,
 ): Promise<LogRanges> {
-  const measure = runner.logs.measure(logOf(runner, log), { ...asker, signal });
+  const measure = runner.logs.measure(logOf(runner, log), { ...context, signal });
   const topic = await measure(log, { ...times, indexes: log.partitions }).catch(asRefusal);
   if (signal.aborted) refuseClientGone();
-  if (topic instanceof MissingTopic) return refuseMissing(runner, log, asker, signal);
+  if (topic instanceof MissingTopic) return refuseMissing(runner, log, context, signal);
   if (topic instanceof Refusal) throw topic;
   return rangesIn(topic, wantedOf(log, topic.ids), signal);
 }
@@ -110,22 +110,22 @@ function wantedOf({ source, partitions }: SearchedLog, ids: readonly number[]): 
 async function topicsToSuggest(
   runner: Runner,
   name: LogName,
-  asker: RequestContext,
+  context: RequestContext,
   signal: AbortSignal,
 ): Promise<FoundTopic[]> {
-  return asker.mayList?.() ? runner.logs.topics(name, {}, { ...asker, signal }).catch(() => []) : [];
+  return context.mayList?.() ? runner.logs.topics(name, {}, { ...context, signal }).catch(() => []) : [];
 }
 
 /** For a missing Kafka topic, returns the most similar existing name that isn't in `unfit`. */
 export async function similarTopic(
   runner: Runner,
   log: SearchedLog,
-  asker: RequestContext,
+  context: RequestContext,
   signal: AbortSignal,
   unfit: ReadonlySet<string>,
 ): Promise<string | undefined> {
   const { source, ...place } = log;
-  const names = (await topicsToSuggest(runner, place, asker, signal)).map(({ topic }) => topic);
+  const names = (await topicsToSuggest(runner, place, context, signal)).map(({ topic }) => topic);
   return nearestWord(
     source.topic,
     names.filter((name) => name !== source.topic && !unfit.has(name)),
@@ -136,12 +136,12 @@ export async function similarTopic(
 export async function refuseMissing(
   runner: Runner,
   log: SearchedLog,
-  asker: RequestContext,
+  context: RequestContext,
   signal: AbortSignal,
 ): Promise<never> {
   const { source, ...name } = log;
   const { title, hasOneStream } = runner.logs.of(name);
-  const all = await topicsToSuggest(runner, name, asker, signal);
+  const all = await topicsToSuggest(runner, name, context, signal);
   const inStream = all.filter(({ stream }) => stream === source.stream);
   const isStreamMissing = hasOneStream === false && all.length > 0 && inStream.length === 0;
   const near = isStreamMissing

@@ -55,7 +55,7 @@ export type PartRead = RangeRead | 'too_many' | 'failed';
 
 export class Sample<Answer extends RangeRead> {
   private readonly runner: Runner;
-  private readonly asker: SampleContext;
+  private readonly context: SampleContext;
   private readonly disconnected: AbortSignal;
   private readonly origins = new Set<Origin>();
   private readonly examinedIn = new Set<Origin | undefined>();
@@ -77,9 +77,9 @@ export class Sample<Answer extends RangeRead> {
   /** Set once a budget has left records unread. */
   private cutBy: RangeRead['budget'];
 
-  private constructor(runner: Runner, asker: SampleContext, disconnected: AbortSignal) {
+  private constructor(runner: Runner, context: SampleContext, disconnected: AbortSignal) {
     this.runner = runner;
-    this.asker = asker;
+    this.context = context;
     this.disconnected = disconnected;
   }
 
@@ -88,15 +88,15 @@ export class Sample<Answer extends RangeRead> {
     runner: Runner,
     plan: (input: RangeInput) => ExplainPlan,
     choice: RegistryChoice,
-    asker: SampleContext,
+    context: SampleContext,
     disconnected: AbortSignal,
   ): Promise<Sample<Answer>> {
-    const sample = new Sample<Answer>(runner, asker, disconnected);
+    const sample = new Sample<Answer>(runner, context, disconnected);
     const capped: typeof plan = (input) => {
       sample.deadlineMsMax = Math.min(DEADLINE_MS_MAX, input.caps.deadline_ms);
       return plan(input);
     };
-    const { prepared, job } = await runner.prepareExplain(capped, choice, asker, disconnected);
+    const { prepared, job } = await runner.prepareExplain(capped, choice, context, disconnected);
     const { answer, found } = await runner.explain<Answer>(prepared, job, disconnected);
     sample.spec = prepared.planned.spec;
     sample.deadlineMsMax = Math.max(sample.deadlineMsMax, sample.spec.budgets.deadline_ms);
@@ -143,10 +143,10 @@ export class Sample<Answer extends RangeRead> {
 
   /** Reads the parts in order, and returns how each ended. The list is shorter if the sample ends first. */
   async read(parts: readonly SamplePart[]): Promise<PartRead[]> {
-    const { runner, asker, disconnected } = this;
+    const { runner, context, disconnected } = this;
     const startedAtMs = PROCESS_CLOCK.nowMs();
     const deadlineAtMs = startedAtMs + this.deadlineMs - this.spentMs;
-    const slot = (await runner.admit(asker.shard, startedAtMs, disconnected, asker.callerId)) ?? refuseClientGone();
+    const slot = (await runner.admit(context.shard, startedAtMs, disconnected, context.callerId)) ?? refuseClientGone();
     const done = abortedBy([disconnected, runner.stopped]);
     const ahead: Promise<PreparedScan>[] = [];
     const reads: PartRead[] = [];
@@ -200,7 +200,7 @@ export class Sample<Answer extends RangeRead> {
   /** Finds the part's records as an unfiltered scan would, and fetches the first of them from a broker. */
   private async open(part: SamplePart, slot: ScanSlot, deadlineAtMs: number, stop: AbortSignal): Promise<PreparedScan> {
     const { place, schemas, from: offset, end } = part;
-    const { requestId, mayRead, rights } = this.asker;
+    const { requestId, mayRead, rights } = this.context;
     const listsIds = this.spec.schemas.some(({ isFetched }) => isFetched);
     if (listsIds && this.runner.registries.choose(place).name !== this.spec.registry)
       refuse('invalid_request', 'The filter lists ids of another schema registry. Sample this input by itself.');
@@ -258,7 +258,7 @@ export class Sample<Answer extends RangeRead> {
     this.tornBytes += answer.torn_bytes ?? 0;
     this.cutBy ??= answer.budget;
     if (answer.examined > 0) this.examinedIn.add(part.origin);
-    if (part.origin !== undefined) this.asker.onPart?.(part.origin, answer);
+    if (part.origin !== undefined) this.context.onPart?.(part.origin, answer);
     const fault = this.fetchedFaults.get(part);
     if (fault !== undefined && fault.offset < (answer.next_scan_offset ?? 0)) {
       const detail = `The view can't deliver the record at offset ${fault.offset} (${fault.reason}). A search lists all such records.`;

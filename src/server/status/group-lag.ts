@@ -84,7 +84,7 @@ export class LagMeasurement {
     const { runner, disconnected } = options;
     this.#options = options;
     this.#share = new LoopShare(options.clock);
-    this.#ranges = new SharedRanges(runner.logs, { ...this.#asker(), signal: disconnected });
+    this.#ranges = new SharedRanges(runner.logs, { ...this.#requestContext(), signal: disconnected });
   }
 
   /** A log that can't be read becomes a `problem` in the result. */
@@ -214,11 +214,11 @@ export class LagMeasurement {
 
   async #scan(query: ScanQuery): Promise<PlainPage> {
     const { runner, disconnected } = this.#options;
-    const page = await runner.readPage({ query, isCounted: false }, this.#asker(), disconnected);
+    const page = await runner.readPage({ query, isCounted: false }, this.#requestContext(), disconnected);
     return page.stop === 'deadline' || page.stop === 'cancelled' ? refuseLate() : page;
   }
 
-  #asker(): RequestContext {
+  #requestContext(): RequestContext {
     const { clock, rights, callerId } = this.#options;
     return { shard: STATUS_SHARD, arrivedAtMs: clock.nowMs(), requestId: STATUS_SHARD, rights, callerId };
   }

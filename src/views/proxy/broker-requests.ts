@@ -54,7 +54,7 @@ export class BrokerRequests {
    * an answer that is older than its call.
    */
   jointTopics(request: Request): Promise<readonly TopicMetadata[]> {
-    return this.#joint.ask(`${request.version} ${request.body.toString('latin1')}`, request, async (all) => {
+    return this.#joint.request(`${request.version} ${request.body.toString('latin1')}`, request, async (all) => {
       const topics = await this.topics(request);
       return all.map(() => topics);
     });

@@ -24,12 +24,12 @@ type PartitionOf<Of> = ValueOf<Of> extends { topics: readonly Topic<infer One>[]
 type Flat<Of> = ValueOf<Of> & { readonly partitions: readonly PartitionOf<Of>[] };
 
 export type FetchRequest = Flat<typeof FETCH.request>;
-export type AskedPartition = PartitionOf<typeof FETCH.request>;
+export type RequestedPartition = PartitionOf<typeof FETCH.request>;
 export type FetchedPartition = PartitionOf<typeof FETCH.reply>;
 export type ReplyTopic = Topic<Writable<FetchedPartition>>;
 /** A Fetch that the listener builds itself. Omitted fields get their default values. */
 export type OwnFetch = Partial<Omit<FetchRequest, 'partitions'>> & {
-  readonly partitions: readonly (Partial<AskedPartition> & FetchedPartitionName)[];
+  readonly partitions: readonly (Partial<RequestedPartition> & FetchedPartitionName)[];
 };
 export type ShareRequest = Flat<typeof SHARE_FETCH.request> & { readonly dropped: readonly FetchedPartitionName[] };
 export type AcquiredPartition = PartitionOf<typeof SHARE_FETCH.reply>;
@@ -40,8 +40,8 @@ export type Answered<Partition> = Writable<Partition> & FetchedPartitionName;
 /** A partition as the client requested it (`asked`) and as it is requested from the broker (`sent`). */
 export interface PartitionToServe {
   readonly key: string;
-  readonly asked: AskedPartition;
-  readonly sent: AskedPartition;
+  readonly asked: RequestedPartition;
+  readonly sent: RequestedPartition;
 }
 
 export function keyOf({ topic, index }: FetchedPartitionName): string {

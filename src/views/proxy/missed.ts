@@ -3,9 +3,9 @@
  */
 import { isBlank, readableEnd } from '../../connectors/kafka/client/fetch-ends.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
-import { type AskedPartition, type FetchedPartition, inOrderOf } from './fetch-messages.js';
+import { type RequestedPartition, type FetchedPartition, inOrderOf } from './fetch-messages.js';
 
-type Asked = Pick<AskedPartition, 'topic' | 'index' | 'offset'>;
+type Asked = Pick<RequestedPartition, 'topic' | 'index' | 'offset'>;
 
 interface Reply {
   readonly throttleMs: number;

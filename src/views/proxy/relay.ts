@@ -40,7 +40,7 @@ import { askOlderVersion } from './replies.js';
 import { hasReply, requestAfter, readRequest, replyBody, replyHeader } from './request.js';
 import { forAnyBroker, type Request, softwareNamed } from './request.js';
 import { Rights } from './rights.js';
-import { type AskTopics, topicsRequest } from './topic-ids.js';
+import { type RequestTopics, topicsRequest } from './topic-ids.js';
 import { FIRST_REQUEST, LAST_REPLIES, TransferWatch } from './transfer-watch.js';
 import { reset } from './transport.js';
 import { Upstream } from './upstream.js';
@@ -319,7 +319,7 @@ export class Relay {
     if (pause !== undefined && !LOGIN_APIS.has(name) && name !== 'Produce') await pause;
     if (name === 'Fetch' || name === 'ShareFetch') return this.fetch(name, request);
     if (name === 'ApiVersions' && this.upstream.broker === undefined && this.route.addresses.length > 1)
-      return rewriteReply(request, await this.askAnyBroker(request, body), this.context.cluster);
+      return rewriteReply(request, await this.sendToAnyBroker(request, body), this.context.cluster);
     return this.runHandlingSteps(request, body, message, overlap);
   }
 
@@ -385,7 +385,7 @@ export class Relay {
       ask: (...asked) =>
         overlap === 'lookup'
           ? this.brokerRequests.jointTopics(topicsRequest(request, ...asked))
-          : this.askTopics(request, ...asked),
+          : this.requestTopics(request, ...asked),
       topicNamed: (id) => topicIds.nameOf(id),
       forward: (changed) => {
         this.releaseBrokerReply();
@@ -412,7 +412,7 @@ export class Relay {
         isSteady: principal !== undefined && !hasTemporaryKey,
         hasAskedVersions: this.hasAskedVersions,
       },
-      confirmLogin: async () => void (link.isAccepted || (await this.askTopics(this.request!, [], 4))),
+      confirmLogin: async () => void (link.isAccepted || (await this.requestTopics(this.request!, [], 4))),
       ask: (name, version, body) =>
         this.brokerRequests.send(requestAfter(this.request!, name, version, Buffer.from(body))),
     });
@@ -430,7 +430,7 @@ export class Relay {
   private createFetchCall(kind: FetchCall['kind']): FetchCall {
     const { settings, cluster, readers, replies, topicIds, lostViews } = this.context;
     const { version, clientId, body } = this.request!;
-    const ask: AskTopics = (...asked) => this.askTopics(this.request!, ...asked);
+    const ask: RequestTopics = (...asked) => this.requestTopics(this.request!, ...asked);
     return {
       kind,
       version,
@@ -491,7 +491,7 @@ export class Relay {
     (await broker.read())?.release();
   }
 
-  private async askTopics(request: Request, ...asked: Parameters<AskTopics>): ReturnType<AskTopics> {
+  private async requestTopics(request: Request, ...asked: Parameters<RequestTopics>): ReturnType<RequestTopics> {
     await this.pipeline.answered;
     return this.brokerRequests.topics(topicsRequest(request, ...asked));
   }
@@ -592,7 +592,7 @@ export class Relay {
     if (this.isOnlyReplyLeft && this.client.socket.destroyed && !this.client.hasUnread) this.end();
   }
 
-  private async askAnyBroker(request: Request, body: Uint8Array): Promise<Buffer> {
+  private async sendToAnyBroker(request: Request, body: Uint8Array): Promise<Buffer> {
     this.reply = await this.upstream.greetAny(request, body);
     return replyBody(request, this.reply.bytes);
   }

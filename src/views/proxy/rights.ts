@@ -10,7 +10,7 @@ import { METADATA_IDS_FROM } from '../../connectors/kafka/protocol/messages.js';
 import { isAuthorized } from '../../connectors/kafka/protocol/operations.js';
 import type { ReadRight, ReadRights } from './exchange.js';
 import { RIGHTS_TRUSTED_MS } from './limits.js';
-import type { AskTopics, TopicMetadata } from './topic-ids.js';
+import type { RequestTopics, TopicMetadata } from './topic-ids.js';
 
 export class Rights {
   readonly #clock: Clock;
@@ -33,7 +33,7 @@ export class Rights {
   }
 
   /** Returns the right to read each topic, asking the broker if it isn't cached. The map may have other topics too. */
-  async toRead(names: readonly string[], ask: AskTopics, trustedMs = RIGHTS_TRUSTED_MS): Promise<ReadRights> {
+  async toRead(names: readonly string[], ask: RequestTopics, trustedMs = RIGHTS_TRUSTED_MS): Promise<ReadRights> {
     const nowMs = this.#clock.nowMs();
     this.#expire(trustedMs);
     if (names.every((name) => this.#known.has(name))) return this.#known;

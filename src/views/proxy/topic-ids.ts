@@ -11,16 +11,16 @@ import { requestAfter, type Request } from './request.js';
 export type TopicMetadata = ValueOf<typeof METADATA.reply>['topics'][number];
 
 /** Sends a Metadata request of the listener's own, which creates no topic, and returns the reply's topics. */
-export type AskTopics = (
+export type RequestTopics = (
   topics: Writable<ValueOf<typeof METADATA.request>['topics']>,
   version: number,
   wantsOperations?: boolean,
 ) => Promise<readonly TopicMetadata[]>;
 
-/** Builds the Metadata request for an {@link AskTopics}, with the client id of `request`. */
+/** Builds the Metadata request for an {@link RequestTopics}, with the client id of `request`. */
 export function topicsRequest(
   request: Request,
-  ...[topics, version, wantsTopicOperations = false]: Parameters<AskTopics>
+  ...[topics, version, wantsTopicOperations = false]: Parameters<RequestTopics>
 ): Request {
   const body = METADATA.request.write({ topics, createsTopics: false, wantsTopicOperations }, version);
   return requestAfter(request, 'Metadata', version, Buffer.from(body));
@@ -43,13 +43,13 @@ export class TopicIds {
   }
 
   /** Looks up the ids that aren't cached. Behind a balancer, another replica may have served the client's Metadata. */
-  async learn(ids: readonly string[], ask: AskTopics): Promise<void> {
+  async learn(ids: readonly string[], ask: RequestTopics): Promise<void> {
     const unknown = [...new Set(ids)].filter((id) => id !== NO_UUID && this.nameOf(id) === undefined);
     const topics = unknown.map((id) => ({ id }));
     if (topics.length > 0) await ask(topics, METADATA_BY_ID_FROM);
   }
 
-  async isReplaced({ topic, base_id }: Base, ask: AskTopics): Promise<boolean> {
+  async isReplaced({ topic, base_id }: Base, ask: RequestTopics): Promise<boolean> {
     if (this.clock.nowMs() - (this.seen.get(base_id)?.atMs ?? -Infinity) < BASE_TRUSTED_MS) return false;
     const [found] = await ask([{ name: topic }], METADATA_IDS_FROM);
     // An authorization error doesn't count as replaced: the broker also refuses this client's Fetch, and that error

@@ -10,7 +10,7 @@ import type { FetchJob, FetchPassReply, FetchTaskReply } from '../tasks/fetch/fe
 
 type RunPasses = (jobs: readonly FetchJob[], compileMs: number, signal: AbortSignal) => Promise<FetchTaskReply>;
 
-interface AskedPass {
+interface QueuedPass {
   readonly job: FetchJob;
   readonly compileMs: number;
   resolve(reply: FetchPassReply): void;
@@ -20,7 +20,7 @@ interface AskedPass {
 export class JointPasses {
   readonly #runPasses: RunPasses;
   /** The passes that were asked for in this turn of the event loop. */
-  readonly #asked = new Map<AbortSignal, AskedPass[]>();
+  readonly #asked = new Map<AbortSignal, QueuedPass[]>();
 
   constructor(runPasses: RunPasses) {
     this.#runPasses = runPasses;
@@ -39,7 +39,7 @@ export class JointPasses {
   }
 
   /** A worker task may run out of time before its last passes. Those go into the next task. */
-  async #runAll(left: AskedPass[], perTurn: number, signal: AbortSignal): Promise<void> {
+  async #runAll(left: QueuedPass[], perTurn: number, signal: AbortSignal): Promise<void> {
     while (left.length > 0) {
       const some = left.splice(0, perTurn);
       try {

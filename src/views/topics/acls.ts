@@ -19,7 +19,7 @@ import { roleNotes } from './roles.js';
 import type { AclAnswer, TopicAdmin } from './topic-admin.js';
 
 /** One request's cache of ACL lookups, by base (source topic). A thousand views of one base then need one lookup. */
-export type AskedBases = Map<string, Promise<BaseAnswer>>;
+export type BaseAclCache = Map<string, Promise<BaseAnswer>>;
 
 type BaseAnswer = GuardedBase & Pick<AclAnswer, 'error'> & { isEnforced(): Promise<boolean> };
 
@@ -28,7 +28,7 @@ export async function describeViewAccess(
   admin: TopicAdmin,
   name: string,
   base: string | undefined,
-  asked: AskedBases = new Map(),
+  asked: BaseAclCache = new Map(),
 ): Promise<ViewAccess | undefined> {
   if (!hasAcls(admin.rightsKind)) return accessByRoles(admin, name, base);
   try {
@@ -37,7 +37,7 @@ export async function describeViewAccess(
     if (answer.error === KAFKA_ERRORS.securityDisabled) return undefined;
     if (answer.error !== KAFKA_ERRORS.none) return await unlistedAccess(admin, name, whyUnlisted(answer));
     const acls = aclsIn(answer);
-    if (base !== undefined && !asked.has(base)) asked.set(base, askAboutBase(admin, base));
+    if (base !== undefined && !asked.has(base)) asked.set(base, lookUpBaseAcls(admin, base));
     const ofBase = base === undefined ? undefined : await asked.get(base);
     const own = ofBase?.own.isKnown ? ofBase.own : await ownPrincipal(admin.broker, [...acls, ...(ofBase?.acls ?? [])]);
     // A base without ACLs may be open by default, so rights on it prove nothing. Check the view's topic then.
@@ -56,7 +56,7 @@ export async function describeViewAccess(
   }
 }
 
-async function askAboutBase(admin: TopicAdmin, name: string): Promise<BaseAnswer> {
+async function lookUpBaseAcls(admin: TopicAdmin, name: string): Promise<BaseAnswer> {
   const [answer, operations] = await Promise.all([admin.acls(name), admin.operations(name)]);
   const acls = aclsIn(answer);
   const own = await ownPrincipal(admin.broker, acls);

@@ -5,7 +5,7 @@
 import type { StoredView } from '../../server/catalog/views/view.js';
 import type { Clock } from '../../core/clock.js';
 import type { ViewAccess } from '../../api/views.js';
-import { describeViewAccess, type AskedBases } from './acls.js';
+import { describeViewAccess, type BaseAclCache } from './acls.js';
 import type { TopicAdmin } from './topic-admin.js';
 
 /** How long a result is cached. The reconciler checks the write locks of views' topics at the same interval. */
@@ -40,20 +40,20 @@ export class KnownAccess {
    * Rechecks the views in `all` that are new or expired, and forgets views not in it. Concurrent calls share one run.
    */
   refresh(all: readonly StoredView[]): Promise<void> {
-    return (this.#refreshing ??= this.#ask(all).finally(() => (this.#refreshing = undefined)));
+    return (this.#refreshing ??= this.#checkView(all).finally(() => (this.#refreshing = undefined)));
   }
 
-  async #ask(all: readonly StoredView[]): Promise<void> {
+  async #checkView(all: readonly StoredView[]): Promise<void> {
     const guarded = all.filter((view) => view.private && view.state !== 'deleted');
     const keys = new Set(guarded.map(keyOf));
     this.#known = new Map([...this.#known].filter(([key]) => keys.has(key)));
     const sinceMs = this.#clock.nowMs() - TRUSTED_MS;
     const due = guarded.filter((view) => (this.#known.get(keyOf(view))?.atMs ?? -Infinity) <= sinceMs);
-    const bases: AskedBases = new Map();
-    const ask = async (view: StoredView) =>
+    const bases: BaseAclCache = new Map();
+    const checkView = async (view: StoredView) =>
       this.note(view, await describeViewAccess(this.#admin, view.name, view.topic, bases));
     for (let at = 0; at < due.length; at += VIEWS_PER_TURN)
-      await Promise.all(due.slice(at, at + VIEWS_PER_TURN).map(ask));
+      await Promise.all(due.slice(at, at + VIEWS_PER_TURN).map(checkView));
   }
 }
 

@@ -75,7 +75,7 @@ export async function logProxyRights(
   const withoutAcls = withoutAclsText(settings.broker);
   if (withoutAcls !== undefined) return log.info({}, withoutAcls);
   try {
-    const answer = await askPatiently(cluster, stopped);
+    const answer = await listAclsWithRetries(cluster, stopped);
     const why = whyUnlisted(answer);
     if (why !== undefined) log.info({}, uncheckedText(why, settings.broker));
     for (const warning of await hostAclWarnings(answer, settings.broker)) log.warn({}, warning);
@@ -86,7 +86,7 @@ export async function logProxyRights(
   }
 }
 
-async function askPatiently(cluster: Cluster, stopped: AbortSignal): Promise<AclAnswer> {
+async function listAclsWithRetries(cluster: Cluster, stopped: AbortSignal): Promise<AclAnswer> {
   for (let attempt = 1; ; attempt++) {
     try {
       // A long list must not hold up the other requests, so it has a connection of its own.

@@ -226,7 +226,7 @@ export class TopicAdmin {
 
   /** Lists the ACLs that apply to a topic's name, also by a prefix or a wildcard. The topic needn't exist. */
   acls(name: string): Promise<AclAnswer> {
-    return this.#aclRequests.ask('', name, (names) => this.#aclsOfEach(names));
+    return this.#aclRequests.request('', name, (names) => this.#aclsOfEach(names));
   }
 
   clusterAcls(): Promise<AclAnswer> {

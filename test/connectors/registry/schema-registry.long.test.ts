@@ -11,8 +11,8 @@ import {
   REGISTRY_FETCHES_PER_CALLER,
   REGISTRY_LATEST_MS,
   REGISTRY_MISSES_OF_ALL,
-  REGISTRY_MISSES_PER_ASKER,
-  REGISTRY_SPARE_MISSES_PER_ASKER,
+  REGISTRY_MISSES_PER_TOPIC,
+  REGISTRY_LIKELY_MISSES_PER_TOPIC,
   REGISTRY_REFERENCES_MAX,
   REGISTRY_REPLY_BYTES_MAX,
 } from '../../../src/core/limits/registry-limits.js';
@@ -236,7 +236,7 @@ describe('the schemas that records name', () => {
 });
 
 describe('a flood of unknown ids', () => {
-  const { burst, perSecond } = REGISTRY_MISSES_PER_ASKER;
+  const { burst, perSecond } = REGISTRY_MISSES_PER_TOPIC;
   const ids = (first: number, length: number): number[] => Array.from({ length }, (_, at) => first + at);
 
   it('costs a bounded number of requests, and keeps no real schema out for long', async () => {
@@ -261,7 +261,7 @@ describe('a flood of unknown ids', () => {
     expect(first.stillAnswered).toEqual({ cached: ['8'], idMax: 1008 });
     const second = await registry.answer(ids(100, 300), 'garbage');
     expect(second.stillAnswered).toEqual({ cached: ['8'], idMax: -1 });
-    expect(mock.requests).toHaveLength(burst + 1 + REGISTRY_SPARE_MISSES_PER_ASKER.burst);
+    expect(mock.requests).toHaveLength(burst + 1 + REGISTRY_LIKELY_MISSES_PER_TOPIC.burst);
   });
 
   it("in many topics costs a bounded number too, and doesn't keep a healthy topic from its new schema", async () => {

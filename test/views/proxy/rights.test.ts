@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import { OPERATIONS } from '../../../src/connectors/kafka/protocol/operations.js';
 import { Rights } from '../../../src/views/proxy/rights.js';
-import type { AskTopics, TopicMetadata } from '../../../src/views/proxy/topic-ids.js';
+import type { RequestTopics, TopicMetadata } from '../../../src/views/proxy/topic-ids.js';
 
 /** The manual promises that a revocation holds after a second. */
 const TRUSTED_MS = 1000;
@@ -20,7 +20,7 @@ class Connection {
   readonly rights = new Rights({ nowMs: () => this.nowMs });
 
   async rightOn(name: string): Promise<string | undefined> {
-    const ask: AskTopics = async (topics) => {
+    const ask: RequestTopics = async (topics) => {
       this.nowMs += this.delayMs;
       return this.answer === undefined ? [] : topics!.map((topic) => ({ ...topic, ...this.answer }) as TopicMetadata);
     };

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
-import { describeViewAccess, type AskedBases } from '../../../src/views/topics/acls.js';
+import { describeViewAccess, type BaseAclCache } from '../../../src/views/topics/acls.js';
 import { ownPrincipal } from '../../../src/views/topics/own-principal.js';
 import type { TopicAdmin } from '../../../src/views/topics/topic-admin.js';
 import { makeIdentity } from '../../support/certificates.js';
@@ -77,7 +77,7 @@ it('a list of readers says so if the login may be among them', async () => {
 });
 
 it("the views of one request ask once for their base's ACLs", async () => {
-  const [asked, bases]: [string[], AskedBases] = [[], new Map()];
+  const [asked, bases]: [string[], BaseAclCache] = [[], new Map()];
   const admin = adminOf('password', ['me'], asked);
   await Promise.all(['eu', 'us'].map((view) => describeViewAccess(admin, view, 'orders', bases)));
   expect(asked).toEqual(['eu', 'us', 'orders']);

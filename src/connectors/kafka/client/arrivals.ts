@@ -67,8 +67,8 @@ export class Arrivals {
     this.waiters.set(connectionName, all);
     void (async () => {
       while (all.size > 0) {
-        const asking = [...all];
-        const woken = await this.fetch(leader, isCommitted, connectionName, asking).catch(() => asking);
+        const currentWaiters = [...all];
+        const woken = await this.fetch(leader, isCommitted, connectionName, currentWaiters).catch(() => currentWaiters);
         for (const one of woken) if (all.delete(one)) one.wake();
       }
       this.waiters.delete(connectionName);
@@ -81,10 +81,10 @@ export class Arrivals {
     leader: BrokerAddress,
     isCommitted: boolean,
     connectionName: string,
-    asking: Waiter[],
+    currentWaiters: Waiter[],
   ): Promise<Waiter[]> {
     const lowest = new Map<string, Map<number, number>>();
-    for (const { topic, ends } of asking) {
+    for (const { topic, ends } of currentWaiters) {
       const offsets = lowest.get(topic) ?? new Map<number, number>();
       for (const [index, end] of ends) offsets.set(index, Math.min(end, offsets.get(index) ?? end));
       lowest.set(topic, offsets);
@@ -104,7 +104,7 @@ export class Arrivals {
         reached.set(`${one.index} ${name}`, end);
       }
     }
-    const woken = asking.filter(({ topic, ends }) =>
+    const woken = currentWaiters.filter(({ topic, ends }) =>
       [...ends].some(([index, end]) => (reached.get(`${index} ${topic}`) ?? 0) > end),
     );
     // A broker answers at once, and with nothing, while Winnow's quota is used up.

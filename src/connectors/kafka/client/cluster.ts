@@ -54,7 +54,7 @@ export class Cluster extends Retries {
   /** How often {@link close} was called. A closed cluster can be used again. */
   private closes = 0;
   private readonly jointTopics = new JointRequests<string, TopicOutline>((names) => names.length < JOINT_TOPICS_MAX);
-  private readonly askedTopics = new Map<string, Promise<TopicOutline>>();
+  private readonly topicsInFlight = new Map<string, Promise<TopicOutline>>();
   private readonly recentTopics = new RecentlyUsed<{ topic: TopicOutline; untilMs: number }>(
     RECENT_TOPICS_KEPT,
     Infinity,
@@ -143,13 +143,14 @@ export class Cluster extends Retries {
 
   /** Like {@link topic}, but calls that are made at the same time are batched into one Metadata request. */
   jointTopic(name: string): Promise<TopicOutline> {
-    return this.jointTopics.ask('', name, (names) => this.outlines(names));
+    return this.jointTopics.request('', name, (names) => this.outlines(names));
   }
 
   /** Like {@link jointTopic}, but a call also reuses a request for that topic that is already in flight. */
   sharedTopic(name: string): Promise<TopicOutline> {
-    const asked = this.askedTopics.get(name) ?? this.jointTopic(name).finally(() => this.askedTopics.delete(name));
-    this.askedTopics.set(name, asked);
+    const asked =
+      this.topicsInFlight.get(name) ?? this.jointTopic(name).finally(() => this.topicsInFlight.delete(name));
+    this.topicsInFlight.set(name, asked);
     return asked;
   }
 

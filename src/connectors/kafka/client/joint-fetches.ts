@@ -41,7 +41,7 @@ export class JointFetches {
       this.#cluster.sendSearchFetch(leader, batchesOfEach(fetches), { isFor: fetches.map(({ signal }) => signal) });
     if (fetch.bytesMax > JOINT_FETCH_BYTES_MAX) return (await send([fetch]))[0]!;
     const key = [leader.host, leader.port, fetch.topicId === '', fetch.isCommitted].join(' ');
-    return this.#requests.ask(key, fetch, async (fetches) => apart(await send(fetches)));
+    return this.#requests.request(key, fetch, async (fetches) => apart(await send(fetches)));
   }
 }
 

@@ -57,7 +57,7 @@ export class KafkaLog extends Cluster implements RemoteLog {
   async isViewTopic(topic: string, isListed: boolean, signal: AbortSignal): Promise<boolean | undefined> {
     // The catalog lists it as a view, so check only that it has no record. Through Winnow's proxy it would have some.
     if (isListed) return (await this.settled(signal, () => writtenTopics(this, [topic]))).get(topic) !== true;
-    const asked = this.#viewRequests.ask('', topic, async (names) => {
+    const asked = this.#viewRequests.request('', topic, async (names) => {
       const answers = await areViewTopics(this, names);
       return names.map((name) => answers.get(name)!);
     });

@@ -248,7 +248,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
     timeMs: number,
   ): Promise<ListedOffsets> {
     const key = [leader.host, leader.port, isCommitted, timeMs].join(' ');
-    return (isTime(timeMs) ? this.#timeRequests : this.#offsetRequests).ask(key, { topic, indexes }, (asked) =>
+    return (isTime(timeMs) ? this.#timeRequests : this.#offsetRequests).request(key, { topic, indexes }, (asked) =>
       this.#cluster.sendListOffsets(leader, offsetsOfEach(asked, isCommitted, timeMs)),
     );
   }

@@ -112,7 +112,7 @@ class Planner {
 
   /** Emits code that reads a `type` at `level`. `isCounted` is true if the enclosing block has counted the value. */
   private value(type: AvroType, node: number, level: number, isCounted: boolean): void {
-    if (this.isDepthAsked(level)) this.read(op.DEPTH, level);
+    if (this.needsDepthCheck(level)) this.read(op.DEPTH, level);
     this.checked = Math.max(this.checked, level);
     if (type.kind === 'union') return this.union(type, node, level, isCounted);
     if (type.kind === 'hidden') return this.value(type.type, NONE, level, isCounted);
@@ -173,7 +173,7 @@ class Planner {
   }
 
   /** True if a value at `level` may be too deep and no earlier instruction checks that. */
-  private isDepthAsked(level: number): boolean {
+  private needsDepthCheck(level: number): boolean {
     return this.isDepthBound && level > this.checked && (!this.isRooted || level > this.maxDepth);
   }
 
@@ -238,7 +238,7 @@ class Planner {
 
   private array(type: AvroArray, node: number, slot: number, level: number): void {
     const children = this.indexChildren(node);
-    if (children.length === 0 && isScalar(type.items) && !this.isDepthAsked(level + 1)) {
+    if (children.length === 0 && isScalar(type.items) && !this.needsDepthCheck(level + 1)) {
       this.count(op.LEAVES, slot, this.entryOf(type, slot), op.SCALARS[type.items.kind]);
       return;
     }

@@ -45,7 +45,7 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
   private batch = -1;
   /** How many of those rows were used. */
   private used = 0;
-  private lastAsked = -1;
+  private lastRequestedRow = -1;
   /** How many rows to walk next time. */
   private ahead = 1;
 
@@ -67,23 +67,24 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
   }
 
   judgeRows(image: Int32Array): number {
-    const { kernel, slots, first, lastAsked } = this;
-    if (kernel.pathOwner !== this || lastAsked < 0 || this.frames.payloadReasons[lastAsked] !== NO_REASON) return -1;
+    const { kernel, slots, first, lastRequestedRow } = this;
+    if (kernel.pathOwner !== this || lastRequestedRow < 0 || this.frames.payloadReasons[lastRequestedRow] !== NO_REASON)
+      return -1;
     if (!this.hasRowAnswers) {
       if (!this.hasRowImage) this.rowImage.set(image);
       kernel.exports.judgeRows(first, this.past - first, slots.count, slots.kinds.length);
       this.hasRowImage = true;
       this.hasRowAnswers = true;
     }
-    return lastAsked - first;
+    return lastRequestedRow - first;
   }
 
   get judgedAhead(): number {
-    return this.past - this.lastAsked - 1;
+    return this.past - this.lastRequestedRow - 1;
   }
 
   skipAlikeRows(most: number, payloadBytesMax: number): number {
-    const count = this.kernel.exports.countAlikeRows(this.lastAsked, most, payloadBytesMax);
+    const count = this.kernel.exports.countAlikeRows(this.lastRequestedRow, most, payloadBytesMax);
     this.used += count;
     return count;
   }
@@ -123,8 +124,8 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
     const { frames, slots } = this;
     if (this.batch !== frames.batch || row < this.first || row >= this.past) this.walkAhead(row);
     // A record that is requested twice counts once.
-    if (row !== this.lastAsked) this.used += 1;
-    this.lastAsked = row;
+    if (row !== this.lastRequestedRow) this.used += 1;
+    this.lastRequestedRow = row;
     slots.base = (row - this.first) * slots.count;
     return frames.payloadReasons[row]!;
   }
@@ -161,7 +162,7 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
     this.past = row + count;
     this.batch = frames.batch;
     this.used = 0;
-    this.lastAsked = -1;
+    this.lastRequestedRow = -1;
   }
 
   private load(image: Uint8Array): void {
@@ -179,6 +180,6 @@ export class JsonKernelWalker extends KernelWalker implements RowJudge {
     this.first = 0;
     this.past = 0;
     this.used = 0;
-    this.lastAsked = -1;
+    this.lastRequestedRow = -1;
   }
 }

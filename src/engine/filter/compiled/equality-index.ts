@@ -59,7 +59,7 @@ export class EqualityIndex {
   /** False if some filter has to be evaluated on every record. */
   readonly maySkipRejected: boolean;
   /** True if the top level of the index only tests headers. */
-  readonly asksHeadersOnly: boolean;
+  readonly testsHeadersOnly: boolean;
   /** How many evaluations the last `skipRejected` made on the records that it skipped. */
   evaluations = 0;
   private count = 0;
@@ -95,7 +95,7 @@ export class EqualityIndex {
     }
     this.groupsOf = builder.groupsOf;
     this.maySkipRejected = this.root.filters.length === 0;
-    this.asksHeadersOnly = this.root.asksHeadersOnly;
+    this.testsHeadersOnly = this.root.asksHeadersOnly;
   }
 
   /** Activates or deactivates a filter. All filters start inactive. */
@@ -129,7 +129,7 @@ export class EqualityIndex {
   /**
    * Skips the rows in `[from, end)` that all filters reject by headers alone, and returns the first row not skipped.
    * Returns `from` if header blocks can't be read in rows. It may stop early, for example so that the caller can check
-   * the clock. Call it only if `asksHeadersOnly` and `maySkipRejected` are true.
+   * the clock. Call it only if `testsHeadersOnly` and `maySkipRejected` are true.
    */
   skipRejected(frames: FrameTable, bytes: Uint8Array, from: number, end: number): number {
     const { headers } = this;
@@ -162,8 +162,9 @@ export class EqualityIndex {
     const found = branch.table.find(bytes, slots, base + branch.slot, this.record.headerTexts.walker);
     if (found === ABSENT) return true;
     if (found === UNKNOWN_VALUE) return false;
-    const { filters, asksHeadersOnly } = found === UNDECIDED ? branch.undecidedFor(slots, base) : branch.nodes[found]!;
-    if (!asksHeadersOnly || filters.length > (found === UNDECIDED ? 0 : FILTERS_AHEAD_MAX)) return false;
+    const { filters, asksHeadersOnly: testsHeadersOnly } =
+      found === UNDECIDED ? branch.undecidedFor(slots, base) : branch.nodes[found]!;
+    if (!testsHeadersOnly || filters.length > (found === UNDECIDED ? 0 : FILTERS_AHEAD_MAX)) return false;
     slots.base = base;
     for (let at = 0; at < filters.length; at++) {
       const filter = filters[at]!;
@@ -176,45 +177,45 @@ export class EqualityIndex {
 
   private reach(node: IndexNode): void {
     this.add(node.filters);
-    for (let at = 0; at < node.headers.length; at++) this.askHeader(node.headers[at]!);
-    for (let at = 0; at < node.sure.length; at++) this.askSure(node.sure[at]!);
-    for (let at = 0; at < node.guarded.length; at++) this.askGuarded(node.guarded[at]!);
-    for (let at = 0; at < node.gates.length; at++) this.askGate(node.gates[at]!);
+    for (let at = 0; at < node.headers.length; at++) this.visitHeaderBranch(node.headers[at]!);
+    for (let at = 0; at < node.sure.length; at++) this.visitPayloadBranch(node.sure[at]!);
+    for (let at = 0; at < node.guarded.length; at++) this.visitGuardedBranch(node.guarded[at]!);
+    for (let at = 0; at < node.gates.length; at++) this.visitGate(node.gates[at]!);
   }
 
-  private askGate(gate: Gate): void {
+  private visitGate(gate: Gate): void {
     if (gate.active === 0) return;
     const node = gate.active >= GATE_FILTERS_MIN && this.record.hasHeaders() ? gate.next() : null;
     if (node === null) this.add(gate.filters);
     else this.reach(node);
   }
 
-  private askHeader(branch: Branch): void {
+  private visitHeaderBranch(branch: Branch): void {
     if (branch.active === 0) return;
     if (this.record.hasHeaders()) this.follow(branch);
     else this.add(branch.filters);
   }
 
   /** Selects among filters that read the payload regardless of the headers. */
-  private askSure(branch: Branch): void {
+  private visitPayloadBranch(branch: Branch): void {
     if (branch.active === 0) return;
-    if (this.record.isContentTypeJudged()) this.askPayload(branch);
+    if (this.record.isContentTypeJudged()) this.followPayloadBranch(branch);
     else this.add(branch.filters);
   }
 
   /** Selects among filters whose header tests may decide before the payload is read. */
-  private askGuarded(branch: Branch): void {
+  private visitGuardedBranch(branch: Branch): void {
     if (branch.active === 0) return;
     const { record } = this;
     const isWorthReading =
       branch.source.isReady ||
       branch.active >= SHARED_READING_FILTERS_MIN ||
       record.payloadEnd - record.payloadStart <= branch.active * BYTES_PER_EVALUATION;
-    if (record.hasHeaders() && isWorthReading) this.askPayload(branch);
+    if (record.hasHeaders() && isWorthReading) this.followPayloadBranch(branch);
     else this.add(branch.filters);
   }
 
-  private askPayload(branch: Branch): void {
+  private followPayloadBranch(branch: Branch): void {
     const { source } = branch;
     if (source.isReady || source.load()) this.follow(branch);
     else this.add(branch.filters);

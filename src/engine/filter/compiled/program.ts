@@ -478,7 +478,7 @@ class FilterProgram implements InspectableProgram {
     }
     const rows = this.chooseRowSelector();
     if (!(rows ?? index).maySkipRejected) return 0;
-    if (rows === null && index.asksHeadersOnly) {
+    if (rows === null && index.testsHeadersOnly) {
       const count = index.skipRejected(frames, bytes, from, end) - from;
       prefilter?.passed(count, 0);
       return count;

@@ -87,7 +87,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
       if (this.isJsonOnly) return readJson(this.jsonStart(start, end), end);
       if (this.firstToken(start, end) === OPEN_OBJECT) {
         const result = readJson(start, end);
-        if (result === NO_REASON) return this.hasRegistry ? this.askRulesOfJson() : result;
+        if (result === NO_REASON) return this.hasRegistry ? this.checkJsonEncryption() : result;
       }
       record.expectHeaders();
     }
@@ -212,7 +212,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
   }
 
   /** A JSON object needs no schema, but the one in Confluent's header may encrypt its fields. */
-  private askRulesOfJson(): Reason {
+  private checkJsonEncryption(): Reason {
     const { record, names, headers, isKey } = this.parts;
     if (record.headersStart === record.headersEnd) return NO_REASON;
     record.expectHeaders();

@@ -58,7 +58,7 @@ export interface Condition {
   readonly test: Predicate;
   readonly columns: readonly Path[];
   /** The columns that the condition tests with `has()`. */
-  readonly asked: readonly Path[];
+  readonly presenceTested: readonly Path[];
   readonly doubts: readonly Doubt[];
   /** True for an expression on whole columns. There, only a type mismatch reveals that a column's type changed. */
   readonly computes: boolean;
@@ -74,13 +74,13 @@ export type Logic = number | { readonly isAny: boolean; readonly children: reado
 /** Splits a filter into its conditions. With `ofEvents` (Debezium's events), only `before` and `after` are rows. */
 export function splitConditions(root: Predicate, ofEvents: boolean): { logic: Logic; conditions: Condition[] } {
   const conditions: Condition[] = [];
-  const optional = new Set(askedColumns(root).map(pathKey));
+  const optional = new Set(presenceTestedColumns(root).map(pathKey));
   const literals = literalsByColumn(root);
   const columnsOf = (node: Predicate): Path[] =>
     distinct(payloadReadsOf(node).flatMap(({ path }) => columnOf(path, ofEvents)));
 
   const conditionOf = (leaf: Leaf, isNegated: boolean, twinsOf: TwinsOf): Condition => {
-    const [columns, asked] = [columnsOf(leaf), askedColumns(leaf)];
+    const [columns, presenceTested] = [columnsOf(leaf), presenceTestedColumns(leaf)];
     const tested = testedPaths(leaf).filter((path) => !ofEvents || columnOf(path, true).length > 0);
     const doubts = tested.map((path) => doubtOf('placeholder', UNAVAILABLE, path, () => placeholderTest(path)));
     for (const column of columns) {
@@ -88,7 +88,7 @@ export function splitConditions(root: Predicate, ofEvents: boolean): { logic: Lo
       // An absent column matches nothing, so a condition that asks for NULL would silently miss the row.
       const isAbsent = mayAskForNull(leaf, isNegated) ? absenceTest : lostColumnTest;
       // In `has(a) ? a == 1 : b == 1`, either may be absent.
-      if (!optional.has(pathKey(column)) && asked.length === 0)
+      if (!optional.has(pathKey(column)) && presenceTested.length === 0)
         doubts.push(
           doubtOf(isAbsent === absenceTest ? 'absent' : 'lost', CHANGED, column, () => isAbsent(names), names),
         );
@@ -102,7 +102,16 @@ export function splitConditions(root: Predicate, ofEvents: boolean): { logic: Lo
     const test: Predicate = isNegated ? { node: 'not', child: leaf } : leaf;
     const misfit = computes ? buildMisfitTest(leaf) : undefined;
     const infinity = leaf.node === 'expression' ? buildInfinityTest(leaf) : undefined;
-    return { name: `condition ${isNegated} ${textOf(leaf)}`, test, columns, asked, doubts, computes, misfit, infinity };
+    return {
+      name: `condition ${isNegated} ${textOf(leaf)}`,
+      test,
+      columns,
+      presenceTested,
+      doubts,
+      computes,
+      misfit,
+      infinity,
+    };
   };
 
   const logicOf = (node: Predicate, isNegated: boolean, outer: TwinsOf): Logic => {
@@ -158,17 +167,19 @@ function mayAskForNull(leaf: Leaf, isNegated: boolean): boolean {
 }
 
 /** Returns the columns whose presence is tested with `has()` or `in`. */
-function askedColumns(root: Predicate): Path[] {
-  const asked = payloadReadsOf(root).flatMap(({ path, member }) => (member === undefined ? [] : [[...path, member]]));
+function presenceTestedColumns(root: Predicate): Path[] {
+  const presenceTested = payloadReadsOf(root).flatMap(({ path, member }) =>
+    member === undefined ? [] : [[...path, member]],
+  );
   forEachLeaf(root, (leaf) => {
-    if (leaf.node === 'presence' && leaf.source.from === 'payload') asked.push([...leaf.source.path]);
+    if (leaf.node === 'presence' && leaf.source.from === 'payload') presenceTested.push([...leaf.source.path]);
     if (leaf.node !== 'expression') return;
     forEachTerm(leaf.term, (term) => {
       const input = term.term === 'present' ? leaf.inputs[term.index] : undefined;
-      if (input?.from === 'payload') asked.push([...input.path]);
+      if (input?.from === 'payload') presenceTested.push([...input.path]);
     });
   });
-  return asked.flatMap((path) => columnOf(path, false).filter(({ length }) => length === path.length));
+  return presenceTested.flatMap((path) => columnOf(path, false).filter(({ length }) => length === path.length));
 }
 
 /** The types of the literals that each column is compared with. Any of them is fine: `a == 1 || a == true` has two. */

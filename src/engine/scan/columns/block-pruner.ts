@@ -122,7 +122,7 @@ class BlockPruner {
   private readonly program: InspectableProgram;
   private readonly clock: Clock;
   private readonly endsAtMs: number;
-  private asked = 0;
+  private evaluationCount = 0;
   private unpackedBefore = unpackedSoFar();
   private isLate = false;
 
@@ -261,7 +261,7 @@ class BlockPruner {
   private classifyValue(condition: number, { values, starts }: LoadedColumn, code: number): number {
     const wasSlow = this.program.work > QUICK_WORK_MAX || unpackedSoFar() > this.unpackedBefore;
     this.unpackedBefore = unpackedSoFar();
-    const isDue = ++this.asked % EVALUATIONS_BETWEEN_CHECKS === 0 || wasSlow;
+    const isDue = ++this.evaluationCount % EVALUATIONS_BETWEEN_CHECKS === 0 || wasSlow;
     if (isDue) this.isLate ||= this.clock.nowMs() > this.endsAtMs;
     if (this.isLate) return FAULTED;
     this.program.begin(values, starts[code]!, starts[code + 1]!, 0, 0);

@@ -23,9 +23,19 @@ export function nameInStore(realRoot: string, real: string): string {
   return relative(realRoot, real).replaceAll(sep, '/').replace(VOLUME_FOLDERS, '').replace(/\/$/, '');
 }
 
-/** Throws `forbidden` unless the resolved path `reached` is the requested path `asked`, or is covered by the grants. */
-export function checkLink(grants: StoreGrants, store: string, asked: string, reached: string, field: string): void {
-  if (grants === undefined || reached === asked.replace(VOLUME_FOLDERS, '') || isGranted(grants, store, reached))
+/** Throws `forbidden` unless the resolved path `reached` is the requested path `requestedPath`, or is covered by the grants. */
+export function checkLink(
+  grants: StoreGrants,
+  store: string,
+  requestedPath: string,
+  reached: string,
+  field: string,
+): void {
+  if (
+    grants === undefined ||
+    reached === requestedPath.replace(VOLUME_FOLDERS, '') ||
+    isGranted(grants, store, reached)
+  )
     return;
   refuse(
     'forbidden',

@@ -13,10 +13,10 @@ export async function rowsIn(
   keys: readonly string[],
   ...values: readonly SqlValue[]
 ): Promise<SqlRow[]> {
-  const asked: Promise<readonly SqlRow[]>[] = [];
+  const queries: Promise<readonly SqlRow[]>[] = [];
   for (let from = 0; from < keys.length; from += KEYS_PER_STATEMENT) {
     const some = Array.from({ length: KEYS_PER_STATEMENT }, (_, at) => keys[from + at] ?? keys[from]!);
-    asked.push(sql.rows(`${statement} (${PLACEHOLDERS})`, ...values, ...some));
+    queries.push(sql.rows(`${statement} (${PLACEHOLDERS})`, ...values, ...some));
   }
-  return (await Promise.all(asked)).flat();
+  return (await Promise.all(queries)).flat();
 }

@@ -35,7 +35,7 @@ import { type Encoded, encodeDefinition, readRevision, revisionRow } from '../re
 import { filterOf, type GroupRow, revisionOf, textOf } from '../rows.js';
 import { allowsMoreSchemas } from '../selection.js';
 
-type Asked<Kind extends Mutation['kind']> = Extract<Mutation, { kind: Kind }>;
+type MutationOfKind<Kind extends Mutation['kind']> = Extract<Mutation, { kind: Kind }>;
 
 /** The parts of a saved revision that a binding needs. */
 interface Bindable {
@@ -45,7 +45,7 @@ interface Bindable {
   readonly selection: string;
 }
 
-export async function bind(change: Change, asked: Asked<'bind'>): Promise<GroupObject> {
+export async function bind(change: Change, asked: MutationOfKind<'bind'>): Promise<GroupObject> {
   const row = await groupRow(change.sql, asked.group);
   const saved = await readBindable(change.sql, asked.filter_id, asked.revision);
   const { binding } = row.group;
@@ -56,7 +56,7 @@ export async function bind(change: Change, asked: Asked<'bind'>): Promise<GroupO
 }
 
 /** Gives a group its filter, and with `create` first creates the group. A refused filter leaves no group. */
-export async function configureGroup(change: Change, asked: Asked<'configure_group'>): Promise<GroupObject> {
+export async function configureGroup(change: Change, asked: MutationOfKind<'configure_group'>): Promise<GroupObject> {
   const { group: key, create, expected_identity } = asked;
   const current = await findGroupRow(change.sql, key);
   if (current !== undefined) checkIdentity(current.group, expected_identity);
@@ -105,11 +105,11 @@ export async function chooseFilter(
   const fits = ({ beside }: Definition): boolean =>
     (named_codec === undefined || beside['codec'] === named_codec) && beside['validate'] === validate;
   if (bound !== undefined && row!.ran?.selection === wanted.selection && fits(bound)) {
-    const isAsked =
+    const isRequestedRevision =
       'filterId' in wanted
         ? wanted.filterId === bound.filter_id && wanted.revision === bound.revision
         : (await ownFilter(sql, key))?.id === bound.filter_id;
-    if (isAsked || !replace) return undefined;
+    if (isRequestedRevision || !replace) return undefined;
   }
   // If the group returns to an earlier definition whose revision is paused, `replace` saves a new revision instead.
   if (!('filterId' in wanted))
@@ -118,7 +118,7 @@ export async function chooseFilter(
   return wanted;
 }
 
-export async function unbind(change: Change, asked: Asked<'unbind'>): Promise<GroupObject> {
+export async function unbind(change: Change, asked: MutationOfKind<'unbind'>): Promise<GroupObject> {
   const row = await groupRow(change.sql, asked.group);
   checkIdentity(row.group, asked.expected_identity);
   const { binding } = row.group;
@@ -151,7 +151,7 @@ export async function deleteGroupFilter(change: Change, asked: { readonly group:
  * Deletes a group with its offsets and its own filter, and returns its last state. The name can be used for a new
  * group.
  */
-export async function deleteGroup(change: Change, asked: Asked<'delete_group'>): Promise<GroupObject> {
+export async function deleteGroup(change: Change, asked: MutationOfKind<'delete_group'>): Promise<GroupObject> {
   const row = await groupRow(change.sql, asked.group);
   checkIdentity(row.group, asked.expected_identity);
   const last = await dropOwn(change, row, await ownFilter(change.sql, asked.group));

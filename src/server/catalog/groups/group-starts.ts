@@ -20,7 +20,15 @@ import type {
   Start,
   StartNote,
 } from './start-note.js';
-import { afterAsking, afterStart, goesBack, hasSkipped, isResuming, createNotes, sentBack } from './start-rules.js';
+import {
+  afterOffsetFetch,
+  afterStart,
+  goesBack,
+  hasSkipped,
+  isResuming,
+  createNotes,
+  sentBack,
+} from './start-rules.js';
 
 const REMOVE_OLDEST = `DELETE FROM group_starts
   WHERE until_ms < (SELECT until_ms FROM group_starts ORDER BY until_ms DESC LIMIT 1 OFFSET ?)`;
@@ -74,7 +82,7 @@ export class SqlGroupStarts implements GroupStarts {
     return this.#change([{ owner, topic }], (table) => {
       for (const note of table.ofOwner(owner, topic))
         if (!note.isAsked && note.client === client && asked.has(note.partition))
-          table.put(afterAsking(note, table.nowMs));
+          table.put(afterOffsetFetch(note, table.nowMs));
     });
   }
 
@@ -124,11 +132,11 @@ export class SqlGroupStarts implements GroupStarts {
   }
 
   #change<Result>(wanted: Step['wanted'], run: (table: NoteTable) => Result): Promise<Result> {
-    return this.#changes.ask({ wanted, run }) as Promise<Result>;
+    return this.#changes.request({ wanted, run }) as Promise<Result>;
   }
 
   #read<Result>(wanted: Step['wanted'], run: (table: NoteTable) => Result): Promise<Result> {
-    return this.#reads.ask({ wanted, run }) as Promise<Result>;
+    return this.#reads.request({ wanted, run }) as Promise<Result>;
   }
 
   /** Runs the steps on a read-only snapshot first, because most change nothing (lag tools, consumers with commits). */

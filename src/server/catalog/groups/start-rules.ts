@@ -67,7 +67,7 @@ export function createNotes(
     const evidence = isSame ? (known?.evidence ?? 'none') : 'none';
     const unread = baseCommit === undefined ? unreadOf(known) : { from: baseCommit, to: end, isReached: false };
     const note = { ...common, partition, state, floor, start, end, resumes, evidence, unread };
-    return resumes && assignee.asksForEnd === 'first' ? afterAsking(note, nowMs) : note;
+    return resumes && assignee.asksForEnd === 'first' ? afterOffsetFetch(note, nowMs) : note;
   });
   for (const { partition, offset } of committed) {
     const unread = unreadOf(before.get(partition), offset);
@@ -132,7 +132,7 @@ export function startsEarlier(notes: readonly StartNote[]): boolean {
   return notes.some(({ state }) => startsBelow(state));
 }
 
-export function afterAsking(note: StartNote, nowMs: number): StartNote {
+export function afterOffsetFetch(note: StartNote, nowMs: number): StartNote {
   return { ...note, isAsked: true, untilMs: nowMs + RESUME_MS_MAX };
 }
 
@@ -177,7 +177,7 @@ export function goesBack(note: StartNote, { offset, jump }: Start, nowMs: number
 
 export function sentBack(note: StartNote, nowMs: number): StartNote {
   const unread = { ...note.unread!, isReached: false };
-  return { ...afterAsking(note, nowMs), state: 'due', floor: unread.from, resumes: true, unread };
+  return { ...afterOffsetFetch(note, nowMs), state: 'due', floor: unread.from, resumes: true, unread };
 }
 
 interface OpenNotes {

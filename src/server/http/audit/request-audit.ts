@@ -42,7 +42,7 @@ const REFUSALS: ReadonlySet<string> = new Set(['unauthenticated', 'forbidden']);
 export class RequestAudit {
   readonly #options: RequestAuditOptions;
   #reader: Reader;
-  #asked: readonly Subject[];
+  #subjects: readonly Subject[];
   /** By {@link viewKey}. */
   readonly #views = new Map<string, RemoteView['origin']>();
 
@@ -50,7 +50,7 @@ export class RequestAudit {
     const { headers, socket } = options.request;
     const { stream, topic, name } = options.path;
     this.#options = options;
-    this.#asked = [{ stream, topic, view: name }];
+    this.#subjects = [{ stream, topic, view: name }];
     this.#reader = {
       caller: null,
       login: headers.authorization === undefined ? 'none' : 'unknown',
@@ -65,8 +65,8 @@ export class RequestAudit {
   }
 
   /** Sets what the request wants to read, for the audit line of a refusal. Call it before permissions are checked. */
-  asks(subjects: readonly Subject[]): void {
-    if (subjects.length > 0) this.#asked = subjects;
+  setSubjects(subjects: readonly Subject[]): void {
+    if (subjects.length > 0) this.#subjects = subjects;
   }
 
   /** Registers that the topic `name` is a view. Later audit lines about it name the view's source topic and filter. */
@@ -80,7 +80,7 @@ export class RequestAudit {
   }
 
   /** Logs the failure if `code` is `unauthenticated` or `forbidden`. Other failures appear only in the request log. */
-  fails(code: string, subjects: readonly Subject[] = this.#asked): void {
+  fails(code: string, subjects: readonly Subject[] = this.#subjects): void {
     const { audit, route } = this.#options;
     if (!REFUSALS.has(code) || !READING_ROUTES.has(route.id ?? '')) return;
     for (const subject of subjects) audit?.note(this.#readOf(clipped(subject), code), 0);

@@ -19,7 +19,7 @@ export function sampleAudit(
   request: SourceRequest,
 ): <Answer extends SampleAnswer>(answer: Answer) => Answer {
   const sources = findRecordSources(request);
-  audit.asks(sources);
+  audit.setSubjects(sources);
   return (answer) => {
     const { examined, records = [], policy, policies } = answer;
     const digests = new Set((policies === undefined ? [policy] : [policies.a, policies.b]).map(digestOf));

@@ -25,7 +25,7 @@ export class ScanAudit {
       (this.#sources.length > 1 && filters.length > 1) || (isSparse && this.#sources.every(({ inline }) => inline));
     this.#filters = this.#isJoint ? [] : filters.map(({ group }) => ({ group }));
     const groups = this.#isJoint ? [undefined] : [...new Set(filters.map(({ group }) => group))];
-    audit.asks(this.#sources.flatMap((one) => groups.map((group) => ({ ...one, group }))));
+    audit.setSubjects(this.#sources.flatMap((one) => groups.map((group) => ({ ...one, group }))));
   }
 
   createObserver({ framed, reply }: ScanSpec): ScanObserver {

@@ -48,13 +48,13 @@ interface GuardDeps {
 
 /** The access check that runs before every route. */
 export class Guard {
-  private readonly isAsking: boolean;
+  private readonly requiresAuth: boolean;
   private readonly keys: KeyRing;
   private readonly provider: IdentityProvider | undefined;
   private readonly clock: WallClock;
 
-  private constructor(isAsking: boolean, { keys, wallClock }: GuardDeps, provider: IdentityProvider | undefined) {
-    this.isAsking = isAsking;
+  private constructor(requiresAuth: boolean, { keys, wallClock }: GuardDeps, provider: IdentityProvider | undefined) {
+    this.requiresAuth = requiresAuth;
     this.keys = keys;
     this.provider = provider;
     this.clock = wallClock;
@@ -71,7 +71,7 @@ export class Guard {
   /** Records the caller in the trace. Refuses unknown callers (401) and callers without the route's scope (403). */
   async admit(request: FastifyRequest, reply: FastifyReply): Promise<void> {
     const access = request.routeOptions.config.route?.access ?? 'admin';
-    if (access === 'open' || !this.isAsking) return;
+    if (access === 'open' || !this.requiresAuth) return;
     const shown = request.headers.authorization;
     if (shown === undefined) {
       reply.header('www-authenticate', REALM);
@@ -89,14 +89,14 @@ export class Guard {
       throw thrown;
     });
     request.trace.isCalledBy(caller, () => this.keys.current(caller));
-    const asked = askedBy(access);
+    const accepted = acceptedPermissions(access);
     // Some providers issue tokens to anybody in the world, so a token without rights doesn't satisfy `known`.
     const lack = request.routeOptions.config.route?.needsNoRights ? undefined : whyNoRights(caller);
-    if (lack === undefined && (access === 'known' || asked.some((one) => has(caller, one)))) return;
-    reply.header('www-authenticate', `${REALM}, error="insufficient_scope", scope="${asked.join(' ')}"`);
-    const why = lack ?? `Your API key or token needs the scope ${asked.join(' or ')}.`;
-    if (asked.length === 0) refuse('forbidden', why);
-    refuse('forbidden', `${why} ${askForRoute(asked, request.params, request.trace.listenersBroker)}`);
+    if (lack === undefined && (access === 'known' || accepted.some((one) => has(caller, one)))) return;
+    reply.header('www-authenticate', `${REALM}, error="insufficient_scope", scope="${accepted.join(' ')}"`);
+    const why = lack ?? `Your API key or token needs the scope ${accepted.join(' or ')}.`;
+    if (accepted.length === 0) refuse('forbidden', why);
+    refuse('forbidden', `${why} ${askForRoute(accepted, request.params, request.trace.listenersBroker)}`);
   }
 
   private async callerOf(shown: string): Promise<Caller> {
@@ -115,12 +115,12 @@ export class Guard {
 }
 
 /** Returns the scopes and actions that a route accepts. Any one of them is enough. */
-export function askedBy(access: Access): readonly (Scope | Action)[] {
+export function acceptedPermissions(access: Access): readonly (Scope | Action)[] {
   if (access === 'open' || access === 'known') return [];
   return typeof access === 'string' ? [access] : access;
 }
 
-function has(caller: Caller, asked: Scope | Action): boolean {
-  const scope = SCOPES.find((one) => one === asked);
-  return scope === undefined ? mayDoSomewhere(caller, asked as Action) : caller.grant.scopes.includes(scope);
+function has(caller: Caller, accepted: Scope | Action): boolean {
+  const scope = SCOPES.find((one) => one === accepted);
+  return scope === undefined ? mayDoSomewhere(caller, accepted as Action) : caller.grant.scopes.includes(scope);
 }

@@ -208,8 +208,17 @@ export function explained<Answer extends RangeRead>(
   const mayScan = source && segments === undefined && topicAccess(trace, { ...request, source, partitions });
   const mayRead = mayScan && ((): boolean => mayScan() && view?.mayRead() !== false);
   const { shard, callerId, arrivedAtMs, requestId, mayList, baseOfView, rights, disconnected } = trace;
-  const asker = { shard, callerId, arrivedAtMs, requestId, mayList, baseOfView, rights, ...(mayRead && { mayRead }) };
-  return explainRange<Answer>(runner(), sampleRequest, { ...asker, onPart }, disconnected, view?.log).then(noted);
+  const requester = {
+    shard,
+    callerId,
+    arrivedAtMs,
+    requestId,
+    mayList,
+    baseOfView,
+    rights,
+    ...(mayRead && { mayRead }),
+  };
+  return explainRange<Answer>(runner(), sampleRequest, { ...requester, onPart }, disconnected, view?.log).then(noted);
 }
 
 /** Like {@link explained}, but the topic may be a view. */
@@ -220,7 +229,7 @@ export function explainedByName<Answer extends RangeRead>(
   const [, request] = sampleRequest;
   const { source, broker, schemas } = request;
   if (source === undefined || broker === undefined) return explained(call, sampleRequest);
-  call.trace.audit.asks(findRecordSources(request));
+  call.trace.audit.setSubjects(findRecordSources(request));
   topicAccess(call.trace, { source, broker });
   return namedView(call, { source, broker, schemas }).then((view) => explained(call, sampleRequest, request, view));
 }

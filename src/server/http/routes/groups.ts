@@ -298,7 +298,7 @@ export const GROUPS: RouteGroup = {
 
 async function previewGroup(call: GroupCall, body: PreviewRequest): Promise<PreviewReply> {
   const { group, trace, runner, catalog } = call;
-  if (body.segments !== undefined) trace.audit.asks(findRecordSources(body));
+  if (body.segments !== undefined) trace.audit.setSubjects(findRecordSources(body));
   const { segments, store, broker } = granted(trace.caller, body);
   const { revision } = await groupFilter(catalog(), group);
   const filter = { ...runnableEntryOf(revision), schemas: body.schemas ?? [] };

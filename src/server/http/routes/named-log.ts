@@ -1,5 +1,11 @@
 /** Checks the store or broker that a reset, skip or heartbeat names, or finds it (docs/operating/access-control.md). */
-import { actionGrant, askFor, brokerGrantFor, roleToSearch, storeGrantFor } from '../../../core/access/advice.js';
+import {
+  actionGrant,
+  formatGrantRequest,
+  brokerGrantFor,
+  roleToSearch,
+  storeGrantFor,
+} from '../../../core/access/advice.js';
 import { mayDo } from '../../../core/access/caller.js';
 import { type Grant, partsOf } from '../../../core/access/grant.js';
 import { isGranted } from '../../../core/access/grant-pattern.js';
@@ -34,7 +40,10 @@ export async function checkNamedLog(
   const logSource = (await catalog().progress.of(group))?.place;
   if (typeof logSource === 'object' && isNamed(logSource)) return;
   const grant = store === undefined ? brokerGrantFor(name, group) : `${storeGrantFor(name, path)}*`;
-  const advice = askFor([actionGrant('offset:store', group), grant], roleToSearch({ source: group, [kind]: name }));
+  const advice = formatGrantRequest(
+    [actionGrant('offset:store', group), grant],
+    roleToSearch({ source: group, [kind]: name }),
+  );
   refuse('forbidden', `The group doesn't read from this ${kind}, so your API key or token may not name it. ${advice}`, {
     field: `/${kind}`,
   });

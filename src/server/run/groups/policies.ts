@@ -301,7 +301,7 @@ export class Policies {
    */
   listenerStops(key: GroupKey): Promise<ListenerStops> {
     if (!isViewKey(key)) return this.reads.lookUp('', ({ progress }) => progress.listenerStops(key));
-    return this.stopLookups.ask(key.stream, key.topic, (names) =>
+    return this.stopLookups.request(key.stream, key.topic, (names) =>
       this.reads.lookUp('', ({ progress }) => progress.stopsOfViews(key.stream, names)),
     );
   }

@@ -55,12 +55,12 @@ export async function compareChange(
   const { caller } = call.trace;
   const last = await call.catalog().lastDelivery(stream, name);
   const next = { ...request.view, definition };
-  const isAsked = (isGuarded(next) || wasGuarded(last)) && !repeats(last, next);
+  const needsComparison = (isGuarded(next) || wasGuarded(last)) && !repeats(last, next);
   return {
     ...request,
     definition,
-    ...(isAsked && last.state !== 'unused' ? await compared(call, last, next) : { last, gains: [] }),
-    isStrict: isAsked && call.config.views.strict,
+    ...(needsComparison && last.state !== 'unused' ? await compared(call, last, next) : { last, gains: [] }),
+    isStrict: needsComparison && call.config.views.strict,
     mayRead: caller === undefined || mayDo(caller, 'filter:read', viewKey(stream, name)),
     twinNotes: await twinNotes(call, next),
   };

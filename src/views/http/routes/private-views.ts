@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import { topicAccess } from '../../../core/access/scan-access.js';
 import { asRefusal, refuse } from '../../../core/error-codes.js';
-import { describeViewAccess, type AskedBases, unlistedAccess } from '../../topics/acls.js';
+import { describeViewAccess, type BaseAclCache, unlistedAccess } from '../../topics/acls.js';
 import { missingRights } from '../../topics/missing-rights.js';
 import type { ViewAccess, ViewProblem } from '../../../api/views.js';
 import type { KafkaSide } from '../../../server/http/app-options.js';
@@ -63,7 +63,7 @@ export async function accessInStatus(
   { admin, knownAccess }: KafkaSide,
   view: StoredView,
   mayManageBase: boolean,
-  asked?: AskedBases,
+  asked?: BaseAclCache,
 ): Promise<ViewAccess | undefined> {
   if (!view.private || view.state === 'deleted') return undefined;
   const access = describeViewAccess(admin, view.name, mayManageBase ? view.topic : undefined, asked);

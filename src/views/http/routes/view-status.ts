@@ -10,7 +10,7 @@ import { hidesFields } from '../../../core/options/filter-options.js';
 import { viewKey } from '../../../core/view-key.js';
 import { KafkaGroupLag, type KafkaLagOptions } from '../../status/kafka-group-lag.js';
 import { unjudgedRowProblems } from '../../status/unjudged-rows.js';
-import type { AskedBases } from '../../topics/acls.js';
+import type { BaseAclCache } from '../../topics/acls.js';
 import { fallOf } from '../../positions/falls.js';
 import { deletionWarning } from '../../topics/other-winnow.js';
 import type { ViewFigures } from '../../../api/group-status.js';
@@ -82,7 +82,7 @@ export async function statusesOf(
     };
   };
   const mayManage = (topic: ViewName): boolean => MANAGE_VIEW.some((action) => may(call, action, topic));
-  const askedBases: AskedBases = new Map();
+  const askedBases: BaseAclCache = new Map();
   const accessIfShown = async (view: StoredView) =>
     mayManage(view) ? accessInStatus(kafka, view, mayManage({ ...view, name: view.topic }), askedBases) : undefined;
   const inTurn = async () => {

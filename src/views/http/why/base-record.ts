@@ -17,7 +17,7 @@ import { runnableEntryOf } from '../../../server/run/definition.js';
 import { EVERY_RECORD, explainRange } from '../../../server/samples/newest-records.js';
 import type { LogChunk, ResolvedEntry } from '../../status/record-fate.js';
 import type { PreviewReply, PreviewRequest } from '../../../api/preview.js';
-import type { AsksWhy, WithRejection } from '../../../api/rejection.js';
+import type { WithRejectionRequest, WithRejection } from '../../../api/rejection.js';
 import type { TestedField, WhyReply, WhyVerdict } from '../../../api/view-why.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { kafkaOf } from '../routes/view-call.js';
@@ -130,7 +130,7 @@ function lackText(fields: readonly TestedField[]): string {
 /** Previews the first record at or after the offset. */
 async function preview(
   { call, view, partition, offset }: AskedRecord,
-  filter: PreviewRequest & AsksWhy,
+  filter: PreviewRequest & WithRejectionRequest,
 ): Promise<Previewed> {
   const { shard, callerId, arrivedAtMs, requestId, mayList, baseOfView, rights, disconnected } = call.trace;
   const asker = { shard, callerId, arrivedAtMs, requestId, mayList, baseOfView, rights };

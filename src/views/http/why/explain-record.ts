@@ -33,7 +33,7 @@ export async function explainRecord(call: RouteCall, { partition_id, offset, gro
   const view = await livingView(call);
   const { stream, topic, name } = view;
   const subject = { stream, topic, broker: stream, view: name, filter_digest: view.binding?.digest };
-  call.trace.audit.asks([subject]);
+  call.trace.audit.setSubjects([subject]);
   // A denial reveals the base's name. That is no leak, because `filter:read` on the view shows the name anyway.
   topicAccess(call.trace, { source: { stream, topic }, broker: stream });
   const asked = { call, view, partition: partition_id, offset };

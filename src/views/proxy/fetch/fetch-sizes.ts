@@ -10,7 +10,7 @@ import { FILTERED_BYTES_MAX } from '../../../core/limits/fetch-limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import type { FetchCall } from '../exchange.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
-import { type AskedPartition, type FetchRequest, keyOf } from '../fetch-messages.js';
+import { type RequestedPartition, type FetchRequest, keyOf } from '../fetch-messages.js';
 import type { TurnEntry } from './partition-turns.js';
 
 type Limits = Pick<FetchRequest, 'bytesMax' | 'partitions'>;
@@ -54,7 +54,7 @@ export class FetchSizes {
   }
 
   /** Returns the limit and the partitions for the broker. Call it once for each request. */
-  toAsk(call: FetchCall, request: FetchRequest, taken: readonly TurnEntry[]): Limits {
+  chooseBrokerLimits(call: FetchCall, request: FetchRequest, taken: readonly TurnEntry[]): Limits {
     const isNarrow = this.#narrowFetches > 0;
     if (isNarrow) this.#narrowFetches -= 1;
     const sizes = taken.map(({ key, sent }) => {
@@ -67,7 +67,7 @@ export class FetchSizes {
     const partOf = (bytes: number, index: number): number => Math.floor((sizes[index]! * bytes) / sum);
     const isMore = wanted > request.bytesMax || taken.some(({ sent }, index) => partOf(wanted, index) > sent.bytesMax);
     const spare = isMore ? call.spare(wanted) : 0;
-    const partitions = new Map<string, AskedPartition>();
+    const partitions = new Map<string, RequestedPartition>();
     for (const [index, { sent }] of taken.entries()) {
       const key = keyOf(sent);
       // A source topic and its views share one entry. They stay at the same offset only while all their matches fit.

@@ -27,7 +27,7 @@ import type { ReaderOfTopic } from './selections.js';
 import type { Warnings } from './warnings.js';
 import type { QuietPartition, ViewAnswer, ViewRead } from '../view-logs/view-read.js';
 import type { LogEnds } from './log-ends.js';
-import type { AskedPartition, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
+import type { RequestedPartition, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
 import type { RejectedRanges } from './progress.js';
 import type { FetchRoute, Route } from './gate.js';
 
@@ -62,11 +62,11 @@ export class FetchWatch {
   /** From then on the client is owed its reply. */
   #dueAtMs: number;
   #reportedAtMs = -Infinity;
-  #causes: Map<AskedPartition, PartitionWait | 'excused'> | undefined;
+  #causes: Map<RequestedPartition, PartitionWait | 'excused'> | undefined;
   /** Those whose fetch cache hasn't heard from the broker lately, so that its end proves nothing. */
-  #doubted: Set<AskedPartition> | undefined;
+  #doubted: Set<RequestedPartition> | undefined;
   /** Those that the broker wasn't asked for, because another reading of their partition had its turn. */
-  #deferred: Set<AskedPartition> | undefined;
+  #deferred: Set<RequestedPartition> | undefined;
 
   /** Call {@link end} in any case. */
   constructor(
@@ -117,22 +117,22 @@ export class FetchWatch {
   }
 
   /** Names why a partition gets no further than `wait.offset`. */
-  explain(asked: AskedPartition, wait: PartitionWait): void {
+  explain(asked: RequestedPartition, wait: PartitionWait): void {
     (this.#causes ??= new Map()).set(asked, wait);
   }
 
   /** For a partition that has to wait for its turn in a later request. */
-  defer(asked: AskedPartition): void {
+  defer(asked: RequestedPartition): void {
     (this.#deferred ??= new Set()).add(asked);
   }
 
   /** For a partition that is meant to get nothing. */
-  excuse(asked: AskedPartition): void {
+  excuse(asked: RequestedPartition): void {
     (this.#causes ??= new Map()).set(asked, 'excused');
   }
 
   /** `served` is undefined if the Fetch has failed. */
-  end(served: ReadonlyMap<AskedPartition, FetchedPartition> | undefined, rejectedRanges: RejectedRanges): void {
+  end(served: ReadonlyMap<RequestedPartition, FetchedPartition> | undefined, rejectedRanges: RejectedRanges): void {
     clearInterval(this.#timer);
     this.#step = undefined;
     // A client that the broker hasn't answered may not even have logged in.
@@ -251,7 +251,7 @@ export class FetchWatch {
   }
 
   /** Undefined if it isn't known whose filter applies, or if the client has no right to the view. */
-  #readingOf({ topic }: AskedPartition): ReaderOfTopic | undefined {
+  #readingOf({ topic }: RequestedPartition): ReaderOfTopic | undefined {
     const { policies, settings } = this.#context.options;
     const route = this.#routes.get(topic)!;
     if (route.is === 'open') return route;
@@ -262,7 +262,7 @@ export class FetchWatch {
   }
 
   /** True for a view that somebody has paused or deleted. */
-  #isClosed({ topic }: AskedPartition): boolean {
+  #isClosed({ topic }: RequestedPartition): boolean {
     const route = this.#routes.get(topic)!;
     return route.is === 'closed' && (route.why.reason === 'view_paused' || route.why.reason === 'view_deleted');
   }
@@ -276,7 +276,7 @@ export class FetchWatch {
   }
 
   /** For a wait that no fault or problem explains. */
-  #detailOf(asked: AskedPartition, { topic }: ReaderOfTopic, answer: Answer | undefined): string {
+  #detailOf(asked: RequestedPartition, { topic }: ReaderOfTopic, answer: Answer | undefined): string {
     const error = answer?.fetched.error ?? KAFKA_ERRORS.none;
     if (error !== KAFKA_ERRORS.none) return `The broker answers with Kafka's error code ${error}.`;
     const route = this.#routes.get(asked.topic)!;
@@ -289,7 +289,7 @@ export class FetchWatch {
   }
 
   /** While the Fetch is under way, its step holds up all its partitions. Afterwards each has its own cause. */
-  #causeOf(asked: AskedPartition, answer: Answer | undefined, needsLogin: boolean): StallCause {
+  #causeOf(asked: RequestedPartition, answer: Answer | undefined, needsLogin: boolean): StallCause {
     const step = this.#step;
     if (step === 'forwarding' && this.#call.isWaitingForMemory()) return 'reply memory';
     if (step !== undefined) return (step === 'fetching' ? this.#read?.findStallCause(asked) : undefined) ?? step;

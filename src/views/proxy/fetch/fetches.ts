@@ -49,7 +49,7 @@ import { LastGate } from './last-gate.js';
 import { LogEnds } from './log-ends.js';
 import { keyOf, readFetchRequest, writeFetchReply } from '../fetch-messages.js';
 import type {
-  AskedPartition,
+  RequestedPartition,
   FetchedPartition,
   FetchRequest,
   PartitionToServe,
@@ -471,7 +471,7 @@ export class Fetches {
 }
 
 /** Returns the distinct topics. PERF: the partitions of one topic are usually adjacent. */
-function listTopics(partitions: readonly AskedPartition[]): string[] {
+function listTopics(partitions: readonly RequestedPartition[]): string[] {
   const names: string[] = [];
   for (const { topic } of partitions) if (names.length === 0 || topic !== names[names.length - 1]) names.push(topic);
   return names.length < 2 ? names : [...new Set(names)];

@@ -64,7 +64,7 @@ export async function gather(
   isFirst: boolean,
 ): Promise<Gathered> {
   const { call, request, turns, sizes, watch, readOn } = fetching;
-  const { taken, mayWait } = others.length === 0 ? { taken: [], mayWait: true } : turns.toAsk(others);
+  const { taken, mayWait } = others.length === 0 ? { taken: [], mayWait: true } : turns.chooseEntries(others);
   if (taken.length < others.length) {
     const isTaken = new Set(taken);
     for (const { key, asked } of others.filter((one) => !isTaken.has(one))) {
@@ -79,20 +79,20 @@ export async function gather(
   let answers: ClientAnswer[] = [];
   let reply: FetchReply | undefined;
   if (read === undefined || taken.length > 0) {
-    const limits = sizes.toAsk(call, request, taken);
-    const ask = async (changes: Partial<FetchRequest>): Promise<FetchReply> => {
+    const limits = sizes.chooseBrokerLimits(call, request, taken);
+    const sendFetch = async (changes: Partial<FetchRequest>): Promise<FetchReply> => {
       watch.noteStep('forwarding');
       const body = await timed.forward(writeFetchRequest({ ...request, ...changes }, call.version));
       watch.noteStep('fetching');
       return readFetchReply(body, call.version);
     };
     const forward = async (brokerWaitMs: number): Promise<FetchReply> => {
-      const first = await ask({ ...(brokerWaitMs > 0 ? { waitMs: brokerWaitMs } : AT_ONCE), ...limits });
+      const first = await sendFetch({ ...(brokerWaitMs > 0 ? { waitMs: brokerWaitMs } : AT_ONCE), ...limits });
       if (firstMissed(limits.partitions, first, request.isCommitted) < 0) return first;
       sizes.noteMissed();
       // Remote storage gets the client's own sizes and its whole wait, as it would without Winnow.
       if (brokerWaitMs <= 0 || brokerWaitMs === request.waitMs) return first;
-      return ask({ ...AT_ONCE, ...sizes.toAsk(call, request, taken) });
+      return sendFetch({ ...AT_ONCE, ...sizes.chooseBrokerLimits(call, request, taken) });
     };
     const leftMs = isFirst ? waitMs : timed.leftOf(waitMs);
     reply = await (read === undefined ? forward(mayWait ? leftMs : 0) : inSteps(forward, read, timed, ownWaitMs));

@@ -39,7 +39,7 @@ export class LogEnds {
     const lookup = this.#lookups.get(key) ?? { isOpen: false, answer: undefined, answeredAtMs: -Infinity };
     this.#lookups.set(key, lookup, 0);
     const ageMs = this.#options.clock.nowMs() - lookup.answeredAtMs;
-    if (!lookup.isOpen && ageMs >= LOG_END_REPEAT_MS) void this.#ask(lookup, topic, isCommitted);
+    if (!lookup.isOpen && ageMs >= LOG_END_REPEAT_MS) void this.#requestOffsets(lookup, topic, isCommitted);
     const answer = lookup.answeredAtMs > sinceMs ? lookup.answer : undefined;
     if (answer === undefined || answer === 'untold') return answer;
     if (answer === 'no topic' || (id !== undefined && answer.id !== id)) return 0;
@@ -47,7 +47,7 @@ export class LogEnds {
     return range instanceof Refusal ? 'untold' : (range?.end ?? 0);
   }
 
-  async #ask(lookup: Lookup, topic: string, isCommitted: boolean): Promise<void> {
+  async #requestOffsets(lookup: Lookup, topic: string, isCommitted: boolean): Promise<void> {
     const { clock, settings, rangesOf, onFault } = this.#options;
     lookup.isOpen = true;
     try {

@@ -8,13 +8,13 @@
  * hold only one reply of the broker.
  */
 import { REQUEST_ITEMS_MAX } from '../../../core/limits/broker-limits.js';
-import { type AskedPartition, keyOf } from '../fetch-messages.js';
+import { type RequestedPartition, keyOf } from '../fetch-messages.js';
 
 export interface TurnEntry {
   /** Names the partition as the client does. */
   readonly key: string;
   /** What the broker is to be asked. */
-  readonly sent: AskedPartition;
+  readonly sent: RequestedPartition;
 }
 
 export class PartitionTurns {
@@ -49,7 +49,7 @@ export class PartitionTurns {
    * Chooses the entries of the next request to the broker, in order (`taken`). Call it once per request. `mayWait` is
    * false while a deferred entry may have records. Once all came back empty it is true, so the client doesn't spin.
    */
-  toAsk<One extends TurnEntry>(entries: readonly One[]): { taken: One[]; mayWait: boolean } {
+  chooseEntries<One extends TurnEntry>(entries: readonly One[]): { taken: One[]; mayWait: boolean } {
     const positions = new Map<string, Set<string>>();
     const waited = withFirst(this.#deferred, entries);
     this.#deferred = new Set();

@@ -16,7 +16,7 @@ import { RecentlyUsed } from '../../../core/recently-used.js';
 import { FetchedBatches } from '../../../connectors/kafka/client/fetched-batches.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
 import type { FilteredSelection, Selection } from './selections.js';
-import { type AskedPartition, type FetchedPartition, type FetchRequest, keyOf } from '../fetch-messages.js';
+import { type RequestedPartition, type FetchedPartition, type FetchRequest, keyOf } from '../fetch-messages.js';
 
 /** Nothing matched from `position` up to `next`. */
 interface RejectedRange {
@@ -35,7 +35,7 @@ export class RejectedRanges {
   readonly #rejectedRanges = new RecentlyUsed<RejectedRange>(REQUEST_ITEMS_MAX, Infinity);
 
   /** Returns what to ask the broker for. */
-  ahead(asked: AskedPartition, request: FetchRequest): AskedPartition {
+  ahead(asked: RequestedPartition, request: FetchRequest): RequestedPartition {
     if (this.#rejectedRanges.size === 0) return asked;
     const range = this.#rejectedRanges.get(keyOf(asked));
     if (range?.position !== asked.offset || range.terms !== fetchTermsKeyOf(asked, request)) {
@@ -50,7 +50,7 @@ export class RejectedRanges {
    * Call it if the broker was asked for a later offset than the client's. Returns false if the range no longer holds,
    * so that the next fetch must start at the client's position. `logEpoch` is the leader epoch of a fetch cache.
    */
-  confirm(asked: AskedPartition, selection: Selection, { records }: FetchedPartition, logEpoch = -1): boolean {
+  confirm(asked: RequestedPartition, selection: Selection, { records }: FetchedPartition, logEpoch = -1): boolean {
     const range = this.#rejectedRanges.get(keyOf(asked))!;
     const batches = new FetchedBatches(records, []);
     // A new leader may have cut the log, and written other records at those offsets.
@@ -63,7 +63,7 @@ export class RejectedRanges {
   }
 
   note(
-    asked: AskedPartition,
+    asked: RequestedPartition,
     request: FetchRequest,
     selection: FilteredSelection,
     filtered: FilteredRecords,
@@ -79,7 +79,7 @@ export class RejectedRanges {
     this.#rejectedRanges.set(keyOf(asked), range, 0);
   }
 
-  forget(asked: AskedPartition): void {
+  forget(asked: RequestedPartition): void {
     this.#rejectedRanges.delete(keyOf(asked));
   }
 }
@@ -89,6 +89,6 @@ function filterKeyOf({ common: { entry } }: FilteredSelection): string {
   return JSON.stringify([entry.policy, entry.definition?.digest]);
 }
 
-function fetchTermsKeyOf({ leaderEpoch }: AskedPartition, { isCommitted }: FetchRequest): string {
+function fetchTermsKeyOf({ leaderEpoch }: RequestedPartition, { isCommitted }: FetchRequest): string {
   return `${leaderEpoch} ${isCommitted}`;
 }

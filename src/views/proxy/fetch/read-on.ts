@@ -14,7 +14,7 @@
 import { isBlank, readableEnd } from '../../../connectors/kafka/client/fetch-ends.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import { NO_BYTES } from '../../../connectors/kafka/protocol/fields.js';
-import { type AskedPartition, type FetchedPartition, type FetchRequest, keyOf } from '../fetch-messages.js';
+import { type RequestedPartition, type FetchedPartition, type FetchRequest, keyOf } from '../fetch-messages.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
 
 /** How far a step has got in a partition without finding a match. */
@@ -25,8 +25,8 @@ export class ReadOn {
   /** The request of this step. */
   request: FetchRequest;
   /** By partition of `request`: the last answer of an earlier step that had a marker. */
-  readonly #markers = new Map<AskedPartition, FetchedPartition>();
-  readonly #passed = new Map<AskedPartition, Passed>();
+  readonly #markers = new Map<RequestedPartition, FetchedPartition>();
+  readonly #passed = new Map<RequestedPartition, Passed>();
   /** The keys of the partitions that wait for their turn in a later step. */
   readonly #deferred = new Set<string>();
   /** The keys of the partitions that can't go on, as at a fault. */
@@ -42,7 +42,7 @@ export class ReadOn {
     return this.#behind === undefined;
   }
 
-  notePassed(asked: AskedPartition, passed: Passed): void {
+  notePassed(asked: RequestedPartition, passed: Passed): void {
     this.#passed.set(asked, passed);
   }
 
@@ -55,7 +55,7 @@ export class ReadOn {
   }
 
   /** Ends a step. Returns true if another should follow, and `request` is then that of the next. */
-  goesOn(served: ReadonlyMap<AskedPartition, FetchedPartition>): boolean {
+  goesOn(served: ReadonlyMap<RequestedPartition, FetchedPartition>): boolean {
     const hasMoved = this.#passed.size > 0;
     if (!hasMoved && this.isFirstStep) return false;
     const behind = new Set([...this.#deferred].filter((key) => this.#behind?.has(key) ?? true));
@@ -76,9 +76,11 @@ export class ReadOn {
    * first of a reply may exceed the client's limits. A marker that doesn't fit is left out, and made again for a later
    * Fetch.
    */
-  markersBeside(served: ReadonlyMap<AskedPartition, FetchedPartition>): ReadonlyMap<AskedPartition, FetchedPartition> {
+  markersBeside(
+    served: ReadonlyMap<RequestedPartition, FetchedPartition>,
+  ): ReadonlyMap<RequestedPartition, FetchedPartition> {
     if (this.#markers.size === 0) return this.#markers;
-    const answers = new Map<AskedPartition, FetchedPartition>();
+    const answers = new Map<RequestedPartition, FetchedPartition>();
     let bytes = 0;
     for (const { records } of served.values()) bytes += records.length;
     for (const [asked, marker] of this.#markers) {
@@ -92,31 +94,31 @@ export class ReadOn {
   }
 
   /** True if the last step has found no match and no error, and has left nothing to read. */
-  isAtEnd(served: ReadonlyMap<AskedPartition, FetchedPartition>): boolean {
+  isAtEnd(served: ReadonlyMap<RequestedPartition, FetchedPartition>): boolean {
     for (const [asked, answer] of served)
       if (this.#isForClient(asked, answer) || this.#hasMore(asked, answer)) return false;
     return true;
   }
 
   /** True if no step has moved a partition, and the same Fetch again wouldn't get further. */
-  isFruitless(served: ReadonlyMap<AskedPartition, FetchedPartition>): boolean {
+  isFruitless(served: ReadonlyMap<RequestedPartition, FetchedPartition>): boolean {
     if (!this.isFirstStep || this.#passed.size > 0) return false;
     for (const { records } of served.values()) if (records.length > 0) return false;
     return this.#deferred.size === 0 || served.size === 0 || !this.isAtEnd(served);
   }
 
-  #isForClient(asked: AskedPartition, answer: FetchedPartition): boolean {
+  #isForClient(asked: RequestedPartition, answer: FetchedPartition): boolean {
     return hasNotice(answer) || (answer.records.length > 0 && !this.#passed.has(asked));
   }
 
-  #hasMore(asked: AskedPartition, answer: FetchedPartition): boolean {
+  #hasMore(asked: RequestedPartition, answer: FetchedPartition): boolean {
     const passed = this.#passed.get(asked);
     const next = passed === undefined ? asked.offset : passed.lastOffset + 1;
     return isBlank(answer) || next < readableEnd(answer, this.request.isCommitted);
   }
 
   /** A client without markers keeps its offset, and its connection remembers the rest (progress.ts). */
-  #advance(asked: AskedPartition, served: ReadonlyMap<AskedPartition, FetchedPartition>): AskedPartition {
+  #advance(asked: RequestedPartition, served: ReadonlyMap<RequestedPartition, FetchedPartition>): RequestedPartition {
     const marker = served.get(asked);
     if (marker === undefined || marker.records.length === 0) return asked;
     const { lastOffset, leaderEpoch } = this.#passed.get(asked)!;

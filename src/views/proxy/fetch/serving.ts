@@ -33,7 +33,7 @@ import { Departures } from './departures.js';
 import type { Chunk, FetchStep, GapReader, Jump } from './gap-reader.js';
 import type { FetchSizes } from './fetch-sizes.js';
 import type { FetchWatch } from './fetch-watch.js';
-import type { AskedPartition, FetchedPartition, PartitionToServe } from '../fetch-messages.js';
+import type { RequestedPartition, FetchedPartition, PartitionToServe } from '../fetch-messages.js';
 import { noteDelivered, noteForbidden, recordsIn } from './audited.js';
 import type { PartitionTurns } from './partition-turns.js';
 import { markerFor } from '../libraries.js';
@@ -55,7 +55,7 @@ export interface Fetching extends FetchStep {
   readonly filled: Set<string>;
 }
 
-export type Served = Map<AskedPartition, FetchedPartition>;
+export type Served = Map<RequestedPartition, FetchedPartition>;
 type Selected = readonly [Chunk, Selection, Jump?];
 
 const NO_TAGS: readonly never[] = [];

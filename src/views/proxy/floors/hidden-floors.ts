@@ -31,7 +31,7 @@ export type ShowsFloor = (stored: Stored) => bigint;
 
 export interface FloorReader {
   /** Returns false if the member must ask again, because its resume offsets aren't stored yet. */
-  noteAsked(call: ViewCall, floored: readonly Floored[]): Promise<boolean>;
+  noteOffsetFetch(call: ViewCall, floored: readonly Floored[]): Promise<boolean>;
   /** Returns one function for each entry of `floored`. */
   showing(call: ViewCall, floored: readonly Floored[]): Promise<ShowsFloor[]>;
 }
@@ -55,7 +55,7 @@ export async function hideFloors(call: ViewCall, body: Buffer, reader?: FloorRea
   );
   // Only tools ask for several groups at once.
   const mayBeMember = asked.length === 1 && inFull.size === 0;
-  if (mayBeMember && (await reader?.noteAsked(call, floored)) === false) return askAgain(reply, version);
+  if (mayBeMember && (await reader?.noteOffsetFetch(call, floored)) === false) return buildRetryReply(reply, version);
   const showing = await reader?.showing(call, floored);
   const byTopic = new Map(floored.map(({ topic, isListed }, at) => [topic, { isListed, show: showing?.[at] }]));
   const hidden = withCommits(reply, (stored, topic) => {
@@ -67,7 +67,7 @@ export async function hideFloors(call: ViewCall, body: Buffer, reader?: FloorRea
 }
 
 /** Makes the client retry. Each partition gets the error too: some clients, and versions 0 and 1, see no other. */
-function askAgain(reply: Reply, version: number): Uint8Array {
+function buildRetryReply(reply: Reply, version: number): Uint8Array {
   const error = KAFKA_ERRORS.coordinatorLoading;
   const failed = withCommits(reply, (stored) => [{ ...plain(stored, NO_OFFSET), error }]);
   const groups = failed.groups.map((group) => ({ ...group, error }));

@@ -45,7 +45,7 @@ export async function lowerEnds({ request, reads, ...call }: EndsCall, body: Buf
       key: keyOf({ topic: name, index }),
     })),
   );
-  await reads.noteAskedByTime(all.filter(({ isByTime }) => isByTime));
+  await reads.noteLookupByTime(all.filter(({ isByTime }) => isByTime));
   const wanted = all.filter(({ key }) => ends.has(key));
   const names = [...new Set(wanted.flatMap(({ name, isByTime }) => (isByTime && !call.resetsElsewhere ? [] : name)))];
   const notes = names.length > 0 ? await call.resumeOffsetsOf(names) : new Map<string, StartNote[]>();

@@ -103,7 +103,7 @@ export class FloorKeeper implements FloorReader {
   }
 
   /** Records that the member has asked for its commits. It applies `auto.offset.reset` next, so its notes now apply. */
-  async noteAsked(call: ViewCall, floored: readonly Floored[]): Promise<boolean> {
+  async noteOffsetFetch(call: ViewCall, floored: readonly Floored[]): Promise<boolean> {
     const { floors } = this.#options;
     const client = this.#noted;
     const writes = (await this.#named(call, floored)).map(async ({ group, name: topic, partitions }) => {

@@ -160,7 +160,7 @@ export class ResumedReads implements FollowsFetches {
    * Records ListOffsets by timestamp before the first Fetch. On a young log, such a start looks like `earliest`. But
    * its offset advances with time, and the group's saved start offset (its floor) doesn't hold it back.
    */
-  async noteAskedByTime(asked: readonly { readonly name: string; readonly index: number }[]): Promise<void> {
+  async noteLookupByTime(asked: readonly { readonly name: string; readonly index: number }[]): Promise<void> {
     const { floors, client } = this.#options;
     const unfetched = new Map<string, number[]>();
     for (const { name, index } of asked) {

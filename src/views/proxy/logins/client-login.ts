@@ -76,7 +76,9 @@ export class ClientLogin {
     const { sasl } = this.#login;
     const timer = setTimeout(() => broker.destroy(), waitMsMax);
     try {
-      return sasl === undefined ? checkCertificateUse(broker) : await this.#logInBy(sasl, askerOf(broker, next));
+      return sasl === undefined
+        ? checkCertificateUse(broker)
+        : await this.#logInBy(sasl, createSaslSender(broker, next));
     } catch (thrown) {
       broker.destroy();
       if (thrown instanceof Silence) return undefined;
@@ -116,7 +118,7 @@ function checkCertificateUse({ socket }: MessageSocket): 0 {
 }
 
 /** Returns a function that sends SASL requests. Every broker since Kafka 2.2 supports their newest versions. */
-function askerOf(broker: MessageSocket, next: Request): SendRequest {
+function createSaslSender(broker: MessageSocket, next: Request): SendRequest {
   return async ({ api, write, read }) => {
     const saslRequest = requestAfter(next, api.name, api.newest, Buffer.from(write(api.newest)));
     await broker.write([saslRequest.header, saslRequest.body]);

@@ -108,7 +108,7 @@ export class Backlog {
     wakeFetches(caches);
     await filled;
     const nowMs = this.#clock.nowMs();
-    for (const cache of caches) for (const reader of cache.readers) reader.askForMore(nowMs);
+    for (const cache of caches) for (const reader of cache.readers) reader.requestMore(nowMs);
     wakeFetches(caches);
     if (block !== undefined) this.#memory.release(block);
   }

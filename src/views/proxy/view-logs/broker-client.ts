@@ -91,13 +91,13 @@ export class BrokerClient {
 
   /** Resolves with the most bytes that a backlog may ask for. Backlogs get them in turn. It never rejects. */
   allowance(): Promise<number> {
-    if (this.#options.settings.quota === 'auto') void this.#askForQuota();
+    if (this.#options.settings.quota === 'auto') void this.#refreshQuota();
     return (this.#lastAllowance = this.#lastAllowance.then(() => this.#waitForBudget()));
   }
 
   /** Topics that are asked for together share a request. Throws a {@link BrokerFault}. */
   topic(name: string): Promise<TopicOutline> {
-    return this.#topics.ask('', name, async (names) => {
+    return this.#topics.request('', name, async (names) => {
       await this.ready();
       return this.#cluster.send(this.#broker, topicsNamed(names, METADATA_WITH_IDS));
     });
@@ -163,7 +163,7 @@ export class BrokerClient {
   }
 
   /** Reads Winnow's quota from the broker. If that fails, the budget estimates the quota from throttled replies. */
-  async #askForQuota(): Promise<void> {
+  async #refreshQuota(): Promise<void> {
     if (this.#clock.nowMs() < this.#quotaDueAtMs) return;
     this.#quotaDueAtMs = this.#clock.nowMs() + QUOTA_ASKED_MS;
     try {

@@ -63,7 +63,7 @@ export interface CacheReader {
   /** False if the reader has sent no Fetch lately. It still joins other readers' passes, but causes no work itself. */
   isActive(nowMs: number): boolean;
   /** Requests the fetching and filtering of the records that the reader needs next. */
-  askForMore(nowMs: number): void;
+  requestMore(nowMs: number): void;
   /** Detaches the reader. Called when the cache is closed, or the reader has sent no Fetch for a long time. */
   leave(): void;
   isAwaySince(thanMs: number): boolean;

@@ -10,7 +10,7 @@
  */
 import type { Marker } from '../../../connectors/kafka/client/fetched-batches.js';
 import type { Compression } from '../../tasks/fetch/fetch-task.js';
-import type { AskedPartition, FetchedPartition } from '../fetch-messages.js';
+import type { RequestedPartition, FetchedPartition } from '../fetch-messages.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
 import type { PlannedFilter } from '../passes/planned-filters.js';
 import type { ResultMemory } from '../passes/result-memory.js';
@@ -56,7 +56,7 @@ export class FetchPosition implements CacheReader, ViewLogReader {
   readonly isCommitted: boolean;
   readonly owner: PositionOwner;
   #state = CHECKING;
-  #asked: AskedPartition;
+  #asked: RequestedPartition;
   #fetch: PositionFetch;
   #view: ViewLog | undefined;
   #offset: number;
@@ -76,7 +76,7 @@ export class FetchPosition implements CacheReader, ViewLogReader {
   #movedAtMs = -Infinity;
   #windowBytes = FIRST_WINDOW_BYTES;
 
-  constructor(owner: PositionOwner, base: Base, asked: AskedPartition, isCommitted: boolean, fetch: PositionFetch) {
+  constructor(owner: PositionOwner, base: Base, asked: RequestedPartition, isCommitted: boolean, fetch: PositionFetch) {
     this.base = base;
     this.isCommitted = isCommitted;
     this.owner = owner;
@@ -90,7 +90,7 @@ export class FetchPosition implements CacheReader, ViewLogReader {
   }
 
   /** As its last Fetch has it. */
-  get asked(): AskedPartition {
+  get asked(): RequestedPartition {
     return this.#asked;
   }
 
@@ -163,12 +163,12 @@ export class FetchPosition implements CacheReader, ViewLogReader {
   }
 
   /** True if a Fetch begins before the last one, or asks again for a match that it has got. */
-  isSoughtBack({ offset }: AskedPartition): boolean {
+  isSoughtBack({ offset }: RequestedPartition): boolean {
     return offset < this.#asked.offset || Number(offset) <= this.#lastKept;
   }
 
   /** True if a Fetch goes on from here, so that the broker would have nothing new to say about its offset and epoch. */
-  goesOnWith(base: Base, asked: AskedPartition, isCommitted: boolean, nowMs: number): boolean {
+  goesOnWith(base: Base, asked: RequestedPartition, isCommitted: boolean, nowMs: number): boolean {
     const state = this.#state;
     if (base !== this.base || isCommitted !== this.isCommitted || state.is === 'outdated') return false;
     if (state.is !== 'reading')
@@ -185,7 +185,7 @@ export class FetchPosition implements CacheReader, ViewLogReader {
   }
 
   /** Call it at the start of each Fetch that goes on from here. */
-  begin(asked: AskedPartition, fetch: PositionFetch, nowMs: number): void {
+  begin(asked: RequestedPartition, fetch: PositionFetch, nowMs: number): void {
     const cache = this.#state.is === 'reading' ? this.#state.cache : undefined;
     const hasMoved = asked.offset !== this.#asked.offset;
     this.#asked = asked;
@@ -200,7 +200,7 @@ export class FetchPosition implements CacheReader, ViewLogReader {
     }
     // PERF: the rounds go on by themselves for a reader that has all that they have brought.
     const tail = cache?.tail;
-    if (tail === undefined || this.#reach < tail.next || this.#unfitAt === this.#offset) this.askForMore(nowMs);
+    if (tail === undefined || this.#reach < tail.next || this.#unfitAt === this.#offset) this.requestMore(nowMs);
   }
 
   /** Goes on with the window of a position that only has to be checked again, as after a pause of its reader. */
@@ -227,13 +227,13 @@ export class FetchPosition implements CacheReader, ViewLogReader {
   /** Moves to the view log of its owner's filter. */
   followFilter(nowMs: number): void {
     const { filter, compression, memory } = this.owner;
-    if (this.#state.is !== 'reading' || filter === undefined) return this.askForMore(nowMs);
+    if (this.#state.is !== 'reading' || filter === undefined) return this.requestMore(nowMs);
     this.#view?.removeReader(this);
     this.#view = this.#state.cache.openViewLog(filter, compression, memory);
     this.#view.addReader(this);
     this.#unfitAt = -1;
     this.recount();
-    this.askForMore(nowMs);
+    this.requestMore(nowMs);
   }
 
   leave(): void {
@@ -244,7 +244,7 @@ export class FetchPosition implements CacheReader, ViewLogReader {
     this.recount();
   }
 
-  askForMore(nowMs: number): void {
+  requestMore(nowMs: number): void {
     const state = this.#state;
     if (state.is !== 'reading' || !this.isActive(nowMs)) return;
     const { cache, source } = state;

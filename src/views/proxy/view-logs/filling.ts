@@ -194,7 +194,7 @@ export class Filling {
       const { unjudged: from, view } = reader;
       if (from === undefined) continue;
       // It has missed a round or lost its results. If it sleeps, all further rounds would pass it by.
-      if (from < fromMin && lane.isLive && reader.isLive) reader.askForMore(nowMs);
+      if (from < fromMin && lane.isLive && reader.isLive) reader.requestMore(nowMs);
       if (from < fromMin || from >= (slowest?.from ?? Infinity)) continue;
       const fetchedRange = reader.isActive(nowMs) ? cache.fetchedRangeAt(from) : undefined;
       if (fetchedRange === undefined) continue;
@@ -278,7 +278,7 @@ export class Filling {
       this.#unwoken.delete(cache);
     }
     fetchFilter.memory.shrink();
-    if (!lane.isLive) for (const cache of caches) for (const reader of cache.readers) reader.askForMore(nowMs);
+    if (!lane.isLive) for (const cache of caches) for (const reader of cache.readers) reader.requestMore(nowMs);
     // A reader that needs a pass of its own holds the fetched range from here on.
     wakeFetches(caches);
     for (const { fetchedRange } of passes) this.#memory.release(fetchedRange.block);

@@ -19,7 +19,7 @@ import { REMOTE_WAIT, STORAGE_WAIT } from '../../../connectors/kafka/client/fetc
 import type { TopicOutline } from '../../../connectors/kafka/client/requests.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../../connectors/kafka/protocol/messages.js';
-import { type AskedPartition, type FetchedPartition, keyOf } from '../fetch-messages.js';
+import { type RequestedPartition, type FetchedPartition, keyOf } from '../fetch-messages.js';
 import type { Base } from './base.js';
 import type { FetchPosition } from './fetch-position.js';
 import { CHECK_FETCHES_MAX, CHECK_PARTITIONS_MAX } from './limits.js';
@@ -44,7 +44,7 @@ interface Check {
 interface JointCheck {
   readonly version: number;
   readonly isCommitted: boolean;
-  readonly fetchEntries: Map<string, { readonly entry: AskedPartition; readonly checks: Check[] }>;
+  readonly fetchEntries: Map<string, { readonly entry: RequestedPartition; readonly checks: Check[] }>;
 }
 
 /** The bases that the broker has, with their ids unchanged. */
@@ -76,7 +76,7 @@ async function runSteps(brokerClient: BrokerClient, open: Set<Check>, clock: Clo
   while (open.size > 0) {
     const checks = [...open];
     const before = await outlinesFor(checks.filter(isOpen), clock);
-    await Promise.all(joined(checks.filter(isOpen)).map((joint) => ask(brokerClient, joint, before, clock)));
+    await Promise.all(joined(checks.filter(isOpen)).map((joint) => sendCheckFetch(brokerClient, joint, before, clock)));
     for (const check of checks) {
       if (isOpen(check)) continue;
       open.delete(check);
@@ -94,11 +94,11 @@ function isOpen({ position }: Check): boolean {
 /** Fetches the metadata of the checks' bases, and ends the checks whose bases can't be used. */
 async function outlinesFor(checks: readonly Check[], clock: Clock): Promise<Outlines> {
   const outlines = new Map<Base, TopicOutline>();
-  const askFor = async (base: Base): Promise<void> => {
+  const confirmBase = async (base: Base): Promise<void> => {
     const outline = await base.confirm();
     if (outline !== undefined) outlines.set(base, outline);
   };
-  await Promise.all(basesOf(checks).map(askFor));
+  await Promise.all(basesOf(checks).map(confirmBase));
   for (const { position } of checks) if (!outlines.has(position.base)) position.join(undefined, clock.nowMs());
   return outlines;
 }
@@ -125,7 +125,7 @@ function joined(checks: readonly Check[]): JointCheck[] {
   return [...byKind.values()].flat();
 }
 
-function buildFetchEntry({ position: { base, asked }, version, needsOwnOffset }: Check): AskedPartition {
+function buildFetchEntry({ position: { base, asked }, version, needsOwnOffset }: Check): RequestedPartition {
   const [cache] = needsOwnOffset ? [] : base.cachesOf(asked.index);
   const isKnown = cache !== undefined && asked.lastFetchedEpoch < 0 && isWithin(asked, cache.offsets);
   const offset = isKnown ? cache.offsets.highWatermark : asked.offset;
@@ -138,7 +138,12 @@ function buildFetchEntry({ position: { base, asked }, version, needsOwnOffset }:
 }
 
 /** Sends one Fetch, and ends the checks that the broker's answer decides. */
-async function ask(brokerClient: BrokerClient, joint: JointCheck, before: Outlines, clock: Clock): Promise<void> {
+async function sendCheckFetch(
+  brokerClient: BrokerClient,
+  joint: JointCheck,
+  before: Outlines,
+  clock: Clock,
+): Promise<void> {
   const entries = [...joint.fetchEntries.values()];
   const all = entries.flatMap(({ checks }) => checks);
   try {
@@ -186,11 +191,11 @@ function basesOf(checks: readonly Check[]): Base[] {
 }
 
 /** Old versions of Fetch don't tell where a log starts. */
-function isWithin({ offset }: AskedPartition, { logStart, highWatermark }: FetchedPartition): boolean {
+function isWithin({ offset }: RequestedPartition, { logStart, highWatermark }: FetchedPartition): boolean {
   return logStart >= 0n && logStart <= offset && offset <= highWatermark;
 }
 
-function isSame(one: AskedPartition, other: AskedPartition): boolean {
+function isSame(one: RequestedPartition, other: RequestedPartition): boolean {
   return (
     one.offset === other.offset &&
     one.leaderEpoch === other.leaderEpoch &&

@@ -108,7 +108,7 @@ export class Rounds {
       this.#followed.get(cache)!.isBusy = false;
       if (cache.tail === undefined) behind.push(cache);
     }
-    askForMore(behind, clock.nowMs());
+    requestMore(behind, clock.nowMs());
     wakeFetches(behind);
     if (block !== undefined) this.#memory.release(block);
   }
@@ -147,7 +147,7 @@ export class Rounds {
       if (followed.isBusy) continue;
       if (cache.tail !== undefined && nowMs - followed.awaitedAtMs > TAIL_IDLE_MS) {
         // A reader that still waits at the end calls `follow` here, which updates `awaitedAtMs`.
-        askForMore([cache], nowMs);
+        requestMore([cache], nowMs);
         if (followed.awaitedAtMs < nowMs) cache.endTail();
       }
       if (cache.tail === undefined) {
@@ -176,6 +176,6 @@ function countCrowdReaders(caches: Iterable<FetchCache>): number {
   return readers;
 }
 
-function askForMore(caches: readonly FetchCache[], nowMs: number): void {
-  for (const cache of caches) for (const reader of cache.readers) reader.askForMore(nowMs);
+function requestMore(caches: readonly FetchCache[], nowMs: number): void {
+  for (const cache of caches) for (const reader of cache.readers) reader.requestMore(nowMs);
 }

@@ -11,7 +11,7 @@ import { onceForEach } from '../../../core/once-for-each.js';
 import { Cluster } from '../../../connectors/kafka/client/cluster.js';
 import type { Compression } from '../../tasks/fetch/fetch-task.js';
 import type { BrokerAddress, FetchCall } from '../exchange.js';
-import type { AskedPartition, FetchRequest } from '../fetch-messages.js';
+import type { RequestedPartition, FetchRequest } from '../fetch-messages.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import { Base, type BaseOptions } from './base.js';
 import { BatchMemory } from './batch-memory.js';
@@ -119,7 +119,7 @@ export class ViewLogs {
     const read = (connection.read = new ViewRead(call, request, this.#memory, this.#queue, this.#options));
     const nowMs = clock.nowMs();
     const unchecked = new Map<Base, { positions: FetchPosition[]; replaced: FetchPosition[] }>();
-    const sought: AskedPartition[] = [];
+    const sought: RequestedPartition[] = [];
     // A client can name any number of partitions that don't exist.
     if (connection.positionCount > REQUEST_ITEMS_MAX) this.#leave(connection);
     let last: { readonly topic: string; readonly base: Base; readonly reader: ViewReader } | undefined;

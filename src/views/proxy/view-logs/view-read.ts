@@ -37,7 +37,7 @@ import { FETCH_FILTER_MS_MAX } from '../../../core/limits/fetch-filter-limits.js
 import { END_DOUBTED_MS } from '../../../core/limits/fetch-limits.js';
 import { type Marker, PROGRESS_BATCH_BYTES } from '../../../connectors/kafka/client/fetched-batches.js';
 import type { FetchCall } from '../exchange.js';
-import type { AskedPartition, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
+import type { RequestedPartition, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
 import type { PlannedFilter } from '../passes/planned-filters.js';
@@ -142,7 +142,7 @@ export class ViewRead implements PositionFetch {
   readonly #options: FilteringOptions;
   readonly #members: Member[] = [];
   /** The members' positions by partition. Built only when a stall has to be explained. */
-  #positions: Map<AskedPartition, FetchPosition> | undefined;
+  #positions: Map<RequestedPartition, FetchPosition> | undefined;
   #phase: 'opening' | 'sleeping' | 'due' | 'answered' = 'opening';
   /** True while the broker or a worker owes a result, as the top of this file defines it. */
   #isOwed = false;
@@ -253,7 +253,7 @@ export class ViewRead implements PositionFetch {
   }
 
   /** Returns what a partition's next records are waiting for, or undefined if the partition isn't part of this read. */
-  findStallCause(asked: AskedPartition): StallCause | undefined {
+  findStallCause(asked: RequestedPartition): StallCause | undefined {
     this.#positions ??= new Map(this.#members.map(({ partition, position }) => [partition.asked, position]));
     const position = this.#positions.get(asked);
     if (position === undefined) return undefined;

@@ -9,14 +9,14 @@ import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js'
 import { METADATA_IDS_FROM } from '../../../connectors/kafka/protocol/messages.js';
 import type { BrokerAddress } from '../exchange.js';
 import type { Request } from '../request.js';
-import type { AskTopics, TopicMetadata } from '../topic-ids.js';
+import type { RequestTopics, TopicMetadata } from '../topic-ids.js';
 import type { FindsLostViews } from './lost-views.js';
 import type { PrivateBases } from './private-bases.js';
 
 /** A client's request, and its connection to the broker. */
 export interface ViewCall {
   readonly request: Request;
-  readonly ask: AskTopics;
+  readonly ask: RequestTopics;
   readonly lostViews: FindsLostViews;
   readonly privateBases: PrivateBases;
   /** The broker that this connection leads to. Call it only after that broker has answered a request. */
@@ -46,7 +46,7 @@ export async function findBases(
   knownToWinnow?: ReadonlyMap<string | null, Described>,
 ): Promise<Map<string, FoundBase>> {
   const ofClient = new Map(known.map((topic) => [topic.name, topic]));
-  const missing = [...new Set(views.flatMap(askedOfClient))].flatMap((name) => (ofClient.has(name) ? [] : { name }));
+  const missing = [...new Set(views.flatMap(topicsToDescribe))].flatMap((name) => (ofClient.has(name) ? [] : { name }));
   for (const topic of missing.length > 0 ? await call.ask(missing, METADATA_IDS_FROM) : [])
     ofClient.set(topic.name, topic);
   const isDescribed = ({ name }: StoredView): boolean => ofClient.get(name)?.error === KAFKA_ERRORS.none;
@@ -69,7 +69,7 @@ export function forbiddenBase(call: ViewCall, view: StoredView): FoundBase {
   return waiting(call, view, `the principal in kafka.broker may not read the base of the private view ${view.name}`);
 }
 
-function askedOfClient(view: StoredView): string[] {
+function topicsToDescribe(view: StoredView): string[] {
   if (view.private) return [view.name];
   return view.state === 'deleted' ? [view.name, view.topic] : [view.topic];
 }

@@ -54,7 +54,7 @@ interface Finding {
   trustedUntilMs: number;
   warningDueAtMs: number;
   /** The check that is under way, if any. It never rejects. */
-  asking?: Promise<void> | undefined;
+  pendingCheck?: Promise<void> | undefined;
 }
 
 export class LostViews {
@@ -78,13 +78,17 @@ export class LostViews {
   async among(names: readonly string[], waitMs: number = shortWaitMs): Promise<ReadonlySet<string>> {
     const findings = new Map(names.map((name) => [name, this.#findingOf(name)]));
     const nowMs = this.#options.clock.nowMs();
-    const due = new Map([...findings].filter(([, one]) => one.asking === undefined && nowMs >= one.trustedUntilMs));
+    const due = new Map(
+      [...findings].filter(([, one]) => one.pendingCheck === undefined && nowMs >= one.trustedUntilMs),
+    );
     if (due.size > 0) {
-      const asking = this.#settle(due);
-      for (const finding of due.values()) finding.asking = asking;
+      const pendingCheck = this.#settle(due);
+      for (const finding of due.values()) finding.pendingCheck = pendingCheck;
     }
     // Readers of a lost view wait anyway, and their other topics shouldn't.
-    const awaited = [...findings.values()].flatMap(({ asking, isLost }) => (asking && !isLost ? [asking] : []));
+    const awaited = [...findings.values()].flatMap(({ pendingCheck, isLost }) =>
+      pendingCheck && !isLost ? [pendingCheck] : [],
+    );
     if (awaited.length > 0) {
       let timer: NodeJS.Timeout | undefined;
       await Promise.race([Promise.all(awaited), new Promise((resolve) => (timer = setTimeout(resolve, waitMs)))]);
@@ -107,20 +111,20 @@ export class LostViews {
   async #settle(findings: ReadonlyMap<string, Finding>): Promise<void> {
     const { cluster, clock, stopped, onFault } = this.#options;
     try {
-      await cluster.settled(stopped, () => this.#ask(findings), this.#isFailing ? 0 : longWaitMs);
+      await cluster.settled(stopped, () => this.#checkTopics(findings), this.#isFailing ? 0 : longWaitMs);
       this.#isFailing = false;
     } catch (thrown) {
       this.#isFailing = true;
       if (!(thrown instanceof Refusal) && !stopped.aborted) onFault(thrown);
     } finally {
       for (const finding of findings.values()) {
-        finding.asking = undefined;
+        finding.pendingCheck = undefined;
         finding.trustedUntilMs = Math.max(finding.trustedUntilMs, clock.nowMs() + trustedMs);
       }
     }
   }
 
-  async #ask(findings: ReadonlyMap<string, Finding>): Promise<void> {
+  async #checkTopics(findings: ReadonlyMap<string, Finding>): Promise<void> {
     const { cluster, clock } = this.#options;
     const limits = await cluster.send(undefined, writeLimitsOf([...findings.keys()]));
     const lost = await this.#neverWritten(limits.flatMap(({ name, limit }) => (isWriteLock(limit) ? [name] : [])));

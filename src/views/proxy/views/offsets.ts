@@ -65,14 +65,14 @@ interface Found {
 }
 
 /** Sends the client's request with other topics, and returns those of the reply. */
-type AskOffsets = (topics: AskedTopics) => Promise<ValueOf<typeof LIST_OFFSETS.reply>['topics']>;
+type SendOffsetRequest = (topics: AskedTopics) => Promise<ValueOf<typeof LIST_OFFSETS.reply>['topics']>;
 
 /**
  * `body` is the broker's reply to the unchanged request. Returns a corrected reply, or undefined if it names no view.
  * Without `catalog` (an outage), any topic may be a new view, whose empty placeholder topic would reset a consumer to
  * offset 0. Then only the views in `graced`, which may continue during the outage, get answers.
  */
-export async function askBases(
+export async function answerOffsetsFromBases(
   call: ViewCall,
   body: Buffer,
   catalog?: KafkaTopics,
@@ -89,8 +89,8 @@ export async function askBases(
   const ordinaryViews = views.filter((view) => !view.private);
   const privateViews = [...new Set(views)].filter((view) => view.private);
   const found = [
-    await askOrdinary(call, request, ordinaryViews),
-    await askPrivate(call, request, privateViews, isAdmitted),
+    await lookUpOrdinaryViews(call, request, ordinaryViews),
+    await lookUpPrivateViews(call, request, privateViews, isAdmitted),
   ];
   const answers = new Map(found.flatMap((one) => [...one.answers]));
   const bases = new Map(found.flatMap((one) => [...one.bases]));
@@ -132,7 +132,11 @@ function messagesOf({ name }: Request): typeof LIST_OFFSETS {
   return (name === 'ListOffsets' ? LIST_OFFSETS : OFFSET_FOR_LEADER_EPOCH) as typeof LIST_OFFSETS;
 }
 
-async function askOrdinary(call: ViewCall, request: OffsetRequest, views: readonly StoredView[]): Promise<Found> {
+async function lookUpOrdinaryViews(
+  call: ViewCall,
+  request: OffsetRequest,
+  views: readonly StoredView[],
+): Promise<Found> {
   const { version } = call.request;
   const messages = messagesOf(call.request);
   let bases: Found['bases'] | undefined;
@@ -150,7 +154,7 @@ async function askOrdinary(call: ViewCall, request: OffsetRequest, views: readon
  * partitions that exist, and only for a reader that may describe the view. `isAdmitted` means that the broker's first
  * reply has shown that right. That only saves a check beforehand: what the reader gets still depends on Metadata.
  */
-async function askPrivate(
+async function lookUpPrivateViews(
   call: ViewCall,
   request: OffsetRequest,
   views: readonly StoredView[],
@@ -165,10 +169,10 @@ async function askPrivate(
   const asked = needsNoCheck ? views.map(whole) : await allowedPrivate(call, views);
   const baseNames = asked.map(({ view }) => view.topic);
   let ofWinnow: DescribedBases | undefined;
-  const askWinnow: AskOffsets = async (topics) => {
+  const askWinnow: SendOffsetRequest = async (topics) => {
     const purpose = isSearch(topics) ? 'time' : 'offsets';
     const [answered, described] = await Promise.all([
-      askAsWinnow(call, request, topics, purpose),
+      sendAsWinnow(call, request, topics, purpose),
       privateBases.describe(call.broker(), baseNames, purpose),
     ]);
     ofWinnow = described;
@@ -206,12 +210,12 @@ async function allowedPrivate(call: ViewCall, views: readonly StoredView[]): Pro
  * Sends the request with Winnow's login, without the client's tagged fields. It always uses a consumer's replica id,
  * because a replica would be told offsets that aren't committed yet.
  */
-async function askAsWinnow(
+async function sendAsWinnow(
   call: ViewCall,
   request: OffsetRequest,
   bases: AskedTopics,
   purpose: Purpose,
-): ReturnType<AskOffsets> {
+): ReturnType<SendOffsetRequest> {
   const { version } = call.request;
   const topics = bases.map((base) => ({ ...base, partitions: base.partitions.map((one) => ({ ...one, tags: [] })) }));
   const asked = { ...request, replicaId: CONSUMER_ID, topics, tags: [] };
@@ -224,7 +228,7 @@ async function askAsWinnow(
 async function answersFor(
   views: readonly AskedView[],
   request: OffsetRequest,
-  ask: AskOffsets,
+  ask: SendOffsetRequest,
 ): Promise<Map<string, object | undefined>> {
   const byName = new Map(views.map((asked) => [asked.view.name, asked]));
   const answers = new Map<string, object | undefined>();

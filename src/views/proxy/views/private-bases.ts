@@ -58,7 +58,7 @@ export class PrivateBases {
   ): Promise<DescribedBases> {
     const listed = [...new Set(names)].filter((name) => this.isListed(name));
     if (listed.length === 0) return new Map();
-    return this.#joint.ask(`${addressText(broker)} ${purpose} ${listed.join()}`, undefined, async (all) => {
+    return this.#joint.request(`${addressText(broker)} ${purpose} ${listed.join()}`, undefined, async (all) => {
       const asked = { topics: listed.map((name) => ({ name })), createsTopics: false, wantsTopicOperations: true };
       const request = METADATA_WITH_IDS.createRequest(asked, (reply) => reply.topics);
       const found = new Map((await this.send(broker, request, purpose))?.map((topic) => [topic.name, topic]));

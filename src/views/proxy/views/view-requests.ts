@@ -14,7 +14,7 @@ import type { Confirmation, Policies } from '../../../server/run/groups/policies
 import { VIEWS_CONFIRM_MS_MAX } from '../limits.js';
 import { findBases, type ViewCall } from './bases.js';
 import { refuseUnlocking } from './lock-edits.js';
-import { askBases } from './offsets.js';
+import { answerOffsetsFromBases } from './offsets.js';
 import type { showBases } from './partitions.js';
 import { type Refused, type refuseProduce, viewsWritten } from './refusals.js';
 
@@ -61,7 +61,12 @@ export class ViewRequests {
   async offsetsOfBases(call: ViewCall, reply: Buffer): Promise<Uint8Array | undefined> {
     const confirmed = this.grace && this.source.confirmation();
     const graced = confirmed && (await this.grace?.standIn(confirmed));
-    return askBases(call, reply, graced === undefined ? await this.confirmed(confirmed) : undefined, graced);
+    return answerOffsetsFromBases(
+      call,
+      reply,
+      graced === undefined ? await this.confirmed(confirmed) : undefined,
+      graced,
+    );
   }
 
   /** Goes by the catalog's last answer. Returns undefined if the name is no view's. */
