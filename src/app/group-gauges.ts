@@ -181,7 +181,7 @@ export class GroupGauges implements GaugeRounds {
     this.#lateAtMs = startedAtMs + 2 * this.#lastRoundMs + ROUND_LATE_MS;
     // Search time beyond the minimum doesn't lengthen the pause after the round. A search grows with the time since the
     // previous one, so a longer pause would make the next search longer still.
-    let paidMs = 0;
+    let extraSearchMs = 0;
     try {
       await groupMonitor?.saved();
       const kafkaLag = kafka && new KafkaGroupLag({ kafka, starts: catalog.starts, disconnected: stopped });
@@ -232,7 +232,7 @@ export class GroupGauges implements GaugeRounds {
       if (this.#lastSearchMs >= MATCH_SEARCH_MS_MIN) release();
       this.#matchLags = (await kafka?.matchLag.measure(filtered, stopped)) ?? [];
       this.#lastSearchMs = clock.nowMs() - searchedAtMs;
-      paidMs = Math.max(this.#lastSearchMs - MATCH_SEARCH_MS_MIN, 0);
+      extraSearchMs = Math.max(this.#lastSearchMs - MATCH_SEARCH_MS_MIN, 0);
       this.#measuredAtMs = startedAtMs;
       this.#lastRoundMs = clock.nowMs() - startedAtMs;
       this.#usualRoundMs = Math.min(this.#lastRoundMs, Math.max(this.#usualRoundMs * ROUND_GROWTH, ROUND_MS_MIN));
@@ -243,8 +243,8 @@ export class GroupGauges implements GaugeRounds {
       this.#logIfFault(thrown);
     } finally {
       this.#lateAtMs = Infinity;
-      const unpaidMs = clock.nowMs() - startedAtMs - paidMs;
-      this.#dueAtMs = clock.nowMs() + Math.min(unpaidMs, this.#usualRoundMs) * SCRAPE_REST_FACTOR;
+      const countedMs = clock.nowMs() - startedAtMs - extraSearchMs;
+      this.#dueAtMs = clock.nowMs() + Math.min(countedMs, this.#usualRoundMs) * SCRAPE_REST_FACTOR;
       release();
     }
   }
