@@ -89,14 +89,14 @@ ${rows.join('')}];
 }
 
 function completionOf({ name, form, completion, overloads }: CelFunction): string {
-  const inside = completion ?? roomFor(overloads[0]!, form);
+  const inside = completion ?? argumentTemplate(overloads[0]!, form);
   return inside.includes('|') ? `${name}(${inside})` : `${name}(${inside})|`;
 }
 
 /** Returns the argument template for autocompletion, with `|` for the caret. Strings after the first get quotes. */
-function roomFor({ takes }: Signature, form: CelFunction['form']): string {
+function argumentTemplate({ takes }: Signature, form: CelFunction['form']): string {
   const isText = ({ types }: Parameter): boolean => types.length === 1 && types[0] === 'a string';
-  const rooms = takes.map((parameter, at) => (at > 0 && isText(parameter) ? '"|"' : '|'));
-  const [first = '', ...others] = form === 'method' ? rooms.slice(1) : rooms;
-  return [first, ...others.map((room) => room.replace('|', ''))].join(', ');
+  const placeholders = takes.map((parameter, at) => (at > 0 && isText(parameter) ? '"|"' : '|'));
+  const [first = '', ...others] = form === 'method' ? placeholders.slice(1) : placeholders;
+  return [first, ...others.map((placeholder) => placeholder.replace('|', ''))].join(', ');
 }

@@ -91,7 +91,7 @@ export class Merge {
    * The bytes that a cursor may hold: an equal share of the room, or more while the others leave it free. With 16 MiB
    * and 2,000 partitions, the share is 8 KiB. But if no other cursor holds anything, this one may hold 2 MiB.
    */
-  roomOf({ held }: Cursor): number {
+  bufferShareOf({ held }: Cursor): number {
     const free = this.#room.bytes - this.#heldBytes + held.bytes;
     return Math.max(this.#room.bytes / this.partitions, free / (2 * TASKS_AT_ONCE));
   }
@@ -126,7 +126,7 @@ export class Merge {
     const { cursor } = window;
     const { held } = cursor;
     const keepsOne = held.next === undefined && (cursor === this.next || this.#heldBytes < this.#room.bytes);
-    const [roomBytes, heldBefore] = [this.roomOf(cursor), held.bytes];
+    const [roomBytes, heldBefore] = [this.bufferShareOf(cursor), held.bytes];
     this.#queue.splice(this.#queue.lastIndexOf(cursor), 1);
     if (window.kind === 'ahead') cursor.advanceAhead(window, read);
     else {

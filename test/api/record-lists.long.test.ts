@@ -7,7 +7,7 @@ import { readJsonBody, runBodyTask } from '../../src/engine/body/body.js';
 import { readJsonFast } from '../../src/engine/body/json-body.js';
 import { readMsgpackInPlace } from '../../src/engine/body/msgpack-body.js';
 import { encodeMsgpack } from '../../src/api/msgpack.js';
-import { bytesIn, SegmentRoom } from '../../src/engine/body/segment-room.js';
+import { bytesIn, SegmentArena } from '../../src/engine/body/segment-room.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
 import { Seeded } from '../support/random/seeded.js';
 import { problemFrom } from '../support/refused.js';
@@ -207,7 +207,7 @@ describe.each([
       expect(framesIn(runBodyTask({ kind: 'body', bytes, isMsgpack, room: room(bytes) }))).toEqual(expected);
       fastRecords += read.mock.results.filter(({ value }) => value !== undefined).length;
       if (isMsgpack) expect(framesIn(readMsgpackInPlace(bytes))).toEqual(expected);
-      else expect(framesIn(readJsonFast(bytes, new SegmentRoom()))).toEqual(expected);
+      else expect(framesIn(readJsonFast(bytes, new SegmentArena()))).toEqual(expected);
       read.mockClear();
     }
     expect(fastRecords > 2 * rounds).toBe(isMsgpack);
@@ -225,7 +225,7 @@ describe.each([
       const read = (more) => outcomeOf(() => framesIn(runBodyTask({ kind: 'body', bytes, isMsgpack, ...more })));
       const fast = read({ room: room(bytes) });
       const off = withoutFastReader();
-      const readOrdinarily = () => framesIn(new SegmentRoom().takeSegments(readJsonBody(bytes)));
+      const readOrdinarily = () => framesIn(new SegmentArena().takeSegments(readJsonBody(bytes)));
       expect(fast).toEqual(isMsgpack ? read({}) : outcomeOf(readOrdinarily));
       off.mockRestore();
       expect(fast.thrown).not.toBeInstanceOf(Error);

@@ -93,7 +93,7 @@ it('the time left goes away in a stall, and is measured anew if the search start
 it('the line stays away after output, until the terminal is known to have it', () => {
   const { at, line } = watch([fileOf(100)]);
   at(1).reachInFile(10);
-  at(1).makeRoom();
+  at(1).clearForOutput();
   at(1.3).reachInFile(20);
   expect(line()).toBe('');
   at(1.3).resume();
@@ -151,7 +151,7 @@ it('the line comes back after output with the latest share', () => {
   const { at, line } = watch([fileOf(100)]);
   at(1).reachInFile(10);
   at(1.1).noteFilePosition(60);
-  at(1.1).makeRoom();
+  at(1.1).clearForOutput();
   at(1.1).resume();
   expect(line()).toContain('(60%');
 });

@@ -21,9 +21,9 @@ describe('a tape', () => {
     const tape = new ValueTape();
     tape.reserve(2 * MIB);
     tape.count = 2 * MIB;
-    tape.makeRoom(4 * MIB);
+    tape.clearIfFull(4 * MIB);
     expect(tape.count).toBe(2 * MIB);
-    tape.makeRoom(MIB);
+    tape.clearIfFull(MIB);
     expect(tape.count).toBe(0);
   });
 

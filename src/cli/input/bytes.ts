@@ -35,13 +35,13 @@ async function streamOf(path: string): Promise<Readable> {
  */
 export async function* bytesFrom(file: SegmentSource, start: number): ByteChunks {
   for (let position = start; ;) {
-    const room = Buffer.allocUnsafe(Math.min(Math.max(position - start, STEP_BYTES), CHUNK_BYTES));
-    const length = file.read(position, room, 0, room.length);
+    const scratch = Buffer.allocUnsafe(Math.min(Math.max(position - start, STEP_BYTES), CHUNK_BYTES));
+    const length = file.read(position, scratch, 0, scratch.length);
     if (length === 0 && position < file.length)
       refuse('source_changed', 'The file became shorter while it was read, so some of its records were not searched.');
     if (length === 0) return;
     position += length;
-    yield room.subarray(0, length);
+    yield scratch.subarray(0, length);
   }
 }
 
@@ -83,22 +83,22 @@ export async function peek(
   isEnough: (head: Buffer) => boolean,
 ): Promise<[head: Buffer, all: ByteChunks]> {
   const failures: unknown[] = [];
-  let room: Buffer = Buffer.alloc(0);
-  let head = room;
+  let scratch: Buffer = Buffer.alloc(0);
+  let head = scratch;
   let isBorrowed = false;
   while (!isEnough(head)) {
     // Copy the first part: it is still the source's buffer, which the source may overwrite with the second part.
-    if (isBorrowed) head = room = Buffer.from(head);
+    if (isBorrowed) head = scratch = Buffer.from(head);
     const value = (await source.next().catch((thrown: unknown) => void failures.push(thrown)))?.value;
     if (value === undefined) break;
     isBorrowed = head.length === 0;
     if (isBorrowed) {
-      head = room = value;
+      head = scratch = value;
       continue;
     }
     // Doubling keeps the copying linear, however small the parts are.
-    if (head.length + value.length > room.length) room = Buffer.concat([head], 2 * head.length + value.length);
-    head = room.subarray(0, head.length + value.copy(room, head.length));
+    if (head.length + value.length > scratch.length) scratch = Buffer.concat([head], 2 * head.length + value.length);
+    head = scratch.subarray(0, head.length + value.copy(scratch, head.length));
   }
   async function* all(): ByteChunks {
     try {

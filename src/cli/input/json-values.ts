@@ -79,8 +79,9 @@ export class ValueSplitter {
 
   push(bytes: Buffer): void {
     // Worst case: each byte is followed by a line feed, plus one line feed for a number that was still open.
-    const room = this.length + 2 * bytes.length + 1;
-    if (room > this.out.length) this.out = Buffer.concat([this.out.subarray(0, this.length)], room + this.length);
+    const capacityNeeded = this.length + 2 * bytes.length + 1;
+    if (capacityNeeded > this.out.length)
+      this.out = Buffer.concat([this.out.subarray(0, this.length)], capacityNeeded + this.length);
     for (let at = 0; at < bytes.length && this.failure === undefined; at++) {
       if (this.inside === 'string') at = this.copyText(bytes, at);
       if (at === bytes.length) break;

@@ -43,13 +43,13 @@ export function freeBytesIn(folder: string): number {
 export async function* bounded(source: ByteChunks, freeBytes: number): ByteChunks {
   let written = 0;
   for await (const bytes of source) {
-    checkRoom((written += bytes.length), freeBytes);
+    checkSpoolSize((written += bytes.length), freeBytes);
     yield bytes;
   }
 }
 
 /** Refuses a temporary file of this length if it is too large. */
-export function checkRoom(length: number, freeBytes: number): void {
+export function checkSpoolSize(length: number, freeBytes: number): void {
   const bytesMax = Math.min(SPOOL_BYTES_MAX, freeBytes / 2);
   if (length <= bytesMax) return;
   const limit = bytesMax < SPOOL_BYTES_MAX ? `half of the free space in ${tmpdir()}` : 'the most that it may have';

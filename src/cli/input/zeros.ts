@@ -50,12 +50,13 @@ export async function pastZerosOfFile(
   reach: (position: number) => void,
   signal: AbortSignal,
 ): Promise<[zeros: number, after: Buffer]> {
-  const room = Buffer.allocUnsafe(STEP_BYTES);
+  const scratch = Buffer.allocUnsafe(STEP_BYTES);
   for (let position = 0; ;) {
-    const length = file.read(position, room, 0, room.length);
-    const zeros = zerosIn(room.subarray(0, length));
+    const length = file.read(position, scratch, 0, scratch.length);
+    const zeros = zerosIn(scratch.subarray(0, length));
     position += zeros;
-    if (length === 0 || zeros < length) return [position, room.subarray(0, file.read(position, room, 0, HEAD_BYTES))];
+    if (length === 0 || zeros < length)
+      return [position, scratch.subarray(0, file.read(position, scratch, 0, HEAD_BYTES))];
     reach(position);
     // The reads are synchronous, so yield to the event loop. Otherwise `winnow ui` couldn't answer requests.
     await setImmediate(undefined, { signal });

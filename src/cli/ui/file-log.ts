@@ -27,7 +27,7 @@ import { LINE_FEED, type LineChunk } from '../input/lines.js';
 import { type Input, type InputSource, SPOOL_STORE } from '../input/list.js';
 import { type InputOptions, type InputReader, readInput } from '../input/open.js';
 import { headOfFile, wrappingOf } from '../input/segment-format.js';
-import { checkRoom, freeBytesIn } from '../input/spool.js';
+import { checkSpoolSize, freeBytesIn } from '../input/spool.js';
 import { ICONV_ADVICE } from '../input/text-kind.js';
 import { troubleText } from '../input/trouble.js';
 
@@ -147,7 +147,7 @@ export class FileLog implements InputReader {
       const isPlain = next !== undefined && (piece ? !piece.isCopy && position - piece.length < 3 : this.isInPlace());
       const startsAt = isPlain ? position : piece?.isCopy ? piece.length : 0;
       if (!isPlain) {
-        checkRoom(startsAt + bytes.length, freeBytes);
+        checkSpoolSize(startsAt + bytes.length, freeBytes);
         appendFileSync(copy, bytes);
       }
       if (piece?.isCopy !== !isPlain) {

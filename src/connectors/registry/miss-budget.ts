@@ -33,9 +33,9 @@ export class MissBudget {
   allows(asker: string): boolean {
     const nowMs = this.clock.nowMs();
     const fullAtMs = this.askersFullAtMs.get(asker) ?? nowMs;
-    const hasRoom = (atMs: number, { burst, perSecond }: Rate): boolean =>
+    const hasToken = (atMs: number, { burst, perSecond }: Rate): boolean =>
       ((atMs - nowMs) / 1000) * perSecond <= burst - 1;
-    return fullAtMs <= nowMs || (hasRoom(fullAtMs, this.perAsker) && hasRoom(this.allFullAtMs, this.ofAll));
+    return fullAtMs <= nowMs || (hasToken(fullAtMs, this.perAsker) && hasToken(this.allFullAtMs, this.ofAll));
   }
 
   /** Counts a miss. Concurrent requests can overdraw a budget, which then takes longer to refill. */

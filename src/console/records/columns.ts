@@ -168,7 +168,7 @@ function pixelsOf(characters: number): number {
 }
 
 /** How many characters fit a cell, not counting an ellipsis at each end. */
-export function roomIn(widthPx: number): number {
+export function charactersFitting(widthPx: number): number {
   return Math.floor((widthPx - PADDING_PX) / CHARACTER_PX) - 2;
 }
 

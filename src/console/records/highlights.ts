@@ -92,11 +92,11 @@ function unquoted(token: string, start: number): Pick<Scalar, 'value' | 'placeOf
   return { value: JSON.parse(`"${units.join('')}"`) as string, placeOf: (index) => textIndexes[index]! };
 }
 
-/** Returns where to start an excerpt of `room` characters, so that it includes the first highlight. */
-export function excerptStart([first]: readonly Highlight[], room: number): number {
-  if (first === undefined || first.to <= room) return 0;
-  if (first.to - first.memberAt <= room) return first.memberAt;
-  const spare = Math.max(0, room - (first.to - first.from));
+/** Returns where to start an excerpt of `visibleLength` characters, so that it includes the first highlight. */
+export function excerptStart([first]: readonly Highlight[], visibleLength: number): number {
+  if (first === undefined || first.to <= visibleLength) return 0;
+  if (first.to - first.memberAt <= visibleLength) return first.memberAt;
+  const spare = Math.max(0, visibleLength - (first.to - first.from));
   // Don't replace only an opening quote by an ellipsis, which would save nothing.
   return first.from <= 1 ? 0 : first.from - Math.floor(spare / 3);
 }

@@ -5,7 +5,7 @@ import type { SearchRecord } from '../../client/client.js';
 import { SignButton } from '../parts/controls.js';
 import { timeText } from '../parts/format.js';
 import { Resizer } from '../parts/resizer.js';
-import { type Column, roomIn, type TableSize } from './columns.js';
+import { type Column, charactersFitting, type TableSize } from './columns.js';
 import { highlightsIn } from './highlights.js';
 import type { TableLayout } from './table-layout.js';
 import { ValueText, Visible } from './value-text.js';
@@ -87,7 +87,7 @@ export function Cells({ record, topic, layout, id, active }: CellsProps): VNode 
     const highlights = highlightsIn(value, path, sought);
     return (
       <>
-        <ValueText value={value} length={CELL_LENGTH} room={roomIn(width)} highlights={highlights} />
+        <ValueText value={value} length={CELL_LENGTH} room={charactersFitting(width)} highlights={highlights} />
         {'isCut' in value && !value.isCut && (
           <button class="cell-tools filter" tabIndex={-1} aria-hidden title="Filter by this value" />
         )}

@@ -150,7 +150,7 @@ export class ValueTape {
   }
 
   /** Clears the tape if another value of the same record might not fit. Call it before writing a value. */
-  makeRoom(payloadBytes: number): void {
+  clearIfFull(payloadBytes: number): void {
     if (this.count >= Math.max(CELLS_BEFORE_ANEW, payloadBytes)) this.clear();
   }
 

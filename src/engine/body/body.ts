@@ -14,7 +14,7 @@ import { staysJsonText } from '../../api/exact-members.js';
 import type { FilterListHint } from '../../api/filter-list-range.js';
 import { readJsonFast } from './json-body.js';
 import { readMsgpackBody } from './msgpack-body.js';
-import { bytesIn, SegmentRoom } from './segment-room.js';
+import { bytesIn, SegmentArena } from './segment-room.js';
 import { refuseTooManyValues } from '../../api/too-many-values.js';
 
 /** A worker task that parses a large request body. The body's whole buffer is transferred, unless it is shared. */
@@ -56,16 +56,16 @@ function readDocument(bytes: Uint8Array): JsonDocument {
 
 /** Reads a body, whose inline segments become bytes. Nothing in the result is a view of the body. */
 export function runBodyTask({ bytes, isMsgpack, room, filtersHint }: BodyTask): unknown {
-  const segments = new SegmentRoom(room);
+  const segments = new SegmentArena(room);
   if (isMsgpack) return segments.takeSegments(readMsgpackBody(bytes, segments, filtersHint));
-  return readJsonFast(bytes, new SegmentRoom(room), filtersHint) ?? segments.takeSegments(readJsonBody(bytes));
+  return readJsonFast(bytes, new SegmentArena(room), filtersHint) ?? segments.takeSegments(readJsonBody(bytes));
 }
 
 /**
  * Fixes up a body that a worker returns. A SharedArrayBuffer comes back from a thread as another object, which would
  * count as new memory each time. So this points the segments at the task's own buffer, `room`, again.
  */
-export function withOwnRoom(body: unknown, { room }: BodyTask): unknown {
+export function rebindToTaskBuffer(body: unknown, { room }: BodyTask): unknown {
   if (!(room?.buffer instanceof SharedArrayBuffer)) return body;
   for (const segment of bytesIn(body)) {
     if (segment.bytes.buffer instanceof SharedArrayBuffer)

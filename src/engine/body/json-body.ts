@@ -21,7 +21,7 @@ import {
 import { JsonRecords } from '../segment/list/json-records.js';
 import { EXACT_BODY_MEMBERS, FILTER_HOLDERS } from '../../api/exact-members.js';
 import { type FilterListHint, locate } from '../../api/filter-list-range.js';
-import type { SegmentRoom } from './segment-room.js';
+import type { SegmentArena } from './segment-room.js';
 
 /** Base64 is decoded in pieces of this size, which are cheap to garbage-collect and stay in the CPU's cache. */
 const PIECE_BYTES = 32 * 1024;
@@ -35,7 +35,7 @@ const ESCAPE_LENGTH_MAX = 6;
  */
 export function readJsonFast(
   { buffer, byteOffset, length }: Uint8Array,
-  room: SegmentRoom,
+  room: SegmentArena,
   hint?: FilterListHint,
   workBytesMax: number = length,
 ): unknown {
@@ -51,10 +51,10 @@ export function readJsonFast(
 
 class Reader {
   readonly #cursor: JsonCursor;
-  readonly #room: SegmentRoom;
+  readonly #room: SegmentArena;
   readonly #hint: FilterListHint | undefined;
 
-  constructor(cursor: JsonCursor, room: SegmentRoom, hint: FilterListHint | undefined) {
+  constructor(cursor: JsonCursor, room: SegmentArena, hint: FilterListHint | undefined) {
     this.#cursor = cursor;
     this.#room = room;
     this.#hint = hint;

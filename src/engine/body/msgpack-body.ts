@@ -20,7 +20,7 @@ import { type Head, type Mistake, MsgpackReader } from '../../core/msgpack-reade
 import { PackedRecords } from '../segment/list/packed-records.js';
 import { KNOWN_POINTER_LENGTH_MAX, staysJsonText } from '../../api/exact-members.js';
 import { type FilterListHint, locate } from '../../api/filter-list-range.js';
-import { SegmentRoom } from './segment-room.js';
+import { SegmentArena } from './segment-room.js';
 import { refuseTooManyValues } from '../../api/too-many-values.js';
 
 type Plain = null | boolean | number | string | Uint8Array | Plain[] | { [key: string]: Plain };
@@ -47,7 +47,7 @@ const FOR_A_WORKER = new Error('This body is too much work for the main thread.'
  */
 export function readMsgpackBody(
   bytes: Uint8Array,
-  room: SegmentRoom = new SegmentRoom(),
+  room: SegmentArena = new SegmentArena(),
   hint?: FilterListHint,
 ): Plain {
   return new Reader(bytes, room, false, hint).readWhole();
@@ -59,7 +59,7 @@ export function readMsgpackBody(
  */
 export function readMsgpackInPlace(bytes: Uint8Array, hint?: FilterListHint): Plain | undefined {
   try {
-    return new Reader(bytes, new SegmentRoom(), true, hint).readWhole();
+    return new Reader(bytes, new SegmentArena(), true, hint).readWhole();
   } catch (thrown) {
     if (thrown === FOR_A_WORKER) return undefined;
     throw thrown;
@@ -67,7 +67,7 @@ export function readMsgpackInPlace(bytes: Uint8Array, hint?: FilterListHint): Pl
 }
 
 class Reader extends MsgpackReader {
-  private readonly room: SegmentRoom;
+  private readonly room: SegmentArena;
   private readonly isInPlace: boolean;
   private readonly hint: FilterListHint | undefined;
   /**
@@ -81,7 +81,7 @@ class Reader extends MsgpackReader {
   private cheapEnd = WORKER_BODY_BYTES_MIN;
   private readonly numbered = new NumberedMembers();
 
-  constructor(bytes: Uint8Array, room: SegmentRoom, isInPlace: boolean, hint: FilterListHint | undefined) {
+  constructor(bytes: Uint8Array, room: SegmentArena, isInPlace: boolean, hint: FilterListHint | undefined) {
     super(bytes);
     this.room = room;
     this.isInPlace = isInPlace;

@@ -7,7 +7,7 @@ import { type FramedList, isFramed, type ListReader, RecordLists } from '../segm
 /** A segment whose shape isn't checked yet. */
 type UncheckedSegment = { bytes?: unknown; records?: unknown } | null;
 
-export class SegmentRoom {
+export class SegmentArena {
   readonly #lists = new RecordLists();
   #free: Buffer;
 

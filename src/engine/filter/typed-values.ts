@@ -162,21 +162,21 @@ export function readableJson(whole: Value): string {
 const SHOWN_CHARACTERS_MAX = 128 * 1024 * 1024;
 
 /** The characters that the names and texts of one value may still have. */
-interface Room {
+interface CharacterBudget {
   left: number;
 }
 
-function jsonOf(whole: Value, room: Room): string {
+function jsonOf(whole: Value, allowance: CharacterBudget): string {
   const shown = whole instanceof Typed ? shownAs(whole) : whole;
-  if (typeof shown === 'string') return `"${escaped(shown, room)}"`;
+  if (typeof shown === 'string') return `"${escaped(shown, allowance)}"`;
   if (typeof shown === 'number' && !Number.isFinite(shown)) return `"${shown}"`;
   if (typeof shown !== 'object' || shown === null) return String(shown);
   if (shown instanceof Map) {
     const members: string[] = [];
-    shown.forEach((member, key) => members.push(`"${escaped(String(key), room)}":${jsonOf(member, room)}`));
+    shown.forEach((member, key) => members.push(`"${escaped(String(key), allowance)}":${jsonOf(member, allowance)}`));
     return `{${members.join(',')}}`;
   }
-  if (Array.isArray(shown)) return `[${shown.map((element) => jsonOf(element, room)).join(',')}]`;
+  if (Array.isArray(shown)) return `[${shown.map((element) => jsonOf(element, allowance)).join(',')}]`;
   if (shown instanceof Uint8Array) return `[${shown.join(',')}]`;
   return isScaled(shown) ? shownText(whole, shown) : `"${shownText(whole, shown)}"`;
 }
@@ -187,8 +187,8 @@ const TOO_LONG_TO_SHOW = 'A record is too large to show as JSON, because its sch
 const MAY_NEED_ESCAPE = /[^ !#-[\]-\ud7ff\ue000-\uffff]/;
 
 /** PERF: few texts need an escape, and the test costs much less than `JSON.stringify`. */
-function escaped(text: string, room: Room): string {
-  room.left -= text.length;
-  if (room.left < 0) refuse('too_large', TOO_LONG_TO_SHOW);
+function escaped(text: string, allowance: CharacterBudget): string {
+  allowance.left -= text.length;
+  if (allowance.left < 0) refuse('too_large', TOO_LONG_TO_SHOW);
   return MAY_NEED_ESCAPE.test(text) ? JSON.stringify(text).slice(1, -1) : text;
 }

@@ -164,7 +164,7 @@ export class SearchProgram implements Program {
 
   /** Counts as many of the rejected rows `from`…`end` as fit in one run. Returns the row after them. */
   #noteRows({ offsets, timestampHigh, timestampLow }: FrameTable, from: number, end: number): number {
-    const run = this.#runWithRoom();
+    const run = this.#openRun();
     const past = Math.min(end, from + RUN_RECORDS - run.records);
     let lowestUs = Infinity;
     let highestUs = 0;
@@ -188,7 +188,7 @@ export class SearchProgram implements Program {
   }
 
   /** Returns the last run, or a new run if the last is full. The caller must add a record to it. */
-  #runWithRoom(): TimeRun {
+  #openRun(): TimeRun {
     const runs = this.#runs;
     if (runs.length === 0 || runs[runs.length - 1]!.records === RUN_RECORDS)
       runs.push({ records: 0, lowestUs: Infinity, highestUs: -Infinity });
@@ -200,7 +200,7 @@ export class SearchProgram implements Program {
     const { timeUs, matched } = this.#record;
     this.#record.matched = 0;
     this.#mask?.pass(this.#record.offset);
-    const run = this.#runWithRoom();
+    const run = this.#openRun();
     run.records += 1;
     if (timeUs < run.lowestUs) run.lowestUs = timeUs;
     if (timeUs > run.highestUs) run.highestUs = timeUs;

@@ -153,12 +153,12 @@ export class BatchFeed {
   }
 
   /** Writes the next frames to `into[0, end)`, or a run of about that size to `into[0, room)`: see `written` and `needed`. */
-  next(into: Uint8Array, end: number, room: number = end): FeedStatus {
+  next(into: Uint8Array, end: number, capacity: number = end): FeedStatus {
     this.written = 0;
     this.needed = 0;
     if (this.#isUnpacked) return this.#write(into, end);
     if (this.lastInBatch < Number.POSITIVE_INFINITY) return this.#leaveBatch();
-    switch (this.#readBatch(into === this.#kernel?.readBuffer ? room : 0, end)) {
+    switch (this.#readBatch(into === this.#kernel?.readBuffer ? capacity : 0, end)) {
       case FRAME_OK:
         return this.written > 0 ? FEED_FRAMES : this.#take(into, end);
       case FRAME_SKIPPED:
@@ -187,15 +187,15 @@ export class BatchFeed {
   }
 
   /**
-   * Loads the whole next batch into the read buffer and parses its header. With `runRoom`, it may write a run of about
+   * Loads the whole next batch into the read buffer and parses its header. With `runCapacity`, it may write a run of about
    * `runBytes` instead.
    */
-  #readBatch(runRoom = 0, runBytes = 0): FrameStatus {
+  #readBatch(runCapacity = 0, runBytes = 0): FrameStatus {
     const batch = this.#batch;
     batch.expectedOffset = this.#expectedOffset;
     batch.isVerified = this.#loaded.position < this.#verifiedEnd;
     for (;;) {
-      if (runRoom > 0 && this.#writeRun(runBytes, runRoom)) return FRAME_OK;
+      if (runCapacity > 0 && this.#writeRun(runBytes, runCapacity)) return FRAME_OK;
       const left = this.#loaded.left;
       const status = this.#reader.read(this.#loaded.readBuffer.bytes, this.#loaded.at, this.#loaded.end, left, batch);
       this.position = this.#loaded.base + batch.start;
@@ -208,14 +208,14 @@ export class BatchFeed {
   }
 
   /** Returns true if it wrote a run. Its batches are consecutive and within the offset limits, so need no check. */
-  #writeRun(enough: number, room: number): boolean {
+  #writeRun(enough: number, capacity: number): boolean {
     const { firstOffset: named = 0, lastOffset, endsBefore = OFFSET_MAX, onBatch } = this.#options;
     const offset = this.reachedOffset + 1;
     if (this.#isAtStart || offset < Math.max(named, this.#wantedFrom) || onBatch !== undefined) return false;
     const { readBuffer, base, at, end } = this.#loaded;
     const runEnd = Math.max(at, Math.min(end, this.runEnd - base));
     const offsetEnd = Math.min(lastOffset + 1, endsBefore);
-    this.written = this.#reader.writeRun?.(readBuffer.bytes, at, runEnd, enough, room, offset, offsetEnd) ?? 0;
+    this.written = this.#reader.writeRun?.(readBuffer.bytes, at, runEnd, enough, capacity, offset, offsetEnd) ?? 0;
     if (this.written === 0) return false;
     this.#hasChecked = true;
     this.#isResumed = false;

@@ -189,7 +189,7 @@ export class Planner {
   /** With a limit, the buffered matches may already be enough. Without one, reading ahead keeps the workers busy. */
   #wantsMore(cursor: Cursor): boolean {
     if (!cursor.needsWindow) return false;
-    if (this.#query.limit === undefined) return cursor.held.bytes < this.#merge.roomOf(cursor) / 2;
+    if (this.#query.limit === undefined) return cursor.held.bytes < this.#merge.bufferShareOf(cursor) / 2;
     return cursor.held.next === undefined && this.#merge.next!.held.next === undefined;
   }
 
@@ -282,6 +282,6 @@ export class Planner {
   #findingsWanted(cursor: Cursor): number {
     const merge = this.#merge;
     const missing = Math.max(merge.missing, FINDINGS_MIN, merge.broken);
-    return Math.min(missing, Math.ceil(merge.roomOf(cursor) / 2 / this.#sizes.bytesPerFinding(cursor)));
+    return Math.min(missing, Math.ceil(merge.bufferShareOf(cursor) / 2 / this.#sizes.bytesPerFinding(cursor)));
   }
 }

@@ -51,7 +51,7 @@ export class ColumnCache {
     this.lru = new LruList(store.bytesMax);
     this.setup = enabled ? { place: store.place, epoch: this.epoch, forbidden } : undefined;
     for (const block of found) {
-      if (this.makeRoom(block, block.space, Infinity)) this.lru.add(block, block.space, block.origin);
+      if (this.evictFor(block, block.space, Infinity)) this.lru.add(block, block.space, block.origin);
       else store.remove(block);
     }
     for (const { origin, blocks } of this.lru.segments.values()) {
@@ -107,7 +107,7 @@ export class ColumnCache {
     const space = store.spaceFor(made.bytes.length, origin);
     this.options.metrics.recordBlockBuilt(by);
     if (this.isClosed || !store.isReady) return 'failed';
-    if (space > BLOCK_BYTES_MAX || !this.makeRoom(made, space, unusedSince)) return 'full';
+    if (space > BLOCK_BYTES_MAX || !this.evictFor(made, space, unusedSince)) return 'full';
     const block = lru.add(made, space, origin);
     this.publishSize();
     if (await store.write(block, made.bytes, origin)) return space;
@@ -184,7 +184,7 @@ export class ColumnCache {
     this.hasWarned = true;
   }
 
-  private makeRoom(name: BlockName, space: number, unusedSince: Moment): boolean {
+  private evictFor(name: BlockName, space: number, unusedSince: Moment): boolean {
     const displaced = this.lru.displacedBy(name, space, unusedSince);
     if (displaced !== undefined) this.remove(displaced, 'displaced');
     return displaced !== undefined;

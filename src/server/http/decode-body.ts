@@ -1,6 +1,6 @@
 /**
  * Decodes a received request body: on the main thread if that is cheap, and otherwise in a worker, queued under the
- * request's shard. Inline segments are decoded into a pooled buffer that is allocated in advance (`room`).
+ * request's shard. Inline segments are decoded into a pooled buffer that is allocated in advance (`segmentBuffer`).
  *
  * Invariant: afterwards a request holds at most one pooled buffer, which has all its inline segments.
  */
@@ -17,7 +17,7 @@ import { type BodyTask, readJsonBody } from '../../engine/body/body.js';
 import type { FilterListRange } from '../../api/filter-list-range.js';
 import { readJsonFast } from '../../engine/body/json-body.js';
 import { readMsgpackInPlace } from '../../engine/body/msgpack-body.js';
-import { bytesIn, SegmentRoom } from '../../engine/body/segment-room.js';
+import { bytesIn, SegmentArena } from '../../engine/body/segment-room.js';
 import { JSON_TYPE, MSGPACK_TYPE } from './accept.js';
 import type { KnownFilters } from './known-filters.js';
 import type { RequestTrace } from './trace.js';
@@ -25,8 +25,8 @@ import type { RequestTrace } from './trace.js';
 /**
  * Buffer bytes for each body byte. Encoding a listed record adds up to 60 bytes, so this fits records of 240 or more.
  */
-const ROOM_PER_LIST_BYTE = 1.25;
-const ROOM_PER_BASE64_BYTE = 0.75;
+const BUFFER_PER_LIST_BYTE = 1.25;
+const BUFFER_PER_BASE64_BYTE = 0.75;
 
 const BYTES_NAME = Buffer.from('"bytes"');
 
@@ -61,15 +61,15 @@ export async function decodeBody(
     const parts = partsAround(bytes, found?.range);
     const unknownBytes = bytes.length - (found?.range.length ?? 0);
     const mayBeList = isMsgpack || parts.some(seemsJsonList);
-    const roomPerByte = mayBeList ? ROOM_PER_LIST_BYTE : parts.some(mayHaveBase64) ? ROOM_PER_BASE64_BYTE : 0;
-    const room = roomPerByte > 0 ? bodyMemory.take(Math.ceil(unknownBytes * roomPerByte)) : undefined;
-    const task: BodyTask = { kind: 'body', bytes, isMsgpack, room, filtersHint };
+    const bufferPerByte = mayBeList ? BUFFER_PER_LIST_BYTE : parts.some(mayHaveBase64) ? BUFFER_PER_BASE64_BYTE : 0;
+    const segmentBuffer = bufferPerByte > 0 ? bodyMemory.take(Math.ceil(unknownBytes * bufferPerByte)) : undefined;
+    const task: BodyTask = { kind: 'body', bytes, isMsgpack, room: segmentBuffer, filtersHint };
     const needsWorker = isMsgpack || unknownBytes >= (mayBeList ? WORKER_LIST_BYTES_MIN : WORKER_SEGMENTS_BYTES_MIN);
     let body = needsWorker ? undefined : readJsonIfCheap(task, unknownBytes);
     if (body === undefined) body = await runner.parseBody(task, shard, disconnected);
     knownFilters?.resolve(body, bytes, sender, found);
     bodyMemory.giveBack(bytes);
-    gatherSegments(body, room, bodyMemory);
+    gatherSegments(body, segmentBuffer, bodyMemory);
     return body;
   } catch (thrown) {
     // After any other failure, don't return the memory to the pool: a worker being killed may still write to it.
@@ -110,23 +110,23 @@ function seemsJsonList(bytes: Buffer): boolean {
 }
 
 /** Returns undefined if a worker must read the body. */
-function readJsonIfCheap({ bytes, room, filtersHint }: BodyTask, unknownBytes: number): unknown {
+function readJsonIfCheap({ bytes, room: segmentBuffer, filtersHint }: BodyTask, unknownBytes: number): unknown {
   const workBytesMax = unknownBytes < WORKER_BODY_BYTES_MIN ? WORKER_BODY_BYTES_MIN : SMALL_BODY_BYTES_MAX;
-  const body = readJsonFast(bytes, new SegmentRoom(room), filtersHint, workBytesMax);
+  const body = readJsonFast(bytes, new SegmentArena(segmentBuffer), filtersHint, workBytesMax);
   // The ordinary reader is several times slower, and skips nothing.
   if (body !== undefined || bytes.length > SMALL_BODY_BYTES_MAX) return body;
-  return new SegmentRoom(room).takeSegments(readJsonBody(bytes));
+  return new SegmentArena(segmentBuffer).takeSegments(readJsonBody(bytes));
 }
 
 /**
- * If the buffer `room` was too small, moves all segments into one that fits. Without segments, releases the buffer,
+ * If the buffer `segmentBuffer` was too small, moves all segments into one that fits. Without segments, releases the buffer,
  * since no budget would count it.
  */
-function gatherSegments(body: unknown, room: Buffer | undefined, memory: BodyMemory): void {
+function gatherSegments(body: unknown, segmentBuffer: Buffer | undefined, memory: BodyMemory): void {
   const segments = bytesIn(body);
   if (segments.length === 0) return memory.release();
-  if (segments.every(({ bytes }) => bytes.buffer === room?.buffer)) return;
-  const fitting = new SegmentRoom(memory.take(segments.reduce((sum, { bytes }) => sum + bytes.length, 0)));
+  if (segments.every(({ bytes }) => bytes.buffer === segmentBuffer?.buffer)) return;
+  const fitting = new SegmentArena(memory.take(segments.reduce((sum, { bytes }) => sum + bytes.length, 0)));
   for (const segment of segments) segment.bytes = fitting.copyOf(segment.bytes);
-  if (room !== undefined) memory.giveBack(room);
+  if (segmentBuffer !== undefined) memory.giveBack(segmentBuffer);
 }

@@ -135,8 +135,8 @@ export class CommandPool implements TaskPool {
     // Waiting for a processor is no reason for more threads.
     const taskMs = Math.min(this.loop.active - began.active, (user + system) / 1000);
     this.overrunMs = Math.max(taskMs - sliceMs, OVERRUN.fades * this.overrunMs);
-    const room = workersMax(threads, processors) - this.starts.length;
-    const wanted = Math.min(room, demand.after({ taskMs, otherMs, idleMs, waiting: this.jobs.length }));
+    const workersLeft = workersMax(threads, processors) - this.starts.length;
+    const wanted = Math.min(workersLeft, demand.after({ taskMs, otherMs, idleMs, waiting: this.jobs.length }));
     for (let added = 0; added < wanted; added++) this.starts.push(this.addWorker());
     return reply;
   }

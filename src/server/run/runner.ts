@@ -38,7 +38,7 @@ import type {
   WorkerTask,
 } from '../../engine/scan/task.js';
 import { readingUpTo } from '../../connectors/remote/log-reading.js';
-import { type BodyTask, withOwnRoom } from '../../engine/body/body.js';
+import { type BodyTask, rebindToTaskBuffer } from '../../engine/body/body.js';
 import type { TestReply, TestRequest, ValidateReply, ValidateRequest } from '../../api/filter-request.js';
 import { notChecked } from '../../api/not-checked.js';
 import { BodyBudget, checkInlineSize } from './body-budget.js';
@@ -230,7 +230,7 @@ export class Runner {
     try {
       const parse = (): Promise<Success<unknown>> => this.runOneTask(task, shard, Infinity, disconnected);
       const { ok: body } = await (permit ? collectingHeapGrowth(parse) : parse());
-      return disconnected.aborted ? refuseClientGone() : withOwnRoom(body, task);
+      return disconnected.aborted ? refuseClientGone() : rebindToTaskBuffer(body, task);
     } finally {
       if (permit) permit.release(clock.nowMs());
     }

@@ -83,7 +83,7 @@ export class MessageMemory {
   /** Waits until `bytes` fit, and reserves them for data yet to be produced. Returns a function that releases them. */
   async reserve(bytes: number, disconnected: AbortSignal): Promise<() => void> {
     disconnected.throwIfAborted();
-    const take = (): (() => void) | undefined => this.takeRoom(bytes);
+    const take = (): (() => void) | undefined => this.takeMemory(bytes);
     const giveBack = this.waiters.size === 0 ? take() : undefined;
     if (giveBack !== undefined) return giveBack;
     return new Promise((resolve, reject) => {
@@ -142,7 +142,7 @@ export class MessageMemory {
     for (const waiter of this.waiters) if (!waiter()) return;
   }
 
-  private takeRoom(bytes: number): (() => void) | undefined {
+  private takeMemory(bytes: number): (() => void) | undefined {
     if (this.counted > 0 && this.counted + bytes > this.bytesMax) return undefined;
     const giveBack = this.count(bytes);
     this.reserved += bytes;

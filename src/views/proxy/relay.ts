@@ -453,7 +453,7 @@ export class Relay {
       lostViews: (names) => lostViews.withheld(names, clientId),
       // A ShareFetch gets all it asks for: an acquired record that doesn't fit would use up a delivery attempt.
       room: (bytes) =>
-        this.reserveRoom(kind === 'Fetch' ? Math.min(bytes, settings.buffer_max * ROOM_SHARE_MAX) : bytes),
+        this.reserveMemory(kind === 'Fetch' ? Math.min(bytes, settings.buffer_max * ROOM_SHARE_MAX) : bytes),
       isWaitingForMemory: () => this.upstream.broker?.isWaitingForMemory === true,
       release: () => this.releaseReply(),
       spare: (bytes) => (this.spare = replies.expect(bytes)),
@@ -551,7 +551,7 @@ export class Relay {
     this.context.readers.note(this.link!, groups, HANDLING[name].isStart === true);
   }
 
-  private async reserveRoom(wanted: number): Promise<number> {
+  private async reserveMemory(wanted: number): Promise<number> {
     const bytes = Math.max(Math.floor(wanted), ROOM_BYTES_MIN);
     this.room ??= { bytes, giveBack: await this.context.filtered.reserve(bytes, this.disconnected.signal) };
     return this.room.bytes;

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { Refusal } from '../../../src/core/error-codes.js';
 import { readJsonBody, runBodyTask } from '../../../src/engine/body/body.js';
 import { readJsonFast } from '../../../src/engine/body/json-body.js';
-import { SegmentRoom } from '../../../src/engine/body/segment-room.js';
+import { SegmentArena } from '../../../src/engine/body/segment-room.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 
@@ -78,7 +78,7 @@ function expectAgreement(body: Buffer, what: string): void {
 it('the fast reader takes every good body itself, with escapes too', FUZZ_SUITE, () => {
   for (let round = 0; round < fuzzScale(4000, 10_000); round += 1) {
     const body = Buffer.from(randomBody());
-    const fast = readJsonFast(body, new SegmentRoom(Buffer.alloc(body.length, 'old')));
+    const fast = readJsonFast(body, new SegmentArena(Buffer.alloc(body.length, 'old')));
     expect(isDeepStrictEqual(fast, readOrdinarily(body)), `round ${round}`).toBe(true);
   }
 });

@@ -5,7 +5,7 @@ import { Refusal } from '../../../src/core/error-codes.js';
 import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from '../../../src/core/limits/limits.js';
 import { readJsonBody } from '../../../src/engine/body/body.js';
 import { readJsonFast } from '../../../src/engine/body/json-body.js';
-import { SegmentRoom } from '../../../src/engine/body/segment-room.js';
+import { SegmentArena } from '../../../src/engine/body/segment-room.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 
@@ -94,7 +94,7 @@ function damaged(json: string): Buffer {
 /** Returns undefined for a refusal. */
 function readOrdinarily(body: Buffer): unknown {
   try {
-    return new SegmentRoom().takeSegments(readJsonBody(body));
+    return new SegmentArena().takeSegments(readJsonBody(body));
   } catch (thrown) {
     if (thrown instanceof Refusal) return undefined;
     throw thrown;
@@ -104,7 +104,7 @@ function readOrdinarily(body: Buffer): unknown {
 /** The room has old bytes, and may be too small. The memory behind the body could end it well. */
 function readFast(body: Buffer): unknown {
   const bytes = Buffer.concat([body, Buffer.from('"}]}]}')]).subarray(0, body.length);
-  return readJsonFast(bytes, new SegmentRoom(Buffer.alloc(random.pick([0, 100, 2 * body.length]), 'old')));
+  return readJsonFast(bytes, new SegmentArena(Buffer.alloc(random.pick([0, 100, 2 * body.length]), 'old')));
 }
 
 function expectFastAndSame(json: string): void {

@@ -68,16 +68,16 @@ function fromWindows1252(bytes: Uint8Array): string {
 
 /** True if a file is UTF-8 from `start` to `end`. */
 export function isUtf8Between(file: SegmentSource, start: number, end: number): boolean {
-  const room = Buffer.allocUnsafe(STEP_BYTES);
+  const scratch = Buffer.allocUnsafe(STEP_BYTES);
   for (let at = start; at < end;) {
-    let length = file.read(at, room, 0, Math.min(room.length, end - at));
+    let length = file.read(at, scratch, 0, Math.min(scratch.length, end - at));
     if (at + length < end) {
       // The last character may be cut off, so it is left for the next step.
       const lowest = length - 1 - CONTINUATION_BYTES_MAX;
       do length -= 1;
-      while (length > lowest && room[length]! >> 6 === 0b10);
+      while (length > lowest && scratch[length]! >> 6 === 0b10);
     }
-    if (length <= 0 || !isUtf8(room.subarray(0, length))) return false;
+    if (length <= 0 || !isUtf8(scratch.subarray(0, length))) return false;
     at += length;
   }
   return true;

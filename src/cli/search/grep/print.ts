@@ -120,7 +120,7 @@ export class GrepPrinter {
   /** Writes to standard error, after the records so far. */
   async message(text: string): Promise<void> {
     await this.flush();
-    this.status.makeRoom();
+    this.status.clearForOutput();
     await new Promise((resolve) => process.stderr.write(`winnow grep: ${shown(masked(text))}\n`, resolve));
   }
 
@@ -128,7 +128,7 @@ export class GrepPrinter {
   flush(): Promise<void> {
     if (this.pending.length === 0) return this.written;
     // Clear the status line even for a pipe, which may end on the same terminal, as with `| jq`.
-    if (!this.isToFile) this.status.makeRoom();
+    if (!this.isToFile) this.status.clearForOutput();
     this.decodedLength = 0;
     const bytes = Buffer.concat(this.pending.splice(0));
     this.written = new Promise((resolve) => process.stdout.write(bytes, () => resolve()));

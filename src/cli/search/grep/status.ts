@@ -95,7 +95,7 @@ export class GrepStatus {
   }
 
   /** Erases the status line. Call this before anything else is printed. */
-  makeRoom(): void {
+  clearForOutput(): void {
     this.quietSinceMs = this.clock.nowMs();
     this.line.clear();
   }

@@ -28,7 +28,7 @@ export class JointFetches {
   readonly #cluster: Cluster;
   /** For a distant broker, requests are small enough to fill several connections. */
   readonly #requests = new JointRequests<WantedFetch, FetchAnswer>((fetches, more) =>
-    hasRoomFor(fetches, more, this.#cluster.hasLongRoundTrip ? JOINT_FETCH_BYTES_MAX : BROKER_CHUNK_BYTES),
+    canJoinRequest(fetches, more, this.#cluster.hasLongRoundTrip ? JOINT_FETCH_BYTES_MAX : BROKER_CHUNK_BYTES),
   );
 
   constructor(cluster: Cluster) {
@@ -49,7 +49,7 @@ export class JointFetches {
  * True if the fetch can join the request: it fits `sumMax`, its topic has the same id as in the other fetches, and its
  * partition is new. A broker answers only the last entry of a partition that is named twice.
  */
-function hasRoomFor(
+function canJoinRequest(
   fetches: readonly PartitionFetch[],
   { topic, topicId, partition, bytesMax }: PartitionFetch,
   sumMax: number,

@@ -108,8 +108,8 @@ export class KafkaOffsetLookup implements OffsetLookup {
   readonly #cluster: Cluster;
   readonly #disconnected: AbortSignal;
   readonly #outlines = new Map<string, TopicOutline & { readonly staleAtMs: number }>();
-  readonly #offsetRequests = new JointRequests<TopicPartitions, ListedOffsets>(hasRoomFor);
-  readonly #timeRequests = new JointRequests<TopicPartitions, ListedOffsets>(hasRoomForTimes);
+  readonly #offsetRequests = new JointRequests<TopicPartitions, ListedOffsets>(canJoinRequest);
+  readonly #timeRequests = new JointRequests<TopicPartitions, ListedOffsets>(canJoinTimeRequest);
   #groupLists: Promise<GroupLists> | undefined;
   #readers: Promise<TopicReaders> | undefined;
   #assignments: Promise<Assignments> | undefined;
@@ -424,13 +424,13 @@ function groupsOn<Value>(topics: Map<string, Map<string, Value>>, topic: string)
 }
 
 /** Kafka refuses a request that names a partition twice. */
-function hasRoomFor(asked: readonly TopicPartitions[], more: TopicPartitions): boolean {
+function canJoinRequest(asked: readonly TopicPartitions[], more: TopicPartitions): boolean {
   return asked.length < JOINT_TOPICS_MAX && !asked.some(({ topic }) => topic === more.topic);
 }
 
-function hasRoomForTimes(asked: readonly TopicPartitions[], more: TopicPartitions): boolean {
+function canJoinTimeRequest(asked: readonly TopicPartitions[], more: TopicPartitions): boolean {
   const partitions = asked.reduce((sum, { indexes }) => sum + indexes.length, more.indexes.length);
-  return partitions <= TIME_LOOKUP_PARTITIONS_MAX && hasRoomFor(asked, more);
+  return partitions <= TIME_LOOKUP_PARTITIONS_MAX && canJoinRequest(asked, more);
 }
 
 /** Returns undefined if the broker fails or is slow. */

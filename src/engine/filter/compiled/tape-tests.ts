@@ -73,7 +73,7 @@ class TapedValue {
     const { record, tape } = this;
     tape.beginFor(record, record.serial);
     if (this.epoch === tape.epoch) return this.cell;
-    if (!keepsCells) tape.makeRoom(record.payloadEnd - record.payloadStart);
+    if (!keepsCells) tape.clearIfFull(record.payloadEnd - record.payloadStart);
     const cell = tape.count;
     this.writeTape();
     this.cell = tape.count > cell ? cell : NOWHERE;

@@ -28,7 +28,7 @@ export function describeRecords(compiler: ScanCompiler, task: DescribeTask, cloc
   const decoder = decoderOfTask(compiler, task);
   const fields = countBy === undefined ? select?.fields : allFields(countBy);
   const run = countBy && new OpenRun(countBy);
-  const hasRoom = (): boolean => run?.isFull !== true;
+  const hasCapacity = (): boolean => run?.isFull !== true;
   /** Reads up to `most` records, and passes each result to `keep`. Stops at the first record that lacks a schema. */
   const pass = <T>(
     part: keyof DescribeTask['told'],
@@ -45,7 +45,7 @@ export function describeRecords(compiler: ScanCompiler, task: DescribeTask, cloc
       if (names.length > 0 && !task.isRegistryDown) return { count, wanted: { part, names } };
       keep(one);
       count += 1;
-    } while (count < most && clock.nowMs() < endsAtMs && hasRoom());
+    } while (count < most && clock.nowMs() < endsAtMs && hasCapacity());
     return { count };
   };
 

@@ -87,9 +87,9 @@ export class PageBuffers {
     return page;
   }
 
-  private takeShared(wanted: number, room: number): Uint8Array | null {
+  private takeShared(wanted: number, extraBytes: number): Uint8Array | null {
     const { shared, holder } = this;
     if (shared === undefined || holder === undefined || wanted < SHARED_PAGE_BYTES_MIN) return null;
-    return shared.take(holder, wanted + room);
+    return shared.take(holder, wanted + extraBytes);
   }
 }

@@ -120,7 +120,7 @@ export class OpenPage {
 
   noteUnevaluated(offset: number, reason: Reason): void {
     const at = this.faultCount++ * FAULT_CELLS;
-    this.faults = withRoom(this.faults ?? new Float64Array(0), at, FAULT_CELLS);
+    this.faults = ensureCapacity(this.faults ?? new Float64Array(0), at, FAULT_CELLS);
     this.faults[at] = offset;
     this.faults[at + 1] = reason;
   }
@@ -214,7 +214,7 @@ export class OpenPage {
 
   private note(offset: number): void {
     const at = this.recordCount * RECORD_INDEX_CELLS;
-    this.recordIndex = withRoom(this.recordIndex, at, RECORD_INDEX_CELLS);
+    this.recordIndex = ensureCapacity(this.recordIndex, at, RECORD_INDEX_CELLS);
     this.recordIndex[at] = offset;
     this.recordIndex[at + 1] = this.bytesUsed;
     this.recordCount += 1;
@@ -254,7 +254,7 @@ export class OpenPage {
 }
 
 /** Returns `cells`, or a longer copy if all of them are used. */
-function withRoom(cells: Float64Array<ArrayBuffer>, used: number, cellsEach: number): Float64Array<ArrayBuffer> {
+function ensureCapacity(cells: Float64Array<ArrayBuffer>, used: number, cellsEach: number): Float64Array<ArrayBuffer> {
   if (used < cells.length) return cells;
   const grown = new Float64Array(Math.max(used * 4, cellsEach * PAGE_RECORDS_FIRST));
   grown.set(cells);

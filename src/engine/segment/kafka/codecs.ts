@@ -6,7 +6,7 @@
  */
 import type { FrameFault } from '../frame.js';
 import { isGzipDirect, unpackGzip } from './gzip.js';
-import { LZ4_NO_ROOM, unpackLz4 } from './lz4.js';
+import { LZ4_OUTPUT_FULL, unpackLz4 } from './lz4.js';
 import { unpackSnappy } from './snappy.js';
 import type { UnpackedBytes } from '../unpacked-bytes.js';
 import { isZstdDirect, unpackZstd } from './zstd.js';
@@ -77,7 +77,7 @@ function unpackFrames(
     const kernelCapacity = Math.min(capacity, into.length);
     const length = kernel.exports.unpackLz4(bytes.byteOffset + start, end - start, into.byteOffset, kernelCapacity);
     // Fall back to JavaScript only if the output doesn't fit in the WebAssembly kernel's memory.
-    if (length !== LZ4_NO_ROOM || kernelCapacity === capacity) return finishLz4(length, into, unpacked);
+    if (length !== LZ4_OUTPUT_FULL || kernelCapacity === capacity) return finishLz4(length, into, unpacked);
   }
   const into = unpacked.reserve(capacity);
   return finishLz4(unpackLz4(bytes, start, end, into, capacity), into, unpacked);
@@ -89,5 +89,5 @@ function finishLz4(length: number, into: Uint8Array, unpacked: UnpackedBytes): F
     return '';
   }
   unpacked.release();
-  return length === LZ4_NO_ROOM ? 'unpacked_size' : 'compressed';
+  return length === LZ4_OUTPUT_FULL ? 'unpacked_size' : 'compressed';
 }

@@ -13,7 +13,7 @@
  */
 
 /** The output does not fit its array. */
-export const LZ4_NO_ROOM = -1;
+export const LZ4_OUTPUT_FULL = -1;
 /** The input is invalid or truncated. */
 export const LZ4_BROKEN = -2;
 
@@ -52,7 +52,7 @@ export function unpackLz4(bytes: Uint8Array, start: number, end: number, into: U
         to = unpackBlock(bytes, at, blockEnd, into, to, capacity, frameStart);
         if (to < 0) return to;
       } else {
-        if (blockEnd - at > capacity - to) return LZ4_NO_ROOM;
+        if (blockEnd - at > capacity - to) return LZ4_OUTPUT_FULL;
         into.set(bytes.subarray(at, blockEnd), to);
         to += blockEnd - at;
       }
@@ -83,7 +83,7 @@ function unpackBlock(
       while (more === 255 && at < end) length += more = bytes[at++]!;
     }
     if (length > end - at) return LZ4_BROKEN;
-    if (length > capacity - to) return LZ4_NO_ROOM;
+    if (length > capacity - to) return LZ4_OUTPUT_FULL;
     for (const past = at + length; at < past;) into[to++] = bytes[at++]!;
     if (at === end) return to;
     // A match is never the last thing in a block.
@@ -97,7 +97,7 @@ function unpackBlock(
       while (more === 255 && at < end) length += more = bytes[at++]!;
     }
     length += MATCH_BYTES_MIN;
-    if (length > capacity - to) return LZ4_NO_ROOM;
+    if (length > capacity - to) return LZ4_OUTPUT_FULL;
     // Byte by byte: a match may reach into its own output, which repeats it.
     for (const past = to + length; to < past;) into[to++] = into[from++]!;
   }

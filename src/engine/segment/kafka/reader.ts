@@ -159,7 +159,7 @@ class KafkaReader implements BatchReader {
     at: number,
     end: number,
     enough: number,
-    room: number,
+    capacity: number,
     offset: number,
     offsetEnd: number,
   ): number {
@@ -171,7 +171,7 @@ class KafkaReader implements BatchReader {
       byteOffset + at,
       byteOffset + end,
       enough,
-      room,
+      capacity,
       offset,
       offsetEnd,
       oddAttributes,

@@ -103,8 +103,9 @@ export class ZlibHandle {
   pack(bytes: Uint8Array): Uint8Array | undefined {
     if (!this.isUsable) return undefined;
     // Larger than the worst case of gzip and zstd. If incompressible input filled it, the context would be discarded.
-    const room = bytes.length + (bytes.length >>> 7) + 128;
-    const into = room > KEPT_OUTPUT_BYTES ? new Uint8Array(room) : (keptOutput ??= new Uint8Array(KEPT_OUTPUT_BYTES));
+    const capacity = bytes.length + (bytes.length >>> 7) + 128;
+    const into =
+      capacity > KEPT_OUTPUT_BYTES ? new Uint8Array(capacity) : (keptOutput ??= new Uint8Array(KEPT_OUTPUT_BYTES));
     const length = this.run(bytes, 0, bytes.length, into);
     return length === DECLINED ? undefined : into.subarray(0, length);
   }
@@ -114,15 +115,15 @@ export class ZlibHandle {
     // If a time limit stops this call, the next one must not find a context in the middle of its input.
     this.#stream = undefined;
     stream['_handle'].writeSync(job.finish, bytes, start, end - start, into, 0, into.length);
-    const roomLeft = stream['_writeState'][0]!;
+    const outputLeft = stream['_writeState'][0]!;
     const inputLeft = stream['_writeState'][1]!;
-    if (stream.destroyed || roomLeft === 0 || inputLeft > 0) {
+    if (stream.destroyed || outputLeft === 0 || inputLeft > 0) {
       stream.destroy();
       return DECLINED;
     }
     if (job.needsReset) stream.reset();
     this.#stream = stream;
-    return into.length - roomLeft;
+    return into.length - outputLeft;
   }
 
   #testedJob(): ZlibJob | null {

@@ -26,7 +26,7 @@ interface ZstdModule {
   _ZSTD_compress_usingDict(
     context: number,
     to: number,
-    room: number,
+    capacity: number,
     from: number,
     length: number,
     dictionary: 0,
@@ -37,7 +37,7 @@ interface ZstdModule {
   _ZSTD_decompress_usingDict(
     context: number,
     to: number,
-    room: number,
+    capacity: number,
     from: number,
     length: number,
     dictionary: 0,
@@ -46,7 +46,7 @@ interface ZstdModule {
 }
 
 /** Error code: the output does not fit. */
-const NO_ROOM = -70;
+const OUTPUT_FULL = -70;
 
 /** A part of the module's memory that grows as needed. */
 interface Region {
@@ -70,8 +70,8 @@ class Zstd {
     if (input === 0 || output === 0) return 'unpacked_size';
     module.HEAPU8.set(bytes.subarray(start, end), input);
     const length = module['_ZSTD_decompress_usingDict'](this.#context, output, bytesMax, input, end - start, 0, 0);
-    this.written = Math.max(this.written, length === NO_ROOM ? bytesMax : length);
-    if (length < 0) return length === NO_ROOM ? 'unpacked_size' : 'compressed';
+    this.written = Math.max(this.written, length === OUTPUT_FULL ? bytesMax : length);
+    if (length < 0) return length === OUTPUT_FULL ? 'unpacked_size' : 'compressed';
     const into = unpacked.reserve(length);
     into.set(module.HEAPU8.subarray(output, output + length));
     unpacked.fill(into, length);

@@ -72,10 +72,10 @@ export class FrameWriter {
   #at = 0;
   #marks = 0;
 
-  /** Writes into `room`. If the frames don't fit, they are moved to a newly allocated buffer. */
-  constructor(room: Buffer) {
-    this.#bytes = room;
-    this.#view = new DataView(room.buffer, room.byteOffset, room.length);
+  /** Writes into `initialBuffer`. If the frames don't fit, they are moved to a newly allocated buffer. */
+  constructor(initialBuffer: Buffer) {
+    this.#bytes = initialBuffer;
+    this.#view = new DataView(initialBuffer.buffer, initialBuffer.byteOffset, initialBuffer.length);
   }
 
   get frames(): Buffer {

@@ -59,11 +59,11 @@ export class RecordLists {
   #count = 0;
   #lastOffset = -1;
 
-  /** Frames the records of the list at `field`, in `room` if they fit. */
-  frame(field: string, reader: ListReader, room: Buffer): FramedList {
+  /** Frames the records of the list at `field`, in `buffer` if they fit. */
+  frame(field: string, reader: ListReader, buffer: Buffer): FramedList {
     const { count } = reader;
     this.#add(count, field);
-    const writer = new FrameWriter(room);
+    const writer = new FrameWriter(buffer);
     const unencoded = new UnencodedText();
     let firstTime = 0;
     for (let index = 0; index < count || reader.hasMore?.(); index += 1) {

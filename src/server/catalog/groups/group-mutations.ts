@@ -24,7 +24,7 @@ import { ownerKey } from '../filter-use.js';
 import {
   beginIdentity,
   checkIdentity,
-  checkRoom,
+  checkCanAddGroup,
   endIdentity,
   findGroupRow,
   groupRow,
@@ -61,7 +61,7 @@ export async function configureGroup(change: Change, asked: MutationOfKind<'conf
   const current = await findGroupRow(change.sql, key);
   if (current !== undefined) checkIdentity(current.group, expected_identity);
   else if (create === undefined || expected_identity !== undefined) refuseMissing(key);
-  else await checkRoom(change, key);
+  else await checkCanAddGroup(change, key);
   const generation = (create ?? current!.group.identity).source_generation;
   checkGroupKey(key);
   checkGeneration(generation);

@@ -47,12 +47,12 @@ export async function createGroup(
       },
     );
   }
-  if (current === undefined) await checkRoom(change, key);
+  if (current === undefined) await checkCanAddGroup(change, key);
   return (await beginIdentity(change, key, source_generation, current, given)).group;
 }
 
 /** Throws if the limit on groups and views is reached, or if the topic would be both a view and a topic with groups. */
-export async function checkRoom(change: Change, { stream, topic, group }: GroupKey): Promise<void> {
+export async function checkCanAddGroup(change: Change, { stream, topic, group }: GroupKey): Promise<void> {
   const isView = isViewKey({ group });
   const [other] = await change.sql.rows(
     `SELECT group_name FROM group_identities

@@ -26,7 +26,7 @@ import type { Mutation, ViewUse } from '../catalog.js';
 import type { Change } from '../change.js';
 import type { Sql } from '../db/database.js';
 import { chooseFilter, deleteGroup, deleteGroupFilter, setBinding } from '../groups/group-mutations.js';
-import { beginIdentity, checkRoom, findGroupRow, groupRow } from '../groups/groups.js';
+import { beginIdentity, checkCanAddGroup, findGroupRow, groupRow } from '../groups/groups.js';
 import { checkView } from '../naming.js';
 import { readRevision } from '../revisions.js';
 import { textOf } from '../rows.js';
@@ -72,7 +72,7 @@ export async function putView(
   await checkFilter(sql, living, asked);
   const key = viewKey(asked.stream, asked.name);
   const current = await findGroupRow(sql, key);
-  if (current === undefined) await checkRoom(change, key);
+  if (current === undefined) await checkCanAddGroup(change, key);
   const kept = living && current;
   const chosen = await chooseFilter(change, key, kept, asked);
   const { byte_rate = living?.byte_rate ?? null } = asked;

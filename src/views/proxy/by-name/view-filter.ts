@@ -58,7 +58,7 @@ export class ViewFilter implements MatchFinder, FateFinder {
       await this.#pass(
         made,
         partition,
-        { skips: [], room, isFirst: made.length === 0, listsFaults: true },
+        { skips: [], ownerBytesMax: room, isFirst: made.length === 0, listsFaults: true },
         met,
         signal,
       );
@@ -81,7 +81,8 @@ export class ViewFilter implements MatchFinder, FateFinder {
     const met = this.#deps.fetched?.metIn(this.#base);
     try {
       // With `room: 0` bytes of output, a pass stops before the first record that it would deliver.
-      while (made.wantsMore) await this.#pass(made, partition, { skips, room: 0, isFirst: false }, met, signal);
+      while (made.wantsMore)
+        await this.#pass(made, partition, { skips, ownerBytesMax: 0, isFirst: false }, met, signal);
     } catch (thrown) {
       // Plan again next time, since a missing schema may be available by then.
       this.#planned = undefined;
@@ -117,7 +118,7 @@ export class ViewFilter implements MatchFinder, FateFinder {
       ...program,
       filters: [0],
       owner: { ...owner, caution },
-      sharersRoom: Infinity,
+      sharersBytesMax: Infinity,
       answers: met?.answers,
       topic: this.#base,
       partition,

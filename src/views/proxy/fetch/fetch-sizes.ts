@@ -39,17 +39,22 @@ export class FetchSizes {
   }
 
   /**
-   * Computes a partition's next size. `room` is the byte limit that its matches had, `tookMs` the time for filtering
+   * Computes a partition's next size. `matchBytesMax` is the byte limit that its matches had, `tookMs` the time for filtering
    * the whole fetch, and `stepMs` that time plus the broker's.
    */
   note(
     key: string,
     { counts, records, lastOffset }: FilteredRecords,
-    room: number,
+    matchBytesMax: number,
     tookMs: number,
     stepMs: number,
   ): void {
-    const factor = Math.min(GROWTH, (FILL * room) / (records.length + 1), FILTER_MS / tookMs, STEP_MS / stepMs);
+    const factor = Math.min(
+      GROWTH,
+      (FILL * matchBytesMax) / (records.length + 1),
+      FILTER_MS / tookMs,
+      STEP_MS / stepMs,
+    );
     this.#sizes.set(key, { offset: lastOffset + 1, bytes: counts.bytesExamined * factor }, 0);
   }
 

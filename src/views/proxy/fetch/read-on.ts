@@ -84,9 +84,9 @@ export class ReadOn {
     let bytes = 0;
     for (const { records } of served.values()) bytes += records.length;
     for (const [asked, marker] of this.#markers) {
-      const room = bytes === 0 ? Infinity : Math.min(asked.bytesMax, this.request.bytesMax - bytes);
+      const bytesLeft = bytes === 0 ? Infinity : Math.min(asked.bytesMax, this.request.bytesMax - bytes);
       if (served.get(asked)?.records.length) continue;
-      const records = marker.records.length <= room ? marker.records : NO_BYTES;
+      const records = marker.records.length <= bytesLeft ? marker.records : NO_BYTES;
       answers.set(asked, { ...marker, records });
       bytes += records.length;
     }

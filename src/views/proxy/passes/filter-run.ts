@@ -120,7 +120,7 @@ export class FilterRun {
   terms(lastOffset: number): OwnerTerms {
     const { batches } = this.unjudged;
     const skips = this.request.skips?.filter((offset) => offset >= this.next && offset <= batches.lastOffset) ?? [];
-    return { lastOffset, skips, room: this.#room, isFirst: this.#parts.length === 0, caution: this.#caution };
+    return { lastOffset, skips, ownerBytesMax: this.#room, isFirst: this.#parts.length === 0, caution: this.#caution };
   }
 
   /** Takes the result of its own pass. If that wants schemas, the run stays running until `waitFor` is called. */

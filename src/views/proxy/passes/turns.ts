@@ -94,7 +94,7 @@ export class Turns {
     const slices = Math.min(Math.ceil(jobs[0]!.filters.length / FILTERS_PER_SLICE), TURN_SLICES_MAX);
     return this.#run(all, (control, { recordsMax, bytesMax, timeMaxMs }) => {
       const bounds = { recordsMax: slices * recordsMax, bytesMax: slices * bytesMax, timeMaxMs: slices * timeMaxMs };
-      return { kind: 'views', jobs, room, control, bounds, payloadBytesMax: FETCHED_PAYLOAD_BYTES };
+      return { kind: 'views', jobs, resultBytesMax: room, control, bounds, payloadBytesMax: FETCHED_PAYLOAD_BYTES };
     });
   }
 

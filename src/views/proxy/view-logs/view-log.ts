@@ -168,26 +168,26 @@ export class ViewLog {
   }
 
   /**
-   * Returns the ready batches from `from` up to `next`, as far as they fit `room`. Returns `unfit` if the first of them
+   * Returns the ready batches from `from` up to `next`, as far as they fit `bytesMax`. Returns `unfit` if the first of them
    * doesn't fit, or begins before `from`.
    */
-  take(from: number, next: number, room: number, marker: Marker | null): FilteredRecords | 'unfit' | undefined {
+  take(from: number, next: number, bytesMax: number, marker: Marker | null): FilteredRecords | 'unfit' | undefined {
     const counts = noCounts();
     const parts: Uint8Array[] = [];
-    let roomLeft = room - (marker === null ? 0 : PROGRESS_BATCH_BYTES);
+    let bytesLeft = bytesMax - (marker === null ? 0 : PROGRESS_BATCH_BYTES);
     let last: Judged | undefined;
     let lastKept = -1;
     for (let at = from; at < next;) {
       const filteredRange = this.filteredRangeAt(at);
       if (filteredRange === undefined || typeof filteredRange.content === 'string') break;
-      const judged = filteredRange.content.take(at, Math.min(next, filteredRange.next) - 1, roomLeft, counts);
+      const judged = filteredRange.content.take(at, Math.min(next, filteredRange.next) - 1, bytesLeft, counts);
       if (judged === undefined && last === undefined) return 'unfit';
       if (judged === undefined) break;
       last = judged;
       at = judged.lastOffset + 1;
       if (judged.bytes.length === 0) continue;
       parts.push(judged.bytes);
-      roomLeft -= judged.bytes.length;
+      bytesLeft -= judged.bytes.length;
       lastKept = judged.lastKept;
     }
     if (last === undefined) return undefined;

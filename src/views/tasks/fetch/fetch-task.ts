@@ -43,7 +43,7 @@ export interface FetchJob {
   /** Present if the first filter's reader waits for this pass. The pass then ends where that filter stops. */
   readonly owner: OwnerTerms | undefined;
   /** The pass ends once the batches of all filters but the owner have this many bytes. */
-  readonly sharersRoom: number;
+  readonly sharersBytesMax: number;
   /**
    * The schema registry's answers. Per job, so that a topic with a flood of schemas doesn't affect a task's other jobs.
    */
@@ -62,7 +62,7 @@ export interface FetchJob {
 export interface OwnerTerms {
   readonly skips: readonly number[];
   /** The most bytes of the owner's batches. */
-  readonly room: number;
+  readonly ownerBytesMax: number;
   /** True if the owner's first record is kept even if it doesn't fit. */
   readonly isFirst: boolean;
   /** The pass ends once it has reached this offset, because another pass has the owner's results from there on. */

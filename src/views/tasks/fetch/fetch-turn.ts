@@ -44,7 +44,7 @@ export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply 
         spec,
         filters,
         owner: undefined,
-        sharersRoom: task.room - writer.bytes,
+        sharersBytesMax: task.resultBytesMax - writer.bytes,
         answers: undefined,
         topic,
         partition,
@@ -59,7 +59,7 @@ export function runViewTask(runner: SliceRunner, task: ViewTask): ViewTaskReply 
       if ('problem' in pass) writer.add(pass);
       // Stop after an unfinished pass: readers couldn't reach the later results yet, which would only take memory.
       const isCut = 'hasEnded' in pass && !pass.hasEnded;
-      if (isCut || writer.bytes >= task.room || turn.isOver()) return writer.reply(turn.spentMs);
+      if (isCut || writer.bytes >= task.resultBytesMax || turn.isOver()) return writer.reply(turn.spentMs);
     }
     turn.filtersBefore += filters.length;
   }

@@ -202,10 +202,10 @@ export class FilterBatcher implements FilterResults {
   private deliver(): void {
     const { batches, terms, progress, output } = this;
     const { frameStart, frameEnd, offset } = output.frame;
-    const room = terms?.room ?? Infinity;
+    const room = terms?.ownerBytesMax ?? Infinity;
     const mustKeep = terms?.isFirst === true && batches.length === 0;
-    if (!mustKeep && !this.makeRoom(frameEnd - frameStart, room)) return this.stop({});
-    if (terms === undefined && !progress.takeRoom(frameEnd - frameStart)) return this.stop({});
+    if (!mustKeep && !this.tryToFit(frameEnd - frameStart, room)) return this.stop({});
+    if (terms === undefined && !progress.countSharerBytes(frameEnd - frameStart)) return this.stop({});
     if (batches.isTooFar(offset)) this.step(offset - 1);
     this.open();
     batches.add(output.bytes, frameStart, frameEnd, progress.cursor.framePosition, output.isAsStored);
@@ -218,8 +218,8 @@ export class FilterBatcher implements FilterResults {
     this.end = {};
   }
 
-  /** Returns true if the current record fits in `room` bytes. If not, it first closes and compresses a large batch. */
-  private makeRoom(frameBytes: number, room: number): boolean {
+  /** Returns true if the current record fits in `ownerBytesMax` bytes. If not, it first closes and compresses a large batch. */
+  private tryToFit(frameBytes: number, room: number): boolean {
     const { batches } = this;
     if (batches.lengthWith(frameBytes) <= room) return true;
     if (batches.packableBytes >= Math.max(room / 4, AUTO_PACKED_BYTES_MIN)) this.step(this.output.frame.offset - 1);

@@ -40,16 +40,16 @@ export class PassProgress {
   }
 
   get isFull(): boolean {
-    return this.sharersBytes >= this.job.sharersRoom;
+    return this.sharersBytes >= this.job.sharersBytesMax;
   }
 
   /**
    * Counts output bytes of the filters whose results are cached. Returns false only at twice their limit, because the
    * record that reaches the limit may match many filters.
    */
-  takeRoom(bytes: number): boolean {
+  countSharerBytes(bytes: number): boolean {
     this.sharersBytes += bytes;
-    return this.sharersBytes <= 2 * this.job.sharersRoom;
+    return this.sharersBytes <= 2 * this.job.sharersBytesMax;
   }
 
   /** Sets a mark where the cursor is. */

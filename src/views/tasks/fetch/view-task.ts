@@ -26,7 +26,7 @@ export interface ViewTask extends Omit<FetchTask, 'kind' | 'jobs'> {
   readonly kind: 'views';
   readonly jobs: readonly ViewJob[];
   /** The task ends once its results have this many bytes. */
-  readonly room: number;
+  readonly resultBytesMax: number;
 }
 
 /** Passes that run the same filters over several partitions of a topic. All results go to the cache. */

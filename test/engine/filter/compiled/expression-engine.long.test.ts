@@ -5,7 +5,7 @@ import { planColumns } from '../../../../src/engine/scan/columns/plan.js';
 import { equalitiesOf } from '../../../../src/engine/filter/compiled/equality.js';
 import { IS_MISMATCH, Operand } from '../../../../src/engine/filter/compiled/expression/operand.js';
 import { arithmetic } from '../../../../src/engine/filter/compiled/expression/term-operations.js';
-import { TextRoom } from '../../../../src/engine/filter/compiled/expression/term-texts.js';
+import { TextArena } from '../../../../src/engine/filter/compiled/expression/term-texts.js';
 import { parseDuration, parseTime } from '../../../../src/engine/filter/term-times.js';
 import { calculate, type Constant } from '../../../../src/engine/filter/term-values.js';
 import { compareExpressions } from '../../../support/filter/expression-differential.js';
@@ -52,7 +52,7 @@ describe('operands', () => {
   it.each(['add', 'subtract', 'multiply', 'divide', 'remainder'] as const)('%s by the rules, in every pair', (op) => {
     const pairs = values.flatMap((a) => values.map((b) => [a, b] as const));
     const fast = (a: Constant, b: Constant) =>
-      arithmetic(op, operandOf(a), operandOf(b), new Operand(), new TextRoom());
+      arithmetic(op, operandOf(a), operandOf(b), new Operand(), new TextArena());
     expect(pairs.map(([a, b]) => [a, b, resultOf(fast(a, b))])).toEqual(
       pairs.map(([a, b]) => [a, b, calculate(op, a, b)]),
     );

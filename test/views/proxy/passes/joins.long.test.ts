@@ -81,7 +81,7 @@ it.each(['none', 'keep', 'auto'])('in random logs, with the compression %s', asy
     const part = { records: records.subarray(new Unjudged(batches, from).at), aborted: batches.aborted, from, cuts };
     const job = { ...program, filters, topic: 't', compression, parts: [{ ...part, partition: 0 }] };
     const [reply] = readViewReply(
-      runViewTask(runner, { ...stage.tasks[0], kind: 'views', jobs: [job], room: Infinity }),
+      runViewTask(runner, { ...stage.tasks[0], kind: 'views', jobs: [job], resultBytesMax: Infinity }),
     );
     const marks = new PassMarks(from, reply.marks);
 

@@ -38,7 +38,7 @@ test.each([
     const reply = runViewTask(runner, {
       kind: 'views',
       jobs: jobs.map((job) => ({ ...job, parts: [job] })),
-      room: Infinity,
+      resultBytesMax: Infinity,
       control,
       bounds: { ...bounds, timeMaxMs: 10 },
     });

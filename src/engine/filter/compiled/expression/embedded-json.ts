@@ -2,7 +2,7 @@
  * Parses the JSON inside a string, for `json(text)`, onto a tape (a flat array with one cell per value). It follows the
  * rules for JSON payloads. The WebAssembly parser can't be used, because its memory still holds the batch's payloads.
  *
- * The text is first copied to the scratch buffer `room`. Strings are then unescaped in place, because an escape is
+ * The text is first copied to the scratch buffer `arena`. Strings are then unescaped in place, because an escape is
  * never shorter than its character. Numbers are validated, but converted only when the expression needs them.
  */
 import { EMBEDDED_JSON_DEPTH_MAX } from '../../../../core/limits/expression-limits.js';
@@ -19,7 +19,7 @@ import type { ValueTape } from '../../../../core/record/value-tape.js';
 import { writeUtf8 } from '../../../../core/utf8.js';
 import { isInfinite, numberEnd } from './number-text.js';
 import { IS_MISMATCH, IS_TOO_DEEP, Operand } from './operand.js';
-import type { TextRoom } from './term-texts.js';
+import type { TextArena } from './term-texts.js';
 
 /** The kind of a cell whose number is still text, at `starts`…`ends`. */
 export const UNREAD_NUMBER = SLOT_OBJECT + 1;
@@ -48,31 +48,31 @@ function tableOf(meaningOf: (letter: string) => number): Int8Array {
 
 export class EmbeddedJson {
   private readonly tape: ValueTape;
-  private readonly room: TextRoom;
+  private readonly arena: TextArena;
   private readonly scratch = new Operand();
   private at = 0;
   private end = 0;
   /** If true, a leading byte order mark is skipped, and an unpaired surrogate is U+FFFD. */
   private isLenient = false;
 
-  constructor(tape: ValueTape, room: TextRoom) {
+  constructor(tape: ValueTape, arena: TextArena) {
     this.tape = tape;
-    this.room = room;
+    this.arena = arena;
   }
 
   /** Appends the text's value to the tape and returns null, or returns why it has none. */
   writeTape(text: Operand, isLenient: boolean): Operand | null {
     this.isLenient = isLenient;
-    this.at = this.room.copy(text.bytes, text.start, text.end, this.scratch).start;
-    this.end = this.room.used;
-    if (isLenient) this.at = pastByteOrderMark(this.room.bytes, this.at, this.end);
+    this.at = this.arena.copy(text.bytes, text.start, text.end, this.scratch).start;
+    this.end = this.arena.used;
+    if (isLenient) this.at = pastByteOrderMark(this.arena.bytes, this.at, this.end);
     if (this.element(0) && this.at === this.end) return null;
     return isTooDeep(text) ? IS_TOO_DEEP : IS_MISMATCH;
   }
 
-  /** Unescapes a valid string into `room`. The range begins after the opening quote, and includes the closing one. */
+  /** Unescapes a valid string into `arena`. The range begins after the opening quote, and includes the closing one. */
   unescape(bytes: Uint8Array, start: number, end: number, out: Operand): Operand {
-    this.at = this.room.copy(bytes, start, end, out).start;
+    this.at = this.arena.copy(bytes, start, end, out).start;
     this.end = out.end;
     this.isLenient = true;
     out.end = this.string();
@@ -104,8 +104,8 @@ export class EmbeddedJson {
     if (this.takeWord('true')) return SLOT_TRUE;
     if (this.takeWord('false')) return SLOT_FALSE;
     if (this.takeWord('null')) return SLOT_NULL;
-    const end = numberEnd(this.room.bytes, this.at, this.end);
-    if (end < 0 || isInfinite(this.room.bytes, this.at, end, this.scratch)) return -1;
+    const end = numberEnd(this.arena.bytes, this.at, this.end);
+    if (end < 0 || isInfinite(this.arena.bytes, this.at, end, this.scratch)) return -1;
     starts[cell] = this.at;
     ends[cell] = this.at = end;
     return UNREAD_NUMBER;
@@ -138,7 +138,7 @@ export class EmbeddedJson {
 
   /** Decodes the rest of a string. Returns where the decoded bytes end, or −1. */
   private string(): number {
-    const { bytes } = this.room;
+    const { bytes } = this.arena;
     let to = this.at;
     for (let byte = this.next(); byte !== QUOTE; byte = this.next()) {
       if (byte < SPACE) return -1;
@@ -171,7 +171,7 @@ export class EmbeddedJson {
   }
 
   private skipSpace(): void {
-    const { bytes } = this.room;
+    const { bytes } = this.arena;
     for (; this.at < this.end; this.at++) {
       const byte = bytes[this.at];
       if (byte !== SPACE && byte !== 0x09 && byte !== 0x0a && byte !== 0x0d) return;
@@ -179,18 +179,18 @@ export class EmbeddedJson {
   }
 
   private next(): number {
-    return this.at < this.end ? this.room.bytes[this.at++]! : END;
+    return this.at < this.end ? this.arena.bytes[this.at++]! : END;
   }
 
   private take(byte: number): boolean {
-    if (this.at === this.end || this.room.bytes[this.at] !== byte) return false;
+    if (this.at === this.end || this.arena.bytes[this.at] !== byte) return false;
     this.at += 1;
     return true;
   }
 
   private takeWord(word: string): boolean {
     if (this.at + word.length > this.end) return false;
-    for (let at = 0; at < word.length; at++) if (this.room.bytes[this.at + at] !== word.charCodeAt(at)) return false;
+    for (let at = 0; at < word.length; at++) if (this.arena.bytes[this.at + at] !== word.charCodeAt(at)) return false;
     this.at += word.length;
     return true;
   }

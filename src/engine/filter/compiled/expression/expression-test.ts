@@ -172,13 +172,13 @@ function inputOf(filter: LoweredFilter, input: Exclude<TermInput, SearchInput>, 
 }
 
 /** Reads a value in the record's key. It is copied to the tape of `json(text)`, as the main tape is the payload's. */
-function keyInput(key: KeyValues, path: Path, { embedded, room }: TermRun, out: Operand): CompiledInput {
+function keyInput(key: KeyValues, path: Path, { embedded, arena }: TermRun, out: Operand): CompiledInput {
   const slot = key.slots.get(pathKey(path))!;
   const isPresent = () => key.state === 'structured' && (key.values.slots.kinds[slot]! & SLOT_PLAIN) !== SLOT_MISSING;
   const moveText = (kinds: Uint8Array, starts: Int32Array, ends: Int32Array, cell: number): void => {
     const { walker, record } = key.values.texts;
     const length = walker.unescape(record.bytes, starts[cell]!, ends[cell]!);
-    ({ start: starts[cell], end: ends[cell] } = room.copy(walker.unescaped, 0, length, out));
+    ({ start: starts[cell], end: ends[cell] } = arena.copy(walker.unescaped, 0, length, out));
     kinds[cell]! += SLOT_STRING - SLOT_STRING_ESCAPED;
   };
   return {

@@ -36,14 +36,14 @@ import {
 } from './term-conversions.js';
 import { negated } from './term-operations.js';
 import type { Body, TermRun } from './term-run.js';
-import { countCodePoints, hasPart, hasPrefix, hasSuffix, type TextRoom } from './term-texts.js';
+import { countCodePoints, hasPart, hasPrefix, hasSuffix, type TextArena } from './term-texts.js';
 import { isBeyondRange } from './time-text.js';
 import { asBytes, byName } from './typed-operands.js';
 
 /** Makes the body for one call in a filter. The body may write its result to `out`. */
 type BodyMaker = (run: TermRun, out: Operand, call: Call) => Body;
 
-type Conversion = (value: Operand, out: Operand, room: TextRoom) => Operand;
+type Conversion = (value: Operand, out: Operand, arena: TextArena) => Operand;
 
 /** For each second argument of `timestamp`. */
 const TIME_FORMS: Readonly<Record<string, Conversion>> = {
@@ -76,13 +76,16 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
       const text = value.kind === BYTES ? textInBytes(value, out) : value;
       return text.kind === TEXT ? run.json(text, out, call.isLenientJson === true) : refused(text);
     },
-    hex: (run, out) => (bytes) => (bytes.kind === BYTES ? run.room.hex(bytes, out) : refused(bytes)),
+    hex: (run, out) => (bytes) => (bytes.kind === BYTES ? run.arena.hex(bytes, out) : refused(bytes)),
     bytes: () => (bytes) => (bytes.kind === BYTES ? bytes : refused(bytes)),
     bigEndian: (_run, out) => (bytes) => bigEndian(bytes, out),
     contains: textTest(hasPart),
     startsWith: textTest(hasPrefix),
     endsWith: textTest(hasSuffix),
-    lowerAscii: converter((text, out, room) => (text.kind === TEXT ? room.lowerAscii(text, out) : refused(text)), TEXT),
+    lowerAscii: converter(
+      (text, out, arena) => (text.kind === TEXT ? arena.lowerAscii(text, out) : refused(text)),
+      TEXT,
+    ),
     containsIP: rangeTest('address'),
     containsCIDR: rangeTest('range'),
     isIP: notationTest('address'),
@@ -104,13 +107,13 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
  * the logical value has the `wanted` kind, as for `timestamp(x)` on an Avro timestamp. Otherwise it gets the raw value.
  */
 function converter(convert: Conversion, wanted?: number): BodyMaker {
-  return ({ room }, out) =>
+  return ({ arena }, out) =>
     (given) => {
-      if (given.typing === null) return convert(given, out, room);
+      if (given.typing === null) return convert(given, out, arena);
       const { meant, plain } = given.typing;
       const isMeant = meant !== null && (given.kind >= LIST || given.kind === DOUBLE || meant.kind === wanted);
       const value = isMeant ? meant : plain;
-      return isBeyondRange(value) ? IS_MISMATCH : convert(value, out, room);
+      return isBeyondRange(value) ? IS_MISMATCH : convert(value, out, arena);
     };
 }
 

@@ -4,7 +4,7 @@ import { BYTES, DOUBLE, FAULT_TOO_LARGE, IS_TOO_LARGE, LIST, NULL, OBJECT, Opera
 import type { TermCells } from './term-cells.js';
 import { printed, printWork, shownAs, shownText } from './term-conversions.js';
 import type { TermRun } from './term-run.js';
-import { TextRoom } from './term-texts.js';
+import { TextArena } from './term-texts.js';
 
 /** For each byte that JSON escapes, its escape. */
 const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
@@ -12,12 +12,12 @@ const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
   return escape.length > 1 ? escape : undefined;
 });
 
-/** The output so far. Temporary pieces, such as unescaped strings, go to the separate buffer `run.room`. */
-const json = new TextRoom();
+/** The output so far. Temporary pieces, such as unescaped strings, go to the separate buffer `run.arena`. */
+const json = new TextArena();
 const piece = new Operand();
 
 export function jsonText(run: TermRun, container: Operand, out: Operand): Operand {
-  const text = write(run, container, 0) ? run.room.copy(json.bytes, 0, json.used, out) : IS_TOO_LARGE;
+  const text = write(run, container, 0) ? run.arena.copy(json.bytes, 0, json.used, out) : IS_TOO_LARGE;
   json.clear();
   return text;
 }
@@ -31,7 +31,7 @@ function write(run: TermRun, whole: Operand, depth: number): boolean {
   else if (value.kind === BYTES) writeNumbers(value);
   else if (value.kind < LIST) {
     const isQuoted = value.kind >= TIME || (value.kind === DOUBLE && !Number.isFinite(value.number));
-    writeText(shownText(typed, value, piece, run.room), isQuoted);
+    writeText(shownText(typed, value, piece, run.arena), isQuoted);
   } else return writeEntries(run, value, depth);
   return true;
 }
@@ -42,17 +42,17 @@ function writeEntries(run: TermRun, container: Operand, depth: number): boolean 
   const fields = declaredOrder(cells, container);
   // The decoder didn't keep the order of the members. Fault, so that the caller evaluates the original record.
   if (fields === 'lost') return false;
-  const { used } = run.room;
+  const { used } = run.arena;
   writeAscii(isObject ? '{' : '[');
   for (let entryIndex = 0; entryIndex < container.entries; entryIndex++) {
     const cell = fields?.[entryIndex] ?? cells.entry(container, entryIndex);
     if (entryIndex > 0) writeAscii(',');
     if (isObject) {
-      writeText(printed(cells.keyOf(cell, piece), piece, run.room), true);
+      writeText(printed(cells.keyOf(cell, piece), piece, run.arena), true);
       writeAscii(':');
     }
     if (!write(run, cells.value(cell, run.spare(depth)), depth + 1)) return false;
-    run.room.used = used;
+    run.arena.used = used;
   }
   writeAscii(isObject ? '}' : ']');
   return true;

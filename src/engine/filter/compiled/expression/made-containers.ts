@@ -65,7 +65,7 @@ function store(
 ): void {
   if (value.kind === TEXT && value.typing === null) {
     kinds[at] = SLOT_STRING;
-    ({ start: starts[at], end: ends[at] } = run.room.copy(value.bytes, value.start, value.end, scratch));
+    ({ start: starts[at], end: ends[at] } = run.arena.copy(value.bytes, value.start, value.end, scratch));
   } else {
     kinds[at] = value.typing === null ? HELD : HELD + SLOT_TYPED;
     starts[at] = run.embedded.held.push(copyOf(value)) - 1;
@@ -90,10 +90,10 @@ const element = new Operand();
 /** Implements `+` where the operands may be lists or bytes (the term `join`). */
 export function joined(run: TermRun, left: Operand, right: Operand, out: Operand): Operand {
   if (asBytes(left).kind === BYTES && asBytes(right).kind === BYTES) {
-    run.room.join(asBytes(left), asBytes(right), out).kind = BYTES;
+    run.arena.join(asBytes(left), asBytes(right), out).kind = BYTES;
     return out;
   }
-  if (!isList(left) || !isList(right)) return arithmetic('add', left, right, out, run.room);
+  if (!isList(left) || !isList(right)) return arithmetic('add', left, right, out, run.arena);
   const list = nextCell(run);
   return putAll(run, left) && putAll(run, right) ? finish(run, list, LIST, out) : IS_TOO_LARGE;
 }

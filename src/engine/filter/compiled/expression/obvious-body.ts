@@ -79,14 +79,14 @@ function entriesOf(run: TermRun, container: Operand, looksInside: boolean): Plai
   if (order === 'lost') throw new Fault(TOO_LARGE);
   const entries =
     order ?? Array.from({ length: container.entries }, (_, entryIndex) => cells.entry(container, entryIndex));
-  const { used } = run.room;
+  const { used } = run.arena;
   const entry = new Operand();
   const valueAt = (cell: number): Value =>
     looksInside ? (valueOf(run, cells.value(cell, entry), true) as Value) : null;
   const keyAt = (cell: number): string => cells.keyOf(cell, entry).toConstant() as string;
   const copy =
     container.kind === LIST ? entries.map(valueAt) : new Map(entries.map((cell) => [keyAt(cell), valueAt(cell)]));
-  run.room.used = used;
+  run.arena.used = used;
   return copy;
 }
 
@@ -136,7 +136,7 @@ function kindOf(value: ContainedValue): number {
   }
 }
 
-function writeText({ room }: TermRun, text: string): [start: number, end: number] {
+function writeText({ arena: room }: TermRun, text: string): [start: number, end: number] {
   const bytes = Buffer.from(text);
   const start = room.take(bytes.length);
   room.bytes.set(bytes, start);

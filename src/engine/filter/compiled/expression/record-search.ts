@@ -159,8 +159,8 @@ export class RecordSearch {
     const { isNumber, typing } = run.taped.scalar(slots, 0, out);
     if (!isNumber) return false;
     // Replies print all digits of a 32-bit float, so search both that form and its shortest decimal.
-    if (this.isInText(printed(out, out, run.room), 0)) return true;
-    return typing !== null && this.isInText(printed(typing.meant!, out, run.room), 0);
+    if (this.isInText(printed(out, out, run.arena), 0)) return true;
+    return typing !== null && this.isInText(printed(typing.meant!, out, run.arena), 0);
   };
 
   private isInPayload(): boolean {
@@ -232,7 +232,7 @@ export class RecordSearch {
   /** Continues after a match, so that the work charged doesn't depend on the order of an object's members. */
   private isInValue(whole: Operand, depth: number): boolean {
     const { run, sought } = this;
-    const { used } = run.room;
+    const { used } = run.arena;
     const typed = run.counted(whole);
     const value = shownAs(typed);
     const meaning = typed.typing?.meaning;
@@ -241,8 +241,8 @@ export class RecordSearch {
     if (value.kind === TEXT) return this.isInText(value, used);
     if (value.kind < LIST) {
       if (!sought.mayBeInNumber || !run.spend(printWork(value))) return false;
-      if (meaning?.isCountSought === true && this.isInText(printed(typed, this.out, run.room), used)) return true;
-      return this.isInText(shownText(typed, value, this.out, run.room), used);
+      if (meaning?.isCountSought === true && this.isInText(printed(typed, this.out, run.arena), used)) return true;
+      return this.isInText(shownText(typed, value, this.out, run.arena), used);
     }
     const { kind, bytes, start, end } = asBytes(value);
     let isFound = kind === BYTES && sought.isInBytes(bytes, start, end);
@@ -253,14 +253,14 @@ export class RecordSearch {
     const cells = run.cellsOf(value);
     for (let entryIndex = 0; entryIndex < value.entries && run.workLeft >= 0; entryIndex++) {
       if (this.isInValue(cells.value(cells.entry(value, entryIndex), run.spare(depth)), depth + 1)) isFound = true;
-      run.room.used = used;
+      run.arena.used = used;
     }
     return isFound;
   }
 
   /** Searches a temporary text, and frees the scratch buffer from position `used` on. */
   private isInText({ bytes, start, end }: Operand, used: number): boolean {
-    this.run.room.used = used;
+    this.run.arena.used = used;
     return this.sought.isIn(bytes, start, end);
   }
 

@@ -63,7 +63,7 @@ import {
   YES,
 } from './operand.js';
 import type { Texts } from '../record.js';
-import type { TextRoom } from './term-texts.js';
+import type { TextArena } from './term-texts.js';
 import { innerCell, typedTwin } from './typed-operands.js';
 import { NOWHERE } from '../values.js';
 
@@ -89,13 +89,13 @@ const SCALE = new Operand().setConstant('scale');
 
 export class TermCells {
   readonly tape: ValueTape;
-  /** Gives access to the payload's strings. Null for the cells of `json(text)`, whose strings are in `room`. */
+  /** Gives access to the payload's strings. Null for the cells of `json(text)`, whose strings are in `arena`. */
   texts: Texts | null = null;
   /** If `texts` is null, only cells copied from the record's key have logical types. This walker knows those types. */
   keyWalker: MeaningSource = {};
   /** The entries and keys of the containers that terms have made (`made-containers.ts`). */
   readonly held: Operand[] = [];
-  private readonly room: TextRoom;
+  private readonly arena: TextArena;
   private pool: Int32Array = new Int32Array(0);
   /** The same memory as `pool`, as bytes. If the pool grows, existing operands keep pointing to the old memory. */
   private poolBytes: Uint8Array = new Uint8Array(0);
@@ -104,9 +104,9 @@ export class TermCells {
   private indexes: Int32Array = new Int32Array(0);
   private readonly key = new Operand();
 
-  constructor(tape: ValueTape, room: TextRoom) {
+  constructor(tape: ValueTape, arena: TextArena) {
     this.tape = tape;
-    this.room = room;
+    this.arena = arena;
   }
 
   /** Forgets every index. */
@@ -243,21 +243,21 @@ export class TermCells {
 
   /** Returns the cell of an entry. `entryIndex` must be below `container.entries`. Shared keys come first. */
   entry({ cell, entries }: Operand, entryIndex: number): number {
-    const { pool, indexes, room } = this;
+    const { pool, indexes, arena } = this;
     const index = indexes[cell]!;
     const sharedCount = entries - pool[index + OWN]!;
     if (entryIndex >= sharedCount) return pool[index + HEAD_WORDS + entryIndex - sharedCount]!;
-    const { used } = room;
+    const { used } = arena;
     const fallback = pool[indexes[this.tape.sharedOf(cell)]! + HEAD_WORDS + entryIndex]!;
     const member = this.member(cell, this.keyOf(fallback, this.key));
-    room.used = used;
+    arena.used = used;
     return member;
   }
 
   /** Parses a number that is still text. A double is cached in its cell, because it may have any number of digits. */
   private number(cell: number, out: Operand): Operand {
     const { kinds, numbers, starts, ends } = this.tape.slots;
-    if (readNumber(this.room.bytes, starts[cell]!, ends[cell]!, out).kind === DOUBLE) {
+    if (readNumber(this.arena.bytes, starts[cell]!, ends[cell]!, out).kind === DOUBLE) {
       kinds[cell] = SLOT_DOUBLE;
       numbers[cell] = out.number;
     }
@@ -265,12 +265,12 @@ export class TermCells {
   }
 
   private text(kind: number, start: number, end: number, out: Operand): Operand {
-    const { texts, room } = this;
-    if (texts === null) return out.setBytes(TEXT, room.bytes, start, end);
+    const { texts, arena } = this;
+    if (texts === null) return out.setBytes(TEXT, arena.bytes, start, end);
     if (kind === SLOT_STRING) return out.setBytes(TEXT, texts.record.bytes, start, end);
     // The walker has only one buffer for decoded text.
     const length = texts.walker.unescape(texts.record.bytes, start, end);
-    return room.copy(texts.walker.unescaped, 0, length, out);
+    return arena.copy(texts.walker.unescaped, 0, length, out);
   }
 
   private indexOf(cell: number): number {
@@ -303,14 +303,14 @@ export class TermCells {
 
   /** Members that replace a shared one are put at the end of the entries, where only the table finds them. */
   private indexObject(cell: number): number {
-    const { tape, room } = this;
+    const { tape, arena } = this;
     const shared = tape.sharedOf(cell);
     const sharedIndex = shared < 0 ? 0 : this.indexOf(shared);
     const first = tape.firstMember(cell);
     const count = this.countFrom(first, cell);
     const index = this.addIndex(cell, count, 2 << (32 - Math.clz32(count + (count >> 1))));
     const { pool } = this;
-    const { used } = room;
+    const { used } = arena;
     let own = 0;
     let last = count;
     for (let member = first; member < tape.past[cell]!; member = tape.past[member]!) {
@@ -321,7 +321,7 @@ export class TermCells {
         pool[bucket] = index + HEAD_WORDS + (isOwn ? own++ : --last);
       }
       pool[pool[bucket]!] = member;
-      room.used = used;
+      arena.used = used;
     }
     pool[index + OWN] = own;
     pool[index + ENTRIES] = own + (shared < 0 ? 0 : pool[sharedIndex + OWN]!);
@@ -373,7 +373,7 @@ export class TermCells {
       return areAlike(own, key) && orderOf(own, key) === EQUAL;
     }
     if (key.kind !== TEXT) return false;
-    if (texts === null) return isText(key, this.room.bytes, tape.keyStarts[member]!, tape.keyEnds[member]!);
+    if (texts === null) return isText(key, this.arena.bytes, tape.keyStarts[member]!, tape.keyEnds[member]!);
     return isText(key, texts.ofKey(tape, member), texts.start, texts.end);
   }
 }

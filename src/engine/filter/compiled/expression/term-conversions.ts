@@ -29,7 +29,7 @@ import {
   TIME,
 } from './operand.js';
 import { asDouble, atomOf, fromAtom, isSafe, nearestDouble } from './term-operations.js';
-import type { TextRoom } from './term-texts.js';
+import type { TextArena } from './term-texts.js';
 import { checkedNanos, isBeyondRange, readDuration, readTime } from './time-text.js';
 
 const PLUS = 0x2b;
@@ -46,9 +46,9 @@ export function shownAs(value: Operand): Operand {
 }
 
 /** Prints the result of `shownAs` for `value`, as `shownText` in `typed-values.ts` does. */
-export function shownText(value: Operand, shown: Operand, out: Operand, room: TextRoom): Operand {
+export function shownText(value: Operand, shown: Operand, out: Operand, arena: TextArena): Operand {
   const isClock = shown.kind === DURATION && value.typing?.meaning.kind === 'clock';
-  return isClock ? out.setConstant(clockText((atomOf(shown) as Nanos).nanos)) : printed(shown, out, room);
+  return isClock ? out.setConstant(clockText((atomOf(shown) as Nanos).nanos)) : printed(shown, out, arena);
 }
 
 /** Returns the text in bytes, which must be UTF-8. */
@@ -82,10 +82,10 @@ export function toDouble(value: Operand, out: Operand): Operand {
 }
 
 /** Prints a value as `string` does. It takes no list or object. */
-export function printed(value: Operand, out: Operand, room: TextRoom): Operand {
+export function printed(value: Operand, out: Operand, arena: TextArena): Operand {
   if (value.kind === TEXT) return value;
   if (value.kind === BOOLEAN) return BOOLEAN_TEXTS[value.number]!;
-  if (value.isNumber && isSafe(value) && value.number % 1 === 0) return printInteger(value, out, room);
+  if (value.isNumber && isSafe(value) && value.number % 1 === 0) return printInteger(value, out, arena);
   if (value.kind === BYTES) return textInBytes(value, out);
   if (value.kind === NULL || value.kind > BYTES) return refused(value);
   return out.setConstant(atomText(atomOf(value) as Exclude<Atom, Uint8Array>));
@@ -174,7 +174,7 @@ function textToDouble(text: Operand, out: Operand): Operand {
 
 const DIGITS = new Uint8Array(String(Number.MIN_SAFE_INTEGER).length);
 
-function printInteger({ number }: Operand, out: Operand, room: TextRoom): Operand {
+function printInteger({ number }: Operand, out: Operand, arena: TextArena): Operand {
   let at = DIGITS.length;
   let left = Math.abs(number);
   do {
@@ -183,7 +183,7 @@ function printInteger({ number }: Operand, out: Operand, room: TextRoom): Operan
     left = (left - digit) / 10;
   } while (left > 0);
   if (number < 0) DIGITS[--at] = MINUS;
-  return room.copy(DIGITS, at, DIGITS.length, out);
+  return arena.copy(DIGITS, at, DIGITS.length, out);
 }
 
 function textOf(text: Operand): string {

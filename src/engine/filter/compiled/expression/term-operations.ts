@@ -22,21 +22,21 @@ import {
   TEXT,
   TIME,
 } from './operand.js';
-import type { TextRoom } from './term-texts.js';
+import type { TextArena } from './term-texts.js';
 import { checkedNanos } from './time-text.js';
 import { calculatedAs, typedTwin } from './typed-operands.js';
 
 const INTEGER_ZERO = new Operand(INTEGER);
 
-export function arithmetic(op: Arithmetic, left: Operand, right: Operand, out: Operand, room: TextRoom): Operand {
-  if (left.typing === null && right.typing === null) return plainArithmetic(op, left, right, out, room);
+export function arithmetic(op: Arithmetic, left: Operand, right: Operand, out: Operand, arena: TextArena): Operand {
+  if (left.typing === null && right.typing === null) return plainArithmetic(op, left, right, out, arena);
   if (op !== 'subtract' || !isTypedTime(left) || !isTypedTime(right)) {
-    return plainArithmetic(op, calculatedAs(left, right), calculatedAs(right, left), out, room);
+    return plainArithmetic(op, calculatedAs(left, right), calculatedAs(right, left), out, arena);
   }
   const first = left.typing!.meaning;
   const second = right.typing!.meaning;
   if (first.kind === 'timeText' || first.kind !== second.kind || first.scale !== second.scale)
-    return plainArithmetic(op, left.typing!.meant!, right.typing!.meant!, out, room);
+    return plainArithmetic(op, left.typing!.meant!, right.typing!.meant!, out, arena);
   return addIntegers(left, -1, right, out) === out ? typedTwin(out, SPANS[first.scale]!) : IS_MISMATCH;
 }
 
@@ -44,7 +44,7 @@ function isTypedTime({ typing }: Operand): boolean {
   return typing !== null && typing.meant !== null && TIME_KINDS.includes(typing.meaning.kind);
 }
 
-function plainArithmetic(op: Arithmetic, left: Operand, right: Operand, out: Operand, room: TextRoom): Operand {
+function plainArithmetic(op: Arithmetic, left: Operand, right: Operand, out: Operand, arena: TextArena): Operand {
   const sign = op === 'add' ? 1 : op === 'subtract' ? -1 : 0;
   if (left.kind === INTEGER && right.kind === INTEGER) {
     return sign === 0 ? scaleInteger(op, left, right, out) : addIntegers(left, sign, right, out);
@@ -55,7 +55,7 @@ function plainArithmetic(op: Arithmetic, left: Operand, right: Operand, out: Ope
     return asDouble(out);
   }
   if ((left.kind === DECIMAL || right.kind === DECIMAL) && areAlike(left, right))
-    return withDecimal(op, left, right, out, room);
+    return withDecimal(op, left, right, out, arena);
   if (sign !== 0 && isNanos(left) && isNanos(right)) {
     // Two times have no sum, and a time can't be taken from a duration.
     if (right.kind === TIME && left.kind === (sign > 0 ? TIME : DURATION)) return IS_MISMATCH;
@@ -63,16 +63,16 @@ function plainArithmetic(op: Arithmetic, left: Operand, right: Operand, out: Ope
     out.rest = left.rest + sign * right.rest;
     return checkedNanos(left.kind === right.kind ? DURATION : TIME, out);
   }
-  return sign > 0 && left.kind === TEXT && right.kind === TEXT ? room.join(left, right, out) : refused(left, right);
+  return sign > 0 && left.kind === TEXT && right.kind === TEXT ? arena.join(left, right, out) : refused(left, right);
 }
 
 const DOUBLES = [new Operand(), new Operand()] as const;
 
 /** Arithmetic of a decimal with a decimal, an integer or a double. */
-function withDecimal(op: Arithmetic, left: Operand, right: Operand, out: Operand, room: TextRoom): Operand {
+function withDecimal(op: Arithmetic, left: Operand, right: Operand, out: Operand, arena: TextArena): Operand {
   if (op === 'remainder') return IS_MISMATCH;
   if (op === 'divide' || left.kind === DOUBLE || right.kind === DOUBLE) {
-    return plainArithmetic(op, nearestDouble(left, DOUBLES[0]), nearestDouble(right, DOUBLES[1]), out, room);
+    return plainArithmetic(op, nearestDouble(left, DOUBLES[0]), nearestDouble(right, DOUBLES[1]), out, arena);
   }
   const leftScale = left.kind === DECIMAL ? left.rest : 0;
   const rightScale = right.kind === DECIMAL ? right.rest : 0;
@@ -117,9 +117,9 @@ function scaleInteger(op: Arithmetic, left: Operand, right: Operand, out: Operan
 }
 
 /** Implements `-a`, for a value without a logical type. */
-export function negated(value: Operand, out: Operand, room: TextRoom): Operand {
+export function negated(value: Operand, out: Operand, arena: TextArena): Operand {
   if (value.kind === INTEGER) return addIntegers(INTEGER_ZERO, -1, value, out);
-  if (value.kind === DECIMAL) return withDecimal('subtract', INTEGER_ZERO, value, out, room);
+  if (value.kind === DECIMAL) return withDecimal('subtract', INTEGER_ZERO, value, out, arena);
   out.number = -value.number;
   return value.kind === DOUBLE ? asDouble(out) : refused(value);
 }

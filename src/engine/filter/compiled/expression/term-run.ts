@@ -26,7 +26,7 @@ import {
 } from './operand.js';
 import type { Texts } from '../record.js';
 import { TermCells } from './term-cells.js';
-import { TextRoom } from './term-texts.js';
+import { TextArena } from './term-texts.js';
 import { byName, comparedAs, isNamed, unwrap } from './typed-operands.js';
 import { NOWHERE } from '../values.js';
 
@@ -44,22 +44,22 @@ export function runOn(tape: ValueTape): TermRun {
 }
 
 export class TermRun {
-  readonly room = new TextRoom();
+  readonly arena = new TextArena();
   /** The parsed payload. `embedded` has the values of `json(text)`, and the containers that the expression builds. */
   readonly taped: TermCells;
-  readonly embedded = new TermCells(new ValueTape(), this.room);
+  readonly embedded = new TermCells(new ValueTape(), this.arena);
   /** True once an operand may refer to the tape, which must then not be cleared. */
   holdsCells = false;
   workLeft = 0;
   /** Regexes whose pattern is computed from the record. Created on first use in an evaluation. */
   patterns: ComputedPatterns | null = null;
-  readonly parser = new EmbeddedJson(this.embedded.tape, this.room);
+  readonly parser = new EmbeddedJson(this.embedded.tape, this.arena);
   /** Two operands for each level of the containers that are being compared. */
   private readonly spares: Operand[] = [];
   private readonly element = new Operand();
 
   constructor(tape: ValueTape) {
-    this.taped = new TermCells(tape, this.room);
+    this.taped = new TermCells(tape, this.arena);
   }
 
   /** Evaluates a whole leaf. Only the kind of the result, and whether it is YES, may be used. */
@@ -72,7 +72,7 @@ export class TermRun {
     try {
       return this.counted(term());
     } finally {
-      this.room.clear();
+      this.arena.clear();
       taped.clear();
       embedded.clear();
       if (embedded.tape.count > 0 || embedded.tape.hasGrown) embedded.tape.shrink();
@@ -83,7 +83,7 @@ export class TermRun {
   read(term: CompiledTerm, texts: Texts): Operand {
     this.taped.texts = texts;
     const value = unwrap(term());
-    this.room.clear();
+    this.arena.clear();
     this.taped.clear();
     return value;
   }
@@ -126,13 +126,13 @@ export class TermRun {
     if (value.kind === TEXT) return out.setBytes(BYTES, value.bytes, value.start, value.end);
     if (value.kind !== LIST) return value;
     const cells = this.cellsOf(value);
-    const start = this.room.take(value.entries);
+    const start = this.arena.take(value.entries);
     for (let entryIndex = 0; entryIndex < value.entries; entryIndex++) {
       const { kind, number } = cells.value(cells.entry(value, entryIndex), this.element);
       if (kind !== INTEGER || number < 0 || number > 255) return value;
-      this.room.bytes[start + entryIndex] = number;
+      this.arena.bytes[start + entryIndex] = number;
     }
-    return out.setBytes(BYTES, this.room.bytes, start, start + value.entries);
+    return out.setBytes(BYTES, this.arena.bytes, start, start + value.entries);
   }
 
   equals(left: Operand, right: Operand): boolean {
@@ -153,7 +153,7 @@ export class TermRun {
   contains(container: Operand, item: Operand): boolean {
     if (container.kind === OBJECT) return this.memberCell(container, item) !== NOWHERE;
     const cells = this.cellsOf(container);
-    const { used } = this.room;
+    const { used } = this.arena;
     for (let entryIndex = 0; entryIndex < container.entries && this.workLeft >= 0; entryIndex++) {
       const cell = cells.entry(container, entryIndex);
       const kind = cells.tape.slots.kinds[cell]!;
@@ -163,7 +163,7 @@ export class TermRun {
       const element = unwrap(cells.value(cell, this.element));
       if (element.kind === TEXT) this.spend(sizeWork(element));
       if (this.equals(item, element)) return true;
-      this.room.used = used;
+      this.arena.used = used;
     }
     return false;
   }
@@ -173,12 +173,12 @@ export class TermRun {
     if (!this.spend(sizeWork(value))) return false;
     if (value.kind < LIST) return true;
     const cells = this.cellsOf(value);
-    const { used } = this.room;
+    const { used } = this.arena;
     for (let entryIndex = 0; entryIndex < value.entries; entryIndex++) {
       const cell = cells.entry(value, entryIndex);
       if (value.kind === OBJECT) this.spend(sizeWork(cells.keyOf(cell, this.spare(depth))));
       if (!this.spendOn(cells.value(cell, this.spare(depth)), depth + 1)) return false;
-      this.room.used = used;
+      this.arena.used = used;
     }
     return true;
   }
@@ -203,14 +203,14 @@ export class TermRun {
     const rights = this.cellsOf(right);
     const first = this.spare(2 * depth);
     const second = this.spare(2 * depth + 1);
-    const { used } = this.room;
+    const { used } = this.arena;
     let isEqual = true;
     for (let entryIndex = 0; entryIndex < left.entries && isEqual; entryIndex++) {
       const cell = lefts.entry(left, entryIndex);
       const other =
         left.kind === LIST ? rights.entry(right, entryIndex) : rights.member(right.cell, lefts.keyOf(cell, first));
       isEqual = this.isEqual(lefts.value(cell, first), rights.value(other, second), depth + 1);
-      this.room.used = used;
+      this.arena.used = used;
     }
     return isEqual;
   }

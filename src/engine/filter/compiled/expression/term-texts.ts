@@ -4,7 +4,7 @@ import { LOWER_ASCII } from '../../text/text-search.js';
 import { isText, type Operand, TEXT } from './operand.js';
 
 /** Holds the texts that one evaluation decodes or makes. Each byte counts as work, and that bounds their size. */
-export class TextRoom {
+export class TextArena {
   /** Growing replaces the array. A text keeps its position, and stays valid in the old array too. */
   bytes = new Uint8Array(0);
   used = 0;

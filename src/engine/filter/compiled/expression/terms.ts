@@ -115,7 +115,7 @@ export class TermCompiler {
       case 'call':
         return this.call(term, out);
       case 'arithmetic':
-        return this.binary(term.left, term.right, (left, right) => arithmetic(term.op, left, right, out, run.room));
+        return this.binary(term.left, term.right, (left, right) => arithmetic(term.op, left, right, out, run.arena));
       case 'relation':
         return this.binary(term.left, term.right, relationOf(run, term.op));
       case 'in':
