@@ -38,9 +38,9 @@ export function commandTables(): string {
     return `## ${task}\n\n${table(['Command or flag', 'Meaning'], rows)}`;
   });
 
-  const byTakers = groupBy(shared, ({ commands }) => codeList(namesOf(commands, program)));
-  const sharedRows = [...byTakers].flatMap(([takers, ofTakers]) =>
-    ofTakers.map(({ row }, index) => [...row, index === 0 ? takers : 'the same']),
+  const byCommandNames = groupBy(shared, ({ commands }) => codeList(namesOf(commands, program)));
+  const sharedRows = [...byCommandNames].flatMap(([commandNames, sharedFlags]) =>
+    sharedFlags.map(({ row }, index) => [...row, index === 0 ? commandNames : 'the same']),
   );
   return [...taskTables, `## Shared flags\n\n${table(['Flag', 'Meaning', 'Commands'], sharedRows)}`].join('\n');
 }
