@@ -102,7 +102,7 @@ describe('the records', () => {
     }
     const told: string[] = [];
     const passOver = async (thrown: unknown): Promise<void> => void told.push(troubleText(thrown));
-    const { value } = await chunksOf(endless(), { each: eachPathOf('r')! }, { passOver }).next();
+    const { value } = await chunksOf(endless(), { each: eachPathOf('r')! }, { onRecoverableError: passOver }).next();
     expect([String(value?.text(0)), told]).toEqual([A, [expect.stringContaining('line 1: the document has no `r`')]]);
   });
 });

@@ -39,7 +39,7 @@ describe.each([REPLY_BYTES_MIN, REPLY_BYTES_DEFAULT])('a reply of at most %d byt
       // Some notes are left out.
       expect(reply.is_complete).toBe(false);
       for (const item of reply.untrusted_data) shown += item.text ?? JSON.stringify(item);
-      findings = reply.continuation && (await replies.goOn(CALL, reply.continuation, new AbortController().signal));
+      findings = reply.continuation && (await replies.resume(CALL, reply.continuation, new AbortController().signal));
     }
     expect(shown).toBe(items.join(''));
     expect(bytesAsMessage(replies.errorText(character.repeat(40_000)))).toBeLessThanOrEqual(bytesMax);

@@ -83,7 +83,7 @@ describe('a scan in spans', FUZZ_SUITE, () => {
       };
       const wanted = await outcomeOf((sink) => readToTheEnd(engine, { query }, sink), limit, prints);
       expect(await outcomeOf((sink) => scanSpans(engine, scan, sink), limit, prints), `round ${round}`).toEqual(wanted);
-      troubles.add(wanted.report.trouble?.split(' ')[1]);
+      troubles.add(wanted.report.failureText?.split(' ')[1]);
     }
     expect(troubles).toEqual(new Set([undefined, 'malformed', 'oversized_record']));
   });
@@ -113,7 +113,7 @@ describe('a scan in spans', FUZZ_SUITE, () => {
     }
     const scan = { query: queryOf('stop'), spans: replacing(), threads: 1 };
     const { report } = await outcomeOf((sink) => scanSpans(engine, scan, sink));
-    expect(report.trouble).toContain('replaced');
+    expect(report.failureText).toContain('replaced');
   });
 });
 

@@ -267,7 +267,7 @@ async function change(call: ViewCall): Promise<Result> {
   const present = status.revision && presentOf(status.revision);
   const changed = await checkFirst(
     call,
-    { target: { view: call.name, widen, leaveTenant }, filter, file, meant, present },
+    { target: { view: call.name, widen, leaveTenant }, filter, file, expectedReason: meant, present },
     options,
     async (check) => ({
       ...(await view.change(filter, { ifChangedAt: status.changed_at, widen, leaveTenant, byteRate })),

@@ -6,13 +6,13 @@ import { figure } from '../terminal-text.js';
 import type { ApplyEntry, ApplyStep } from './entry.js';
 import type { ApplyAccess } from './plan.js';
 import { printProgress } from './printer.js';
-import type { HeldCatalog } from './read-catalog.js';
+import type { CurrentCatalog } from './read-catalog.js';
 import { tenantFilterOf } from './tenants.js';
 
 /** Rebinds each view to its current revision. Its consumers notice nothing, so this isn't a step of the plan. */
 export async function adoptTenants(
   { sampling, output }: ApplyAccess,
-  held: HeldCatalog,
+  held: CurrentCatalog,
   wanted: ReadonlyMap<string, ApplyEntry>,
   steps: readonly ApplyStep[],
 ): Promise<void> {

@@ -16,7 +16,7 @@ import { printProgress } from './printer.js';
 import { tenantFilterOf } from './tenants.js';
 
 /** These findings mean that the check couldn't tell whether the topic exists. */
-const HIDE_THE_TOPIC: readonly string[] = ['topic_not_checked', 'filter_not_checked'];
+const TOPIC_UNKNOWN_REASONS: readonly string[] = ['topic_not_checked', 'filter_not_checked'];
 
 type WrittenFilter = ViewDefinition | ViewLists | ViewFaults;
 
@@ -89,8 +89,8 @@ export async function checkPlan(
   }
   const ofFile = [
     ...renamings(steps),
-    ...widerSuccessors(steps, widen ? 'note' : 'mistake'),
-    ...twins(steps, findings),
+    ...findWiderReplacements(steps, widen ? 'note' : 'mistake'),
+    ...findDuplicateViews(steps, findings),
     ...(prune ? [] : removedTenants(former)),
   ];
   for (const [heading, finding] of ofFile) findings.set(heading, [...(findings.get(heading) ?? []), finding]);
@@ -117,7 +117,7 @@ function* removedTenants(former: ReadonlyMap<string, ApplyEntry>): Generator<[he
 }
 
 /** Finds private views that get the same base and filter in this run. The service compares only existing views. */
-function* twins(steps: readonly ApplyStep[], known: PlanFindings): Generator<[heading: string, Finding]> {
+function* findDuplicateViews(steps: readonly ApplyStep[], known: PlanFindings): Generator<[heading: string, Finding]> {
   const firsts = new Map<string | undefined, string>();
   for (const { heading, before, after } of steps) {
     // Views that only hide fields are meant to have the same records.
@@ -155,7 +155,10 @@ function writtenFilterOf(
  * Finds new private views that lack the filter or a field list of a deleted view of the same base. If this is a rename,
  * the old view's readers would see more. The service can't notice that, because it compares only views of one name.
  */
-function* widerSuccessors(steps: readonly ApplyStep[], level: Finding['level']): Generator<[heading: string, Finding]> {
+function* findWiderReplacements(
+  steps: readonly ApplyStep[],
+  level: Finding['level'],
+): Generator<[heading: string, Finding]> {
   const deleted = steps.filter(({ before, after }) => after === undefined && before!.private);
   const tenants = new Map(deleted.map((step) => [step, tenantFilterOf(step.before!)?.value]));
   for (const { heading, before, after } of steps) {
@@ -235,7 +238,7 @@ export function refuseMisspeltMove(
   for (const [heading, { section, names }] of wanted) {
     const findings = all.get(heading) ?? [];
     const doomed = section === 'filters' ? undefined : deleted.get(names.at(-1)!);
-    const isUnknown = created.has(heading) && findings.some(({ reason }) => HIDE_THE_TOPIC.includes(reason));
+    const isUnknown = created.has(heading) && findings.some(({ reason }) => TOPIC_UNKNOWN_REASONS.includes(reason));
     if (doomed === undefined || !(isUnknown || findings.some(isMissing))) continue;
     const state = findings.some(isMissing) ? "doesn't exist" : "couldn't be checked";
     refuse(

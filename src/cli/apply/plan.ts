@@ -35,7 +35,7 @@ import {
   needsSchemas,
   describeEntryLocation,
 } from './entry.js';
-import { type Held, type HeldCatalog, listOf } from './read-catalog.js';
+import { type CurrentEntry, type CurrentCatalog, listOf } from './read-catalog.js';
 
 export interface ApplyAccess extends ServiceAccess {
   /**
@@ -63,7 +63,7 @@ const GIVEN_BACK_NOTE = 'Its consumers get no more matches. Its topic is given b
 
 export class Planner {
   readonly #access: ApplyAccess;
-  readonly #held: HeldCatalog;
+  readonly #held: CurrentCatalog;
   readonly #mayPrune: boolean;
   /** The entries of the file. Those that have been checked have their definition, as canonical text. */
   readonly #wanted: Map<string, ApplyEntry>;
@@ -79,7 +79,7 @@ export class Planner {
   /** The stream that all views are in, known once the first view has been planned. */
   #stream: string | undefined;
 
-  constructor(access: ApplyAccess, held: HeldCatalog, wanted: ReadonlyMap<string, ApplyEntry>, mayPrune: boolean) {
+  constructor(access: ApplyAccess, held: CurrentCatalog, wanted: ReadonlyMap<string, ApplyEntry>, mayPrune: boolean) {
     this.#access = access;
     this.#held = held;
     this.#mayPrune = mayPrune;
@@ -91,7 +91,7 @@ export class Planner {
   async plan(): Promise<Plan> {
     const dropped = await listOf(everyFilter(this.#access.winnow.filters, { state: 'dropped' }));
     const each = async (
-      plan: (heading: string, entry: ApplyEntry, held?: Held) => Promise<ApplyStep | void> | ApplyStep | void,
+      plan: (heading: string, entry: ApplyEntry, held?: CurrentEntry) => Promise<ApplyStep | void> | ApplyStep | void,
     ) => {
       const steps: ApplyStep[] = [];
       for (const [heading, entry] of this.#wanted) {
@@ -105,8 +105,8 @@ export class Planner {
       return steps;
     };
     await each((heading, entry, held) => this.#check(heading, entry, held));
-    const users = await each((heading, entry, held) => this.#user(heading, entry, held));
-    const filters = await each((heading, entry, held) => this.#filter(heading, entry, held, dropped));
+    const users = await each((heading, entry, held) => this.#planGroupOrView(heading, entry, held));
+    const filters = await each((heading, entry, held) => this.#planSavedFilter(heading, entry, held, dropped));
     // No group can be bound to an archived filter, so archiving comes after the groups and views.
     const archived = await each((heading, entry, held) => this.#archiving(heading, entry, held));
     const { steps: removals, left } = this.#removals();
@@ -114,7 +114,7 @@ export class Planner {
   }
 
   /** Has the service validate an entry. Saved filters come first, so groups and views get their canonical text. */
-  async #check(heading: string, given: ApplyEntry, held: Held | undefined): Promise<void> {
+  async #check(heading: string, given: ApplyEntry, held: CurrentEntry | undefined): Promise<void> {
     const entry = given.section === 'views' ? this.#checkedView(given, held) : given;
     const { section, names, saved, jsonSchemas, tenant } = entry;
     const source = section === 'groups' ? { stream: names[0]!, topic: names[1]! } : await this.#baseOf(entry, held);
@@ -154,16 +154,20 @@ export class Planner {
       refuse('conflict', `The view's tenant has the condition ${present}. To give it another, first run \`${leave}\`.`);
     }
     if (condition === undefined || saved !== undefined) return entry;
-    const filter = withTenantFirst({ dialect: definition!.dialect, filter_text: definition!.filter }, condition);
-    return { ...entry, definition: { ...definition!, filter } };
+    const planSavedFilter = withTenantFirst(
+      { dialect: definition!.dialect, filter_text: definition!.filter },
+      condition,
+    );
+    return { ...entry, definition: { ...definition!, filter: planSavedFilter } };
   }
 
   /** Picks the registry for a saved filter's schemas: the one it names, or that of the first group or view using it. */
   async #registryOf({ section, names, definition, registry }: ApplyEntry): Promise<string | undefined> {
     if (section !== 'filters' || registry !== undefined || !needsSchemas(definition!)) return registry;
-    const [heading, user] = [...this.#wanted].find(([, { saved }]) => saved === names[0]) ?? [];
-    if (user === undefined) return undefined;
-    const stream = (await this.#baseOf(user, this.#held.entries.get(heading!)))?.stream ?? user.names[0]!;
+    const [heading, planGroupOrView] = [...this.#wanted].find(([, { saved }]) => saved === names[0]) ?? [];
+    if (planGroupOrView === undefined) return undefined;
+    const stream =
+      (await this.#baseOf(planGroupOrView, this.#held.entries.get(heading!)))?.stream ?? planGroupOrView.names[0]!;
     try {
       await this.#access.winnow.filters.validate({ dialect: EXPRESSION_DIALECT, filter: 'true', registry: stream });
       return stream;
@@ -175,7 +179,7 @@ export class Planner {
   }
 
   /** Checks a view's entry and fills in its source topic. With `faults_of`, that is the topic of the named view. */
-  #checkedView(entry: ApplyEntry, held: Held | undefined): ApplyEntry {
+  #checkedView(entry: ApplyEntry, held: CurrentEntry | undefined): ApplyEntry {
     const { names, lists = {}, definition } = entry;
     const followed = definition?.faults_of;
     if (held !== undefined) {
@@ -200,7 +204,7 @@ export class Planner {
 
   async #baseOf(
     { names: [name], topic, private: isPrivate = false, tenant }: ApplyEntry,
-    held: Held | undefined,
+    held: CurrentEntry | undefined,
   ): Promise<Record<'stream' | 'topic', string> | undefined> {
     if (topic === undefined) return undefined;
     if (this.#wanted.has(headingOf('views', topic))) refuse('conflict', `${topic} is a view, so it can't be a base.`);
@@ -220,7 +224,7 @@ export class Planner {
   }
 
   /** Plans a group or a view. */
-  #user(heading: string, entry: ApplyEntry, held: Held | undefined): ApplyStep | undefined {
+  #planGroupOrView(heading: string, entry: ApplyEntry, held: CurrentEntry | undefined): ApplyStep | undefined {
     const { section, names, topic, generation, saved, definition, description = '' } = entry;
     if (section === 'filters') return undefined;
     if (held !== undefined && generation !== undefined && generation !== held.generation)
@@ -284,17 +288,17 @@ export class Planner {
   }
 
   /** Plans a saved filter: first the revisions that groups and views need, then the file's text as the latest. */
-  async #filter(
+  async #planSavedFilter(
     heading: string,
     entry: ApplyEntry,
-    held: Held | undefined,
+    held: CurrentEntry | undefined,
     dropped: FilterObject[],
   ): Promise<ApplyStep | void> {
     if (entry.section !== 'filters') return;
     const { filters } = this.#access.winnow;
     const { description = '', registry } = entry;
     const [name, latest] = [entry.names[0]!, entry.definition!];
-    if (held === undefined && dropped.some((filter) => filter.name === name))
+    if (held === undefined && dropped.some((planSavedFilter) => planSavedFilter.name === name))
       refuse('conflict', 'A dropped filter had this name, so it stays reserved. Choose another name.');
     const needed = [...(this.#needed.get(name)?.values() ?? [])];
     const revisions = held && needed.length > 0 ? await listOf(everyRevision(filters, held.filter!.id)) : [];
@@ -330,7 +334,7 @@ export class Planner {
     };
   }
 
-  #archiving(heading: string, entry: ApplyEntry, held: Held | undefined): ApplyStep | undefined {
+  #archiving(heading: string, entry: ApplyEntry, held: CurrentEntry | undefined): ApplyStep | undefined {
     if (!entry.archived || held?.archived) return undefined;
     const made = JSON.stringify([entry.names[0], entry.definition]);
     const run = async (): Promise<void> =>
@@ -344,13 +348,13 @@ export class Planner {
     const left: Plan['left'][number][] = [];
     for (const [heading, before] of inOrder(this.#held.entries)) {
       if (this.#wanted.has(heading)) continue;
-      const { section, hasOffsets, revision, changedAt, filter } = before;
+      const { section, hasOffsets, revision, changedAt, filter: planSavedFilter } = before;
       if (hasOffsets && revision === undefined) {
         left.push({ heading, note: "It holds only its consumers' offsets, so --prune leaves it too." });
       } else if (!this.#mayPrune) {
         left.push({ heading, note: '--prune deletes it.' });
       } else {
-        const path = section === 'filters' ? `/v1/filters/${filter!.id}?unused=true` : pathOf(before);
+        const path = section === 'filters' ? `/v1/filters/${planSavedFilter!.id}?unused=true` : pathOf(before);
         const run = () => this.#send('DELETE', path, changedAt);
         const view = section === 'views' ? this.#held.views.get(before.names[0]!) : undefined;
         const fate = view?.taken_over ? GIVEN_BACK_NOTE : REMOVAL_NOTES[section];
@@ -395,8 +399,11 @@ function refuseLostPrivacy(view: string): never {
   refuse('conflict', detail);
 }
 
-function refuseArchived(filter: FilterObject | undefined): void {
-  if (filter?.state !== 'archived') return;
+function refuseArchived(planSavedFilter: FilterObject | undefined): void {
+  if (planSavedFilter?.state !== 'archived') return;
   const advice = 'Keep it as `winnow export` writes it, and save a filter with another name.';
-  refuse('conflict', `The filter ${filter.name} is archived for good, and takes no new text or user. ${advice}`);
+  refuse(
+    'conflict',
+    `The filter ${planSavedFilter.name} is archived for good, and takes no new text or user. ${advice}`,
+  );
 }

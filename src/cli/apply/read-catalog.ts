@@ -16,7 +16,7 @@ import { type ServiceAccess, unless } from '../admin/service-command.js';
 import { definitionIn, type ApplyEntry, headingOf } from './entry.js';
 
 /** An entry as the service's catalog has it now, with what is needed to change it. */
-export interface Held extends ApplyEntry {
+export interface CurrentEntry extends ApplyEntry {
   readonly changedAt: number;
   /** The revision that the group or view runs. For a saved filter, its latest revision. */
   readonly revision: Revision | undefined;
@@ -26,9 +26,9 @@ export interface Held extends ApplyEntry {
   readonly isPaused: boolean;
 }
 
-export interface HeldCatalog {
+export interface CurrentCatalog {
   /** By heading. */
-  readonly entries: ReadonlyMap<string, Held>;
+  readonly entries: ReadonlyMap<string, CurrentEntry>;
   /** By name. It includes deleted views whose empty placeholder topic still exists. */
   readonly views: ReadonlyMap<string, ViewStatus>;
 }
@@ -41,7 +41,7 @@ const CHANGING = new Refusal({
   detail: 'The catalog changed while it was read. Run the command again.',
 });
 
-export async function readCatalog(access: ServiceAccess): Promise<HeldCatalog> {
+export async function readCatalog(access: ServiceAccess): Promise<CurrentCatalog> {
   for (let reads = 1; ; reads++) {
     try {
       return await readOnce(access);
@@ -53,15 +53,15 @@ export async function readCatalog(access: ServiceAccess): Promise<HeldCatalog> {
   }
 }
 
-async function readOnce(access: ServiceAccess): Promise<HeldCatalog> {
+async function readOnce(access: ServiceAccess): Promise<CurrentCatalog> {
   const { winnow } = access;
   // List the groups first: that request is refused if the caller may see only a part of the catalog.
   const groups = await everyGroup(access);
   const views = new Map((await unless(listOf(winnow.views()), 'unsupported'))?.map((view) => [view.name, view]));
   const filters = new Map((await listOf(everyFilter(winnow.filters, {}))).map((filter) => [filter.id, filter]));
   const owned = new Map([...filters.values()].map((filter) => [ownerOf(filter), filter]));
-  const entries = new Map<string, Held>();
-  const add = (entry: Omit<Held, 'filter' | 'isPaused'>, state?: ViewStatus['state']): void => {
+  const entries = new Map<string, CurrentEntry>();
+  const add = (entry: Omit<CurrentEntry, 'filter' | 'isPaused'>, state?: ViewStatus['state']): void => {
     const { section, names, revision } = entry;
     const heading = headingOf(section, ...names);
     const runs = revision && (filters.get(revision.filter_id) ?? refuseChanging());

@@ -3,13 +3,13 @@ import { haveSameFilter } from '../../api/view-undo.js';
 import { commandFor, type ServiceAccess, type ServiceArguments, unless } from '../admin/service-command.js';
 import { type Recovery, recoveryFromDrift, recoveryOf } from '../admin/view-recovery.js';
 import type { ApplyStep } from './entry.js';
-import type { HeldCatalog } from './read-catalog.js';
+import type { CurrentCatalog } from './read-catalog.js';
 
 /** Call it once the step has run. Returns undefined if there is nothing to say. */
 export async function recoveryAfter(
   { winnow }: ServiceAccess,
   options: ServiceArguments,
-  held: HeldCatalog,
+  held: CurrentCatalog,
   { before, givesFilter }: ApplyStep,
 ): Promise<Recovery | undefined> {
   const view = givesFilter && before?.section === 'views' ? held.views.get(before.names[0]!) : undefined;

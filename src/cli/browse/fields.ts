@@ -16,7 +16,7 @@ import {
   rangeLine,
   rangeOptions,
   describeAbnormalStop,
-  unhurried,
+  withLocalDeadline,
 } from '../explain/range.js';
 import { type Adviser, localAdviser, schemaText, SERVICE_ADVISER, withAdvice } from '../faults.js';
 import { codecOptions, type FilterArguments, filterOf } from '../filter-options.js';
@@ -72,7 +72,7 @@ async function runFields(names: readonly string[], options: RangeArguments & Fil
   const { planFields } = await import('../../engine/scan/plan/plan-fields.js');
   const { sampleInputs } = await import('../explain/sample-inputs.js');
   const sampled = await sampleInputs<FieldsReply>(names, options, deps, (input) =>
-    planFields(request, unhurried(input)),
+    planFields(request, withLocalDeadline(input)),
   );
   return printFields(sampled, options, localAdviser(filter, { ...deps, registries: sampled.registries ?? {} }));
 }

@@ -9,24 +9,24 @@ type Units = Readonly<Record<string, number>>;
 const BYTE_UNITS: Units = { B: 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 };
 const TIME_UNITS: Units = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
-const UNTOLD = '-';
+const UNKNOWN_CELL = '-';
 
 /** Returns no cells if the broker reports neither size, retention nor compaction. */
 export function storageCells(topic: TopicStorage): string[] {
   const { size_bytes: size, is_compacted: isCompacted } = topic;
   const cells = [
-    size === undefined ? UNTOLD : inUnits(size, BYTE_UNITS),
+    size === undefined ? UNKNOWN_CELL : inUnits(size, BYTE_UNITS),
     retentionText(topic),
-    isCompacted === undefined ? UNTOLD : isCompacted ? 'yes' : 'no',
+    isCompacted === undefined ? UNKNOWN_CELL : isCompacted ? 'yes' : 'no',
   ];
-  return cells.every((cell) => cell === UNTOLD) ? [] : cells;
+  return cells.every((cell) => cell === UNKNOWN_CELL) ? [] : cells;
 }
 
 function retentionText({ retention_ms: ms, retention_bytes: bytes }: TopicStorage): string {
   if (ms === NO_LIMIT && bytes === NO_LIMIT) return 'forever';
   const limit = (amount: number | undefined, units: Units): string[] =>
     amount === undefined || amount === NO_LIMIT ? [] : [inUnits(amount, units)];
-  return [...limit(ms, TIME_UNITS), ...limit(bytes, BYTE_UNITS)].join(',') || UNTOLD;
+  return [...limit(ms, TIME_UNITS), ...limit(bytes, BYTE_UNITS)].join(',') || UNKNOWN_CELL;
 }
 
 function inUnits(amount: number, units: Units): string {

@@ -54,7 +54,7 @@ export interface Proposal {
   readonly filter: ViewFilter | ViewLists | ViewFaults | undefined;
   readonly file: string | undefined;
   /** The code of a finding to ignore, because it only describes what the user asked the command to do. */
-  readonly meant?: string | undefined;
+  readonly expectedReason?: string | undefined;
   /** The view's current definition. Notes that already apply to it aren't printed again. */
   readonly present?: ViewDefinition | undefined;
 }
@@ -65,14 +65,14 @@ export interface Proposal {
  */
 export async function checkFirst<Reply extends { readonly warnings?: readonly Warning[] }>(
   { winnow, output }: ServiceAccess,
-  { target, filter, file, meant, present }: Proposal,
+  { target, filter, file, expectedReason, present }: Proposal,
   options: CheckArguments,
   change: (check: FilterCheck) => Promise<Reply>,
 ): Promise<Reply> {
   const text = filter && 'filter' in filter && typeof filter.filter === 'string' ? filter.filter : undefined;
   const keyboard = keyboardFor(file);
   const check = await winnow.filters.check(target, filter);
-  const findings = check.findings.filter(({ reason }) => reason !== meant);
+  const findings = check.findings.filter(({ reason }) => reason !== expectedReason);
   // If the check couldn't run, delay its warnings: a caller who may not check usually may not make the change either,
   // and only the change's refusal names the required role.
   const canWait =

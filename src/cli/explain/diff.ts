@@ -21,7 +21,7 @@ import {
   rangeLine,
   rangeOptions,
   describeAbnormalStop,
-  unhurried,
+  withLocalDeadline,
 } from './range.js';
 import type { Sampled } from './sample-inputs.js';
 import { schemaDepsOf, type SchemasArgument } from '../schemas-option.js';
@@ -74,7 +74,7 @@ export async function runDiff(
     names,
     options,
     deps,
-    (input) => planDiff(request, unhurried(input)),
+    (input) => planDiff(request, withLocalDeadline(input)),
     SIDES.map((side) => [filters[side], about(titles[side], output)]),
   );
   return printDiff(

@@ -25,7 +25,7 @@ import {
   rangeLine,
   rangeOptions,
   describeAbnormalStop,
-  unhurried,
+  withLocalDeadline,
 } from './range.js';
 import type { Sampled } from './sample-inputs.js';
 import { schemaDepsOf, type SchemasArgument } from '../schemas-option.js';
@@ -93,7 +93,7 @@ export async function runPreview(
     names,
     options,
     deps,
-    (input) => planPreview(request, unhurried(input)),
+    (input) => planPreview(request, withLocalDeadline(input)),
     [[filter, output]],
   );
   return print(sampled, options, output, localAdviser(filter, { ...deps, registries: sampled.registries ?? {} }));

@@ -57,7 +57,7 @@ export function boundsOf({ from, examine }: BoundsArguments): { from_offset?: nu
 }
 
 /** Replaces the service's deadline with the longer one of the command line. */
-export function unhurried(input: RangeInput): RangeInput {
+export function withLocalDeadline(input: RangeInput): RangeInput {
   return { ...input, deadlineMs: SAMPLE_MS_MAX };
 }
 

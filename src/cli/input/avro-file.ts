@@ -38,7 +38,7 @@ const BLOCK_BYTES_MAX = FRAME_BYTES_MAX - 1024;
 const CODECS = new Map<string, (packed: Buffer) => Uint8Array | undefined>([
   ['null', (packed) => packed],
   ['deflate', inflated],
-  ['snappy', unsnapped],
+  ['snappy', decompressSnappyBlock],
   ['zstandard', (packed) => unpackedBy(unpackZstd, packed)],
 ]);
 
@@ -51,7 +51,7 @@ function inflated(packed: Buffer): Buffer | undefined {
 }
 
 /** The block ends with the CRC-32 of its unpacked bytes. */
-function unsnapped(packed: Buffer): Uint8Array | undefined {
+function decompressSnappyBlock(packed: Buffer): Uint8Array | undefined {
   const bytes = unpackedBy(unpackSnappy, packed.subarray(0, -4));
   return bytes && crc32Of(bytes, 0, bytes.length) === packed.readUInt32BE(packed.length - 4) ? bytes : undefined;
 }

@@ -7,7 +7,7 @@ import { valueChunks, ValueSplitter } from './json-values.js';
 import type { LineChunks } from './lines.js';
 
 /**
- * Skips documents that lack the path, and throws with their count at the end. A stream may never end, so `passOver` is
+ * Skips documents that lack the path, and throws with their count at the end. A stream may never end, so `onRecoverableError` is
  * called with the first such error as soon as it occurs.
  */
 export async function* eachChunks(
@@ -15,14 +15,14 @@ export async function* eachChunks(
   path: EachPath,
   baseOffset: number,
   isSealed: boolean,
-  passOver?: (thrown: unknown) => Promise<void>,
+  onRecoverableError?: (thrown: unknown) => Promise<void>,
 ): LineChunks {
   const walk = new EachWalk(path);
   async function* watched(): ByteChunks {
     for await (const bytes of source) {
       yield bytes;
-      const detail = passOver && walk.takeFirstMiss();
-      if (detail !== undefined) await passOver!(new Refusal({ code: 'not_found', detail }));
+      const detail = onRecoverableError && walk.takeFirstMiss();
+      if (detail !== undefined) await onRecoverableError!(new Refusal({ code: 'not_found', detail }));
     }
   }
   try {

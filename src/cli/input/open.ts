@@ -44,7 +44,7 @@ export interface InputReader {
   /** Is called again each time a followed file was rotated. */
   lines(chunks: AsyncIterable<LineChunk>, file?: PlainFile): Promise<void>;
   /** Called with a non-fatal error: a rotation inside a record, or a document that lacks the path of `--each`. */
-  passOver?(thrown: unknown): Promise<void>;
+  onRecoverableError?(thrown: unknown): Promise<void>;
   /** Called with a message about skipped bytes that aren't records. */
   note?(text: string): Promise<void> | void;
   /** Called whenever a followed file has been read to its current end. Defining it turns read-ahead off. */
@@ -99,7 +99,9 @@ export async function readInput(
       const grown = followed(input.name, signal, () => (isRotated = true), reader.caughtUp?.bind(reader));
       await reader
         .lines(chunksOf(reader.caughtUp ? grown : gathered(grown), options, reader))
-        .catch((thrown: unknown) => (isRotated ? reader.passOver?.(thrown) : undefined) ?? Promise.reject(thrown));
+        .catch(
+          (thrown: unknown) => (isRotated ? reader.onRecoverableError?.(thrown) : undefined) ?? Promise.reject(thrown),
+        );
     }
     return;
   }
@@ -154,7 +156,7 @@ export async function* chunksOf(
   }
   const text = encoding?.startsWith('utf-16') ? fromUtf16(all, encoding === 'utf-16be', isSealed) : all;
   if (options.each !== undefined)
-    return yield* eachChunks(text, options.each, baseOffset, isSealed, reader.passOver?.bind(reader));
+    return yield* eachChunks(text, options.each, baseOffset, isSealed, reader.onRecoverableError?.bind(reader));
   const isJson = [undefined, 'auto', 'json'].includes(options.codec);
   const isAsStored = keepsLines || options.format !== undefined;
   const linesOf = (bytes: ByteChunks): LineChunks => {

@@ -30,8 +30,8 @@ export class CompactedTopics {
     const wanted = new Set(names);
     const topics = this.#candidates.filter(({ topic }) => wanted.has(topic));
     const winnow = this.#clientFor(AbortSignal.any([signal, AbortSignal.timeout(LOOKUP_MS_MAX)]));
-    await this.#lookUp(winnow, this.#those(topics, undefined));
-    const [compacted, unknown] = [this.#those(topics, true), this.#those(topics, undefined)];
+    await this.#lookUp(winnow, this.#withCompaction(topics, undefined));
+    const [compacted, unknown] = [this.#withCompaction(topics, true), this.#withCompaction(topics, undefined)];
     const advice =
       'so old states and deleted keys may be among the matches. For the present states, give latest: true.';
     return [
@@ -40,7 +40,7 @@ export class CompactedTopics {
     ].filter((note) => note !== false);
   }
 
-  #those(topics: readonly LocatedTopic[], isCompacted: boolean | undefined): LocatedTopic[] {
+  #withCompaction(topics: readonly LocatedTopic[], isCompacted: boolean | undefined): LocatedTopic[] {
     return topics.filter(({ topic }) => this.#isCompacted.get(topic) === isCompacted);
   }
 

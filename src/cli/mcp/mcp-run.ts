@@ -25,7 +25,7 @@ const SERVICE_FLAGS = new Set(serviceOptions().map(({ long }) => long));
 const TOOL_FLAGS = new Set(['--codec', '--max-reply-bytes']);
 
 /** How long startup waits for the connection checks. Some MCP hosts wait only 10 s for the handshake. */
-const VISIT_MS_MAX = 2_000;
+const CONNECTION_CHECK_MS_MAX = 2_000;
 
 function say(text: string): void {
   STANDARD_OUTPUT.error(`winnow mcp: ${text}`);
@@ -40,7 +40,7 @@ export async function runMcp(names: readonly string[], options: McpArguments, co
   const service = wantsRunningService(names, options, command)
     ? await runningService(options)
     : await (await import('./own-service.js')).startOwnService(names, options, say);
-  const { isReached } = await visitAll(service);
+  const { isReached } = await checkConnections(service);
   // This must load last. zod finds out only once whether it may generate code, and a service forbids that as it starts.
   const { serveTools } = await import('./tool-server.js');
   serveTools({ ...service, codec: options.codec, replyBytesMax }, say);
@@ -64,7 +64,10 @@ function replyBytesOf(text: string): number {
  * Checks the connection to each server. Exits if one quickly reports a configuration error, such as a wrong password.
  * An unreachable server is only reported, because an MCP host doesn't restart a tool server that has exited.
  */
-async function visitAll({ visits, mayLackServers = false }: ToolService): Promise<{ isReached: Promise<boolean> }> {
+async function checkConnections({
+  visits,
+  mayLackServers = false,
+}: ToolService): Promise<{ isReached: Promise<boolean> }> {
   let mayExit = !mayLackServers;
   const report = (refusal: Refusal | void): boolean => {
     if (!refusal) return true;
@@ -75,7 +78,7 @@ async function visitAll({ visits, mayLackServers = false }: ToolService): Promis
   };
   const outcomes = visits.map((visit) => visit().catch(asRefusal).then(report));
   const isReached = Promise.all(outcomes).then((all) => all.every(Boolean));
-  await Promise.race([isReached, pause(VISIT_MS_MAX)]);
+  await Promise.race([isReached, pause(CONNECTION_CHECK_MS_MAX)]);
   mayExit = false;
   return { isReached };
 }

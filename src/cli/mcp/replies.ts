@@ -91,7 +91,7 @@ export class Replies {
   }
 
   /** Resumes a call. Refuses a continuation that is unknown, or that was issued for another tool or arguments. */
-  goOn(call: Call, continuation: string, signal: AbortSignal): Promise<Findings> {
+  resume(call: Call, continuation: string, signal: AbortSignal): Promise<Findings> {
     const kept =
       this.#kept.get(continuation) ??
       refuse('not_found', 'This continuation is unknown or too old. Leave it out to start again.');

@@ -17,7 +17,7 @@ export async function runningService(given: ServiceArguments): Promise<ToolServi
     try {
       const winnow = clientFor(new AbortController().signal);
       await winnow.sources();
-      if (token) await checkKeyCounts(winnow);
+      if (token) await checkKeyIsEnforced(winnow);
     } catch (thrown) {
       if (!(thrown instanceof WinnowError)) throw thrown;
       if (thrown instanceof ServiceError && thrown.code === 'unauthenticated')
@@ -25,11 +25,11 @@ export async function runningService(given: ServiceArguments): Promise<ToolServi
       refuse(thrown.retryable ? 'unavailable' : 'invalid_request', thrown.message);
     }
   };
-  return { clientFor, visits: [visit], mayHaveViews: true, ...(token && { check: checkKeyCounts }) };
+  return { clientFor, visits: [visit], mayHaveViews: true, ...(token && { check: checkKeyIsEnforced }) };
 }
 
 /** A service that was started without its keys ignores ours, and would show the assistant everything. */
-async function checkKeyCounts(winnow: Winnow): Promise<void> {
+async function checkKeyIsEnforced(winnow: Winnow): Promise<void> {
   if ((await winnow.me()).info.grants !== undefined) return;
   refuse(
     'invalid_request',

@@ -63,7 +63,7 @@ export async function searchFindings(
   } catch (thrown) {
     // Without the last frame, no continuation fits these records. The same call can be made again.
     if (search.summary === undefined) throw thrown;
-    if (isHopeless(search.summary, thrown)) throw thrown;
+    if (hasFailedPermanently(search.summary, thrown)) throw thrown;
     if (search.summary.stop === 'error') failures.push(messageOf(thrown));
   }
   if (records.some((record) => record.payload_base64 ?? record.cut?.['payload_base64'])) problems.push(UNDECODED);
@@ -94,7 +94,7 @@ export async function searchFindings(
 }
 
 /** True if the whole search failed permanently before its first record, as `latest` does on a file. */
-function isHopeless({ stop, totals, partitions, topics = [] }: SearchSummary, thrown: unknown): boolean {
+function hasFailedPermanently({ stop, totals, partitions, topics = [] }: SearchSummary, thrown: unknown): boolean {
   const isOfPart = [...topics, ...partitions].some(({ problem }) => problem !== undefined);
   return stop === 'error' && totals.examined === 0 && !isOfPart && !isRetryable(thrown);
 }

@@ -47,7 +47,7 @@ function newServer(session: Session): McpServer {
           await session.check?.(session.clientFor(signal));
           const findings = await (continuation === undefined
             ? tool.run(given, session, signal)
-            : replies.goOn(call, continuation, signal));
+            : replies.resume(call, continuation, signal));
           // Don't store a continuation for a cancelled call: it could evict one that is in use.
           signal.throwIfAborted();
           const text = replies.textOf(call, { ...findings, notes: [...notes, ...findings.notes] });

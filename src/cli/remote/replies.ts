@@ -90,8 +90,8 @@ async function fill(queue: PassThrough, winnow: Winnow, options: SearchOptions, 
       if (lostAtMs !== undefined && problem.field === '/continuation')
         return void send({ kind: 'end', search, problem: { ...problem, detail: NEW_KEYS } });
       if (search.partitions.length > 0) futileReplies += 1;
-      const isInVain = futileReplies > FUTILE_REPLIES_MAX || nowMs >= (lostAtMs ?? nowMs) + outageMsMax;
-      if (!isAway(thrown) || !canResume || signal?.aborted === true || isInVain)
+      const shouldGiveUp = futileReplies > FUTILE_REPLIES_MAX || nowMs >= (lostAtMs ?? nowMs) + outageMsMax;
+      if (!isTemporarilyUnavailable(thrown) || !canResume || signal?.aborted === true || shouldGiveUp)
         return void send({ kind: 'end', search, problem });
       if (lostAtMs === undefined) send({ kind: 'waiting', search, problem });
       lostAtMs ??= nowMs;
@@ -105,7 +105,7 @@ async function fill(queue: PassThrough, winnow: Winnow, options: SearchOptions, 
 }
 
 /** True if the service can't be reached, or takes no request for now, as while it restarts. */
-function isAway(thrown: unknown): boolean {
+function isTemporarilyUnavailable(thrown: unknown): boolean {
   return (thrown instanceof ConnectionError || thrown instanceof ServiceError) && thrown.retryable;
 }
 

@@ -111,7 +111,7 @@ export class RemoteSearch {
   private async warn(warning: Warning): Promise<void> {
     const { printer, question, outcome } = this.run;
     outcome.hasLoss ||= warning.reason === RECORDS_DELETED;
-    if (!this.isNews(warning.hint, warning.position)) return;
+    if (!this.markReported(warning.hint, warning.position)) return;
     for (const line of warningLines(warning, question.filter.filter_text)) await printer.message(line);
   }
 
@@ -125,7 +125,7 @@ export class RemoteSearch {
       } else if (topic === undefined && problem?.code !== 'conflict') this.run.payloads.trouble ??= problem?.detail;
       yield { kind: 'found', found: [] };
     } else if (deleted !== undefined) {
-      if (this.isNews(topic, partition, offset)) yield { ...place, offset, deleted };
+      if (this.markReported(topic, partition, offset)) yield { ...place, offset, deleted };
     } else if (this.query.countsOnly === true && this.run.options.strict === true) {
       // The count must end at this record, so the reader starts again with records.
       yield { ...place, offset, reason: badRecordOf(frame).fault! };
@@ -159,8 +159,8 @@ export class RemoteSearch {
   /** A topic repeats the problem of its first failed partition, so partitions must come first. */
   private *failureEvents(parts: readonly SearchProblem[]): Generator<GrepEvent, void, void> {
     for (const { topic, partition, problem } of parts) {
-      if (problem === undefined || !this.isNews(topic, partition)) continue;
-      this.isNews(topic, undefined);
+      if (problem === undefined || !this.markReported(topic, partition)) continue;
+      this.markReported(topic, undefined);
       const place = { ...(topic !== undefined && { topic }), ...(partition !== undefined && { partition }) };
       yield { kind: 'problem', ...place, problem };
     }
@@ -186,7 +186,7 @@ export class RemoteSearch {
     };
   }
 
-  private isNews(...key: unknown[]): boolean {
+  private markReported(...key: unknown[]): boolean {
     const { size } = this.told;
     return this.told.add(JSON.stringify(key)).size > size;
   }

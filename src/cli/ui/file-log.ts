@@ -38,7 +38,7 @@ export const FILES = 'files';
 const PIPE_WAIT_MS = 1000;
 
 /** What all inputs share. */
-export interface Surroundings {
+export interface InputContext {
   readonly folder: string;
   readonly options: InputOptions;
   readonly signal: AbortSignal;
@@ -64,7 +64,7 @@ export class FileLog implements InputReader {
   /** Set if the input is a broker's segment. */
   segment: InputSource | undefined;
   private readonly input: Exclude<Input, { kind: 'partition' }>;
-  private readonly around: Surroundings;
+  private readonly around: InputContext;
   private readonly copyName = randomUUID();
   private pieces: Piece[] = [];
   /**
@@ -83,7 +83,7 @@ export class FileLog implements InputReader {
   /** Set while the input is only partly indexed. Calling `end` resolves `done`. */
   private pending: { readonly done: Promise<void>; readonly end: () => void } | undefined;
 
-  constructor(input: Exclude<Input, { kind: 'partition' }>, around: Surroundings) {
+  constructor(input: Exclude<Input, { kind: 'partition' }>, around: InputContext) {
     [this.input, this.around] = [input, around];
     this.seen = { size: input.kind === 'file' ? input.bytes : 0 };
     if (input.kind === 'unreadable') this.trouble = input.why;
@@ -180,7 +180,7 @@ export class FileLog implements InputReader {
     this.forget();
   }
 
-  async passOver(thrown: unknown): Promise<void> {
+  async onRecoverableError(thrown: unknown): Promise<void> {
     this.note(troubleText(thrown));
   }
 

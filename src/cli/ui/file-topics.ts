@@ -15,7 +15,7 @@ import type { SearchedLog } from '../../server/samples/ranges.js';
 import type { FoundTopic, TopicName } from '../../engine/source/files/listed-partition.js';
 import type { SchemaInput } from '../../api/scan-request.js';
 import { type Input, logOf, type TopicInput } from '../input/list.js';
-import { FileLog, FILES, type Surroundings } from './file-log.js';
+import { FileLog, FILES, type InputContext } from './file-log.js';
 
 /**
  * A request to test a filter on one record doesn't say which file the record is from, so it gets the schemas of the
@@ -29,7 +29,7 @@ export class FileTopics implements CommandInputs {
   private readonly ownSchemas = new Map<string | undefined, SchemaInput>();
   private readonly continuationKeys: readonly Uint8Array[];
 
-  constructor(inputs: readonly (Input | TopicInput)[], around: Surroundings, continuationKeys: readonly Uint8Array[]) {
+  constructor(inputs: readonly (Input | TopicInput)[], around: InputContext, continuationKeys: readonly Uint8Array[]) {
     this.continuationKeys = continuationKeys;
     for (const input of inputs) {
       if (input.kind !== 'partition' && input.kind !== 'topic') this.add([input.name], new FileLog(input, around));

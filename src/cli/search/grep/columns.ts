@@ -144,7 +144,7 @@ export class Columns {
           text: `\`${column.name}\` counts as missing in ${figure(packed)} of the records, where it lies in a google.protobuf.Any that can't be unpacked`,
         };
       if (column.isSeen || example === undefined) return [];
-      const meant = dotted > 0 ? fieldText([column.path.join('.')], 'headers') : meantBy(column, example);
+      const meant = dotted > 0 ? fieldText([column.path.join('.')], 'headers') : guessIntendedPath(column, example);
       const text = `no selected record has \`${column.name}\`${meant === undefined ? '' : `; did you mean \`${meant}\`?`}`;
       return { text, kind: 'missing' };
     });
@@ -162,7 +162,7 @@ function startsInList({ path, inner }: RowField): boolean {
 }
 
 /** Guesses the intended path: with `payload` as a field, as one dotted key, without `value.`, or spelt differently. */
-function meantBy({ name, root, path, inner }: Column, payload: string): string | undefined {
+function guessIntendedPath({ name, root, path, inner }: Column, payload: string): string | undefined {
   if (inner !== undefined) return undefined;
   const parent = textAt(payload, path.slice(0, -1));
   const keys = root === 'payload' && parent?.startsWith('{') ? Object.keys(JSON.parse(parent) as object) : [];
@@ -181,11 +181,11 @@ function meantBy({ name, root, path, inner }: Column, payload: string): string |
     return [guesses[0]!, ...(meant === undefined ? [] : [meant])].map((one) => fieldText(one)).join('` or `');
   if (meant !== undefined) return fieldText(meant);
   if (RECORD_FIELDS.includes(name)) return `record.${name}`;
-  return root === 'payload' ? meantInside(path, new PrintedValue(payload)) : undefined;
+  return root === 'payload' ? guessNestedPath(path, new PrintedValue(payload)) : undefined;
 }
 
 /** Finds `items[].sku` for `items.sku`, and `json(log).level` for `log.level`. */
-function meantInside(path: Path, payload: PrintedValue): string | undefined {
+function guessNestedPath(path: Path, payload: PrintedValue): string | undefined {
   for (let depth = 1; depth < path.length; depth++) {
     const [outer, rest] = [path.slice(0, depth), path.slice(depth)];
     const value = payload.at(outer);

@@ -131,8 +131,8 @@ export class InputGrep implements InputReader {
     if (!this.isSkipped) await this.reports.whole.say(text);
   }
 
-  async passOver(thrown: unknown): Promise<void> {
+  async onRecoverableError(thrown: unknown): Promise<void> {
     await this.turn;
-    return this.lineReading.passOver(thrown);
+    return this.lineReading.reportRecoverableError(thrown);
   }
 }

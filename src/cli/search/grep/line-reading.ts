@@ -43,7 +43,7 @@ export class LineReading {
     this.run = run;
     this.selection = selection;
     this.reports = reports;
-    this.encoding = new EncodingWatch(run.question.wideWords, reports.whole);
+    this.encoding = new EncodingWatch(run.question.nonAsciiWords, reports.whole);
   }
 
   /** Called again after each rotation. Until `turn` resolves (earlier inputs are done), it filters only one chunk. */
@@ -66,7 +66,7 @@ export class LineReading {
         if (isFirst) this.noteKind(chunk);
         isFirst = false;
         if (!sample.isFull) await sampleLines(run, chunk);
-        turns.push(this.judge(chunk, turns.at(-1) ?? turn));
+        turns.push(this.filterChunk(chunk, turns.at(-1) ?? turn));
         await turn;
         if (turns.length > workers) await turns.shift();
         if (this.selection.isStopped) break;
@@ -77,13 +77,13 @@ export class LineReading {
   }
 
   /** Reports a non-fatal error, after the matches that came before it have been printed. */
-  async passOver(thrown: unknown): Promise<void> {
+  async reportRecoverableError(thrown: unknown): Promise<void> {
     await this.turns.at(-1);
     if (!this.selection.isStopped) await this.reports.whole.trouble(troubleText(thrown));
   }
 
   /** Starts to filter the chunk at once, but hands its result to the selection only when `before` is done. */
-  private async judge(chunk: LineChunk, before: Promise<void> | undefined): Promise<void> {
+  private async filterChunk(chunk: LineChunk, before: Promise<void> | undefined): Promise<void> {
     const { selection } = this;
     const judged = this.run.search.lines(chunk, this.run.question, this.countedRowsOf(chunk));
     await Promise.allSettled([before, judged]);

@@ -20,7 +20,7 @@ export interface GrepQuery {
   readonly listWarnings: readonly string[];
   readonly lineBreakNote?: string | undefined;
   /** The words of the expression or text that have non-ASCII characters. They match only in UTF-8 input. */
-  readonly wideWords: readonly string[];
+  readonly nonAsciiWords: readonly string[];
   readonly isInverted: boolean;
   readonly sinceUs: number | undefined;
   readonly untilUs: number | undefined;
@@ -69,7 +69,7 @@ export function parseGrepQuery(argument: string, options: GrepArguments, listed?
     isText,
     listWarnings: listed?.warnings ?? [],
     lineBreakNote: isText && listed === undefined ? lineBreakNote(argument, ignoreCase) : undefined,
-    wideWords: wordsBeyondAscii(texts?.join('\n') ?? argument),
+    nonAsciiWords: wordsBeyondAscii(texts?.join('\n') ?? argument),
     isInverted,
     sinceUs,
     untilUs,

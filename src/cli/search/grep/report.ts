@@ -48,7 +48,7 @@ export class InputReport {
   /** For each reason, the fault that the advice is about. */
   private readonly examples = new Map<string, NamedFault>();
   /** The records whose schemas were not looked up. */
-  private unasked: { readonly first: Extract<GrepMatch, { record: unknown }>; count: number } | undefined;
+  private withoutSchemaLookup: { readonly first: Extract<GrepMatch, { record: unknown }>; count: number } | undefined;
   /** The partitions for which it has already reported that an open transaction hides records. */
   readonly heldBack = new Set<number>();
   /** Set while the text seems to be of another kind, such as CSV. One message then stands for all its bad lines. */
@@ -76,8 +76,8 @@ export class InputReport {
       await this.say(this.firstBad === undefined ? counts : `${counts}; the first is at ${this.firstBad}`);
     if (this.eachAdvice !== undefined) advice.push(`  ${this.eachAdvice}`);
     if (this.hasSampledBroken) advice.push(`  ${(this.bad === 0 && this.otherKind) || ONLY_SAMPLED}`);
-    if (this.unasked !== undefined) {
-      const { count, first } = this.unasked;
+    if (this.withoutSchemaLookup !== undefined) {
+      const { count, first } = this.withoutSchemaLookup;
       const where = this.origin.hasPartitions ? ` on partition ${first.partition}` : '';
       advice.push(
         `  For ${figure(count)} of them the schema was not looked up. To start again at the first, run "winnow scan"${where} with --from ${first.record.offset}.`,
@@ -122,7 +122,7 @@ export class InputReport {
     const isRepeat =
       reason === 'malformed' && fault.detail === this.examples.get(reason)?.detail && this.run.advise(fault) !== '';
     if (causeOf(fault) === 'not_looked_up' && 'record' in found)
-      (this.unasked ??= { first: found, count: 0 }).count += 1;
+      (this.withoutSchemaLookup ??= { first: found, count: 0 }).count += 1;
     else if (schemaText(this.examples.get(reason) ?? {}) === '') this.examples.set(reason, fault);
     if (!isListed || isRepeat) return;
     this.listed += 1;

@@ -49,7 +49,7 @@ export class GrepStatus {
   private input: GrepInput | undefined;
   private fileShare: number | undefined;
   /** The share of all inputs and the time left, as far as they are known. */
-  private outlook: string[] = [];
+  private progressParts: string[] = [];
 
   /** `inputs` are those that are read to their end, in their order. */
   constructor(terminal: Terminal, isWanted: boolean, inputs: readonly GrepInput[], clock: Clock = PROCESS_CLOCK) {
@@ -102,8 +102,8 @@ export class GrepStatus {
 
   /** Redraws the status line below the new output, if it has a percentage. Call this once the output is written. */
   resume(): void {
-    if (this.outlook.length === 0) return;
-    this.outlook = this.outlookAt(this.clock.nowMs());
+    if (this.progressParts.length === 0) return;
+    this.progressParts = this.progressPartsAt(this.clock.nowMs());
     this.quietSinceMs = this.startMs;
     this.show();
   }
@@ -141,11 +141,11 @@ export class GrepStatus {
     const nowMs = this.clock.nowMs();
     if (this.timer === undefined || nowMs - this.updatedMs < UPDATE_MS) return;
     this.updatedMs = nowMs;
-    this.outlook = this.outlookAt(nowMs);
+    this.progressParts = this.progressPartsAt(nowMs);
     this.show();
   }
 
-  private outlookAt(nowMs: number): string[] {
+  private progressPartsAt(nowMs: number): string[] {
     const share = this.shareRead;
     if (share === undefined) return [];
     const leftMs = this.runShare.leftMs(share, nowMs);
@@ -157,7 +157,7 @@ export class GrepStatus {
     if (this.timer === undefined || this.clock.nowMs() - this.quietSinceMs < QUIET_MS) return;
     // Until a pipe's first record, its writer may be asking for a password on this line.
     if (this.examined === 0 && this.reached === undefined && this.fileShare === undefined) return;
-    const forms = [this.parts(this.outlook), [...this.outlook, this.matches]].flatMap(shorterAndShorter);
+    const forms = [this.parts(this.progressParts), [...this.progressParts, this.matches]].flatMap(shorterAndShorter);
     this.line.showText(forms.find((form) => form.length <= this.line.width) ?? '');
   }
 
@@ -170,11 +170,11 @@ export class GrepStatus {
     return `${figure(found)} ${found === 1 ? 'match' : 'matches'}`;
   }
 
-  private parts(outlook: readonly string[]): string[] {
+  private parts(progressParts: readonly string[]): string[] {
     const { examined, bad, unvalidated, reached, keysRead } = this;
     if (keysRead !== undefined) return [`read the keys of ${figure(keysRead)} records`];
     const counts = `${this.matches} in ${figure(examined)} ${examined === 1 ? 'record' : 'records'}`;
-    const parts = [outlook.length === 0 ? counts : `${counts} (${outlook.join(', ')})`];
+    const parts = [progressParts.length === 0 ? counts : `${counts} (${progressParts.join(', ')})`];
     const time = timeOf(BigInt(reached?.timeUs ?? 0))?.replace(/\.\d+/, '');
     if (bad > 0) parts.push(`${figure(bad)} bad`);
     if (unvalidated > 0 && this.showsUnvalidated) parts.push(`${figure(unvalidated)} not validated`);

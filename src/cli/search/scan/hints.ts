@@ -12,7 +12,7 @@ import type { ScanReport } from './pages.js';
 export const DOCKER_PARTS = 'Docker splits lines of over 16 KiB, and a scan tests each part. winnow grep joins them.';
 
 /** Returns the hints that apply to a finished scan of a file. A scan of a broker needs none. */
-export async function hintsFor(
+export async function collectHints(
   file: string,
   options: SegmentArguments & { readonly from?: string; readonly codec?: string | undefined },
   query: ScanQuery,

@@ -11,7 +11,7 @@ import { brokerIn, topicOf } from '../../input/topic.js';
 import { troubleText } from '../../input/trouble.js';
 import { type LocalEngine, withLocalEngine } from '../../local-engine.js';
 import { Payloads } from '../payloads.js';
-import { DOCKER_PARTS, hintsFor } from './hints.js';
+import { DOCKER_PARTS, collectHints } from './hints.js';
 import { PageSink, readToTheEnd } from './pages.js';
 import { NdjsonPrinter, TablePrinter } from './print.js';
 import { ProgressLine } from '../progress-line.js';
@@ -64,7 +64,7 @@ export async function scanInputs(files: readonly string[], scan: InputsScan, out
       for (const line of [...sink.report.summaryLines(localAdviser(filter, deps)), ...hints])
         output.error(name === undefined ? line : `${shown(name)}: ${line}`);
       left = sink.left;
-      hasTrouble ||= sink.report.trouble !== undefined;
+      hasTrouble ||= sink.report.failureText !== undefined;
     }
     if (options.count === true) output.out(String(limit - left));
     if (payloads.trouble !== undefined) output.error(payloads.trouble);
@@ -97,7 +97,7 @@ async function scanInput(
             (line === 1 && options.codec !== 'text' ? textKindForScan(chunk.bytes) : undefined) ?? `  in line ${line}`,
           );
         }
-        if (sink.left === 0 || sink.report.trouble !== undefined) return;
+        if (sink.left === 0 || sink.report.failureText !== undefined) return;
         await sink.drained();
         chunk.release();
       }
@@ -105,7 +105,7 @@ async function scanInput(
     async log(place, { file }) {
       const query = queryAt({ place });
       await readToTheEnd(engine, { query }, sink);
-      if (file !== undefined) hints.push(...(await hintsFor(file, options, query, sink.report)));
+      if (file !== undefined) hints.push(...(await collectHints(file, options, query, sink.report)));
     },
   };
   const stop = new AbortController();

@@ -42,7 +42,7 @@ export class ScanReport {
   /** True if a record has reached `--until`. */
   isCutByTime = false;
   /** Why the scan failed. Undefined if it reached the end or `--limit`. */
-  trouble: string | undefined;
+  failureText: string | undefined;
   /** The record that stopped the filter, if any. */
   fault: FilterEnd['fault'];
   /** Byte position of the damage that ended the scan, if any. */
@@ -70,7 +70,7 @@ export class ScanReport {
     }
     if (this.isCutByTime)
       lines.push('stopped at the first record from --until on; winnow grep also finds older ones after it');
-    if (this.trouble !== undefined) lines.push(withAdvice(this.trouble, this.fault, advise));
+    if (this.failureText !== undefined) lines.push(withAdvice(this.failureText, this.fault, advise));
     return lines;
   }
 }
@@ -187,14 +187,14 @@ export class PageSink implements ReadSink {
     if (!NORMAL_STOPS.includes(last.stop)) {
       const { offset, reason } = last.fault ?? {};
       const place = offset === undefined ? '' : ` at offset ${offset}`;
-      this.report.trouble = `stopped: ${reason ?? last.stop}${place}${schemaText(last.fault ?? {})}`;
+      this.report.failureText = `stopped: ${reason ?? last.stop}${place}${schemaText(last.fault ?? {})}`;
       this.report.fault = last.fault;
     }
   }
 
   fail(problem: Pick<Problem, 'detail' | 'position'>): void {
     this.last = undefined;
-    this.report.trouble = problem.detail;
+    this.report.failureText = problem.detail;
     this.report.damagePosition = problem.position;
   }
 

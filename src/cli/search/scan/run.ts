@@ -20,7 +20,7 @@ import { topicOfPath } from '../../input/topic.js';
 import { type CompilingEngine, type LocalDeps, withLocalEngine } from '../../local-engine.js';
 import { printFilterWarnings } from '../../warnings.js';
 import type { Payloads } from '../payloads.js';
-import { hintsFor } from './hints.js';
+import { collectHints } from './hints.js';
 import { PageSink, readToTheEnd } from './pages.js';
 import { NdjsonPrinter, type RecordPrinter, TablePrinter } from './print.js';
 import { ProgressLine } from '../progress-line.js';
@@ -84,11 +84,11 @@ export async function runScanCommand(
     broker === undefined ? rethrowWithHints(thrown, file, options) : Promise.reject(thrown),
   );
   progress.clear();
-  report.trouble ??= payloads?.trouble;
+  report.failureText ??= payloads?.trouble;
   if (options.count === true) output.out(String(report.matched + report.unevaluated));
   for (const line of report.summaryLines(localAdviser(filter, deps))) output.error(line);
-  for (const line of await hintsFor(file, options, query, report)) output.error(line);
-  if (report.trouble !== undefined) return EXIT_TROUBLE;
+  for (const line of await collectHints(file, options, query, report)) output.error(line);
+  if (report.failureText !== undefined) return EXIT_TROUBLE;
   return report.matched + report.unevaluated > 0 ? EXIT_MATCHED : EXIT_NONE;
 }
 
