@@ -96,14 +96,14 @@ export function expectedPageOf(request: ScanOptions): ExpectedPage {
 /** Yields the frames of a reply, which aren't checked against `F`, and then ends the exchange. */
 export async function* readFrames<F>(exchange: Exchange): AsyncGenerator<F, void, void> {
   try {
-    for await (const line of linesOf(exchange)) yield parseFrame(line) as F;
+    for await (const line of readLines(exchange)) yield parseFrame(line) as F;
   } finally {
     exchange.end();
   }
 }
 
 /** Yields the complete lines of a reply. */
-async function* linesOf(exchange: Exchange): AsyncGenerator<string, void, void> {
+async function* readLines(exchange: Exchange): AsyncGenerator<string, void, void> {
   const reader = exchange.response.body?.getReader();
   if (reader === undefined) return;
   const decoder = new TextDecoder('utf-8', { fatal: true });

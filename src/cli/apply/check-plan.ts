@@ -78,7 +78,7 @@ export async function checkPlan(
       writtenFilterOf(after, losesFilter, steps),
     );
     if (!widen && before && losesTenantsFilter(before, after))
-      findings.set(heading, findings.get(heading)!.map(asLostLine));
+      findings.set(heading, findings.get(heading)!.map(asMissingFilterMistake));
   }
   // An earlier run may have created a group under a misspelt topic. That group needs no step now, but the real one is
   // about to be pruned, so check it too.
@@ -102,7 +102,7 @@ function losesTenantsFilter(before: ApplyEntry, { tenant }: ApplyEntry): boolean
   return tenant?.hasFilter === false && tenantFilterOf(before)?.hasFilter === true;
 }
 
-function asLostLine(finding: Finding): Finding {
+function asMissingFilterMistake(finding: Finding): Finding {
   if (finding.reason !== 'shows_more') return finding;
   return { ...finding, level: 'mistake', hint: `The table lacks the filter that the view has. ${finding.hint}` };
 }

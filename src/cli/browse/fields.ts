@@ -10,7 +10,7 @@ import type { Field, FieldsReply } from '../../api/browse/fields.js';
 import { EXIT_TROUBLE, STANDARD_OUTPUT } from '../command-output.js';
 import {
   boundsOf,
-  lateLines,
+  timeoutLines,
   problemLines,
   type RangeArguments,
   rangeLine,
@@ -116,7 +116,7 @@ function printFields(
     error(`Some fields of ${recordsText(withMore)} aren't listed: they are too many, too deep or too long.`);
   const troubles = [
     ...problemLines(reply),
-    ...lateLines(reply, examined > 0),
+    ...timeoutLines(reply, examined > 0),
     ...[describeAbnormalStop(reply) ?? []].flat(),
   ];
   for (const line of [...troubles, ...notes]) error(line);

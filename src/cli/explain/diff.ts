@@ -15,7 +15,7 @@ import {
   boundsOf,
   checkStandardInput,
   examplesText,
-  lateLines,
+  timeoutLines,
   problemLines,
   type RangeArguments,
   rangeLine,
@@ -102,7 +102,7 @@ export function printDiff(
     for (const line of leftOutLines(leftOut, advise)) about(titles[side], output).error(line);
   }
   const differs = reply.only_a.count + reply.only_b.count > 0;
-  const troubles = [...problemLines(reply), ...lateLines(reply, differs)];
+  const troubles = [...problemLines(reply), ...timeoutLines(reply, differs)];
   const trouble = describeAbnormalStop(reply);
   if (trouble !== undefined) {
     const advise = adviserOf(reply.stopped_by === 'b' ? 'b' : 'a');

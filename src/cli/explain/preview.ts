@@ -19,7 +19,7 @@ import {
   boundsOf,
   checkStandardInput,
   formatRecordLocation,
-  lateLines,
+  timeoutLines,
   problemLines,
   type RangeArguments,
   rangeLine,
@@ -114,7 +114,7 @@ export function printPreview(
   const ofLeftOut = adviserAfter(advise, reply.left_out, reply.examined, reply);
   for (const line of leftOutLines(reply.left_out, ofLeftOut)) output.error(line.replace(PREVIEW_HINT, FUNNEL_HINT));
   const trouble = describeAbnormalStop(reply);
-  const troubles = [...problemLines(reply), ...lateLines(reply, delivers)];
+  const troubles = [...problemLines(reply), ...timeoutLines(reply, delivers)];
   if (trouble !== undefined) troubles.push(withAdvice(trouble, reply.fault, advise), ...notes);
   for (const line of troubles) output.error(line);
   return troubles.length > 0 ? EXIT_TROUBLE : delivers ? EXIT_DELIVERS : EXIT_NONE;

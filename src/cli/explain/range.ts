@@ -113,7 +113,7 @@ export function describeAbnormalStop({ stop, fault, sample }: RangeRead): string
 }
 
 /** Reports a timeout, but only if nothing was found: an incomplete sample can't show that there is no match. */
-export function lateLines({ stop }: RangeRead, hasFound: boolean): string[] {
+export function timeoutLines({ stop }: RangeRead, hasFound: boolean): string[] {
   return stop === 'deadline' && !hasFound ? ['stopped: the time ran out before the sample was read. Try again.'] : [];
 }
 

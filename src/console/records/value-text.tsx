@@ -22,7 +22,7 @@ function spaced(json: string): string {
   return json.replaceAll(/\\r\\n|\\./g, (escape) => SPACING[escape] ?? escape);
 }
 
-function lined(text: string): ComponentChildren {
+function renderLines(text: string): ComponentChildren {
   return text.split(/(\r?\n|\t)/).map((piece, at) => (at % 2 === 0 ? marked(piece) : piece));
 }
 
@@ -45,7 +45,7 @@ export function Stretch({ text, isJson, highlights = [], hasLines = false, ...sp
   const [from, to] = [cutNear(text, span.from), cutNear(text, span.to)];
   const plain = (start: number, end: number): ComponentChildren => {
     const piece = text.slice(start, end);
-    return hasLines ? lined(isJson ? spaced(piece) : piece) : marked(piece);
+    return hasLines ? renderLines(isJson ? spaced(piece) : piece) : marked(piece);
   };
   const highlighted = (start: number, end: number): ComponentChildren => {
     const pieces: ComponentChildren[] = [];
