@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { warning } from '../../api/findings.js';
 import { BATCH_HEADER, SAMPLE_HEADER, TENANT_HEADER } from '../../api/tenant-sample.js';
 import { EXIT_DONE, type ServiceAccess, type ServiceArguments } from '../admin/service-command.js';
-import { besides, type CheckArguments, decide, findingsOf, worthTelling } from '../check/check-first.js';
+import { withoutPrintedWarnings, type CheckArguments, decide, findingsOf, worthTelling } from '../check/check-first.js';
 import { groupDeletionFindings } from '../check/group-deletion.js';
 import { keyboardFor } from '../check/question.js';
 import { readText } from '../command-output.js';
@@ -96,7 +96,7 @@ export async function applyFile(service: ServiceAccess, file: string, options: A
     const isChecked = !found.some(({ reason }) => reason === 'filter_not_checked');
     const widen = options.widen === true && after?.section === 'views' && isChecked;
     const reply = await (dryRun ? undefined : step.run(widen))?.catch((thrown: unknown) => {
-      printer.warn(heading, besides(found, findingsOf(thrown)));
+      printer.warn(heading, withoutPrintedWarnings(found, findingsOf(thrown)));
       printer.flush();
       const advice = 'Once the cause is gone, the same command does the rest.';
       output.error(`winnow apply: Stopped at ${heading}, after ${done} of ${changesText(steps)}. ${advice}`);
@@ -108,7 +108,7 @@ export async function applyFile(service: ServiceAccess, file: string, options: A
     const recovery = dryRun ? undefined : await recoveryAfter(access, options, held, step);
     if (json) output.out(JSON.stringify({ heading, action: actionOf(step), ...tables, note, ...recovery?.reply }));
     else printer.difference(step, note, recovery?.lines);
-    printer.warn(heading, besides(found, after === undefined ? reply?.warnings : step.warnings));
+    printer.warn(heading, withoutPrintedWarnings(found, after === undefined ? reply?.warnings : step.warnings));
   }
   printer.flush();
   if (!json && !dryRun) for (const line of await grantsOfNewTenants(access, steps)) output.out(line);

@@ -87,11 +87,11 @@ export async function checkFirst<Reply extends { readonly warnings?: readonly Wa
   await decide(findings, options, keyboard, refusedByService(target, { ...check, findings }));
   const reply = await change(check).catch((thrown: unknown) => {
     if (canWait && (thrown as Partial<ServiceError>).code !== 'forbidden') tell();
-    printWarnings(output, besides(check.findings, findingsOf(thrown)), text);
+    printWarnings(output, withoutPrintedWarnings(check.findings, findingsOf(thrown)), text);
     throw thrown;
   });
   if (canWait) tell();
-  printWarnings(output, besides(check.findings, reply.warnings), text);
+  printWarnings(output, withoutPrintedWarnings(check.findings, reply.warnings), text);
   return reply;
 }
 
@@ -101,7 +101,7 @@ export function worthTelling(findings: readonly Finding[], { strict }: CheckArgu
 }
 
 /** Leaves out the warnings that have been printed as findings. */
-export function besides(findings: readonly Finding[], warnings: readonly Warning[] = []): Warning[] {
+export function withoutPrintedWarnings(findings: readonly Finding[], warnings: readonly Warning[] = []): Warning[] {
   return warnings.filter(({ hint }) => !findings.some((finding) => finding.hint === hint));
 }
 

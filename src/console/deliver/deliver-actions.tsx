@@ -43,7 +43,7 @@ const ABOUT_KAFKA_GROUP =
   'For Kafka consumers, this is their group.id. Those that run get the filter from their position on. Readers without a group then wait on this topic.';
 
 /** The URL parameters that narrow a search, but are not part of its filter. */
-const BESIDE_FILTER = ['since', 'until', 'partitions', 'from', 'to', 'key', 'latest'];
+const NON_FILTER_PARAMS = ['since', 'until', 'partitions', 'from', 'to', 'key', 'latest'];
 const ONLY_FILTER = `Only the filter applies, and not this search's time range, partitions, offsets, key or "Latest per key".`;
 
 interface Props {
@@ -251,7 +251,7 @@ function DeliverDialog({
   return (
     <Dialog title={title} isWide onClose={onClose} action={afterChecks(action, findings)}>
       <TextChange after={searched} />
-      <Notes texts={[BESIDE_FILTER.some((part) => currentAddress().params[part]) && ONLY_FILTER]} />
+      <Notes texts={[NON_FILTER_PARAMS.some((part) => currentAddress().params[part]) && ONLY_FILTER]} />
       <div>
         <label class="row">
           Name

@@ -180,7 +180,7 @@ function sumInfinities(sum: TermOf<'arithmetic'>, isTime: boolean, depth: number
   if ((op !== 'add' && op !== 'subtract') || inner > SUMS_DEPTH_MAX) return undefined;
   const [ofLeft, ofRight] = [findInfinities(left, isTime, inner), findInfinities(right, false, inner)];
   if (ofLeft === undefined && ofRight === undefined) return undefined;
-  const beside = (condition: Term | undefined, other: Term, ofOther: Infinities | undefined): Term[] => {
+  const ifOtherHasValue = (condition: Term | undefined, other: Term, ofOther: Infinities | undefined): Term[] => {
     if (condition === undefined || other.term === 'constant') return condition ? [condition] : [];
     const isFinite: Term = { term: 'relation', op: 'lte', left: other, right: other };
     const hasValue: Term = ofOther ? { term: 'or', operands: [ofOther.above, ofOther.below, isFinite] } : isFinite;
@@ -188,7 +188,7 @@ function sumInfinities(sum: TermOf<'arithmetic'>, isTime: boolean, depth: number
   };
   const either = (onLeft: Term | undefined, onRight: Term | undefined): Term => ({
     term: 'or',
-    operands: [...beside(onLeft, right, ofRight), ...beside(onRight, left, ofLeft)],
+    operands: [...ifOtherHasValue(onLeft, right, ofRight), ...ifOtherHasValue(onRight, left, ofLeft)],
   });
   const [raises, lowers] = op === 'add' ? [ofRight?.above, ofRight?.below] : [ofRight?.below, ofRight?.above];
   const isNumeric = (ofLeft ?? ofRight)!.type === 'number';

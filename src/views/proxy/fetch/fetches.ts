@@ -533,7 +533,7 @@ function keepAllowedQuiet(quiet: readonly QuietPartition[], before: Gates, after
 /** Lists every requested partition, because the Java client discards a reply that lacks one. */
 function buildReplyTopics(readOn: ReadOn, { served, quiet, errors }: Outcome, needsOwnEnd: boolean): ReplyTopic[] {
   const { request } = readOn;
-  const markers = readOn.markersBeside(served);
+  const markers = readOn.collectSavedMarkers(served);
   let [at, quietAt] = [0, 0];
   const nextPartition = (): Writable<FetchedPartition> => {
     const asked = request.partitions[at++]!;

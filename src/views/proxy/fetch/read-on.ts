@@ -76,7 +76,7 @@ export class ReadOn {
    * first of a reply may exceed the client's limits. A marker that doesn't fit is left out, and made again for a later
    * Fetch.
    */
-  markersBeside(
+  collectSavedMarkers(
     served: ReadonlyMap<RequestedPartition, FetchedPartition>,
   ): ReadonlyMap<RequestedPartition, FetchedPartition> {
     if (this.#markers.size === 0) return this.#markers;

@@ -15,8 +15,9 @@ export function readsValueAsBytes(node: CelNode): boolean {
 
 /** Returns the `record.key` operands that need the stored bytes: those used as bytes, or compared with a header. */
 export function storedKeysIn(node: CelNode): CelNode[] {
-  const isBesideHeader = node.kind === 'call' && (node.name === '==' || node.name === '!=') && node.args.some(isHeader);
-  return (isBesideHeader ? node.args : operandsAsBytes(node)).filter(isRecordKey);
+  const isComparedWithHeader =
+    node.kind === 'call' && (node.name === '==' || node.name === '!=') && node.args.some(isHeader);
+  return (isComparedWithHeader ? node.args : operandsAsBytes(node)).filter(isRecordKey);
 }
 
 function operandsAsBytes(node: CelNode): readonly CelNode[] {
