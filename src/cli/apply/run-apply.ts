@@ -3,7 +3,13 @@ import { randomUUID } from 'node:crypto';
 import { warning } from '../../api/findings.js';
 import { BATCH_HEADER, SAMPLE_HEADER, TENANT_HEADER } from '../../api/tenant-sample.js';
 import { EXIT_DONE, type ServiceAccess, type ServiceArguments } from '../admin/service-command.js';
-import { withoutPrintedWarnings, type CheckArguments, decide, findingsOf, worthTelling } from '../check/check-first.js';
+import {
+  withoutPrintedWarnings,
+  type CheckArguments,
+  decide,
+  findingsOf,
+  findingsToPrint,
+} from '../check/check-first.js';
 import { groupDeletionFindings } from '../check/group-deletion.js';
 import { keyboardFor } from '../check/question.js';
 import { readText } from '../command-output.js';
@@ -75,7 +81,7 @@ export async function applyFile(service: ServiceAccess, file: string, options: A
     if (!options.yes && refused.length === 0) refuseMisspeltMove(steps, wanted, findings, options);
     await decide([...findings.values()].flat(), options, dryRun ? undefined : keyboard, refused);
   };
-  for (const [heading, found] of findings) printer.warn(heading, worthTelling(found, options, keyboard));
+  for (const [heading, found] of findings) printer.warn(heading, findingsToPrint(found, options, keyboard));
   // A changed `views.hash_secret` isn't a change in the file, so no check has reported it for unchanged views.
   for (const { name, problems } of held.views.values()) {
     const heading = headingOf('views', name);

@@ -81,22 +81,26 @@ export async function checkFirst<Reply extends { readonly warnings?: readonly Wa
   const isCompared =
     present && !options.json && findings.some(({ level }) => level === 'note') && !findings.some(isCutShort);
   const old = isCompared ? await unless(winnow.filters.check(target, present)) : undefined;
-  const tell = (): void =>
-    printWarnings(output, worthTelling(newFindings(findings, old?.findings), options, keyboard), text);
-  if (!canWait) tell();
+  const printFindings = (): void =>
+    printWarnings(output, findingsToPrint(newFindings(findings, old?.findings), options, keyboard), text);
+  if (!canWait) printFindings();
   await decide(findings, options, keyboard, refusedByService(target, { ...check, findings }));
   const reply = await change(check).catch((thrown: unknown) => {
-    if (canWait && (thrown as Partial<ServiceError>).code !== 'forbidden') tell();
+    if (canWait && (thrown as Partial<ServiceError>).code !== 'forbidden') printFindings();
     printWarnings(output, withoutPrintedWarnings(check.findings, findingsOf(thrown)), text);
     throw thrown;
   });
-  if (canWait) tell();
+  if (canWait) printFindings();
   printWarnings(output, withoutPrintedWarnings(check.findings, reply.warnings), text);
   return reply;
 }
 
 /** Drops the note about an empty topic, which is normal, unless `--strict` is given or the user is at a terminal. */
-export function worthTelling(findings: readonly Finding[], { strict }: CheckArguments, keyboard?: Keyboard): Finding[] {
+export function findingsToPrint(
+  findings: readonly Finding[],
+  { strict }: CheckArguments,
+  keyboard?: Keyboard,
+): Finding[] {
   return findings.filter(({ reason }) => reason !== 'no_records' || strict || keyboard !== undefined);
 }
 

@@ -17,7 +17,7 @@ import { chunkOf, LINE_FEED, type LineChunk, type LineChunks, lineEnd, type Part
 export const PART_BYTES = 16 * 1024;
 
 /** The lines at a file's start that tell whether it is Docker's. The first may be cut off, as by `tail -c`. */
-const TELLING_LINES = 2;
+const DETECTION_LINES = 2;
 
 const OPENING = Buffer.from('{"log":"');
 /** A text's own quotes have a backslash, so this is never inside it. */
@@ -38,7 +38,7 @@ export async function* withDockerLines(chunks: LineChunks, isSealed: boolean, is
   let offset = 0;
   for await (const chunk of chunks) {
     if (linesSeen === 0) offset = chunk.firstOffset;
-    isDocker ||= isDockerLog(chunk.bytes, TELLING_LINES - linesSeen);
+    isDocker ||= isDockerLog(chunk.bytes, DETECTION_LINES - linesSeen);
     linesSeen += chunk.lines.length;
     const isPlain = !isDocker || (open.size === 0 && !chunk.hasLineOver(PART_BYTES));
     const whole = isPlain ? chunk.movedTo(offset) : chunkOf(finishedIn(chunk, open), offset);
@@ -56,7 +56,7 @@ export async function* withDockerLines(chunks: LineChunks, isSealed: boolean, is
   refuse('source_corrupt', `Docker split what begins in ${lines} into parts, and the file ends before the last one.`);
 }
 
-export function isDockerLog(head: Buffer, lines: number = TELLING_LINES): boolean {
+export function isDockerLog(head: Buffer, lines: number = DETECTION_LINES): boolean {
   if (lines <= 0) return false;
   const end = lineEnd(head, 0);
   return endingOf(head.subarray(0, end)) !== undefined || isDockerLog(head.subarray(end + 1), lines - 1);

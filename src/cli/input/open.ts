@@ -118,7 +118,7 @@ async function readStream(
   reader: InputReader,
 ): Promise<void> {
   const [zeros, rest] = await pastZeros(source);
-  const [afterZeros, all] = await peek(rest, (bytes) => tellsKind(bytes, zeros));
+  const [afterZeros, all] = await peek(rest, (bytes) => canDetectFormat(bytes, zeros));
   const head = headOf(afterZeros, zeros);
   if (!isLog(head, afterZeros.subarray(0, HEAD_BYTES), options, reader))
     return reader.lines(chunksOf(gather(all), options, reader, zeros));
@@ -186,7 +186,7 @@ async function startOfFile(
 }
 
 /** True if the `bytes` that follow a stream's first `zeros` are enough to tell what it is. */
-function tellsKind(bytes: Buffer, zeros: number): boolean {
+function canDetectFormat(bytes: Buffer, zeros: number): boolean {
   if (bytes.length >= HEAD_BYTES) return true;
   if (zeros === 0 && bytes.length >= MAGIC_BYTES && wrappingOf(headOf(bytes)) !== undefined) return true;
   const mayBeHeader = (zeros > 0 || bytes.includes(0)) && zeros + bytes.length < HEADER_BYTES_MAX;

@@ -190,7 +190,7 @@ export class ScanPool {
   /** Stops the threads. Running tasks are answered with a problem. Idempotent. */
   async close(): Promise<void> {
     this.isClosing = true;
-    for (const tell of this.waiting.splice(0)) tell(null);
+    for (const resolveWaiter of this.waiting.splice(0)) resolveWaiter(null);
     await this.threads.destroy();
     await Promise.all([...this.lanes].map(({ ended }) => ended));
   }

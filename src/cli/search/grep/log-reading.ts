@@ -108,7 +108,8 @@ export class LogReading {
         await selection.take(event.records.map((record) => foundOf(record, log)));
       } else if (event.kind !== 'problem') {
         this.showProgress(event, follow, countsOnly);
-        if (event.kind === 'progress') await this.tellOfWait(event, log, search.engine.clock.nowMs() - startedAtMs);
+        if (event.kind === 'progress')
+          await this.explainSlowSearch(event, log, search.engine.clock.nowMs() - startedAtMs);
         if (follow || options.strict === true) for (const report of reports.all) await report.reportGaps();
         if (event.kind === 'end') return await this.takeEnd(event, countsOnly);
       } else if (!('reason' in event)) {
@@ -124,7 +125,7 @@ export class LogReading {
   }
 
   /** Says at once why the search takes long, so that the user can stop it. */
-  private async tellOfWait(status: SearchStatus, log: GrepLog, tookMs: number): Promise<void> {
+  private async explainSlowSearch(status: SearchStatus, log: GrepLog, tookMs: number): Promise<void> {
     const { run, told } = this;
     const ofKey = (status.warnings ?? []).filter(({ reason }) => reason === ALL_PARTITIONS || reason === KEY_ENCODING);
     for (const note of [...ofKey.map(({ hint }) => hint), slowSearchNote(run, log, status, tookMs)]) {

@@ -8,7 +8,7 @@ import { shellWord } from '../../../core/shell-word.js';
 import { forTypesOnly, type HintLine, Hints, type Suspect } from '../../../engine/filter/advice/hints.js';
 import {
   HINTS_MAX,
-  hintsToTell,
+  selectHints,
   looksSound,
   SAMPLE_BYTES_MAX,
   SAMPLE_RECORDS_MAX,
@@ -173,7 +173,7 @@ export class WhySample {
       hints.add(reading);
       bytes += found.payload?.length ?? 0;
     }
-    const lines = hintsToTell(hints, records.length < examined ? records.length : 'all', hasSelected);
+    const lines = selectHints(hints, records.length < examined ? records.length : 'all', hasSelected);
     if (name)
       lines.unshift({
         text: `it seems that a key names schema ${name}, which isn't at hand; give --schema-registry URL`,

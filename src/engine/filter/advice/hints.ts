@@ -174,7 +174,7 @@ export class Hints {
     for (const [at, suspect] of this.suspects.entries()) {
       try {
         if (this.state.cases[at] !== null) this.examine(at, suspect, record);
-        if (this.state.records === suspect.recordsMax && !isWorthTelling(this.state.cases[at]))
+        if (this.state.records === suspect.recordsMax && !isReportable(this.state.cases[at]))
           this.state.cases[at] = null;
       } catch (thrown) {
         if (!(thrown instanceof Fault)) throw thrown;
@@ -192,7 +192,7 @@ export class Hints {
     const isSame = (symptom?.start ?? symptom?.end) === (known.symptom.start ?? known.symptom.end);
     // If records show several wrong types, report the first that has a hint.
     if (symptom?.isAdvisory && !isSame) {
-      if (isWorthTelling(known)) return;
+      if (isReportable(known)) return;
       Object.assign(known, newEvidence({ stage: -1 }));
     }
     // A field that is text here and a number there is left to an advisory suspect.
@@ -286,7 +286,7 @@ export class Hints {
     const told = new Set<Suspect | undefined>();
     for (const [at, suspect] of this.suspects.entries()) {
       const known = this.state.cases[at];
-      if (!known || !isWorthTelling(known) || told.has(suspect.within)) continue;
+      if (!known || !isReportable(known) || told.has(suspect.within)) continue;
       const { symptom, count, forms } = known;
       // A hint about all records says more than one about some.
       if (!isMisread(forms) || (symptom.isAdvisory && [...told].some((one) => one?.span === suspect.span))) continue;
@@ -322,7 +322,7 @@ function newEvidence(symptom: Symptom): Case {
   return { symptom, count: 0, fixes: [], forms: [], isProven: false };
 }
 
-function isWorthTelling(known: Case | null | undefined): boolean {
+function isReportable(known: Case | null | undefined): boolean {
   return !!known && known.symptom.stage >= 0 && (known.symptom.needsFix !== true || known.fixes.length > 0);
 }
 

@@ -53,6 +53,6 @@ export function addToHints(
 }
 
 /** The hints for a scan, a search or `grep`. The parameters are those of `Hints.lines`. */
-export function hintsToTell(hints: Hints, sampled: number | 'all', hasSelected: boolean): HintLine[] {
+export function selectHints(hints: Hints, sampled: number | 'all', hasSelected: boolean): HintLine[] {
   return hints.lines(sampled, hasSelected).slice(0, HINTS_MAX);
 }

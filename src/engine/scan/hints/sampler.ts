@@ -20,7 +20,7 @@ import { Hints, type HintState } from '../../filter/advice/hints.js';
 import {
   addToHints,
   hasHints,
-  hintsToTell,
+  selectHints,
   looksSound,
   SAMPLE_BYTES_MAX,
   SAMPLE_RECORDS_MAX,
@@ -217,13 +217,13 @@ export class HintSampler {
     });
     if (looksSound(hints, bytes)) return NO_MISTAKE;
     const examined = hints.state.records;
-    const lines = examined < SAMPLE_RECORDS_MIN ? [] : hintsToTell(hints, examined, hasSelected);
+    const lines = examined < SAMPLE_RECORDS_MIN ? [] : selectHints(hints, examined, hasSelected);
     // More chunks may follow one from a broker. A search checks by itself, at its end, if the sample was complete.
     const isWhole = isAtEnd && (spec.search !== undefined || (before === undefined && !isInChunks(spec)));
     const told = lines.filter(({ mayBeRare }) => !mayBeRare || (isWhole && examined >= RARE_FIELD_RECORDS_MIN));
     const isEnough = told.length > 0 || records >= RARE_FIELD_RECORDS_MIN;
     if (isEnough && told.length === 0) return NO_MISTAKE;
-    const despiteMatches = hintsToTell(hints, examined, true).map(({ text }) => text);
+    const despiteMatches = selectHints(hints, examined, true).map(({ text }) => text);
     return {
       state: isEnough || !hasReachedRecords ? undefined : hints.state,
       records,

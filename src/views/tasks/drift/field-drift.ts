@@ -128,11 +128,11 @@ export function decideVerdict(all: readonly Sight[], field: Terms, alike = alike
   const [had, later] = [runs[split - 1]!, sights.slice(split)];
   const lacking = later.filter(({ fault }) => fault);
   // While old and new forms mix, it takes this many records in a row to show that the new one is absent.
-  const telling = Math.ceil(Math.log(ENDED_CHANCE) / Math.log(1 - lacking.length / (later.length - run + 1)));
-  if (lacking.length === 0 || run >= telling) return 'fits';
+  const conclusiveRun = Math.ceil(Math.log(ENDED_CHANCE) / Math.log(1 - lacking.length / (later.length - run + 1)));
+  if (lacking.length === 0 || run >= conclusiveRun) return 'fits';
   if (lacking.length < LACKING_MIN) return 'unsure';
 
-  const [old, newest] = [sights[split - Math.min(telling, had)]!.record, lacking.at(-1)!];
+  const [old, newest] = [sights[split - Math.min(conclusiveRun, had)]!.record, lacking.at(-1)!];
   if (newest.needsSuccessor) {
     const before = all.slice(0, all.indexOf(lacking[0]!));
     const unsetShare = before.filter(({ fault }) => fault).length / before.length;
