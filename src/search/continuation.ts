@@ -13,7 +13,7 @@ import { refuse } from '../core/error-codes.js';
 import { readSearchToken, writeSearchToken } from '../api/continuation.js';
 import { Cursor, type SavedCursor } from './cursor/cursor.js';
 import type { KeySpread } from './latest/seen-keys.js';
-import { isLossTold } from './miss-warnings.js';
+import { needsLossWarning } from './miss-warnings.js';
 import type { Partitions } from './partitions.js';
 import { replyOf, type SearchQuery } from './query.js';
 import type { TimeRange } from '../server/samples/ranges.js';
@@ -51,7 +51,7 @@ export function writePosition(
   query: SearchQuery,
   { topics: read, ...place }: SearchPosition<Partitions>,
 ): string {
-  const topics = read.map((one) => savedTopicOf(one, isLossTold(place.sinceUs, one.topic)));
+  const topics = read.map((one) => savedTopicOf(one, needsLossWarning(place.sinceUs, one.topic)));
   const own = query.topics === undefined ? ownMembersOf(topics[0]!) : ({ version: 2, topics } as const);
   const saved: Saved = { ...place, binding: bindingOf(query), ...own };
   return writeSearchToken(keys[0]!, deflateRawSync(JSON.stringify(saved), { level: 1 }));

@@ -33,7 +33,7 @@ export interface TopicCursors {
 }
 
 /** True if deleted records need a warning. Without `since` they are expected, so only a topic with no match warns. */
-export function isLossTold(sinceUs: number | undefined, { loss, totals }: SearchedTopic): boolean {
+export function needsLossWarning(sinceUs: number | undefined, { loss, totals }: SearchedTopic): boolean {
   return loss !== undefined && (sinceUs !== undefined || totals.matched === 0);
 }
 
@@ -47,7 +47,7 @@ export async function missWarnings(
   if (follow === true || isInner === true) return [];
   const isAtEnd = stop === 'end_of_range';
   const hasMetLoss = isAtEnd || (sinceUs !== undefined && order !== 'newest');
-  const lossy = hasMetLoss ? topics.filter(({ topic }) => isLossTold(sinceUs, topic)) : [];
+  const lossy = hasMetLoss ? topics.filter(({ topic }) => needsLossWarning(sinceUs, topic)) : [];
   const missed = topics.filter(({ topic }) => topic.totals.matched === 0);
   const untimed = isAtEnd && sinceUs !== undefined ? await untimedAmong(missed, search) : [];
   const ofKey = isAtEnd

@@ -12,7 +12,7 @@ import { areOfTwoLogs } from '../core/log-identity.js';
 import { changeOf, kafkaIdentityAt, type LogState, type ReaderPosition } from '../core/same-log.js';
 import type { FindEnds, LogCall } from '../server/run/logs/log.js';
 import type { Logs } from '../server/run/logs/logs.js';
-import { ifTold } from '../connectors/remote/retries.js';
+import { tryRequest } from '../connectors/remote/retries.js';
 import { LeaderWait } from './chunks/leader-wait.js';
 import { Cursor } from './cursor/cursor.js';
 import type { End } from './cursor/end.js';
@@ -278,7 +278,7 @@ export class Partitions {
     const { cursors } = this;
     if (cursors.some(({ problem }) => problem !== undefined) || !cursors.some(({ needsWindow }) => needsWindow)) return;
     const late = AbortSignal.timeout(LOOKUP_ANSWER_MS_MAX);
-    const found = await ifTold(late, () => find(this.#logOf(cursors), { sinceUs: -rank }).catch(asRefusal));
+    const found = await tryRequest(late, () => find(this.#logOf(cursors), { sinceUs: -rank }).catch(asRefusal));
     for (const range of found === undefined || found instanceof Refusal ? [] : found.partitions)
       if ('start' in range) this.#cursor(range.partition).noteOlder(range.start, rank + 1);
   }

@@ -20,7 +20,7 @@ export function addViewConditions(status: ViewStatus, findings: KafkaFindings, t
     const about = { code, severity, view, ...(group !== undefined && { group }) };
     const texts = readerTexts(condition, status, subject, told) ?? [viewText(condition, status)];
     for (const detail of texts) findings.add({ ...about, detail });
-    if (texts.length === 0) findings.addTold({ ...about, detail: condition.detail });
+    if (texts.length === 0) findings.addToJsonOnly({ ...about, detail: condition.detail });
   }
 }
 

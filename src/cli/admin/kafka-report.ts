@@ -29,7 +29,7 @@ export class KafkaFindings {
   }
 
   /** Adds a finding to the JSON list only, because another finding's message already covers it. */
-  addTold(finding: KafkaFinding): void {
+  addToJsonOnly(finding: KafkaFinding): void {
     this.#all.push(finding);
   }
 

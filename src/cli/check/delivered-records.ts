@@ -57,12 +57,12 @@ export async function deliveryOf(
     : { findings, delivered, has_random_secret };
 }
 
-/** `told` are the warnings that have already been printed. */
+/** `printedWarnings` are the warnings that have already been printed. */
 export function printDelivery(
   output: CommandOutput,
   { stream, name, revision }: ViewStatus,
   { findings, delivered, has_random_secret }: Delivery,
-  told: readonly Warning[] | undefined,
+  printedWarnings: readonly Warning[] | undefined,
   isJson: boolean,
 ): void {
   if (!isJson && delivered.length > 0) {
@@ -74,11 +74,11 @@ export function printDelivery(
   }
   // Skip the note `replica_identity`: it doesn't depend on the sample, and was printed when `as_table` was set.
   const isTable = tableFormOf(revision?.beside ?? {}) === 'debezium';
-  const isTold = ({ reason, hint }: Warning): boolean =>
-    (isTable && reason === 'replica_identity') || told?.some((warning) => warning.hint === hint) === true;
+  const isPrinted = ({ reason, hint }: Warning): boolean =>
+    (isTable && reason === 'replica_identity') || printedWarnings?.some((warning) => warning.hint === hint) === true;
   printWarnings(
     output,
-    findings.filter((finding) => !isTold(finding)),
+    findings.filter((finding) => !isPrinted(finding)),
   );
 }
 

@@ -78,13 +78,13 @@ export function wholeCluster(name: string, options: ClusterArguments): BrokerArg
   return argumentOf({ ...namedClusters(options).get(name), givenAs: 'name', url: name, name, path: '' }, name, options);
 }
 
-const toldWarnings = onceForEach((_options: ClusterArguments) => new Set<string>());
+const printedWarnings = onceForEach((_options: ClusterArguments) => new Set<string>());
 
 function argumentOf(address: Address, broker: string, options: ClusterArguments): BrokerArgument {
   const { settings, registry, givenAs, url, name, path } = address;
   for (const warning of (settings as ClientFile).warnings ?? []) {
-    if (!toldWarnings(options).has(warning)) STANDARD_OUTPUT.error(`warning: ${warning}`);
-    toldWarnings(options).add(warning);
+    if (!printedWarnings(options).has(warning)) STANDARD_OUTPUT.error(`warning: ${warning}`);
+    printedWarnings(options).add(warning);
   }
   // A client properties file may name a registry. Separate it from the connection, so --schema-registry overrides it.
   const { registry: _registry, ...connection } = { registry, ...settings };

@@ -33,7 +33,7 @@ export class RemoteSearch {
   private readonly log: GrepLog;
   private query: Partial<SearchQuery>;
   /** The warnings and failures that were already reported. Each continuation repeats them. */
-  private readonly told = new Set<string>();
+  private readonly reportedKeys = new Set<string>();
   /** Failed partitions. They are held until the next progress frame, because a continuation may still read them. */
   private failures: SearchProblem[] = [];
   /** For each partition, the offset of the last bad record that was reported, so a second pass doesn't repeat it. */
@@ -187,8 +187,8 @@ export class RemoteSearch {
   }
 
   private markReported(...key: unknown[]): boolean {
-    const { size } = this.told;
-    return this.told.add(JSON.stringify(key)).size > size;
+    const { size } = this.reportedKeys;
+    return this.reportedKeys.add(JSON.stringify(key)).size > size;
   }
 }
 

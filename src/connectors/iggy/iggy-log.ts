@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { LOOKUP_RETRY_MS_MAX } from '../../core/limits/status-limits.js';
 import type { FoundTopic, TopicName } from '../../engine/source/files/listed-partition.js';
 import type { RemoteLog } from '../remote/remote-log.js';
-import { ifTold, unlessAborted } from '../remote/retries.js';
+import { tryRequest, unlessAborted } from '../remote/retries.js';
 import type { Storage } from '../remote/storage.js';
 import { type Command, type PartitionSize, STREAMS, topicsOf } from './messages.js';
 import { IggyPartition } from './partition.js';
@@ -55,8 +55,8 @@ export class IggyLog extends IggyServer implements RemoteLog {
   async storage(topics: readonly TopicName[], until: AbortSignal): Promise<Storage[]> {
     const byStream = new Map<string, Map<string, Storage>>();
     for (const stream of new Set(topics.map((one) => one.stream))) {
-      const told = await ifTold(until, () => this.send(topicsOf(stream)));
-      byStream.set(stream, new Map(told?.map(({ topic, storage }) => [topic, storage])));
+      const streamTopics = await tryRequest(until, () => this.send(topicsOf(stream)));
+      byStream.set(stream, new Map(streamTopics?.map(({ topic, storage }) => [topic, storage])));
     }
     return topics.map(({ stream, topic }) => byStream.get(stream)!.get(topic) ?? {});
   }

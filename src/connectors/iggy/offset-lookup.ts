@@ -13,7 +13,7 @@ import { LOOKUP_ANSWER_MS_MAX, LOOKUP_RETRY_MS_MAX } from '../../core/limits/sta
 import { identityOfStamp } from '../../core/log-identity.js';
 import type { TopicName } from '../../engine/source/files/listed-partition.js';
 import type { OffsetLookup, Range, TopicRanges, WantedRanges } from '../remote/remote-log.js';
-import { ifTold, unlessAborted } from '../remote/retries.js';
+import { tryRequest, unlessAborted } from '../remote/retries.js';
 import type { PartitionSize } from './messages.js';
 import { IggyPartition } from './partition.js';
 import type { IggyServer } from './server.js';
@@ -53,7 +53,9 @@ export class IggyOffsetLookup implements OffsetLookup {
   async ends(topic: TopicName): Promise<(number | undefined)[]> {
     const sizes = await this.#withShortTimeout(() => this.#server.listed(topic), 0).catch(() => null);
     const ends = (sizes ?? []).map(async (size, partition) => {
-      const confirmed = await ifTold(this.#disconnected, () => this.#server.confirmed({ ...topic, partition }, size));
+      const confirmed = await tryRequest(this.#disconnected, () =>
+        this.#server.confirmed({ ...topic, partition }, size),
+      );
       return confirmed?.end;
     });
     return Promise.all(ends);

@@ -8,7 +8,7 @@ import { isLoopback } from '../../core/loopback.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import type { PartitionName, TopicName } from '../../engine/source/files/listed-partition.js';
 import { firstAnswer } from '../remote/first-answer.js';
-import { BrokerFault, ifTold, Retries } from '../remote/retries.js';
+import { BrokerFault, tryRequest, Retries } from '../remote/retries.js';
 import { IggyCluster } from './cluster.js';
 import type { Roster } from './cluster-commands.js';
 import { IggyConnection, secretsOf } from './connection.js';
@@ -67,7 +67,7 @@ export class IggyServer extends Retries {
 
   /** True in a cluster that has enough nodes left to elect a primary. */
   async mayElect(_topic: TopicName, signal: AbortSignal): Promise<boolean> {
-    return (await ifTold(signal, async () => this.#cluster?.ping())) !== undefined;
+    return (await tryRequest(signal, async () => this.#cluster?.ping())) !== undefined;
   }
 
   /** Puts the addresses of the URL before `message`. */

@@ -85,7 +85,7 @@ export function unlessAborted<Result>(signal: AbortSignal, work: Promise<Result>
 }
 
 /** For an answer that the caller can do without: undefined if the broker fails, or `until` aborts first. */
-export async function ifTold<Answer>(until: AbortSignal, send: () => Promise<Answer>): Promise<Answer | undefined> {
+export async function tryRequest<Answer>(until: AbortSignal, send: () => Promise<Answer>): Promise<Answer | undefined> {
   try {
     return until.aborted ? undefined : await unlessAborted(until, send());
   } catch (thrown) {

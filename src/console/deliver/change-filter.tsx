@@ -15,7 +15,14 @@ import { BeforeAndAfter } from './before-after.js';
 import { definitionOf, listsOf, optionsText, readRevision, textOf, withOptionsOf, withoutLists } from './definition.js';
 import { ShownDiff } from './filter-diff.js';
 import { DraftEditor, isShownInEditor, describeIncompleteDraft, useTrial } from './filter-draft.js';
-import { afterChecks, type FindingsTarget, leavesTenant, ShownFindings, toldBy, useFindings } from './findings.js';
+import {
+  afterChecks,
+  type FindingsTarget,
+  leavesTenant,
+  ShownFindings,
+  listShownMistakes,
+  useFindings,
+} from './findings.js';
 import { TextChange } from './revisions.js';
 import { listSampleWarnings, Outlook } from './sample.js';
 import { TableChoice, type TableChoiceName } from './table-choice.js';
@@ -194,7 +201,7 @@ export function ReviewDialog(props: ReviewProps): VNode {
       )}
       {children}
       <Outlook
-        told={toldBy(findings)}
+        told={listShownMistakes(findings)}
         filter={after}
         isCompared
         isView={isView === true}

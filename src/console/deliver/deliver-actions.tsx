@@ -20,7 +20,7 @@ import { ConsumerLines } from './consumer-lines.js';
 import { EVERY_RECORD } from './definition.js';
 import { type FieldChoice, listsOfChoice, NOTHING_TICKED } from './field-choice.js';
 import { FieldPicker } from './field-picker.js';
-import { afterChecks, ShownFindings, toldBy, useFindings, Warnings } from './findings.js';
+import { afterChecks, ShownFindings, listShownMistakes, useFindings, Warnings } from './findings.js';
 import { type DeliveryKind, freeViewName, mayUse, namingGrants, suggestedNames } from './names.js';
 import { MakeAgainDialog, PrivacyChoice, whyNotPrivate } from './privacy.js';
 import { TextChange } from './revisions.js';
@@ -296,7 +296,7 @@ function DeliverDialog({
       {kind === 'view' && <TableChoice findings={findings} chosen={as_table} onChoose={chooseForm} />}
       <ShownFindings findings={findings} />
       <Outlook
-        told={toldBy(findings)}
+        told={listShownMistakes(findings)}
         isView={kind === 'view'}
         isPrivate={isPrivate}
         filter={filter}

@@ -21,7 +21,7 @@ import { type Load, useLoad } from '../parts/use-load.js';
 export type FindingsTarget = Parameters<SavedFilters['check']>[0];
 
 /** Findings that aren't shown here, because the dialog's preview already reports missing and unreadable records. */
-const TOLD_BY_SAMPLE: ReadonlySet<string> = new Set([
+const SHOWN_BY_PREVIEW: ReadonlySet<string> = new Set([
   'no_records',
   'optional_field_absent',
   'some_records_unreadable',
@@ -139,7 +139,7 @@ function isRefused(check: FilterCheck): boolean {
 }
 
 /** Returns the mistakes that {@link ShownFindings} displays, so that no other part of the dialog repeats them. */
-export function toldBy({ value }: Load<FilterCheck>): string[] {
+export function listShownMistakes({ value }: Load<FilterCheck>): string[] {
   return (value?.findings ?? []).filter(({ level }) => level === 'mistake').map(hintOf);
 }
 
@@ -166,7 +166,7 @@ interface ShownFindingsProps {
 export function ShownFindings({ findings, present, asksToWiden }: ShownFindingsProps): VNode {
   const { value: check, error, isHiding, widen, setWiden } = findings;
   const isUntold = (reason: string): boolean =>
-    !TOLD_BY_SAMPLE.has(reason) || (isHiding && reason === 'records_not_checked');
+    !SHOWN_BY_PREVIEW.has(reason) || (isHiding && reason === 'records_not_checked');
   const all = check?.findings ?? [];
   // While the current filter's check is still loading, hide all notes: any of them may turn out not to be new.
   const old = present && !present.error ? (present.value?.findings ?? all) : [];
@@ -174,7 +174,7 @@ export function ShownFindings({ findings, present, asksToWiden }: ShownFindingsP
   const folded = notes.filter(({ reason }) => FOR_CONSUMERS.has(reason));
   return (
     <>
-      {toldBy(findings).map((hint) => (
+      {listShownMistakes(findings).map((hint) => (
         <Note text={hint} isMistake />
       ))}
       <Warnings warnings={notes.filter((note) => !folded.includes(note))} />

@@ -24,18 +24,18 @@ const ENDINGS: Readonly<Record<PastDrift['ended_by'], string>> = {
 };
 
 /**
- * Builds the status members. Without `isTold`, they name no field, offset or time. `filter` is undefined if it can't be
+ * Builds the status members. Without `hasDetails`, they name no field, offset or time. `filter` is undefined if it can't be
  * compiled now.
  */
 export function driftMembersOf(
   filter: WatchedFilter | undefined,
   drifts: readonly StoredDrift[],
-  isTold: boolean,
+  hasDetails: boolean,
 ): DriftMembers {
   if (filter === undefined)
     return drifts.some(({ end }) => !end) ? { schema_drift: { detail: WITHHELD.detail, steps: [] } } : {};
   const open = drifts.filter((drift) => isOpen(filter, drift));
-  if (!isTold) return open.length > 0 ? { schema_drift: WITHHELD } : {};
+  if (!hasDetails) return open.length > 0 ? { schema_drift: WITHHELD } : {};
   const past = drifts.filter((drift) => !open.includes(drift)).map((drift) => pastDriftOf(filter, drift));
   const warning = warningOf(filter, open);
   return { ...(warning && { schema_drift: warning }), ...(past.length > 0 && { past_drifts: past }) };

@@ -98,18 +98,22 @@ export class DriftWatch {
       );
   }
 
-  /** Returns the drift members of a view's or group's status. Without `isTold`, they name no field, offset or time. */
-  membersOf(key: GroupKey, { topic, binding }: { topic: string; binding?: Binding }, isTold: boolean): DriftMembers {
+  /** Returns the drift members of a view's or group's status. Without `hasDetails`, they name no field, offset or time. */
+  membersOf(
+    key: GroupKey,
+    { topic, binding }: { topic: string; binding?: Binding },
+    hasDetails: boolean,
+  ): DriftMembers {
     if (binding === undefined) return {};
     const stored = this.stored.of(key);
-    const why = this.#whyUnwatched(key, topic, isTold);
+    const why = this.#whyUnwatched(key, topic, hasDetails);
     return {
-      ...(stored && driftMembersOf(stored.filter, stored.drifts, isTold)),
+      ...(stored && driftMembersOf(stored.filter, stored.drifts, hasDetails)),
       ...(why && { drift_not_watched: why }),
     };
   }
 
-  #whyUnwatched(key: GroupKey, topic: string, isTold: boolean): string | undefined {
+  #whyUnwatched(key: GroupKey, topic: string, hasDetails: boolean): string | undefined {
     const { stream, drift_interval } = this.#options.settings;
     if (drift_interval === 0) return undefined;
     if (key.stream !== stream) return `Winnow watches only the listener's stream, ${stream}.`;
@@ -117,7 +121,7 @@ export class DriftWatch {
       return `Winnow reads ${topic} for that only with kafka.fetch_once = true, or if kafka.private_bases has it.`;
     const user = this.#users.get(nameOf(key));
     const why = user && whyUnwatched(...user);
-    return why && (isTold ? why : WHY_WITHHELD);
+    return why && (hasDetails ? why : WHY_WITHHELD);
   }
 
   /** Returns true if it had to leave partitions to the next round. Calls must not overlap. */

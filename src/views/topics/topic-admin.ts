@@ -26,7 +26,7 @@ import { FETCH, FETCH_TOPIC_IDS_FROM, METADATA } from '../../connectors/kafka/pr
 import { isAuthorized, type Operation } from '../../connectors/kafka/protocol/operations.js';
 import { hasAcls, type RightsKind, rightsKindOf } from '../../connectors/kafka/rights-kind.js';
 import { type TopicOperation, topicRight } from '../../connectors/kafka/rights-kind.js';
-import { BrokerFault, ifTold } from '../../connectors/remote/retries.js';
+import { BrokerFault, tryRequest } from '../../connectors/remote/retries.js';
 
 // Brokers from 3.0 on have these versions, and name topics by id in them.
 export const CREATE = speak(admin.CREATE_TOPICS, 7, 7);
@@ -161,7 +161,7 @@ export class TopicAdmin {
   async whyNoFetching(): Promise<string | undefined> {
     const { nodes } = await this.#send(OUTLINE);
     const asked = Array.from(nodes.values(), (node) =>
-      ifTold(AbortSignal.timeout(VERSIONS_MS_MAX), () => this.#cluster.send(node, VERSIONS)),
+      tryRequest(AbortSignal.timeout(VERSIONS_MS_MAX), () => this.#cluster.send(node, VERSIONS)),
     );
     const answers = (await Promise.all(asked)).filter((versions) => versions !== undefined);
     if (answers.length === 0) answers.push(await this.#send(VERSIONS));
@@ -285,8 +285,10 @@ export class TopicAdmin {
 
   /** Returns the shortest `offsets.retention.minutes` of the brokers that tell theirs. */
   async offsetRetentionMinutes(): Promise<number | undefined> {
-    const told = (await this.brokerSettings('offsets.retention.minutes')).map(Number).filter((minutes) => minutes > 0);
-    return told.toSorted((a, b) => a - b)[0];
+    const retentions = (await this.brokerSettings('offsets.retention.minutes'))
+      .map(Number)
+      .filter((minutes) => minutes > 0);
+    return retentions.toSorted((a, b) => a - b)[0];
   }
 
   /** Returns a setting's value on each broker that answers. It is empty if that broker doesn't tell. */

@@ -83,15 +83,18 @@ const SHAPES: readonly Shape[] = [
 export function listWarnings(path: string, lines: readonly ListLine[]): string[] {
   if (lines.length === 0) return [];
   const list = `the list of -f ${shown(path)}`;
-  const told = ({ find, fault, cure }: Shape, namedMax: number): string => {
+  const formatWarning = ({ find, fault, cure }: Shape, namedMax: number): string => {
     const found = find(lines);
     const more = found.length > namedMax ? `, and ${figure(found.length - namedMax)} more` : '';
     return `${list} ${fault}: ${found.slice(0, namedMax).map(named).join('; ')}${more}. ${cure}`;
   };
   const fits = ({ find }: Shape): boolean => find(lines).length > 0;
-  if (fits(ARRAY)) return [told(ARRAY, 1)];
+  if (fits(ARRAY)) return [formatWarning(ARRAY, 1)];
   const shape = SHAPES.find(fits);
-  return [...(shape ? [told(shape, 1)] : []), ...(fits(STRAYS) ? [told(STRAYS, STRAY_LINES_MAX)] : [])];
+  return [
+    ...(shape ? [formatWarning(shape, 1)] : []),
+    ...(fits(STRAYS) ? [formatWarning(STRAYS, STRAY_LINES_MAX)] : []),
+  ];
 }
 
 function named({ number, text }: ListLine): string {

@@ -38,7 +38,7 @@ export class LogReading {
   /** Which topics are read, and from which end. */
   private readonly scope: Pick<SearchQuery, 'topics' | 'order'>;
   private readonly outage: Outage;
-  private readonly told = new Set<string>();
+  private readonly printedNotes = new Set<string>();
   private shown = NOTHING_SHOWN;
   /** As of the latest progress event: the matches that were selected, plus those still buffered in the merge. */
   private found = 0;
@@ -69,7 +69,7 @@ export class LogReading {
       // These hints take a second search, which a service would audit as records that the user has seen.
       if (!run.remote) await prepareHints(run, this.reports, log, end);
       for (const { reason, hint } of end.warnings ?? [])
-        if (!this.told.has(hint)) (reason === 'no_record_fits' ? run.searchHints : run.lastNotes).add(hint);
+        if (!this.printedNotes.has(hint)) (reason === 'no_record_fits' ? run.searchHints : run.lastNotes).add(hint);
     } finally {
       this.found = 0;
       if (lacksExample && selection.count > 0 && columns!.hasUnseen)
@@ -126,11 +126,11 @@ export class LogReading {
 
   /** Says at once why the search takes long, so that the user can stop it. */
   private async explainSlowSearch(status: SearchStatus, log: GrepLog, tookMs: number): Promise<void> {
-    const { run, told } = this;
+    const { run, printedNotes } = this;
     const ofKey = (status.warnings ?? []).filter(({ reason }) => reason === ALL_PARTITIONS || reason === KEY_ENCODING);
     for (const note of [...ofKey.map(({ hint }) => hint), slowSearchNote(run, log, status, tookMs)]) {
-      if (note === undefined || told.has(note) || run.options.quiet === true) continue;
-      told.add(note);
+      if (note === undefined || printedNotes.has(note) || run.options.quiet === true) continue;
+      printedNotes.add(note);
       await run.printer.message(note);
     }
   }

@@ -22,7 +22,7 @@ import { isLoopback } from '../../../core/loopback.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import { faultOfAll, firstAnswer } from '../../remote/first-answer.js';
 import { ConnectionPool } from '../../remote/reply-socket.js';
-import { BrokerFault, ifTold, Retries } from '../../remote/retries.js';
+import { BrokerFault, tryRequest, Retries } from '../../remote/retries.js';
 import { type RightsKind, rightsKindOf } from '../rights-kind.js';
 import { MissingRight, NeverReached } from './broker-fault.js';
 import { BrokerConnection, type BrokerConnectionOptions } from './connection.js';
@@ -168,10 +168,10 @@ export class Cluster extends Retries {
    * that the cluster gives it. False too if `signal` aborts.
    */
   async mayElect({ topic }: { readonly topic: string }, signal: AbortSignal): Promise<boolean> {
-    const { replicas = 0, brokers = [] } = (await ifTold(signal, () => this.sharedTopic(topic))) ?? {};
+    const { replicas = 0, brokers = [] } = (await tryRequest(signal, () => this.sharedTopic(topic))) ?? {};
     if (replicas < 2 || brokers.length === 0) return false;
     const some = this.preferredFirst(brokers).slice(0, SPARE_BROKERS_MAX);
-    return (await ifTold(signal, () => this.sendToAny(some, OUTLINE))) !== undefined;
+    return (await tryRequest(signal, () => this.sendToAny(some, OUTLINE))) !== undefined;
   }
 
   override refusalOf(fault: BrokerFault): Refusal {

@@ -1,7 +1,7 @@
 /** Asks a cluster how it keeps its topics: whether it compacts them, for how long, and in how many bytes. */
 import type { BrokerAddress } from '../../../config/broker-url.js';
 import { LOOKUP_RETRY_MS_MAX } from '../../../core/limits/status-limits.js';
-import { ifTold } from '../../remote/retries.js';
+import { tryRequest } from '../../remote/retries.js';
 import { NO_LIMIT, type Storage } from '../../remote/storage.js';
 import { DESCRIBE_CONFIGS, DESCRIBE_LOG_DIRS } from '../protocol/admin-messages.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
@@ -47,11 +47,11 @@ export function isCompacted(cluster: Cluster, name: string, signal: AbortSignal)
 
 /** Returns each topic's storage, in the order of `names`, as far as it is known when `until` aborts. No retries. */
 export async function fetchStorage(cluster: Cluster, names: readonly string[], until: AbortSignal): Promise<Storage[]> {
-  const outlines = await ifTold(until, () => cluster.send(undefined, topicsNamed(names)));
+  const outlines = await tryRequest(until, () => cluster.send(undefined, topicsNamed(names)));
   if (outlines === undefined) return names.map(() => ({}));
   const [settings, sizes] = await Promise.all([
-    toldSettings(cluster, names, until),
-    toldSizes(cluster, names, outlines, until),
+    fetchSettings(cluster, names, until),
+    fetchSizes(cluster, names, outlines, until),
   ]);
   return names.map((name, at) => ({
     ...retentionOf(settings.get(name), outlines[at]!.leaders.length),
@@ -70,7 +70,7 @@ function settingsOf(names: readonly string[]): BrokerRequest<Map<string, TopicSe
   });
 }
 
-async function toldSettings(
+async function fetchSettings(
   cluster: Cluster,
   names: readonly string[],
   until: AbortSignal,
@@ -78,9 +78,9 @@ async function toldSettings(
   const found = new Map<string, TopicSettings>();
   for (let at = 0; at < names.length; at += TOPICS_PER_REQUEST) {
     const request = { ...settingsOf(names.slice(at, at + TOPICS_PER_REQUEST)), otherwise: () => undefined };
-    const told = await ifTold(until, () => cluster.send(undefined, request));
-    if (told === undefined) break;
-    for (const [name, settings] of told) found.set(name, settings);
+    const reply = await tryRequest(until, () => cluster.send(undefined, request));
+    if (reply === undefined) break;
+    for (const [name, settings] of reply) found.set(name, settings);
   }
   return found;
 }
@@ -104,7 +104,7 @@ function retentionOf(settings: TopicSettings | undefined, partitions: number): S
 }
 
 /** Sums the partitions' sizes at their leaders, so no replica counts twice. Undefined if one of them is unknown. */
-async function toldSizes(
+async function fetchSizes(
   cluster: Cluster,
   names: readonly string[],
   outlines: readonly TopicOutline[],
@@ -116,7 +116,7 @@ async function toldSizes(
     const connectionName = `sizes ${leader.host}:${leader.port}`;
     byLeader.set(
       leader,
-      await ifTold(until, () => cluster.send(leader, sizesAt(leader, names, outlines), connectionName)),
+      await tryRequest(until, () => cluster.send(leader, sizesAt(leader, names, outlines), connectionName)),
     );
   };
   const all = new Set(outlines.flatMap(({ leaders }) => leaders).filter((leader) => leader !== undefined));

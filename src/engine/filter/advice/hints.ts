@@ -283,13 +283,14 @@ export class Hints {
 
   private hints(none: string, adjective: string, first?: string): Hint[] {
     const hints = new Map<string, Hint>();
-    const told = new Set<Suspect | undefined>();
+    const reported = new Set<Suspect | undefined>();
     for (const [at, suspect] of this.suspects.entries()) {
       const known = this.state.cases[at];
-      if (!known || !isReportable(known) || told.has(suspect.within)) continue;
+      if (!known || !isReportable(known) || reported.has(suspect.within)) continue;
       const { symptom, count, forms } = known;
       // A hint about all records says more than one about some.
-      if (!isMisread(forms) || (symptom.isAdvisory && [...told].some((one) => one?.span === suspect.span))) continue;
+      if (!isMisread(forms) || (symptom.isAdvisory && [...reported].some((one) => one?.span === suspect.span)))
+        continue;
       const suitsAll = forms.every(({ test }) => test !== undefined && test === forms[0]!.test);
       const [fixes, isProven] = suitsAll ? [known.fixes, known.isProven] : [[], false];
       const names = [...new Set(forms.flatMap(({ name }) => name ?? []))];
@@ -312,7 +313,7 @@ export class Hints {
       // Each test of a column has a fix of its own, as both ends of a range do.
       const key = fact + (names.length > 0 || symptom.isAdvisory ? (fixes[0]?.text ?? '') : '');
       if (isProven || !hints.has(key)) hints.set(key, { ...known, fixes, isProven, suspect, fact, fails, remedy });
-      if (!symptom.isAdvisory) told.add(suspect);
+      if (!symptom.isAdvisory) reported.add(suspect);
     }
     return [...hints.values()];
   }

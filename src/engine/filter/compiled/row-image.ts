@@ -74,9 +74,9 @@ export function rowImage(
   if (judge === undefined) return null;
   // If each of several filters is just one equality, the index finds all their matches with one lookup for each path.
   if (readers.length > 1 && readers.every(([, { root }]) => equalityOf(root) !== undefined)) return null;
-  const isToldApart = toldApart(readers.map(([, filter]) => equalitiesOf(filter).onPayload));
+  const isHighCardinality = findHighCardinality(readers.map(([, filter]) => equalitiesOf(filter).onPayload));
   const writer = new ImageWriter();
-  for (const [index, filter] of readers.filter((_, at) => !isToldApart[at]).slice(0, ROW_FILTERS_MAX)) {
+  for (const [index, filter] of readers.filter((_, at) => !isHighCardinality[at]).slice(0, ROW_FILTERS_MAX)) {
     writer.add(index, filter, payloadOf(filter));
   }
   const { filterGroups } = writer;
@@ -89,7 +89,7 @@ export function rowImage(
 }
 
 /** For each filter's equalities: whether one is on a path that the filters compare with many values. */
-function toldApart(equalities: readonly (readonly Equality[])[]): boolean[] {
+function findHighCardinality(equalities: readonly (readonly Equality[])[]): boolean[] {
   const byPath = new Map<string, Set<string>>();
   const gather = ({ source, literals }: Equality): ReadonlySet<string> => {
     const key = source.from === 'payload' ? pathKey(source.path) : '';

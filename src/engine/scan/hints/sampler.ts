@@ -220,9 +220,11 @@ export class HintSampler {
     const lines = examined < SAMPLE_RECORDS_MIN ? [] : selectHints(hints, examined, hasSelected);
     // More chunks may follow one from a broker. A search checks by itself, at its end, if the sample was complete.
     const isWhole = isAtEnd && (spec.search !== undefined || (before === undefined && !isInChunks(spec)));
-    const told = lines.filter(({ mayBeRare }) => !mayBeRare || (isWhole && examined >= RARE_FIELD_RECORDS_MIN));
-    const isEnough = told.length > 0 || records >= RARE_FIELD_RECORDS_MIN;
-    if (isEnough && told.length === 0) return NO_MISTAKE;
+    const reportedHints = lines.filter(
+      ({ mayBeRare }) => !mayBeRare || (isWhole && examined >= RARE_FIELD_RECORDS_MIN),
+    );
+    const isEnough = reportedHints.length > 0 || records >= RARE_FIELD_RECORDS_MIN;
+    if (isEnough && reportedHints.length === 0) return NO_MISTAKE;
     const despiteMatches = selectHints(hints, examined, true).map(({ text }) => text);
     return {
       state: isEnough || !hasReachedRecords ? undefined : hints.state,
@@ -230,7 +232,7 @@ export class HintSampler {
       hasSelected,
       nextOffset,
       expiresAtMs: Infinity,
-      hints: told.map(({ text, mayBeRare = false }) => ({
+      hints: reportedHints.map(({ text, mayBeRare = false }) => ({
         text: sentenceOf(text),
         holdsWithMatches: despiteMatches.includes(text),
         mayBeRare,

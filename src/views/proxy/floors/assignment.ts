@@ -30,7 +30,7 @@ import type { SendRequest, Commits } from '../../../connectors/kafka/client/requ
 import { type Commit, commitOf, floorOf, metadataOf, NO_OFFSET } from '../../../connectors/kafka/floor.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import type { Range } from '../../../connectors/remote/remote-log.js';
-import { ifTold } from '../../../connectors/remote/retries.js';
+import { tryRequest } from '../../../connectors/remote/retries.js';
 import { findBases, type ViewCall } from '../views/bases.js';
 import type { ViewRequests } from '../views/view-requests.js';
 import type { ClientOfConnection, Floors } from './floors.js';
@@ -132,7 +132,7 @@ async function filteredOf(
   const hasNamedFilter = floors.hasNamedFilter(clientId);
   const all = [...partitions];
   const areFiltered = await Promise.all(
-    all.map(([topic]) => ifTold(late, () => floors.isFiltered(topic, member.group, hasNamedFilter))),
+    all.map(([topic]) => tryRequest(late, () => floors.isFiltered(topic, member.group, hasNamedFilter))),
   );
   return new Map(all.filter((_, at) => areFiltered[at] !== false));
 }
@@ -250,7 +250,7 @@ async function raised(preparing: Preparing, stored: FoundCommit, { start }: Rang
 async function isRejected(preparing: Preparing, partition: number, from: number, to: number): Promise<boolean> {
   const { floors, topic, member, client, late } = preparing;
   const range = { topic, group: member.group, clientId: client.clientId, partition, from, to };
-  return (await ifTold(late, () => floors.options.isRejected(range))) === true;
+  return (await tryRequest(late, () => floors.options.isRejected(range))) === true;
 }
 
 /** Returns the group's commits on the base. A floor counts as a commit, or as 0 if it may be another cluster's. */
@@ -277,7 +277,7 @@ async function findSourceOffsets(
       new Map(stored.flatMap((one) => (of(one) === undefined ? [] : [[one.index, of(one)!]])));
     return { commits: byIndex(commitOf), floors: byIndex(floorOf) };
   }
-  const places = await ifTold(late, () => floors.options.placesOf(member.group, base).catch(asRefusal));
+  const places = await tryRequest(late, () => floors.options.placesOf(member.group, base).catch(asRefusal));
   if (places !== undefined && !(places instanceof Refusal)) return places;
   const why = `if it has just switched from the base, run "winnow view copy-offsets". ${places?.problem.detail ?? ''}`;
   floors.options.warn("a new group's commits on the base couldn't be read", why.trim(), fieldsOf(preparing));
@@ -287,7 +287,7 @@ async function findSourceOffsets(
 /** Returns each partition's start and end offsets, or undefined for one whose leader doesn't answer in time. */
 async function rangesOf({ floors, late }: Preparing, topic: string): Promise<readonly (Range | undefined)[]> {
   const { rangesOf: ask, settings } = floors.options;
-  const found = await ifTold(late, () =>
+  const found = await tryRequest(late, () =>
     ask({ stream: settings.stream, topic, isCommitted: true }, {}).catch(asRefusal),
   );
   if (found === undefined || found instanceof Refusal) return [];
@@ -325,7 +325,7 @@ async function noteAssignment(
   const hasGrace = !uncommitted.some(({ stored }) => stored !== undefined && mayBeMirrored(stored, undefined));
   const writing =
     returning.size > 0 ? floors.notes.insist(write, noteLate, mayStartAtEnd, hasGrace) : floors.notes.write(write);
-  const written = await (returning.size > 0 ? writing : ifTold(late, () => writing));
+  const written = await (returning.size > 0 ? writing : tryRequest(late, () => writing));
   if (written === NOT_STORED) {
     withdrawal.abort();
     floors.reportWaiting(fieldsOf(preparing));

@@ -74,7 +74,7 @@ export async function lowerEnds({ request, reads, ...call }: EndsCall, body: Buf
       continue;
     }
     const offset = Math.min(Math.max(Math.min(...applying.map(({ floor }) => floor)), start), end);
-    reads.noteTold(name, index, applying, offset);
+    reads.noteReturnedOffset(name, index, applying, offset);
     // The broker's leader epoch belongs to the true end offset, so it is left out.
     if (offset < end) changed.set(key, { index, offset, offsets: [BigInt(offset)] });
   }

@@ -28,7 +28,7 @@ interface Reading {
   /** The ids of the resume offsets that were in force when the connection fetched. They no longer apply to it. */
   passed: readonly string[];
   /** Set when ListOffsets is answered with a resume offset, and cleared by the next Fetch. */
-  told?: Told | undefined;
+  told?: ReturnedOffset | undefined;
   /** Set when a Fetch gets OFFSET_OUT_OF_RANGE, and cleared by a Fetch at another offset. */
   overtaken?: Overtaken | undefined;
   /** The log's true end offset when the connection last asked for it. */
@@ -38,7 +38,7 @@ interface Reading {
   sentBack?: { readonly from: number; readonly untilMs: number };
 }
 
-interface Told {
+interface ReturnedOffset {
   readonly notes: readonly StartNote[];
   readonly offset: number;
   /** Until this time ListOffsets gets the same answer, even if the resume offsets have expired. */
@@ -179,7 +179,7 @@ export class ResumedReads implements FollowsFetches {
   }
 
   /** `notes` are from {@link applying}. */
-  noteTold(topic: string, partition: number, notes: readonly StartNote[], offset: number): void {
+  noteReturnedOffset(topic: string, partition: number, notes: readonly StartNote[], offset: number): void {
     const reading = this.#readingOf(topic, partition);
     const untilMs =
       notes === reading.told?.notes ? reading.told.untilMs : this.#options.clock.nowMs() + RESUME_REPEATED_MS;

@@ -16,7 +16,7 @@ import {
 } from '../../../core/limits/start-limits.js';
 import { CATALOG_AWAY, type CatalogGrace } from '../../../server/run/groups/catalog-grace.js';
 import type { Policies } from '../../../server/run/groups/policies.js';
-import { ifTold } from '../../../connectors/remote/retries.js';
+import { tryRequest } from '../../../connectors/remote/retries.js';
 
 export interface StartNotesOptions {
   readonly policies: Pick<Policies, 'withStarts'>;
@@ -70,7 +70,7 @@ export class StartNotes {
     hasGrace = true,
   ): Promise<Result | undefined | typeof NOT_STORED> {
     do {
-      const tried = await ifTold(late, async () => {
+      const tried = await tryRequest(late, async () => {
         if (this.#unwritten.length > 0) await this.#catchUp();
         return { result: await this.#tryNow(write) };
       });
@@ -83,14 +83,14 @@ export class StartNotes {
 
   /** Returns undefined unless the catalog answers soon. */
   async read<Result>(run: NoteWrite<Result>['run']): Promise<Result | undefined> {
-    const result = await ifTold(AbortSignal.timeout(UNWRITTEN_NOTES_AWAITED_MS), () => this.#use(run));
+    const result = await tryRequest(AbortSignal.timeout(UNWRITTEN_NOTES_AWAITED_MS), () => this.#use(run));
     return result instanceof Refusal ? undefined : result;
   }
 
   /** Returns undefined if the catalog is unreachable (outside `catalog.grace`). The client must then ask again. */
   async resumeOffsets(client: NotedClient, topics: readonly string[]): Promise<readonly StartNote[] | undefined> {
     if (this.#unwritten.some((write) => write.client.client === client.client))
-      await ifTold(AbortSignal.timeout(UNWRITTEN_NOTES_AWAITED_MS), () => this.#catchUp());
+      await tryRequest(AbortSignal.timeout(UNWRITTEN_NOTES_AWAITED_MS), () => this.#catchUp());
     const notes = await this.#use((starts) => starts.resumeOffsets(client, topics));
     if (!(notes instanceof Refusal)) return notes;
     return this.#options.grace?.isServing === true ? [] : undefined;

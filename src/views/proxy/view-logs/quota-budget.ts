@@ -27,7 +27,7 @@ export class QuotaBudget {
   readonly #clock: Clock;
   /** The bytes of all replies in the window, by the second on the clock. */
   readonly #samples = new Map<number, number>();
-  #toldQuota: number | undefined;
+  #statedQuota: number | undefined;
   /** The highest average rate of any window so far, in bytes a second. */
   #peakRate = 0;
   #liveAtMs = -Infinity;
@@ -54,7 +54,7 @@ export class QuotaBudget {
   }
 
   get isProbing(): boolean {
-    const isUnknown = this.#toldQuota === undefined && this.#firstRate === Infinity;
+    const isUnknown = this.#statedQuota === undefined && this.#firstRate === Infinity;
     return isUnknown && this.#clock.nowMs() - this.#liveAtMs < QUOTA_WINDOW_MS;
   }
 
@@ -85,8 +85,8 @@ export class QuotaBudget {
 
   /** Takes the quota that the broker or `kafka.quota` states, in bytes a second. Infinity means none. */
   noteQuota(quota: number): void {
-    if (quota !== (this.#toldQuota ?? Infinity)) this.#setRate(BUDGET_SHARE * quota);
-    this.#toldQuota = quota;
+    if (quota !== (this.#statedQuota ?? Infinity)) this.#setRate(BUDGET_SHARE * quota);
+    this.#statedQuota = quota;
   }
 
   noteReply(bytes: number, throttleMs: number, isBacklog: boolean): void {

@@ -13,7 +13,7 @@ const PROBING_ADVICE =
   'DescribeConfigs on the cluster, and uses PLAIN or SCRAM.';
 
 /** The warning about a slow start is logged only after this much waiting. A shorter wait isn't worth a warning. */
-const PROBING_TOLD_MS = 5000;
+const PROBING_WARNING_AFTER_MS = 5000;
 
 /** Byte counts are reset after this time. Each warning also resets them, so this matters only without warnings. */
 const COUNTED_MS_MAX = 2 * WARNING_REPEAT_MS;
@@ -39,9 +39,9 @@ export class QuotaReport {
 
   /** Says once why backlogs wait although the broker has throttled nothing. */
   noteProbing(waitedMs: number): void {
-    const wasTold = this.#probedMs >= PROBING_TOLD_MS;
+    const wasLogged = this.#probedMs >= PROBING_WARNING_AFTER_MS;
     this.#probedMs += waitedMs;
-    if (wasTold || this.#probedMs < PROBING_TOLD_MS) return;
+    if (wasLogged || this.#probedMs < PROBING_WARNING_AFTER_MS) return;
     this.#options.log.warn(
       { broker: this.#broker, advice: PROBING_ADVICE },
       "backlogs start slowly beside live readers, because Winnow's quota isn't known",

@@ -133,7 +133,7 @@ function segmentsFrom(
   { lastSegmentBytes, isLastFinished }: LogFacts,
   aborted: readonly AbortedTransaction[],
 ): ListedSegment[] {
-  let told = 0;
+  let abortedCount = 0;
   const listed: ListedSegment[] = [];
   for (let at = startLocation.segment; at < segments.length; at += 1) {
     const file = segments[at]!;
@@ -143,8 +143,8 @@ function segmentsFrom(
     const touching = aborted.filter(
       ({ firstOffset, lastOffset }) => lastOffset >= baseOffset && firstOffset < (next?.baseOffset ?? Infinity),
     );
-    told += touching.length;
-    if (told > ABORTED_TRANSACTIONS_MAX) refuseTooManyAborted();
+    abortedCount += touching.length;
+    if (abortedCount > ABORTED_TRANSACTIONS_MAX) refuseTooManyAborted();
     listed.push({
       ...file,
       length: next === undefined ? lastSegmentBytes : file.length,
