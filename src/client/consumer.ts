@@ -23,7 +23,7 @@ import {
 } from './reader-builder.js';
 import type { GroupReader } from './reader.js';
 import type { WinnowRecord } from './record.js';
-import { type CountOnTheirWay, withRepeatedReads } from './repeated-reads.js';
+import { type CountInFlight, withRepeatedReads } from './repeated-reads.js';
 import { type PartitionErrorHandler, StuckPartitions, warningFor } from './stuck-partitions.js';
 import type { Timer } from './timer.js';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
@@ -101,7 +101,7 @@ const OPTIONS: OptionNames<ConsumerOptions> = {
 interface Yielded {
   readonly record: WinnowRecord;
   readonly endsBatch: boolean;
-  readonly onTheirWay: CountOnTheirWay;
+  readonly onTheirWay: CountInFlight;
 }
 
 const BATCH_LENGTH_DEFAULT = 100;
@@ -275,7 +275,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     return this.close();
   }
 
-  private async *loop(ending: AbortSignal): AsyncGenerator<WinnowRecord, void, CountOnTheirWay> {
+  private async *loop(ending: AbortSignal): AsyncGenerator<WinnowRecord, void, CountInFlight> {
     if (this.isClosed) return;
     this.loops++;
     let stay = this.enter();
@@ -322,7 +322,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   private async *handOut(
     batch: readonly WinnowRecord[],
     yielded: Yielded[],
-  ): AsyncGenerator<WinnowRecord, void, CountOnTheirWay> {
+  ): AsyncGenerator<WinnowRecord, void, CountInFlight> {
     const { reader, membership } = this;
     let passed = 0;
     try {

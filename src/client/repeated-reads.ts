@@ -99,10 +99,10 @@ interface ReadHooks<T> {
 }
 
 /** Returns how many of the latest yielded values the program may not have received when it last called `next()`. */
-export type CountOnTheirWay = () => number;
+export type CountInFlight = () => number;
 
 class Reads<T, R> {
-  private readonly generator: Pick<AsyncGenerator<T, R, CountOnTheirWay>, 'next' | 'return'>;
+  private readonly generator: Pick<AsyncGenerator<T, R, CountInFlight>, 'next' | 'return'>;
   private readonly client: ReadingClient;
   private readonly hooks: ReadHooks<T>;
   private readonly rounds = new CallRounds();
@@ -118,7 +118,7 @@ class Reads<T, R> {
   private isAlone = false;
   private isOffering = false;
 
-  constructor(generator: AsyncGenerator<T, R, CountOnTheirWay>, client: ReadingClient, hooks: ReadHooks<T>) {
+  constructor(generator: AsyncGenerator<T, R, CountInFlight>, client: ReadingClient, hooks: ReadHooks<T>) {
     this.generator = { next: generator.next.bind(generator), return: generator.return.bind(generator) };
     this.client = client;
     this.hooks = hooks;
@@ -254,7 +254,7 @@ class Reads<T, R> {
 
 /** Patches a generator's `next()`, so that it first returns the values that abandoned calls received. */
 export function withRepeatedReads<T, R>(
-  generator: AsyncGenerator<T, R, CountOnTheirWay>,
+  generator: AsyncGenerator<T, R, CountInFlight>,
   client: ReadingClient,
   hooks: ReadHooks<T> = {},
 ): AsyncGenerator<T, R, void> {

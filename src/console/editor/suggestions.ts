@@ -65,7 +65,7 @@ export function suggestionsAfter(text: string, sampled: readonly KnownField[]): 
   const touched = last?.to === text.length ? last : undefined;
   const word = touched !== undefined && mayGrow(touched) ? touched : undefined;
   const typed: Typed = { text, tokens, touched, word, fields: fieldsIn(text, tokens, sampled) };
-  return inOptionalPath(typed) ?? [...valuesToCompare(typed), ...waysToGoOn(typed)];
+  return inOptionalPath(typed) ?? [...valuesToCompare(typed), ...suggestNextToken(typed)];
 }
 
 /** The sample's fields, the record's own, and those of each loop's variable: `i.sku` for `items[0].sku`. */
@@ -125,7 +125,7 @@ function inOptionalPath({ text, tokens, touched, word, fields }: Typed): Suggest
 }
 
 /** Suggests the rest of a path, or a new operand, or else an operator. */
-function waysToGoOn(typed: Typed): Suggestion[] {
+function suggestNextToken(typed: Typed): Suggestion[] {
   const { text, tokens, touched } = typed;
   const isAfterString = touched?.kind === 'string' && !touched.isOpen;
   const pathFrom = touched === undefined || isAfterString ? undefined : begunPathFrom(tokens);

@@ -77,7 +77,7 @@ it.each([1, 2, 5, 9])('loses no fetch to a limit of %d connections, and leaves s
 it('goes back to one under a quota, and tries again after a minute', async () => {
   const { connections, search } = brokerAt(30);
   await search(100);
-  connections.giveWay();
+  connections.shedConnections();
   expect(await search(100)).toHaveProperty('open', 1);
   await vi.advanceTimersByTimeAsync(60_000);
   expect(await search(100)).toHaveProperty('open', 16);

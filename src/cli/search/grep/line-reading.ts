@@ -22,7 +22,7 @@ import type { Selection } from './selection.js';
 import type { GrepRun } from './shared.js';
 import { grepSpans, mayReadSpans } from './spans.js';
 
-const NO_WAY_BACK =
+const NEWEST_NEEDS_LOG =
   '--newest needs a Kafka or Iggy log, and this input can only be read from its start. ' +
   'For its last matches, leave out --newest and -m, and add | tail -n 20.';
 
@@ -50,7 +50,7 @@ export class LineReading {
   async read(chunks: AsyncIterable<LineChunk>, file: PlainFile | undefined, turn: Promise<void>): Promise<void> {
     const { run, reports, turns } = this;
     const { options, question, columns, sample, workers, printer } = run;
-    if (options.newest === true) refuse('invalid_request', NO_WAY_BACK);
+    if (options.newest === true) refuse('invalid_request', NEWEST_NEEDS_LOG);
     if (options.latest === true) refuse('invalid_request', `--latest ${NO_KEYS}`);
     if (options.key !== undefined) refuse('invalid_request', `--key ${NO_KEYS}`);
     // Wait for earlier inputs if this one may add to the shared sample for hints, or print a message about times.

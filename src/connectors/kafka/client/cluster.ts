@@ -98,7 +98,7 @@ export class Cluster extends Retries {
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault)) throw thrown;
       // The extra connections of searches may have hit the broker's connection limit, so close them.
-      if (connectionName?.startsWith('fetch ') !== true) this.fetchConnectionsTo(address).giveWay();
+      if (connectionName?.startsWith('fetch ') !== true) this.fetchConnectionsTo(address).shedConnections();
       const fault = faultOfAll([[this.textOf(address), this.inOwnTerms(thrown)]]);
       throw fault.isFinal || this.isKnown(address) ? fault : new NeverReached(fault, address);
     }
@@ -127,7 +127,7 @@ export class Cluster extends Retries {
     };
     const isWanted = (): boolean => this.closes === closes && isFor?.every(({ aborted }) => aborted) !== true;
     if (!isSlowed) return fetchConnections.fetch({ ...request, read }, { isUrgent: isFor === undefined, isWanted });
-    fetchConnections.giveWay();
+    fetchConnections.shedConnections();
     return this.sendFetch(leader, { ...request, read }, true);
   }
 
@@ -308,7 +308,7 @@ export class Cluster extends Retries {
     const nowMs = PROCESS_CLOCK.nowMs();
     const addedMs = nowMs + ms - Math.max(nowMs, this.throttledUntilMs);
     if (addedMs <= 0) return;
-    for (const fetchConnections of this.fetchConnectionsByBroker.values()) fetchConnections.giveWay();
+    for (const fetchConnections of this.fetchConnectionsByBroker.values()) fetchConnections.shedConnections();
     this.throttledUntilMs = nowMs + ms;
     this.onThrottle?.(addedMs);
   }

@@ -23,7 +23,7 @@ const GAIN_MIN = 1.5;
 const FETCHES_PER_CONNECTION = 2;
 
 /** After a failed connection or throttling, no connections are added for this long. Kafka's quota window is 11 s. */
-const GIVING_WAY_MS = 60_000;
+const GROWTH_PAUSE_MS = 60_000;
 
 export interface FetchConnectionsDeps {
   send<Answer>(request: BrokerRequest<Answer>, connectionName: string): Promise<Answer>;
@@ -78,7 +78,7 @@ export class FetchConnections {
     } catch (thrown) {
       if (index === 0 || !isWanted || !(thrown instanceof BrokerFault)) throw thrown;
       // A broker that limits connections must have some left for others at this address.
-      this.giveWay(Math.max(index >> 1, 1));
+      this.shedConnections(Math.max(index >> 1, 1));
     } finally {
       this.#busy[index]! -= 1;
       this.#deal();
@@ -100,9 +100,9 @@ export class FetchConnections {
     this.#count = Math.min(2 * this.#count, this.#deps.connectionsMax());
   }
 
-  /** Closes all but `countMax` connections, and opens no more for {@link GIVING_WAY_MS}. */
-  giveWay(countMax = 1): void {
-    this.#givesWayUntilMs = PROCESS_CLOCK.nowMs() + GIVING_WAY_MS;
+  /** Closes all but `countMax` connections, and opens no more for {@link GROWTH_PAUSE_MS}. */
+  shedConnections(countMax = 1): void {
+    this.#givesWayUntilMs = PROCESS_CLOCK.nowMs() + GROWTH_PAUSE_MS;
     this.#throughput = 0;
     while (this.#count > countMax) this.#deps.retire(nameOf((this.#count -= 1)));
   }

@@ -26,7 +26,7 @@ import type { FetchCall, ReadRight } from '../exchange.js';
 import type { ReaderOfTopic } from './selections.js';
 import type { Closed } from './warnings.js';
 
-export type Way = 'client' | 'shared or client' | 'shared only';
+export type FetchMode = 'client' | 'shared or client' | 'shared only';
 
 /** What a topic in a Fetch stands for. */
 export interface Route extends ReaderOfTopic {
@@ -36,7 +36,7 @@ export interface Route extends ReaderOfTopic {
 }
 
 export interface OpenRoute extends Route {
-  readonly way: Way;
+  readonly way: FetchMode;
 }
 
 export interface ClosedRoute {

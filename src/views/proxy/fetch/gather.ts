@@ -18,13 +18,13 @@ import type { ViewRead } from '../view-logs/view-read.js';
 import { type FetchedPartition, type FetchRequest, keyOf, type PartitionToServe } from '../fetch-messages.js';
 import { readFetchReply, writeFetchRequest } from '../fetch-messages.js';
 import { firstMissed } from '../missed.js';
-import type { Way } from './gate.js';
+import type { FetchMode } from './gate.js';
 import type { Fetching } from './serving.js';
 import type { TimedCall } from './timed-call.js';
 
 /** A partition that may be asked for on the client's connection. `sent` has the broker's name for its topic. */
 export interface ClientPartition extends PartitionToServe {
-  readonly way: Exclude<Way, 'shared only'>;
+  readonly way: Exclude<FetchMode, 'shared only'>;
 }
 
 export interface ClientAnswer extends PartitionToServe {
