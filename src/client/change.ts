@@ -77,7 +77,7 @@ export async function change<R extends Result>(
   });
   const { result, catalog_position: position, warnings } = outcome;
   if (result !== undefined && 'identity' in result) {
-    const { boundAt } = connection;
+    const { filterCatalogPositions: boundAt } = connection;
     const group = pathNamed(result, result.group);
     if (result.binding !== undefined) boundAt.set(group, Math.max(boundAt.get(group) ?? 0, position));
     else if (ask.method === 'DELETE') boundAt.delete(group);

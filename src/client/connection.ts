@@ -13,7 +13,7 @@ import type { ProblemDocument } from '../api/problem.js';
 import type { Warning } from '../api/warnings.js';
 import { ConnectionError, ReplyError, ServiceError, WinnowError } from './errors.js';
 import { mayHaveArrived, networkFaultText } from './network/fault.js';
-import { LIVE_CHECK_MS, type Patience } from './network/patience.js';
+import { LIVE_CHECK_MS, type WaitBudget } from './network/patience.js';
 import type { OverlappingReads } from './repeated-reads.js';
 import { retryAfterMsOf, SYSTEM_TIMER, type Timer } from './timer.js';
 import { authorizationOf, tokenFrom, type TokenSource } from './token.js';
@@ -50,7 +50,7 @@ export interface WinnowOptions {
 
 /** Extra options for the command line. `patience` limits its total wait for a service that doesn't answer. */
 export interface ConnectionOptions extends WinnowOptions {
-  readonly patience?: Patience;
+  readonly patience?: WaitBudget;
   readonly tlsAdvice?: TlsAdvice;
   /** Sent with every request. */
   readonly headers?: Readonly<Record<string, string>>;
@@ -90,7 +90,7 @@ export class Connection {
    * Maps a group's URL path to the catalog position at which this client last saw the group with a filter. Reads send
    * it as `min_catalog_position`, so they fail instead of running unfiltered if a restore has lost the filter.
    */
-  readonly boundAt = new Map<string, number>();
+  readonly filterCatalogPositions = new Map<string, number>();
   private readonly base: string;
   /** The service's address for error messages, without any password. */
   private readonly origin: string;
@@ -151,7 +151,7 @@ export class Connection {
         throw error;
       });
     try {
-      return await this.retried(attempt, ask.signal);
+      return await this.withRetries(attempt, ask.signal);
     } catch (error) {
       // A non-retryable error from the service settles the outcome, since all attempts share one operation id.
       const isUnanswered = isRetryable(error) || error instanceof ConnectionError;
@@ -160,7 +160,7 @@ export class Connection {
     }
   }
 
-  async retried<T>(call: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  async withRetries<T>(call: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     const { patience } = this.options;
     if (patience?.leftMs === 0)
       throw new ConnectionError(`The service at ${this.origin} has stopped answering, so nothing more was sent to it.`);
@@ -190,7 +190,7 @@ export class Connection {
     this.options.patience?.noteAnswer();
   }
 
-  noteDoubtfulRead(): void {
+  warnOfPossiblyLostRecord(): void {
     if (this.overlappingReads !== undefined || this.hasWarnedOfReads) return;
     this.hasWarnedOfReads = true;
     console.warn(
@@ -228,7 +228,7 @@ export class Connection {
     const token = typeof given === 'function' ? await tokenFrom(given, timer, this.silenceMs, signal) : given;
     const credentials = token === undefined ? {} : { authorization: authorizationOf(token) };
     signal?.throwIfAborted();
-    const cut = new AbortController();
+    const abortRequest = new AbortController();
     const silence = (over: AbortSignal): Promise<void> => this.silence(silenceMs, over);
     const exchange = new Exchange({
       name: `${method} ${path} at ${this.origin}`,
@@ -236,7 +236,7 @@ export class Connection {
       patience,
       tlsAdvice,
       silence,
-      cut,
+      abortRequest,
       signal,
     });
     if (typeof given === 'function')
@@ -254,7 +254,7 @@ export class Connection {
             ...headers,
           },
           ...(body === undefined ? {} : { body: wireText(body) }),
-          signal: cut.signal,
+          signal: abortRequest.signal,
           // A redirect could send the key to another host.
           redirect: 'error',
         }),
@@ -278,7 +278,7 @@ export class Connection {
   private async silence(silenceMs: number, over: AbortSignal): Promise<void> {
     const { patience } = this.options;
     if (patience === undefined || silenceMs <= SILENCE_MS_MAX)
-      return this.listenFor(Math.min(silenceMs, patience?.leftMs ?? Infinity), over);
+      return this.sleepUntilTimeout(Math.min(silenceMs, patience?.leftMs ?? Infinity), over);
     const untilMs = this.timer.nowMs() + silenceMs;
     while (!over.aborted && this.timer.nowMs() < untilMs) {
       await this.timer.sleep(LIVE_CHECK_MS, over);
@@ -288,7 +288,7 @@ export class Connection {
   }
 
   /** Sleeps for `ms`. If the process was suspended, sleeps again: timers fire before a waiting reply is read. */
-  private async listenFor(ms: number, over: AbortSignal): Promise<void> {
+  private async sleepUntilTimeout(ms: number, over: AbortSignal): Promise<void> {
     const { timer } = this;
     const dueAtMs = timer.nowMs() + ms;
     await timer.sleep(ms, over);
@@ -306,11 +306,11 @@ function isChange({ method = 'GET', path, headers = {} }: ServiceRequest): boole
 interface ExchangeParts {
   readonly name: string;
   readonly timer: Timer;
-  readonly patience: Patience | undefined;
+  readonly patience: WaitBudget | undefined;
   readonly tlsAdvice: TlsAdvice | undefined;
   /** Resolves when one step has taken too long, or once `over` aborts. */
   readonly silence: (over: AbortSignal) => Promise<void>;
-  readonly cut: AbortController;
+  readonly abortRequest: AbortController;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -320,7 +320,7 @@ export class Exchange {
   /** True if the token function now returns a different token than this request sent. */
   hasNewToken = async (): Promise<boolean> => false;
   private readonly parts: ExchangeParts;
-  private readonly stop = (): void => this.parts.cut.abort();
+  private readonly stop = (): void => this.parts.abortRequest.abort();
 
   constructor(parts: ExchangeParts) {
     this.parts = parts;
@@ -329,14 +329,14 @@ export class Exchange {
 
   /** Waits for one step of the exchange, and aborts it if the service is silent. A failure becomes a `ConnectionError`. */
   async wait<T>(part: Promise<T>): Promise<T> {
-    const { name, timer, patience, tlsAdvice, silence, cut, signal } = this.parts;
+    const { name, timer, patience, tlsAdvice, silence, abortRequest, signal } = this.parts;
     const over = new AbortController();
     const startedAtMs = timer.nowMs();
     let isSilent = false;
     void silence(over.signal).then(() => {
       if (over.signal.aborted) return;
       isSilent = true;
-      cut.abort();
+      abortRequest.abort();
     });
     try {
       return await part;
@@ -358,7 +358,7 @@ export class Exchange {
   /** Releases the connection and cancels any unread part of the reply. */
   end(): void {
     this.parts.signal?.removeEventListener('abort', this.stop);
-    this.parts.cut.abort(OVER);
+    this.parts.abortRequest.abort(OVER);
   }
 }
 

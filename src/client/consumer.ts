@@ -158,7 +158,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   /** Aborts when the last loop of a closed consumer has ended. */
   private readonly ended = new AbortController();
   /** Batches of records that interrupted loops didn't handle. They are delivered again first. */
-  private left: (readonly WinnowRecord[])[] = [];
+  private unhandled: (readonly WinnowRecord[])[] = [];
   private unstored = 0;
   private isClosed = false;
   private hasWarnedOfOverlap = false;
@@ -254,7 +254,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   /** Joins the group again after its policy changed: everything that was not stored comes again. */
   rejoin(): void {
     this.reader.rejoin();
-    this.left = [];
+    this.unhandled = [];
     this.failure = undefined;
   }
 
@@ -278,21 +278,21 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   private async *loop(ending: AbortSignal): AsyncGenerator<WinnowRecord, void, CountInFlight> {
     if (this.isClosed) return;
     this.loops++;
-    let stay = this.enter();
+    let joined = this.enter();
     const over = new AbortController();
     const yielded: Yielded[] = [];
     try {
       while (!this.isClosed) {
-        if (stay?.givingUp === undefined) yield* this.handOut(await this.nextBatch(over.signal), yielded);
-        else stay = await this.comeBack(stay);
+        if (joined?.givingUp === undefined) yield* this.yieldBatch(await this.nextBatch(over.signal), yielded);
+        else joined = await this.rejoinAfterPollLimit(joined);
         await this.noteHandled(yielded);
         if (ending.aborted) return;
       }
     } finally {
-      this.left = [...this.stillToHandle(yielded.map(({ record }) => record)), ...this.left];
+      this.unhandled = [...this.stillToHandle(yielded.map(({ record }) => record)), ...this.unhandled];
       over.abort();
       if (--this.loops === 0 && this.isClosed) this.ended.abort();
-      if (stay !== undefined && --stay.loops === 0) await stay.leave();
+      if (joined !== undefined && --joined.loops === 0) await joined.leave();
     }
   }
 
@@ -304,7 +304,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   }
 
   /** Joins the group again after the membership ended because `maxPollIntervalMs` was exceeded. */
-  private async comeBack(ended: Membership): Promise<Membership | undefined> {
+  private async rejoinAfterPollLimit(ended: Membership): Promise<Membership | undefined> {
     await ended.givingUp;
     if (ended.failure !== undefined) throw ended.failure;
     return this.isClosed ? undefined : this.enter();
@@ -319,7 +319,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   }
 
   /** Yields a batch while this consumer holds its partition. After a rejoin or rebalance, the rest is read again. */
-  private async *handOut(
+  private async *yieldBatch(
     batch: readonly WinnowRecord[],
     yielded: Yielded[],
   ): AsyncGenerator<WinnowRecord, void, CountInFlight> {
@@ -341,7 +341,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
         }
       }
     } finally {
-      this.left = [...this.left, ...this.stillToHandle(batch.slice(passed))];
+      this.unhandled = [...this.unhandled, ...this.stillToHandle(batch.slice(passed))];
     }
   }
 
@@ -355,8 +355,8 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
   private async nextBatch(loopEnded: AbortSignal): Promise<readonly WinnowRecord[]> {
     this.throwFailure();
     if (this.policy.when === 'polling') await this.store();
-    const left = this.left.shift();
-    if (left !== undefined) return left;
+    const unhandled = this.unhandled.shift();
+    if (unhandled !== undefined) return unhandled;
     try {
       const page: ScanPage | undefined = await this.reader.takePage(CHECK_MS);
       if (page === undefined) this.reader.awaitRecords(loopEnded);
@@ -378,7 +378,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
    * calls `next()` several times at once, its second call doesn't mean that the first record is handled.
    */
   private async noteHandled(yielded: Yielded[]): Promise<void> {
-    while (yielded.length > (yielded[0]?.onTheirWay() ?? 0)) await this.handled(yielded.shift()!);
+    while (yielded.length > (yielded[0]?.onTheirWay() ?? 0)) await this.markHandled(yielded.shift()!);
   }
 
   private warnOfOverlap(): void {
@@ -390,7 +390,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     );
   }
 
-  private async handled({ record, endsBatch }: Yielded): Promise<void> {
+  private async markHandled({ record, endsBatch }: Yielded): Promise<void> {
     const { policy } = this;
     if (!this.reader.holds(record)) return;
     if (policy.when === 'disabled') {

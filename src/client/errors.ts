@@ -8,7 +8,7 @@ import type { ErrorCode } from '../core/error-codes.js';
 import { faultAdvice, faultText, type NamedFault } from '../core/record/fault-advice.js';
 import type { Finding } from '../api/filter-request.js';
 import type { ProblemDocument } from '../api/problem.js';
-import { isLasting } from './network/fault.js';
+import { isPermanentTlsFailure } from './network/fault.js';
 
 /** The base class of the client's errors. */
 export class WinnowError extends Error {
@@ -50,7 +50,7 @@ export class ConnectionError extends WinnowError {
   readonly retryAfterMs: number | undefined;
 
   constructor(message: string, options: ErrorOptions = {}, retryAfterMs?: number) {
-    super('unavailable', message, { ...options, retryable: !isLasting(options.cause) });
+    super('unavailable', message, { ...options, retryable: !isPermanentTlsFailure(options.cause) });
     this.retryAfterMs = retryAfterMs;
   }
 }

@@ -152,7 +152,7 @@ export class GroupFilter {
   async preview(range: GroupPreview | number = {}, options: PartitionPreview = {}): Promise<PreviewReply> {
     if (typeof range === 'number') {
       const { maxRecords: max_records, maxExamined: max_examined, fromOffset: from_offset, ...others } = options;
-      const log = await this.connection.retried(() => resolveLog(this.connection, this.group), undefined);
+      const log = await this.connection.withRetries(() => resolveLog(this.connection, this.group), undefined);
       return this.preview({
         ...log,
         partition_id: range,

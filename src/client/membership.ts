@@ -34,7 +34,7 @@ export class Membership {
   /** An error that retrying can't fix. The next read throws it. */
   failure: unknown;
   /** Why the last heartbeat failed, if a later one may succeed. */
-  trouble: WinnowError | undefined;
+  heartbeatError: WinnowError | undefined;
   /** Set once `maxPollIntervalMs` is exceeded. Resolves when the member has left and `onGiveUp` has run. */
   givingUp: Promise<void> | undefined;
   /** How many of the consumer's loops use this membership. */
@@ -73,8 +73,8 @@ export class Membership {
     this.group = group;
     this.reader = reader;
     this.leaseMs = leaseMs;
-    this.beating = this.beat().catch((error: unknown) => this.fail(error));
-    if (limit !== undefined) void this.watch(limit);
+    this.beating = this.sendHeartbeats().catch((error: unknown) => this.fail(error));
+    if (limit !== undefined) void this.enforcePollLimit(limit);
   }
 
   private get hasLease(): boolean {
@@ -126,7 +126,7 @@ export class Membership {
   }
 
   /** Enforces `maxPollIntervalMs` with one timer, which sleeps until the earliest time it could be exceeded. */
-  private async watch({ ms, onGiveUp = giveUpWarningFor(this.group, ms) }: PollLimit): Promise<void> {
+  private async enforcePollLimit({ ms, onGiveUp = giveUpWarningFor(this.group, ms) }: PollLimit): Promise<void> {
     const { timer } = this.connection;
     while (!this.isOver) {
       const nowMs = timer.nowMs();
@@ -154,7 +154,7 @@ export class Membership {
     if (this.path !== undefined) await this.send('leave', {}).catch(() => undefined);
   }
 
-  private async beat(): Promise<void> {
+  private async sendHeartbeats(): Promise<void> {
     const { timer } = this.connection;
     const { generation } = this.group;
     let failures = 0;
@@ -168,14 +168,14 @@ export class Membership {
         if (this.leaving !== undefined) return;
         const assignment = await this.send<Assignment>('heartbeat', { ...body, ...log });
         if (this.leaving !== undefined) return;
-        this.follow(assignment);
+        this.applyAssignment(assignment);
         this.leaseEndsAtMs = sentAtMs + this.leaseMs;
-        this.trouble = undefined;
+        this.heartbeatError = undefined;
         failures = 0;
         waitMs = assignment.heartbeat_ms;
       } catch (error) {
         if (!isRetryable(error)) throw error;
-        this.trouble = error;
+        this.heartbeatError = error;
         waitMs = this.hasLease ? this.leaseMs / HEARTBEATS_PER_LEASE : backOffMs(++failures, error);
         this.connection.noteRetry(error, failures);
       }
@@ -185,7 +185,7 @@ export class Membership {
     }
   }
 
-  private follow({ partitions, lost, partition_count }: Assignment): void {
+  private applyAssignment({ partitions, lost, partition_count }: Assignment): void {
     for (const partitionId of lost) {
       if (typeof this.held.get(partitionId) !== 'string') continue;
       this.reader.drop(partitionId);

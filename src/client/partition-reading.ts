@@ -58,9 +58,9 @@ export class PartitionReading {
   readonly partitionId: number;
   readonly acks = new AckTracker();
   /** The partition isn't read again before this time on the connection's clock. */
-  restsUntilMs = 0;
+  pausedUntilMs = 0;
   /** Why the last attempt to read failed, if it may succeed later. */
-  trouble: WinnowError | undefined;
+  retryableError: WinnowError | undefined;
   /** True if the last page reached the end of the visible records. */
   isAtEnd = false;
   /** The log's end offset, if the last read found nothing new and no long poll has ended since. */
@@ -133,7 +133,7 @@ export class PartitionReading {
       const page = await this.nextPage(signal);
       this.stuckAt = undefined;
       this.isAtEnd = page.stop === 'end_of_visible';
-      this.trouble = undefined;
+      this.retryableError = undefined;
       this.failures = 0;
       if (page.stop === 'end_of_visible' || page.examined === 0) this.rest(0);
       const blocked = blockingError(page);
@@ -148,11 +148,11 @@ export class PartitionReading {
     } catch (error) {
       if (!isRetryable(error)) {
         if (isOfPartition(error)) this.stuckAt = error;
-        if (this.isMendedByRejoin(error)) this.joined.noteChange();
+        if (this.isFixedByRejoin(error)) this.joined.noteChange();
         this.rest(0);
         throw error;
       }
-      this.trouble = error;
+      this.retryableError = error;
       this.rest(backOffMs(++this.failures, error));
       this.connection.noteRetry(error, this.failures);
       return undefined;
@@ -186,7 +186,7 @@ export class PartitionReading {
 
   /** Pauses reading for an idle interval, or for `leastMs` if that is longer. */
   rest(leastMs: number): void {
-    this.restsUntilMs = this.connection.timer.nowMs() + Math.max(this.budgets.idleIntervalMs, leastMs);
+    this.pausedUntilMs = this.connection.timer.nowMs() + Math.max(this.budgets.idleIntervalMs, leastMs);
   }
 
   /** Returns where to continue after a rejoin: at the first record that isn't done, or at the original start. */
@@ -200,7 +200,7 @@ export class PartitionReading {
   }
 
   /** True if rejoining fixes the error. A conflict before the first page, or without a continuation, would recur. */
-  private isMendedByRejoin(error: unknown): boolean {
+  private isFixedByRejoin(error: unknown): boolean {
     if (!(error instanceof PolicyChangedError) || this.joined.policy === undefined) return false;
     return this.continuation !== undefined || !(error.cause instanceof ServiceError);
   }
@@ -295,7 +295,7 @@ export class PartitionReading {
       max_examined: maxExamined,
       max_reply_bytes: maxReplyBytes,
       large_records: largeRecords,
-      min_catalog_position: this.connection.boundAt.get(pathNamed(this.group, group)),
+      min_catalog_position: this.connection.filterCatalogPositions.get(pathNamed(this.group, group)),
       ...more,
     };
     return asPolicyChange(this.connection.ask<Page>({ method: 'POST', path: '/v1/scan', body, signal }));

@@ -23,7 +23,7 @@ export function readMarkOf(page: Page): ReadMark | undefined {
 
 /** `again` is a new scan of at most one record from the mark's offset. Throws `source_changed` if the log differs. */
 export function checkReadMark(mark: ReadMark, again: Page): void {
-  if (!isCut(mark, again)) return;
+  if (!isTruncated(mark, again)) return;
   throw new WinnowError(
     'source_changed',
     `Partition ${again.partition_id} was cut or replaced: it no longer has the record that was read at offset ${mark.offset}. Reset the group to where it should go on.`,
@@ -31,7 +31,7 @@ export function checkReadMark(mark: ReadMark, again: Page): void {
 }
 
 /** True if the log was truncated or replaced. Removal of the record by retention or compaction doesn't count. */
-function isCut({ offset, identity }: ReadMark, again: Page): boolean {
+function isTruncated({ offset, identity }: ReadMark, again: Page): boolean {
   const now = readMarkOf(again);
   if (now === undefined) return again.skipped_offsets === undefined && (again.frontier ?? -1) < offset;
   if (areOfTwoLogs(identity, now.identity)) return true;

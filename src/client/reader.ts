@@ -83,7 +83,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   /** The partition that is asked first. */
   private turn = 0;
   /** A partly delivered page, and the index of its next record. */
-  private begun: { readonly page: ScanPage; readonly next: number } | undefined;
+  private partialPage: { readonly page: ScanPage; readonly next: number } | undefined;
   /** Records that an iterator gave back, or that couldn't be delivered yet. They come before any new request. */
   private unread: ScanPage[] = [];
   private readonly closing = new AbortController();
@@ -107,7 +107,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
    * end and stop. A timeout only means that no match was found yet. It is false while a joined reader has no partitions.
    */
   get isAtEnd(): boolean {
-    if (this.begun !== undefined || this.unread.length > 0 || this.readings.size === 0) return false;
+    if (this.partialPage !== undefined || this.unread.length > 0 || this.readings.size === 0) return false;
     return this.partitions.every((partition) => partition.isAtEnd);
   }
 
@@ -259,7 +259,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     const partition = this.readings.get(partitionId)!;
     this.readings.delete(partitionId);
     partition.isLost = true;
-    if (this.begun?.page.partitionId === partitionId) this.begun = undefined;
+    if (this.partialPage?.page.partitionId === partitionId) this.partialPage = undefined;
     this.unread = this.unread.filter((page) => page.partitionId !== partitionId);
     return partition;
   }
@@ -301,13 +301,13 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
       requiresFilter: this.plan.requiresFilter === true,
       autoRejoin: this.autoRejoin,
       isOutdated: false,
-      noteChange: () => this.goOnAfter(joined),
+      noteChange: () => this.rejoinAfter(joined),
     };
     return joined;
   }
 
   /** With `autoRejoin`, rejoins once for a policy that has ended, however many partitions notice that. */
-  private goOnAfter(ended: JoinedPolicy): void {
+  private rejoinAfter(ended: JoinedPolicy): void {
     if (this.autoRejoin === undefined) return;
     ended.isOutdated = true;
     if (ended !== this.joined) return;
@@ -318,7 +318,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
 
   private restart(): void {
     this.joined = this.join();
-    this.begun = undefined;
+    this.partialPage = undefined;
     this.unread = [];
     for (const before of this.partitions) {
       this.open(before.partitionId, before.restart(), before.member).isLost = before.isLost;
@@ -356,9 +356,9 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
 
   /** The program has received the record, so its read wasn't abandoned. Don't keep the record for a later read. */
   private noteReceived(record: WinnowRecord, isOvertaken: boolean): void {
-    const { begun } = this;
-    const isKept = begun?.page.records[begun.next] === record;
-    if (isKept) this.keepRest(begun.page, begun.next + 1);
+    const { partialPage } = this;
+    const isKept = partialPage?.page.records[partialPage.next] === record;
+    if (isKept) this.keepRest(partialPage.page, partialPage.next + 1);
     if (isKept || isOvertaken) this.noteOverlap();
   }
 
@@ -377,7 +377,9 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     if (page === undefined || !this.holds(page)) return;
     const rest = this.takeRest();
     if (rest !== undefined) this.unread.unshift(rest);
-    this.unread.unshift(this.owned({ ...page, records: [record], offsets: [record.offset] }, this.origins.get(page)!));
+    this.unread.unshift(
+      this.registerOrigin({ ...page, records: [record], offsets: [record.offset] }, this.origins.get(page)!),
+    );
     this.wake();
   }
 
@@ -397,9 +399,9 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
 
   private readRecord(endAtMs: number, loop?: Loop): Promise<WinnowRecord | undefined> {
     const mayBeAbandoned = this.noteRead();
-    const read = this.inTurn(async () => {
+    const read = this.enqueueRead(async () => {
       if (loop?.ending.aborted) return undefined;
-      const { page, next } = this.begun ?? { page: await this.awaitPage(endAtMs, loop?.ending), next: 0 };
+      const { page, next } = this.partialPage ?? { page: await this.awaitPage(endAtMs, loop?.ending), next: 0 };
       if (page === undefined) return undefined;
       const [record, isKept] = [page.records[next]!, mayBeAbandoned()];
       this.keepRest(page, isKept ? next : next + 1);
@@ -412,7 +414,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   }
 
   private readPage(endAtMs: number, mayBeAbandoned: () => boolean): Promise<ScanPage | undefined> {
-    return this.inTurn(async () => {
+    return this.enqueueRead(async () => {
       const page = this.takeRest() ?? (await this.awaitPage(endAtMs));
       if (page === undefined) return undefined;
       if (mayBeAbandoned()) this.keepRest(page, 0);
@@ -423,10 +425,10 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
 
   /** Keeps a page's records from `next` on for the next read, unless they can no longer be acknowledged. */
   private keepRest(page: ScanPage, next: number): void {
-    this.begun = next < page.records.length && this.holds(page) ? { page, next } : undefined;
+    this.partialPage = next < page.records.length && this.holds(page) ? { page, next } : undefined;
   }
 
-  private inTurn<T>(read: () => Promise<T> | T): Promise<T> {
+  private enqueueRead<T>(read: () => Promise<T> | T): Promise<T> {
     const result = this.lastRead.then(() => {
       this.closing.signal.throwIfAborted();
       return this.plan.joining === undefined ? read() : this.asMember(this.plan.joining, read);
@@ -442,9 +444,10 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
 
   /** Joins the group for a read, unless the reader is still in it. */
   private async asMember<T>({ leaseMs, limit }: Joining, read: () => Promise<T> | T): Promise<T> {
-    if (this.membership?.givingUp !== undefined) await this.endStay(this.membership);
+    if (this.membership?.givingUp !== undefined) await this.endMembership(this.membership);
     const membership = (this.membership ??= this.newMembership(leaseMs, limit));
-    if (this.begun !== undefined && !this.mayHandOut(this.begun.page)) this.unread.unshift(this.takeRest()!);
+    if (this.partialPage !== undefined && !this.mayHandOut(this.partialPage.page))
+      this.unread.unshift(this.takeRest()!);
     membership.readEndedAtMs = Number.POSITIVE_INFINITY;
     try {
       return await read();
@@ -454,7 +457,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
   }
 
   /** Leaves the group, so that the reader can join again. Throws the membership's failure, if it has one. */
-  private async endStay(membership: Membership): Promise<void> {
+  private async endMembership(membership: Membership): Promise<void> {
     await (membership.givingUp ?? membership.leave());
     this.membership = undefined;
     this.closing.signal.throwIfAborted();
@@ -466,11 +469,11 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
 
   /** Returns the records that an earlier read has left, as a page. */
   private takeRest(): ScanPage | undefined {
-    const { begun } = this;
-    this.begun = undefined;
-    if (begun === undefined) return undefined;
-    const { page, next } = begun;
-    return this.owned(
+    const { partialPage } = this;
+    this.partialPage = undefined;
+    if (partialPage === undefined) return undefined;
+    const { page, next } = partialPage;
+    return this.registerOrigin(
       { ...page, records: page.records.slice(next), offsets: page.offsets.slice(next) },
       this.origins.get(page)!,
     );
@@ -489,17 +492,19 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
       const page = this.takeUnread() ?? (await this.readRound());
       if (page !== undefined) return page;
       this.closing.signal.throwIfAborted();
-      if (this.membership?.failure !== undefined) await this.endStay(this.membership);
+      if (this.membership?.failure !== undefined) await this.endMembership(this.membership);
       const nowMs = timer.nowMs();
       const ready = this.partitions.filter((partition) => this.isReadable(partition));
       if (nowMs >= endAtMs) {
         // Yield to the event loop, or a loop of reads that never wait would starve the heartbeats.
         if (this.membership !== undefined) await timer.sleep(0);
-        const trouble = ready.find((partition) => partition.trouble !== undefined)?.trouble ?? this.membership?.trouble;
+        const trouble =
+          ready.find((partition) => partition.retryableError !== undefined)?.retryableError ??
+          this.membership?.heartbeatError;
         if (trouble !== undefined) throw trouble;
         return undefined;
       }
-      const wakeAtMs = ready.reduce((first, { restsUntilMs }) => Math.min(first, restsUntilMs), endAtMs);
+      const wakeAtMs = ready.reduce((first, { pausedUntilMs: restsUntilMs }) => Math.min(first, restsUntilMs), endAtMs);
       if (wakeAtMs <= nowMs || this.unread.some((unread) => this.mayHandOut(unread)) || ending?.aborted) continue;
       this.waking = new AbortController();
       await timer.sleep(wakeAtMs - nowMs, this.waking.signal);
@@ -512,13 +517,13 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     for (let asked = 0; asked < partitions.length; asked++) {
       const partition = partitions[this.turn % partitions.length]!;
       this.turn = (this.turn + 1) % partitions.length;
-      if (!this.isReadable(partition) || partition.restsUntilMs > this.connection.timer.nowMs()) continue;
+      if (!this.isReadable(partition) || partition.pausedUntilMs > this.connection.timer.nowMs()) continue;
       try {
         const page = await partition.read(this.closing.signal);
         // The page is stale if the reader rejoined or lost the partition during the read.
         if (page === undefined || !this.isCurrent(partition)) continue;
-        if (this.mayHandOut(page)) return this.owned(page, partition);
-        this.unread.push(this.owned(page, partition));
+        if (this.mayHandOut(page)) return this.registerOrigin(page, partition);
+        this.unread.push(this.registerOrigin(page, partition));
       } catch (error) {
         if (!partition.isLost && !partition.isOutdated) throw error;
       }
@@ -537,7 +542,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
     return this.membership.mayHandOut(partitionId) && !this.readings.get(partitionId)!.isLost;
   }
 
-  private owned(page: ScanPage, partition: PartitionReading): ScanPage {
+  private registerOrigin(page: ScanPage, partition: PartitionReading): ScanPage {
     this.origins.set(page, partition);
     for (const record of page.records) this.origins.set(record, partition);
     return page;

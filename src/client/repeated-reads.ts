@@ -113,7 +113,7 @@ class Reads<T, R> {
   private serving: Promise<void> | undefined;
   private wake: (() => void) | undefined;
   /** The size of the largest round so far. That many reads can be pending without any having timed out. */
-  private togetherMax = 1;
+  private roundSizeMax = 1;
   /** True if the latest round began with no read pending and nothing was looked at since, so only one task reads. */
   private isAlone = false;
   private isOffering = false;
@@ -132,7 +132,7 @@ class Reads<T, R> {
     const result = new WatchedPromise<IteratorResult<T, R>>((resolve, reject) => {
       begin = () => {
         const earlier = this.rounds.noteCall();
-        this.togetherMax = Math.max(this.togetherMax, earlier + 1);
+        this.roundSizeMax = Math.max(this.roundSizeMax, earlier + 1);
         if (earlier === 0) this.isAlone = this.waiting.length === 0;
         this.waiting.push({ round: this.rounds.latest, resolve, reject });
         this.wake?.();
@@ -213,9 +213,9 @@ class Reads<T, R> {
     } else if (isOvertaken && this.client.overlappingReads === 'timeouts') {
       // This read has timed out, so give it a plain copy whose use doesn't mark the value as taken.
       read.resolve({ ...outcome.value });
-    } else read.resolve(this.watched(step, { ...outcome.value }, isOvertaken));
+    } else read.resolve(this.trackAccess(step, { ...outcome.value }, isOvertaken));
     const hasValue = 'value' in outcome && outcome.value.done !== true;
-    const isDoubtful = hasValue && isOvertaken && this.waiting.length >= this.togetherMax;
+    const isDoubtful = hasValue && isOvertaken && this.waiting.length >= this.roundSizeMax;
     this.isOffering = true;
     await awaitLook(() => step.isTaken);
     this.isOffering = false;
@@ -226,9 +226,9 @@ class Reads<T, R> {
    * Wraps a result in getters that mark the step as taken. Loops and libraries access `done`. Accessing only `value`
    * while a later read is pending may come from the loser of a race, as in `next().then(({ value }) => value)`.
    */
-  private watched(step: Step<T, R>, result: IteratorResult<T, R>, isOvertaken: boolean): IteratorResult<T, R> {
+  private trackAccess(step: Step<T, R>, result: IteratorResult<T, R>, isOvertaken: boolean): IteratorResult<T, R> {
     const { hasTasks, isLossFinal, onReceived } = this.hooks;
-    const mayBeUnwrapped = isOvertaken && !(hasTasks?.() ?? this.togetherMax > 1);
+    const mayBeUnwrapped = isOvertaken && !(hasTasks?.() ?? this.roundSizeMax > 1);
     const look = (isProof: boolean): IteratorResult<T, R> => {
       step.isTaken ||= isProof;
       this.isAlone = false;

@@ -74,7 +74,7 @@ export class Search implements AsyncIterable<SearchRecord> {
   private readonly options: SearchOptions;
   private requestWarnings: readonly Warning[] = [];
   private isStarted = false;
-  private unheard: SearchProblem | undefined;
+  private unreportedProblem: SearchProblem | undefined;
 
   constructor(connection: Connection, options: SearchOptions) {
     const { filter, since, until } = options;
@@ -129,7 +129,7 @@ export class Search implements AsyncIterable<SearchRecord> {
       if (problem !== undefined) throw new SearchIncompleteError(problem.code, problem.detail, problem.retryable);
       if (!isDone)
         throw new SearchIncompleteError('unavailable', `It stopped early (${stop}). Pass on its continuation.`);
-      if (this.unheard !== undefined) throw errorOf(this.unheard);
+      if (this.unreportedProblem !== undefined) throw errorOf(this.unreportedProblem);
       return;
     }
   }
@@ -138,7 +138,7 @@ export class Search implements AsyncIterable<SearchRecord> {
     const { signal, follow, onProgress, onProblem } = this.options;
     const before = this.progress;
     const ask = { method: 'POST', path: '/v1/search', body, signal } as const;
-    const exchange = await this.connection.retried(() => this.connection.open(ask, 'application/x-ndjson'), signal);
+    const exchange = await this.connection.withRetries(() => this.connection.open(ask, 'application/x-ndjson'), signal);
     for await (const frame of readFrames<SearchFrame>(exchange)) {
       if (frame.frame === 'record') yield frame;
       else if (frame.frame === 'begin') {
@@ -148,14 +148,14 @@ export class Search implements AsyncIterable<SearchRecord> {
       } else if (frame.frame === 'problem') {
         if (onProblem !== undefined) onProblem(frame);
         else if (follow === true) throw errorOf(frame);
-        else this.unheard ??= frame;
+        else this.unreportedProblem ??= frame;
       } else if ('totals' in frame) {
         this.warnings = [...this.requestWarnings, ...(frame.warnings ?? [])];
         this.progress = sumOfProgress(frame, before);
         onProgress?.(this.progress);
         if (frame.frame === 'progress') continue;
         const isRenewed =
-          mayHaveExpired(frame, follow) && (await this.connection.retried(exchange.hasNewToken, signal));
+          mayHaveExpired(frame, follow) && (await this.connection.withRetries(exchange.hasNewToken, signal));
         // The reply ended because the token expired. Treat that as a deadline, and continue with the new token.
         return isRenewed ? { ...frame, frame: 'end', stop: 'deadline' } : frame;
       }

@@ -82,7 +82,7 @@ export class Winnow {
    * matches and not with the filters, and a refused filter doesn't stop the others. Temporary failures are retried.
    */
   scanSparse(request: SparseScanOptions, signal?: AbortSignal): Promise<SparseScanResult> {
-    return this.connection.retried(() => scanSparse(this.connection, request, signal), signal);
+    return this.connection.withRetries(() => scanSparse(this.connection, request, signal), signal);
   }
 
   /** @internal Resets the command line's wait budget, so that it keeps calling a service that hasn't answered. */
@@ -101,7 +101,7 @@ export class Winnow {
     options: { stream?: string; topic?: string; offsets?: boolean; internal?: boolean } = {},
   ): AsyncGenerator<TopicEntry> {
     const named = typeof source === 'string' ? { source } : { source: source.name, kind: source.kind };
-    return listed(this.connection, async (after?: string) => {
+    return paginate(this.connection, async (after?: string) => {
       const path = `/v1/topics${queryText({ ...named, ...options, after })}`;
       const page = await this.connection.sendWithRetries<TopicList>({ path });
       return [page.topics, page.next_after];
@@ -131,7 +131,7 @@ export class Winnow {
       estimate?: boolean;
     } = {},
   ): AsyncGenerator<GroupStatus> {
-    return listed(this.connection, async (before_id?: number) => {
+    return paginate(this.connection, async (before_id?: number) => {
       const page = await this.connection.sendWithRetries<GroupList>({
         path: `/v1/groups${queryText({ ...only, before_id })}`,
       });
@@ -141,7 +141,7 @@ export class Winnow {
 
   /** Yields the views that this caller may see, by name. A deleted view is listed while its empty topic exists. */
   views(options?: ViewStatusOptions): AsyncGenerator<ViewStatus> {
-    return listed(this.connection, async (after?: string) => {
+    return paginate(this.connection, async (after?: string) => {
       const path = `/v1/views${queryText({ page_size: LIST_PAGE_MAX, after })}`;
       const page = await fetchStatus<ViewList>(this.connection, path, options);
       return [page.views, page.next_after];
@@ -163,7 +163,7 @@ export class Winnow {
 }
 
 /** Yields the entries of a list. `pageAt` returns one page of them, and the cursor of the next if there is one. */
-function listed<T, Cursor>(
+function paginate<T, Cursor>(
   connection: Connection,
   pageAt: (cursor?: Cursor) => Promise<[readonly T[], Cursor | undefined]>,
 ): AsyncGenerator<T> {

@@ -1,7 +1,7 @@
 /** A command gives up on a service that doesn't answer, and says what it knows. The time is virtual. */
 import { expect, it } from 'vitest';
 import { type ServiceRequest, Connection } from '../../src/client/connection.js';
-import { Patience } from '../../src/client/network/patience.js';
+import { WaitBudget } from '../../src/client/network/patience.js';
 import { readFrames } from '../../src/client/scan.js';
 import { VirtualTimer } from '../support/client/virtual-timer.js';
 
@@ -46,7 +46,7 @@ function stage(service: Service, { isCommand = true, ...options }: { isCommand?:
     address: 'http://winnow.invalid',
     timer,
     ...options,
-    ...(isCommand && { patience: new Patience() }),
+    ...(isCommand && { patience: new WaitBudget() }),
     fetch: (url, init) => {
       asked.push(new URL(url as string).pathname);
       return service(asked.at(-1)!, init!.signal!, timer);
@@ -135,7 +135,7 @@ it('a command that was stopped for a minute takes the answer that came meanwhile
   let answer!: (response: Response) => void;
   const connection = new Connection({
     address: 'http://winnow.invalid',
-    patience: new Patience(),
+    patience: new WaitBudget(),
     timer: { nowMs: () => nowMs, sleep: () => new Promise((resolve) => (wake = resolve)) },
     fetch: (_, init) =>
       Promise.race([hung('', init!.signal!, undefined!), new Promise<Response>((to) => (answer = to))]),

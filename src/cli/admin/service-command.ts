@@ -92,7 +92,7 @@ export async function withService(
   process.exitCode = await guarded(command, output, async () => {
     const { Connection } = await import('../../client/connection.js');
     const { Winnow } = await import('../../client/winnow.js');
-    const { Patience } = await import('../../client/network/patience.js');
+    const { Patience: WaitBudget } = await import('../../client/network/patience.js');
     const { ServiceError, WinnowError } = await import('../../client/errors.js');
     const { tokenOption, unauthenticatedText } = await import('./token-file.js');
     const { tlsOptions } = await import('./service-tls.js');

@@ -6,7 +6,7 @@
  * - A login is stored only once the service has accepted its token.
  */
 import { WinnowError } from '../../client/errors.js';
-import { Patience } from '../../client/network/patience.js';
+import { WaitBudget } from '../../client/network/patience.js';
 import { Winnow } from '../../client/winnow.js';
 import { isProtectedUrl } from '../../config/oidc-settings.js';
 import { refuse } from '../../core/error-codes.js';
@@ -110,7 +110,7 @@ async function withLoginFile(name: string, address: string, work: (file: LoginFi
 
 /** Creates a client that never sends the stored login, which may be expired or invalid. */
 function clientOf(address: string, tls: ServiceTls, token?: string): Winnow {
-  const options = { address, ...tls, patience: new Patience(), ...(token && { token }) };
+  const options = { address, ...tls, patience: new WaitBudget(), ...(token && { token }) };
   return new Winnow(options);
 }
 

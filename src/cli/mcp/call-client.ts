@@ -1,6 +1,6 @@
 /** Creates the Winnow client for one MCP tool call. Its requests are aborted with the call, and retry only briefly. */
 import type { ConnectionOptions } from '../../client/connection.js';
-import { Patience } from '../../client/network/patience.js';
+import { WaitBudget } from '../../client/network/patience.js';
 import { Winnow } from '../../client/winnow.js';
 
 /**
@@ -21,7 +21,7 @@ export function callClient(access: ServiceAddress, signal: AbortSignal): Winnow 
   return new Winnow(options);
 }
 
-class CallPatience extends Patience {
+class CallPatience extends WaitBudget {
   readonly #signal: AbortSignal;
 
   constructor(signal: AbortSignal) {

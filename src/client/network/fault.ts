@@ -29,11 +29,11 @@ export function networkFaultText(cause: unknown, request: string, advice = CLIEN
 
 /** False only if the request is known not to have been sent. */
 export function mayHaveArrived(cause: unknown): boolean {
-  return whyNotConnected(cause) === undefined && !isLasting(cause);
+  return whyNotConnected(cause) === undefined && !isPermanentTlsFailure(cause);
 }
 
 /** True if a retry would fail in the same way, as with a certificate that isn't trusted. */
-export function isLasting(cause: unknown): boolean {
+export function isPermanentTlsFailure(cause: unknown): boolean {
   return tlsTrouble(cause, HTTPS_ADVICE)?.isFinal === true;
 }
 

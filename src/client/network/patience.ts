@@ -13,7 +13,7 @@ const RETRY_MS_MAX = 15_000;
 /** How often a long call checks that the service is alive. A dead service is noticed up to this much later. */
 export const LIVE_CHECK_MS = 5_000;
 
-export class Patience {
+export class WaitBudget {
   #unansweredMs = 0;
 
   /** How much longer the service may stay silent. */

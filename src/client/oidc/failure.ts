@@ -21,12 +21,12 @@ export function failureOf(thrown: unknown): Failure {
   if (name === 'TimeoutError' || httpStatus >= 500 || httpStatus === 429) return { kind: 'outage', reason };
   if (thrown instanceof TypeError && code === undefined) return { kind: 'network', reason };
   if (thrown instanceof oauth.AuthorizationResponseError)
-    return stated('denied', thrown.error, thrown.error_description);
-  if (thrown instanceof oauth.ResponseBodyError) return stated('refused', thrown.error, thrown.error_description);
-  return httpStatus === 401 ? stated('refused', 'invalid_client') : { kind: 'flawed', reason };
+    return oauthFailure('denied', thrown.error, thrown.error_description);
+  if (thrown instanceof oauth.ResponseBodyError) return oauthFailure('refused', thrown.error, thrown.error_description);
+  return httpStatus === 401 ? oauthFailure('refused', 'invalid_client') : { kind: 'flawed', reason };
 }
 
-function stated(kind: Failure['kind'], error: string, description?: string): Failure {
+function oauthFailure(kind: Failure['kind'], error: string, description?: string): Failure {
   const reason = `\`${error}\`${description ? ` (${description})` : ''}`.slice(0, REASON_LENGTH_MAX);
   return { kind, error, reason: `${reason}.` };
 }
