@@ -36,13 +36,13 @@ export function notJsonError(
   cause: Error,
 ): NotJsonError {
   const isUtf8 = cause.name === 'SyntaxError';
-  const [looksLike, says, advice] = lookOf(payload, isUtf8);
+  const [looksLike, says, advice] = classifyPayload(payload, isUtf8);
   const message = `Record ${offset} of partition ${partitionId} is not JSON. It ${says}. ${advice}`;
   const error = isUtf8 ? new SyntaxError(message, { cause }) : new TypeError(message, { cause });
   return Object.assign(error, 'code' in cause && { code: cause.code }, { partitionId, offset, looksLike });
 }
 
-function lookOf(payload: Uint8Array, isUtf8: boolean): [PayloadLook, says: string, advice: string] {
+function classifyPayload(payload: Uint8Array, isUtf8: boolean): [PayloadLook, says: string, advice: string] {
   if (payload.length === 0) return ['empty', 'is empty', 'Check record.payload.length before you parse it.'];
   if (isUtf8 && !payload.some(isControl)) {
     return JSON_START.test(new TextDecoder().decode(payload))

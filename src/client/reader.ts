@@ -21,7 +21,7 @@ import type { ScanPage } from './page.js';
 import { type GroupStart, type JoinedPolicy, type PageBudgets, PartitionReading } from './partition-reading.js';
 import type { PollLimit } from './poll-limit.js';
 import type { WinnowRecord } from './record.js';
-import { awaitLook, CallRounds, withRepeatedReads } from './repeated-reads.js';
+import { waitForAccess, CallRounds, withRepeatedReads } from './repeated-reads.js';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
 
 interface Joining {
@@ -409,7 +409,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
       if (!isKept) loop?.pages.set(record, page);
       return record;
     });
-    if (loop !== undefined) this.lastRead = this.lastRead.then(() => awaitLook(() => !mayBeAbandoned()));
+    if (loop !== undefined) this.lastRead = this.lastRead.then(() => waitForAccess(() => !mayBeAbandoned()));
     return read;
   }
 

@@ -37,7 +37,7 @@ const MICROTASKS_TO_RETURN = 32;
 const ROUND_WAIT_MS = 500;
 
 /** Waits a few microtasks, so that the program can access a result that it awaits. */
-export async function awaitLook(hasLooked: () => boolean): Promise<void> {
+export async function waitForAccess(hasLooked: () => boolean): Promise<void> {
   for (let waited = 0; waited < MICROTASKS_TO_RETURN && !hasLooked(); waited++) await Promise.resolve();
 }
 
@@ -217,7 +217,7 @@ class Reads<T, R> {
     const hasValue = 'value' in outcome && outcome.value.done !== true;
     const isDoubtful = hasValue && isOvertaken && this.waiting.length >= this.roundSizeMax;
     this.isOffering = true;
-    await awaitLook(() => step.isTaken);
+    await waitForAccess(() => step.isTaken);
     this.isOffering = false;
     if (isDoubtful && step.isTaken) this.client.noteDoubtfulRead();
   }

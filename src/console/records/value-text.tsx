@@ -26,13 +26,13 @@ function renderLines(text: string): ComponentChildren {
   return text.split(/(\r?\n|\t)/).map((piece, at) => (at % 2 === 0 ? marked(piece) : piece));
 }
 
-interface Look {
+interface DisplayOptions {
   readonly highlights?: readonly Highlight[];
   /** Shows line breaks and tabs as such, and not as escapes. */
   readonly hasLines?: boolean;
 }
 
-interface StretchProps extends Look, Span {
+interface StretchProps extends DisplayOptions, Span {
   readonly text: string;
   readonly isJson: boolean;
 }
@@ -80,7 +80,7 @@ function cutNear(text: string, at: number): number {
   return backslashes % 2 === 1 || (text.codePointAt(at - 1) ?? 0) > 0xffff ? at - 1 : at;
 }
 
-interface ValueTextProps extends Look {
+interface ValueTextProps extends DisplayOptions {
   readonly value: ShownValue;
   readonly length: number;
   /** How many characters fit on the screen, if fewer than `length`. */

@@ -25,7 +25,7 @@ export class SliceSources {
   }
 
   /** Calls `use` with a segment. The first one stays open, since a pass most often starts there. */
-  look<T>(index: number, before: OpenedBefore | null, use: (source: SegmentSource) => T): T {
+  withSegment<T>(index: number, before: OpenedBefore | null, use: (source: SegmentSource) => T): T {
     const source = this.take(index, before);
     try {
       return use(source);

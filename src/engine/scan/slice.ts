@@ -370,7 +370,7 @@ export class SliceRunner {
     table: ProgressTable,
   ): FilterHints | undefined {
     if (spec.hintsFor === undefined || hints !== undefined || (isInChunks(spec) && !chunk)) return undefined;
-    const look: SampledSlice['look'] = (index, use) => sources.look(index, cursor.opened[index] ?? null, use);
+    const look: SampledSlice['look'] = (index, use) => sources.withSegment(index, cursor.opened[index] ?? null, use);
     return this.sampler.hintsFor({ scan, spec, table, cursor, deadlineAtMs, look });
   }
 
@@ -453,7 +453,7 @@ export class SliceRunner {
     const opened = scan.spec.segments.map((segment, index) =>
       isBelow(segment, lowest)
         ? null
-        : sources.look(index, null, (source) => identifySegment(source, scan.spec, index)),
+        : sources.withSegment(index, null, (source) => identifySegment(source, scan.spec, index)),
     );
     if (scan.spec.isRestricted === true) checkRestricted(scan, opened);
     checkStartTimes(scan.spec, starts, opened, refused);
@@ -489,7 +489,7 @@ export class SliceRunner {
     const hint = starts.find(({ start }) => start.at === 'offset' && start.offset === lowest)?.hint;
     const segment = hint === undefined ? null : (opened[hint.segment] ?? null);
     if (hint === undefined || segment === null) return undefined;
-    return sources.look(hint.segment, segment, (source) => {
+    return sources.withSegment(hint.segment, segment, (source) => {
       if (needsProof(segment, hint.position)) {
         const mark = provenMark(source, scan.spec.segments[hint.segment]!, hint, lowest);
         return mark && { segment: hint.segment, mark };
@@ -517,7 +517,7 @@ export class SliceRunner {
       const prove = (source: SegmentSource): number =>
         computeHintProof(source, scan.spec.segments[segment]!, position, offset);
       const open = findOpenSource(segment);
-      const proof = open === null ? sources.look(segment, before, prove) : prove(open);
+      const proof = open === null ? sources.withSegment(segment, before, prove) : prove(open);
       proofs.set(offset, proof);
       return proof;
     };

@@ -22,7 +22,7 @@ export interface TimedWorker {
 }
 
 /** The delay of the first check, which counts as CPU time. Most tasks end sooner, so their CPU time is never read. */
-const FIRST_LOOK_MS = 50;
+const FIRST_CHECK_MS = 50;
 
 /**
  * A task that uses no CPU time at all for this many times its limit is killed too: it is blocked, for example on a dead
@@ -41,23 +41,23 @@ export class KillTimer {
     this.allowedMs = killAfterMs + compileMs;
     // The sum of the timer's delays since the CPU time last grew. Unlike a clock, it leaves out the time for which the
     // process was stopped.
-    let waitedMs = Math.min(FIRST_LOOK_MS, this.allowedMs);
+    let waitedMs = Math.min(FIRST_CHECK_MS, this.allowedMs);
     let [startMs, lastMs] = [Number.NaN, Number.NaN];
     const bytesMax = Math.max(payloadBytesMax, task.payloadBytesMax ?? 0);
-    const look = (): void => {
+    const check = (): void => {
       const shares = Math.ceil(Math.min(largeRecordBytes(task), bytesMax) / PAYLOAD_BYTES_MAX);
       this.allowedMs = Math.max(1, shares) * killAfterMs + compileMs;
       const cpuMs = worker.cpuMs();
-      if (Number.isNaN(startMs)) startMs = cpuMs - Math.min(waitedMs, FIRST_LOOK_MS);
+      if (Number.isNaN(startMs)) startMs = cpuMs - Math.min(waitedMs, FIRST_CHECK_MS);
       if (cpuMs > lastMs) waitedMs = 0;
       if (!Number.isNaN(cpuMs)) lastMs = cpuMs;
       const leftMs = this.allowedMs - (cpuMs - startMs || 0);
       if (waitedMs >= this.allowedMs * WAITING_TIMES_MAX) this.stalledMs = waitedMs;
       if (leftMs <= 0 || this.stalledMs !== undefined) return worker.kill();
       waitedMs += leftMs;
-      this.timer = setTimeout(look, leftMs);
+      this.timer = setTimeout(check, leftMs);
     };
-    this.timer = setTimeout(look, waitedMs);
+    this.timer = setTimeout(check, waitedMs);
   }
 
   stop(): void {

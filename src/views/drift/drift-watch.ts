@@ -155,7 +155,7 @@ export class DriftWatch {
       if (spent.bytes >= bytes || spent.workerMs >= workerMs) break;
       if (!isTried(base)) continue;
       base.turn = watch.turn = ++this.#turns;
-      const refusal = await this.#look(base, watch, range).catch(asRefusal);
+      const refusal = await this.#checkPartition(base, watch, range).catch(asRefusal);
       const retryAtMs = clock.nowMs() + (refusal?.problem.retryable ? 0 : limits.DRIFT_RETRY_MS);
       base.failure = refusal && { detail: refusal.problem.detail, retryAtMs };
       // Stop the round: with a broker that is down, each further partition would wait for a timeout.
@@ -193,7 +193,7 @@ export class DriftWatch {
     this.#bases = bases;
   }
 
-  async #look(
+  async #checkPartition(
     { name, topic, id, keys, fields, filters }: Base,
     watch: PartitionWatch,
     range: Range,

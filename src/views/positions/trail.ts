@@ -17,7 +17,7 @@ import type { Commits } from '../../connectors/kafka/client/requests.js';
 const JUMPS_KEPT_MAX = 8;
 
 /** One observation of a group's commit in one partition. */
-interface Look {
+interface CommitObservation {
   readonly commit: number | undefined;
   /** True if a commit of 0 was made on purpose. */
   readonly isReset?: boolean | undefined;
@@ -44,7 +44,7 @@ export function isDeleted(trail: KnownOffset): boolean {
   return isParked(trail) && trail.resets?.at(-1)?.isDeletion === true;
 }
 
-interface GroupLook extends Pick<Look, 'isUnwatched'> {
+interface GroupObservation extends Pick<CommitObservation, 'isUnwatched'> {
   readonly commits: Commits;
   /** The partitions whose 0 was made on purpose. */
   readonly resets: Pick<ReadonlySet<number>, 'has'>;
@@ -52,7 +52,7 @@ interface GroupLook extends Pick<Look, 'isUnwatched'> {
 }
 
 /** Returns a group's trails, updated with one observation of all its commits. */
-export function followed(known: readonly KnownOffset[], look: GroupLook): KnownOffset[] {
+export function followed(known: readonly KnownOffset[], look: GroupObservation): KnownOffset[] {
   const { commits, resets, isUnwatched } = look;
   const trails = trailsOf(known);
   return listOf(
@@ -65,7 +65,11 @@ export function followed(known: readonly KnownOffset[], look: GroupLook): KnownO
 }
 
 /** Returns undefined for a partition that has never had a commit above 0. */
-export function extended(trail: KnownOffset | undefined, partition: number, look: Look): KnownOffset | undefined {
+export function extended(
+  trail: KnownOffset | undefined,
+  partition: number,
+  look: CommitObservation,
+): KnownOffset | undefined {
   const { commit = 0, isReset } = look;
   if (trail === undefined && commit === 0) return undefined;
   const resets = [...(trail?.resets ?? []), ...jumpsOf(trail, look)].slice(-JUMPS_KEPT_MAX);
@@ -81,7 +85,7 @@ export function extended(trail: KnownOffset | undefined, partition: number, look
   return hasFallen ? { partition, offset, hasFallen, ...past } : { partition: parked(partition), offset, ...past };
 }
 
-function jumpsOf(trail: KnownOffset | undefined, { commit, isUnwatched, began = 0 }: Look): Jump[] {
+function jumpsOf(trail: KnownOffset | undefined, { commit, isUnwatched, began = 0 }: CommitObservation): Jump[] {
   const atMicros = WALL_CLOCK.unixMs() * 1000;
   const wasDeleted = trail !== undefined && isDeleted(trail);
   const last = trail === undefined || trail.hasFallen || isParked(trail) ? 0 : trail.offset;

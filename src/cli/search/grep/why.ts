@@ -9,7 +9,7 @@ import { forTypesOnly, type HintLine, Hints, type Suspect } from '../../../engin
 import {
   HINTS_MAX,
   selectHints,
-  looksSound,
+  showsNoMistake,
   SAMPLE_BYTES_MAX,
   SAMPLE_RECORDS_MAX,
   suspectsOfFilter,
@@ -165,7 +165,7 @@ export class WhySample {
     const hints = new Hints(suspects, payloads.regex);
     const isThorough = suspects.some((one) => all.includes(one));
     let bytes = 0;
-    const isWanted = (): boolean => !(isThorough ? hints.isCleared : looksSound(hints, bytes));
+    const isWanted = (): boolean => !(isThorough ? hints.isCleared : showsNoMistake(hints, bytes));
     const testsKey = !hasSelected && payloads.sources.some((one) => one.from === 'record' && one.field === 'key');
     for await (const { found, reading } of this.readings(payloads, isWanted)) {
       // This fetches the key's schema, so that a fix can name its fields.

@@ -21,7 +21,7 @@ import {
   addToHints,
   hasHints,
   selectHints,
-  looksSound,
+  showsNoMistake,
   SAMPLE_BYTES_MAX,
   SAMPLE_RECORDS_MAX,
   SAMPLE_RECORDS_MIN,
@@ -213,9 +213,11 @@ export class HintSampler {
       hasSelected ||= verdictOf(outcome) === SELECTED;
       // Inline batches may each be numbered from 0, and a search reads its offset ranges in any order.
       if (!isInline(spec) && spec.search === undefined) nextOffset = offset + 1;
-      return !looksSound(hints, bytes) && records < SAMPLE_RECORDS_MAX && this.#runner.deps.clock.nowMs() < endsAtMs;
+      return (
+        !showsNoMistake(hints, bytes) && records < SAMPLE_RECORDS_MAX && this.#runner.deps.clock.nowMs() < endsAtMs
+      );
     });
-    if (looksSound(hints, bytes)) return NO_MISTAKE;
+    if (showsNoMistake(hints, bytes)) return NO_MISTAKE;
     const examined = hints.state.records;
     const lines = examined < SAMPLE_RECORDS_MIN ? [] : selectHints(hints, examined, hasSelected);
     // More chunks may follow one from a broker. A search checks by itself, at its end, if the sample was complete.

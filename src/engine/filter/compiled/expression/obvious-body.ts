@@ -61,20 +61,20 @@ function canPayForCopy(run: TermRun, container: Operand): boolean {
 }
 
 /**
- * Converts an operand. Unless `looksInside`, the function isn't charged for a container's entries, and gets a
+ * Converts an operand. Unless `readsEntries`, the function isn't charged for a container's entries, and gets a
  * placeholder with null for each. A decimal or a time is always copied whole, because its entries are its value.
  */
-function valueOf(run: TermRun, operand: Operand, looksInside: boolean): TermValue {
+function valueOf(run: TermRun, operand: Operand, readsEntries: boolean): TermValue {
   const { kind, typing } = operand;
-  const plain = kind < LIST ? operand.toConstant() : entriesOf(run, operand, looksInside || Boolean(typing?.meant));
+  const plain = kind < LIST ? operand.toConstant() : entriesOf(run, operand, readsEntries || Boolean(typing?.meant));
   if (typing === null) return plain;
   // The logical value is computed from the entries, so a placeholder gets no logical type.
-  return kind < LIST || looksInside || typing.meant !== null ? new Typed(plain as PlainValue, typing.meaning) : plain;
+  return kind < LIST || readsEntries || typing.meant !== null ? new Typed(plain as PlainValue, typing.meaning) : plain;
 }
 
-function entriesOf(run: TermRun, container: Operand, looksInside: boolean): PlainValue {
+function entriesOf(run: TermRun, container: Operand, readsEntries: boolean): PlainValue {
   const cells = run.cellsOf(container);
-  const order = looksInside ? declaredOrder(cells, container) : undefined;
+  const order = readsEntries ? declaredOrder(cells, container) : undefined;
   // The decoder didn't keep the order of the members. Fault, so that the caller evaluates the original record.
   if (order === 'lost') throw new Fault(TOO_LARGE);
   const entries =
@@ -82,7 +82,7 @@ function entriesOf(run: TermRun, container: Operand, looksInside: boolean): Plai
   const { used } = run.arena;
   const entry = new Operand();
   const valueAt = (cell: number): Value =>
-    looksInside ? (valueOf(run, cells.value(cell, entry), true) as Value) : null;
+    readsEntries ? (valueOf(run, cells.value(cell, entry), true) as Value) : null;
   const keyAt = (cell: number): string => cells.keyOf(cell, entry).toConstant() as string;
   const copy =
     container.kind === LIST ? entries.map(valueAt) : new Map(entries.map((cell) => [keyAt(cell), valueAt(cell)]));

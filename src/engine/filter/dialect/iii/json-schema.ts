@@ -102,11 +102,11 @@ export class JsonSchema {
 
   /** Returns the schema behind a reference or wrapper, the name of a construct that we don't follow, or undefined. */
   private behind(schema: JsonObject): JsonNode | string | undefined {
-    if (!this.wrapped.has(schema)) this.wrapped.set(schema, this.lookBehind(schema, this.keywordsOf(schema)));
+    if (!this.wrapped.has(schema)) this.wrapped.set(schema, this.findWrapped(schema, this.keywordsOf(schema)));
     return this.wrapped.get(schema);
   }
 
-  private lookBehind(schema: JsonObject, keywords: Keywords): JsonNode | string | undefined {
+  private findWrapped(schema: JsonObject, keywords: Keywords): JsonNode | string | undefined {
     // References below an `$id` are relative to it, not to the root.
     if (schema !== this.root && keywords.has('$id')) return 'an `$id` inside the schema';
     const unclear = ['$dynamicRef', '$recursiveRef', 'if', 'dependentSchemas'].find((name) => keywords.has(name));
