@@ -15,7 +15,7 @@ import type { RegistrySettings } from '../registry-url.js';
 import type { SettingFault } from '../setting.js';
 import { Entries, Findings, refuseKey } from './entries.js';
 import { isKcatFile, parseClientFile } from './formats.js';
-import { withProvided } from './providers.js';
+import { resolveProviders } from './providers.js';
 import { registryOf } from './registry.js';
 import { saslOf, tokenSourceWith, type UrlLogin, urlWith } from './sasl.js';
 import { overridden, readTlsSettings } from './tls.js';
@@ -56,7 +56,7 @@ export function readClientFile(
     const content = readContent(file, workFolder !== undefined);
     const [values, findings] = [parseClientFile(content, file), new Findings()];
     const entries: Entries = new Entries(values, { locate, findings }, (value, key) =>
-      trimmed(withProvided(entries, value, key)),
+      trimmed(resolveProviders(entries, value, key)),
     );
     const cluster = readCluster(
       entries,

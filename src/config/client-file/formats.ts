@@ -22,15 +22,17 @@ export function parseClientFile(bytes: Buffer, path: string): Map<string, string
   const text = javaText(bytes);
   if (!isKcatFile(bytes, path)) return parseProperties(text);
   // A comment may be in any encoding.
-  return parseKcat(isMarked(bytes) ? text : unicodeText(Buffer.from(text.replaceAll(/^[ \t]*#.*/gm, ''), 'latin1')));
+  return parseKcat(
+    isUnicodeFile(bytes) ? text : unicodeText(Buffer.from(text.replaceAll(/^[ \t]*#.*/gm, ''), 'latin1')),
+  );
 }
 
 /** Decodes as Latin-1, as Kafka's tools do, so that passwords match. A file with a BOM or in UTF-16 is Unicode. */
 export function javaText(bytes: Buffer): string {
-  return isMarked(bytes) ? unicodeText(bytes) : bytes.toString('latin1');
+  return isUnicodeFile(bytes) ? unicodeText(bytes) : bytes.toString('latin1');
 }
 
-function isMarked(bytes: Buffer): boolean {
+function isUnicodeFile(bytes: Buffer): boolean {
   return /^(efbbbf|fffe|feff|00|..00)/.test(bytes.toString('hex', 0, 3));
 }
 
@@ -48,9 +50,9 @@ export function parseProperties(text: string): Map<string, string> {
   for (const [at, indented] of lines.entries()) {
     const line = indented.replace(/^[ \t\f]+/, '');
     if (joined === '' && /^([#!]|$)/.test(line)) continue;
-    const goesOn = line.replaceAll('\\\\', '..').endsWith('\\');
-    joined += goesOn ? line.slice(0, -1) : line;
-    if (goesOn && at < lines.length - 1) continue;
+    const isContinued = line.replaceAll('\\\\', '..').endsWith('\\');
+    joined += isContinued ? line.slice(0, -1) : line;
+    if (isContinued && at < lines.length - 1) continue;
     const [, key, value] = /^((?:[^\\=: \t\f]|\\.)*)[ \t\f]*[=:]?[ \t\f]*(.*)$/s.exec(joined)!;
     entries.set(unescaped(key!, at + 1), unescaped(value!, at + 1));
     joined = '';

@@ -17,7 +17,7 @@ const [FILE, DIRECTORY, ENV] = ['File', 'Directory', 'EnvVar'].map(
 const STRIMZI_ENV = 'io.strimzi.kafka.EnvVarConfigProvider';
 
 /** Replaces the provider references in `value`, which is the value of the setting `key`. */
-export function withProvided(entries: Entries, value: string, key: string): string {
+export function resolveProviders(entries: Entries, value: string, key: string): string {
   if (key.startsWith('config.providers')) return value;
   return value.replaceAll(REFERENCE, (reference, provider: string, path: string | undefined, name: string) => {
     if (!entries.list('config.providers').includes(provider)) return reference;
