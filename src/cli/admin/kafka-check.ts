@@ -8,7 +8,7 @@ import { describeGroups, type KafkaGroup } from '../../connectors/kafka/client/g
 import {
   type SendRequest,
   type ClusterOutline,
-  OUTLINE,
+  CLUSTER_METADATA,
   isNoTopic,
   topicsNamed,
   VERSIONS,
@@ -79,7 +79,7 @@ export async function checkListener(
   const listener = new Cluster('listener', entrance);
   const broker = settings.broker && new Cluster('kafka.broker', settings.broker);
   try {
-    const direct = broker && (await orFault(broker.send(undefined, OUTLINE)));
+    const direct = broker && (await orFault(broker.send(undefined, CLUSTER_METADATA)));
     const seen = await outlineOfListener(listener, entrance.addresses[0]!, settings, findings);
     if (direct instanceof BrokerFault) {
       // Report this only if the listener failed too. A healthy broker may be unreachable from this machine, or require
@@ -209,7 +209,7 @@ async function outlineOfListener(
   findings: KafkaFindings,
 ): Promise<ClusterOutline | undefined> {
   const send = senderTo(listener, address);
-  const outline = await orFault(isListener(send).then((isOurs) => (isOurs ? send(OUTLINE) : undefined)));
+  const outline = await orFault(isListener(send).then((isOurs) => (isOurs ? send(CLUSTER_METADATA) : undefined)));
   if (outline instanceof BrokerFault) {
     const loginAdvice = logins_file
       ? "See the service's log. Give this command a certificate that kafka.logins_file lists, and no user. Add this URL: 'kafkas://HOST:PORT?ca=FILE&cert=FILE&key=FILE'"

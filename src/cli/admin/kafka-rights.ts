@@ -12,7 +12,7 @@ import type { Destination } from '../../core/destination.js';
 import { Refusal } from '../../core/error-codes.js';
 import type { Cluster } from '../../connectors/kafka/client/cluster.js';
 import { BrokerConnection, MAPPED_ADVICE } from '../../connectors/kafka/client/connection.js';
-import { OUTLINE } from '../../connectors/kafka/client/requests.js';
+import { CLUSTER_METADATA } from '../../connectors/kafka/client/requests.js';
 import { BrokerFault } from '../../connectors/remote/retries.js';
 import { someOf } from '../../views/topics/acl-rules.js';
 import { ALL_ACLS, hostAclWarnings, uncheckedText, whyUnlisted } from '../../views/topics/host-acls.js';
@@ -132,7 +132,7 @@ async function faultOf(
   let connection: BrokerConnection | undefined;
   try {
     connection = await BrokerConnection.open(address, { login, tls, advice: MAPPED_ADVICE });
-    await connection.send(OUTLINE);
+    await connection.send(CLUSTER_METADATA);
     return undefined;
   } catch (thrown) {
     if (thrown instanceof BrokerFault) return thrown;

@@ -6,7 +6,7 @@ import {
   type SendRequest,
   type ClusterOutline,
   METADATA_WITH_IDS,
-  OUTLINE,
+  CLUSTER_METADATA,
 } from '../../connectors/kafka/client/requests.js';
 import { topicsNamed } from '../../connectors/kafka/client/requests.js';
 import { openRemoteLog } from '../../connectors/open-remote-log.js';
@@ -55,9 +55,10 @@ export async function visitBroker(
 /** Fetches the metadata of the cluster that the Kafka listener would proxy, and checks that it can have views. */
 export async function visitCluster(name: string, settings: BrokerSettings): Promise<VisitedCluster> {
   const [cluster, { signal }] = [new Cluster(name, settings), new AbortController()];
-  const send: SendRequest = (request) => cluster.settled(signal, () => cluster.send(undefined, request), RETRY_MS_MAX);
+  const send: SendRequest = (request) =>
+    cluster.withRetries(signal, () => cluster.send(undefined, request), RETRY_MS_MAX);
   try {
-    const outline = await send(OUTLINE);
+    const outline = await send(CLUSTER_METADATA);
     const withIds = await cluster
       .send(undefined, topicsNamed([], METADATA_WITH_IDS))
       .catch((thrown: unknown) => thrown);

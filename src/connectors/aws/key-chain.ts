@@ -8,7 +8,7 @@ import type { Agent } from 'node:http';
 import type { DefaultProviderInit } from '@aws-sdk/credential-provider-node';
 import { isLoopback } from '../../core/loopback.js';
 import { NO_TUNNEL } from '../../core/tls/diagnosis.js';
-import { endingLatePrograms } from './late-programs.js';
+import { killChildrenOnAbort } from './late-programs.js';
 
 /** A lookup may take several requests, such as one to SSO and one to STS. Each usually takes less than a second. */
 export const LOOKUP_MS_MAX = 8000;
@@ -47,7 +47,7 @@ export async function lookUpKeys(region: string): Promise<AwsKeys> {
   // A provider chain caches keys without an expiry for ever, so each lookup creates a new chain.
   const chain = defaultProvider(chainOptions(region, new ProxyAgent()));
   const over = new AbortController();
-  const found = endingLatePrograms(over.signal, chain).catch((thrown: unknown) => {
+  const found = killChildrenOnAbort(over.signal, chain).catch((thrown: unknown) => {
     throw thrown instanceof AwsKeysFault ? thrown : toKeysFault(thrown);
   });
   let timer: NodeJS.Timeout | undefined;

@@ -5,7 +5,7 @@
 import type { ChildProcess } from 'node:child_process';
 
 /** When `late` aborts, kills each program that `work` has started or starts later. Other programs are left alone. */
-export async function endingLatePrograms<Result>(late: AbortSignal, work: () => Promise<Result>): Promise<Result> {
+export async function killChildrenOnAbort<Result>(late: AbortSignal, work: () => Promise<Result>): Promise<Result> {
   const { AsyncLocalStorage } = process.getBuiltinModule('node:async_hooks');
   const { subscribe, unsubscribe } = process.getBuiltinModule('node:diagnostics_channel');
   const within = new AsyncLocalStorage<true>();

@@ -23,7 +23,7 @@ export interface Roster {
 const LEADER = 0;
 
 /** The error statuses of a node that is in an election, is disconnected, has another incarnation, or isn't primary. */
-const NOT_NOW = [57, 58, 87, 89];
+const TRANSIENT_STATUSES = [57, 58, 87, 89];
 
 const NO_SAFE_WAY =
   "Before 0.10, a node that lags or was replaced can answer with old or purged records, and nothing shows it. Upgrade Iggy to 0.10. A node's files can lag in the same way, so a search of them may be incomplete";
@@ -63,7 +63,7 @@ export function primaryId(partitionName: PartitionName, incarnation: bigint): Co
       const { context, primary } = route.read(fields, protocol)!;
       return contextOf(incarnation).compare(context, 0, 8, 0, 8) === 0 ? primary : undefined;
     },
-    refused: (status) => refuseForNow(status, partitionName),
+    refused: (status) => throwIfTransient(status, partitionName),
   };
 }
 
@@ -82,7 +82,7 @@ export function readiness(partitionName: PartitionName, incarnation: bigint): Co
     body: Buffer.concat([poll(partitionName, { offset: OFFSET_MAX }, 1, 0).body, limits]),
     context: contextOf(incarnation),
     read: () => undefined,
-    refused: (status) => refuseForNow(status, partitionName),
+    refused: (status) => throwIfTransient(status, partitionName),
   };
 }
 
@@ -94,8 +94,8 @@ export function contextOf(incarnation: bigint): Buffer {
 }
 
 /** Throws a retryable error for a NOT_NOW status. Unlike other errors, it leaves the connection open. */
-function refuseForNow(status: number, partitionName: PartitionName): undefined {
-  if (NOT_NOW.includes(status))
+function throwIfTransient(status: number, partitionName: PartitionName): undefined {
+  if (TRANSIENT_STATUSES.includes(status))
     throw new BrokerFault(`can't serve ${partitionText(partitionName)} now (Iggy's error ${status})`);
 }
 

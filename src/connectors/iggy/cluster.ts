@@ -70,7 +70,7 @@ export class IggyCluster {
   /**
    * Gets the current size from the primary, since the leader's (`listed`) may lag. Concurrent calls share a request.
    */
-  async confirmed(partitionName: PartitionName, listed: PartitionSize): Promise<PartitionSize> {
+  async fetchSizeFromPrimary(partitionName: PartitionName, listed: PartitionSize): Promise<PartitionSize> {
     const primary = await this.#primary(partitionName, listed);
     const size = (await primary.sendShared(partitionsOf(partitionName)))?.[partitionName.partition];
     if (size !== undefined && size.incarnation === listed.incarnation) return size;
@@ -91,7 +91,7 @@ export class IggyCluster {
   async #primary(partitionName: PartitionName, { incarnation = 0n, nodes = [] }: PartitionSize): Promise<IggyNode> {
     const what = `a primary for ${partitionText(partitionName)}`;
     const primary = this.#node(await this.#agreed(nodes, primaryId(partitionName, incarnation), what));
-    await primary.sendBriefly(readiness(partitionName, incarnation));
+    await primary.sendShortCommand(readiness(partitionName, incarnation));
     return primary;
   }
 
@@ -104,7 +104,7 @@ export class IggyCluster {
     let isOpen = true;
     const vote = async (node: IggyNode): Promise<number> => {
       const answer = await node
-        .sendBriefly(command, () => isOpen)
+        .sendShortCommand(command, () => isOpen)
         .catch((thrown: unknown) => {
           if (thrown instanceof BrokerFault) faults.push(thrown);
           throw thrown;

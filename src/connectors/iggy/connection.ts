@@ -27,7 +27,7 @@ import { BrokerFault } from '../remote/retries.js';
 import { ROSTER, type Roster } from './cluster-commands.js';
 import { type Command, BodyReader, name, NAME_BYTES_MAX, STREAMS } from './messages.js';
 import { FORBIDDEN, PING, RELEASE, routeOf, u32 } from './messages.js';
-import { OtherProtocol, type Protocol, PROTOCOL_NUMBERS, unread } from './versions.js';
+import { OtherProtocol, type Protocol, PROTOCOL_NUMBERS, unsupportedVersion } from './versions.js';
 
 const HEADER_BYTES = { '0.8': 8, '0.9': 256, '0.10': 256 } as const;
 const KIND = { request: 5, reply: 8, eviction: 13 } as const;
@@ -52,7 +52,7 @@ const LIST_BYTES_MAX = 8 * 1024 * 1024;
 const START_BYTES = 40 + 256 + 48;
 
 /** A command wasn't sent, because Winnow had closed the connection in the middle of a long reply to another. */
-export class Unsent extends Error {}
+export class CommandNotSent extends Error {}
 
 export class IggyConnection extends ReplySocket {
   /** The cluster's nodes, as the server listed them after the login. Undefined for a standalone server. */
@@ -83,16 +83,16 @@ export class IggyConnection extends ReplySocket {
     const secrets = secretsOf(login);
     const connection = new IggyConnection(address, options);
     try {
-      return await connection.greet(async () => connection.#begin(await connection.#findProtocol(), secrets));
+      return await connection.handshake(async () => connection.#begin(await connection.#findProtocol(), secrets));
     } catch (thrown) {
       if (thrown instanceof OtherProtocol && thrown.accepts10) {
         const second = new IggyConnection(address, options);
-        return second.greet(() => second.#begin('0.10', secrets));
+        return second.handshake(() => second.#begin('0.10', secrets));
       }
       if (!connection.hasHungUp || connection.replies > 0) throw thrown;
       // An earlier server answers a plain ping, and then tells its version. So does 0.8 if it has just restarted.
       const second = new IggyConnection(address, options);
-      return second.greet(async () => {
+      return second.handshake(async () => {
         second.#protocol = '0.8';
         await second.send(PING).catch(() => Promise.reject(thrown));
         await second.#begin('0.8', secrets, 'before 0.8');
@@ -100,7 +100,7 @@ export class IggyConnection extends ReplySocket {
     }
   }
 
-  /** Sends a command once the earlier ones are answered. Throws a {@link BrokerFault} or {@link Unsent}. */
+  /** Sends a command once the earlier ones are answered. Throws a {@link BrokerFault} or {@link CommandNotSent}. */
   send<Answer>(command: Command<Answer>): Promise<Answer> {
     const asked = this.#turn.then(() => this.#sendNow(command));
     this.#turn = asked.then(
@@ -144,7 +144,7 @@ export class IggyConnection extends ReplySocket {
     this.headerBytes = HEADER_BYTES[protocol];
     const release = (await this.#logIn(protocol, secrets)) || assumed;
     // A newer server has accepted our protocol number, which guarantees the message layouts. Only 0.8 is checked.
-    if (protocol === '0.8' && !release.startsWith('0.8.')) throw unread(`is Iggy ${release.slice(0, 32)}`);
+    if (protocol === '0.8' && !release.startsWith('0.8.')) throw unsupportedVersion(`is Iggy ${release.slice(0, 32)}`);
     this.roster = await this.send(ROSTER);
   }
 
@@ -179,7 +179,7 @@ export class IggyConnection extends ReplySocket {
   }
 
   async #sendNow<Answer>(command: Command<Answer>): Promise<Answer> {
-    if (this.#hasDroppedReply) throw new Unsent();
+    if (this.#hasDroppedReply) throw new CommandNotSent();
     const { what, read, refused } = command;
     const reply = await this.#sendInContext(command);
     const [status, size] = [this.#statusOf(reply), this.#sizeOf(reply.header)];

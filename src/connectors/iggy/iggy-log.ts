@@ -22,7 +22,7 @@ export class IggyLog extends IggyServer implements RemoteLog {
 
   async topics(_only: string | undefined, signal: AbortSignal, onlyStream?: string): Promise<FoundTopic[]> {
     const send = <Answer>(command: Command<Answer>): Promise<Answer> =>
-      this.settled(signal, () => this.send(command), LOOKUP_RETRY_MS_MAX);
+      this.withRetries(signal, () => this.send(command), LOOKUP_RETRY_MS_MAX);
     const found: FoundTopic[] = [];
     for (const stream of onlyStream === undefined ? await send(STREAMS) : [onlyStream].filter(isName)) {
       // A failure must not name a stream that the caller hasn't named, because its grants may not cover it.
@@ -34,7 +34,7 @@ export class IggyLog extends IggyServer implements RemoteLog {
   }
 
   async partitionCount(topic: TopicName, signal: AbortSignal): Promise<number> {
-    return (await this.settled(signal, () => this.listed(topic)))?.length ?? 0;
+    return (await this.withRetries(signal, () => this.listed(topic)))?.length ?? 0;
   }
 
   offsetLookup(signal: AbortSignal): IggyOffsetLookup {

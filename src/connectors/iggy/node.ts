@@ -4,7 +4,7 @@ import { BROKER_CONNECT_MS_MAX } from '../../core/limits/broker-limits.js';
 import { ConnectionPool, type SocketOptions } from '../remote/reply-socket.js';
 import { BrokerFault } from '../remote/retries.js';
 import type { Roster } from './cluster-commands.js';
-import { type IggyConnection, Unsent } from './connection.js';
+import { type IggyConnection, CommandNotSent } from './connection.js';
 import type { Command } from './messages.js';
 
 /** A connection carries one request at a time. Each one costs the server a password check, so there are few. */
@@ -42,7 +42,7 @@ export class IggyNode {
     try {
       return await this.#named(this.#connection(`${index}`).then((connection) => connection.send(command)));
     } catch (thrown) {
-      if (!(thrown instanceof Unsent)) throw thrown;
+      if (!(thrown instanceof CommandNotSent)) throw thrown;
     } finally {
       this.#loads[index]! -= 1;
     }
@@ -54,15 +54,17 @@ export class IggyNode {
    * Sends a command with a short reply. Such commands have their own connection with a short timeout, so they don't
    * queue behind polls. If `isWanted` is false by its turn, the command is dropped, so a slow node builds no queue.
    */
-  async sendBriefly<Answer>(command: Command<Answer>, isWanted = (): boolean => true): Promise<Answer> {
+  async sendShortCommand<Answer>(command: Command<Answer>, isWanted = (): boolean => true): Promise<Answer> {
     const connection = await this.#named(this.#connection('brief', BROKER_CONNECT_MS_MAX));
-    const asked = this.#briefTurn.then(() => (isWanted() ? connection.send(command) : Promise.reject(new Unsent())));
+    const asked = this.#briefTurn.then(() =>
+      isWanted() ? connection.send(command) : Promise.reject(new CommandNotSent()),
+    );
     this.#briefTurn = asked.catch(() => undefined);
     return this.#named(asked);
   }
 
   /**
-   * Like {@link sendBriefly}, but equal calls share a request that isn't sent yet. So no answer is older than its call.
+   * Like {@link sendShortCommand}, but equal calls share a request that isn't sent yet. So no answer is older than its call.
    */
   sendShared<Answer>(command: Command<Answer>): Promise<Answer> {
     const key = `${command.code} ${Buffer.from(command.body).toString('hex')}`;
@@ -72,7 +74,7 @@ export class IggyNode {
       if (this.#unsent.get(key) === asked) this.#unsent.delete(key);
       return true;
     };
-    const asked: Promise<Answer> = this.sendBriefly(command, leave).finally(leave);
+    const asked: Promise<Answer> = this.sendShortCommand(command, leave).finally(leave);
     this.#unsent.set(key, asked);
     return asked;
   }

@@ -44,8 +44,8 @@ export class IggyOffsetLookup implements OffsetLookup {
       const partitionName = { ...topic, partition };
       const log = new IggyPartition(this.#server, partitionName);
       const measure = async (): Promise<Range> =>
-        findRange(log, await this.#server.confirmed(partitionName, size), wanted);
-      return this.#server.settled(this.#disconnected, measure, LOOKUP_RETRY_MS_MAX).catch(asRefusal);
+        findRange(log, await this.#server.confirmSize(partitionName, size), wanted);
+      return this.#server.withRetries(this.#disconnected, measure, LOOKUP_RETRY_MS_MAX).catch(asRefusal);
     });
     return { partitions: await Promise.all(partitions) };
   }
@@ -54,7 +54,7 @@ export class IggyOffsetLookup implements OffsetLookup {
     const sizes = await this.#withShortTimeout(() => this.#server.listed(topic), 0).catch(() => null);
     const ends = (sizes ?? []).map(async (size, partition) => {
       const confirmed = await tryRequest(this.#disconnected, () =>
-        this.#server.confirmed({ ...topic, partition }, size),
+        this.#server.confirmSize({ ...topic, partition }, size),
       );
       return confirmed?.end;
     });
@@ -64,7 +64,7 @@ export class IggyOffsetLookup implements OffsetLookup {
   async #withShortTimeout<Answer>(send: () => Promise<Answer>, retryMsMax = LOOKUP_RETRY_MS_MAX): Promise<Answer> {
     const late = AbortSignal.timeout(LOOKUP_ANSWER_MS_MAX);
     try {
-      return await unlessAborted(late, this.#server.settled(this.#disconnected, send, retryMsMax));
+      return await unlessAborted(late, this.#server.withRetries(this.#disconnected, send, retryMsMax));
     } catch (thrown) {
       if (!late.aborted && !this.#disconnected.aborted) throw thrown;
       throw this.#server.refusalOf(this.#server.fault("didn't answer in time"));

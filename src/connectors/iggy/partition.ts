@@ -59,7 +59,7 @@ export class IggyPartition implements RemotePartition {
   static async open(server: IggyServer, partitionName: PolledPartition, signal: AbortSignal): Promise<IggyPartition> {
     const { stream, topic, partition } = partitionName;
     const opened = new IggyPartition(server, partitionName);
-    await server.settled(signal, async () => {
+    await server.withRetries(signal, async () => {
       // Try a poll first, which is cheaper than listing all partitions of a large topic.
       const mayExist = isName(stream) && isName(topic);
       const polled = mayExist
@@ -69,7 +69,7 @@ export class IggyPartition implements RemotePartition {
       const sizes = (await server.listed(partitionName)) ?? server.refuseMissing(partitionName);
       const { length } = sizes;
       if (partition < length)
-        return void (opened.#end = (await server.confirmed(partitionName, sizes[partition]!)).end);
+        return void (opened.#end = (await server.confirmSize(partitionName, sizes[partition]!)).end);
       const detail = `Topic ${stream}/${topic} of broker ${server.name} has no partition ${partition}: it has ${length}, numbered from 0.`;
       refuse('not_found', detail, { field: '/partition_id', limit: length - 1, given: partition });
     });
@@ -90,7 +90,7 @@ export class IggyPartition implements RemotePartition {
     // Fetch the highest offset first. It is the one that is remembered, so a purge during this loop is detected.
     for (const offset of new Set([...offsets, ...before].toSorted((a, b) => b - a))) {
       if (offset < 0) break;
-      const found = await this.#server.settled(signal, () => this.#from(offset, 1));
+      const found = await this.#server.withRetries(signal, () => this.#from(offset, 1));
       if (found.first?.offset === offset) stamps.push(found.first);
       if (found.isAfterGap) lost.push(offset);
       end = Math.min(end, found.end);
@@ -100,16 +100,16 @@ export class IggyPartition implements RemotePartition {
   }
 
   async end(signal: AbortSignal): Promise<number> {
-    return (await this.#server.settled(signal, () => this.#poll({ offset: OFFSET_MAX }))).end;
+    return (await this.#server.withRetries(signal, () => this.#poll({ offset: OFFSET_MAX }))).end;
   }
 
   async nearLast(signal: AbortSignal): Promise<number> {
-    const { first, end } = await this.#server.settled(signal, () => this.edge('last'));
+    const { first, end } = await this.#server.withRetries(signal, () => this.edge('last'));
     return first?.offset ?? Math.max(0, end - 1);
   }
 
   offsetAt(timeUs: number, signal: AbortSignal): Promise<number> {
-    return this.#server.settled(signal, async () => {
+    return this.#server.withRetries(signal, async () => {
       const found = await this.firstSince(timeUs, (await this.edge('last')).first);
       this.#remember(found);
       return found?.offset ?? -1;
@@ -117,7 +117,7 @@ export class IggyPartition implements RemotePartition {
   }
 
   read(fromOffset: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk> {
-    return this.#server.settled(signal, async () => {
+    return this.#server.withRetries(signal, async () => {
       const found = await this.#records(fromOffset, bytesMax, signal);
       const { first, whole, end } = found;
       this.byteRate?.count(whole?.bytes.length ?? 0);

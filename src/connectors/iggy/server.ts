@@ -60,9 +60,9 @@ export class IggyServer extends Retries {
   }
 
   /** In a cluster, replaces a size from {@link listed}, which may lag, with the size at the partition's primary. */
-  async confirmed(partitionName: PartitionName, listed: PartitionSize): Promise<PartitionSize> {
+  async confirmSize(partitionName: PartitionName, listed: PartitionSize): Promise<PartitionSize> {
     const cluster = this.#cluster;
-    return cluster === undefined ? listed : this.#using(() => cluster.confirmed(partitionName, listed));
+    return cluster === undefined ? listed : this.#using(() => cluster.fetchSizeFromPrimary(partitionName, listed));
   }
 
   /** True in a cluster that has enough nodes left to elect a primary. */

@@ -35,7 +35,7 @@ export class OtherProtocol extends BrokerFault {
 }
 
 /** Returns the error for an unsupported version. `found` completes "The server …", as in "is Iggy 0.7". */
-export function unread(found: string): BrokerFault {
+export function unsupportedVersion(found: string): BrokerFault {
   const wayRound = `Read its files instead: ${READ_FILES}`;
   return new BrokerFault(`${found}, but Winnow reads only ${KNOWN} over the network. ${wayRound}`, true);
 }

@@ -6,7 +6,7 @@
 import type { IdKind } from '../../engine/codec/schema-source.js';
 import { refuse } from '../../core/error-codes.js';
 import { type RegistryConnection, getJson, getText, refuseUnavailable } from './request.js';
-import { collectTexts, isUrlStep, type LinkedText, quoted, type SchemaTexts } from './schema-texts.js';
+import { collectTexts, isUrlSegment, type LinkedText, quoted, type SchemaTexts } from './schema-texts.js';
 
 const COMPATIBLE_PATH = /\/apis\/ccompat\/v\d+$/;
 const DEFAULT_GROUP = 'default';
@@ -90,5 +90,5 @@ export class ApicurioApi {
 
 function isReference(reference: Partial<Reference> | null): reference is Reference {
   const { name, groupId, artifactId, version } = reference ?? {};
-  return typeof name === 'string' && [groupId ?? DEFAULT_GROUP, artifactId, version].every(isUrlStep);
+  return typeof name === 'string' && [groupId ?? DEFAULT_GROUP, artifactId, version].every(isUrlSegment);
 }

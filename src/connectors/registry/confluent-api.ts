@@ -4,7 +4,7 @@ import type { Diagnosis } from '../../core/record/diagnosis.js';
 import { CONTEXT_PREFIX, fetchLatest, fetchSchema } from './fetch-schema.js';
 import { type Fetch, isGlueName, type RegistryApi } from './registry-api.js';
 import { getJson, type RegistryConnection } from './request.js';
-import { isUrlStep } from './schema-texts.js';
+import { isUrlSegment } from './schema-texts.js';
 
 export class ConfluentApi implements RegistryApi {
   readonly #connection: RegistryConnection;
@@ -22,7 +22,7 @@ export class ConfluentApi implements RegistryApi {
   }
 
   async versionNumbers(subject: string, countMax: number): Promise<number[]> {
-    if (!isUrlStep(subject)) return [];
+    if (!isUrlSegment(subject)) return [];
     const numbers = (await this.#list(`${versionsPath(subject)}?deleted=true`)).filter(isInteger);
     return numbers.toSorted((a, b) => b - a).slice(0, countMax);
   }

@@ -24,7 +24,7 @@ export interface EarlierSchemas {
   /** Newest first. */
   readonly schemas: readonly RegistrySchema[];
   /** True if the subject has still older ones. */
-  readonly isCut: boolean;
+  readonly isTruncated: boolean;
 }
 
 type LookUp = (name: SchemaName) => Fetch;
@@ -65,11 +65,11 @@ export class EarlierVersions {
       const fetches = left.splice(0, REGISTRY_FETCHES_PER_CALLER).map((version) => this.at(subject, version));
       for (const schema of (await Promise.all(fetches)).filter((one) => one !== undefined)) {
         bytes += schema.bytes;
-        if (bytes > BYTES_MAX) return { schemas, isCut: true };
+        if (bytes > BYTES_MAX) return { schemas, isTruncated: true };
         schemas.push(schema);
       }
     }
-    return { schemas, isCut: versions.length > VERSIONS_MAX };
+    return { schemas, isTruncated: versions.length > VERSIONS_MAX };
   }
 
   private at(subject: string, version: number): Fetch {

@@ -18,7 +18,7 @@ import { Refusal, refuse } from '../../core/error-codes.js';
 import { ApicurioApi, isApicurio } from './apicurio.js';
 import { encryptionRulesIn } from './encryption-rules.js';
 import { type RegistryConnection, getJson, refuseUnavailable, type ReplyBody } from './request.js';
-import { collectTexts, isUrlStep, type LinkedText, quoted, type SchemaTexts } from './schema-texts.js';
+import { collectTexts, isUrlSegment, type LinkedText, quoted, type SchemaTexts } from './schema-texts.js';
 
 type SchemaType = 'AVRO' | 'PROTOBUF' | 'JSON';
 
@@ -52,32 +52,32 @@ export async function fetchSchema(
   const checkUrl = async (): Promise<undefined> => void (await getJson(connection, `/schemas/ids/${JAVA_INT_MAX}`));
   if (typeof name === 'number') {
     const root = await getJson(connection, `/schemas/ids/${name}`, name > JAVA_INT_MAX ? checkUrl : undefined);
-    return root && complete(connection, root, { id: name, context: '' }, which);
+    return root && buildSchema(connection, root, { id: name, context: '' }, which);
   }
   const path = `/schemas/guids/${encodeURIComponent(name)}`;
   const root = await getJson(connection, path, async () => {
     await checkUrl();
     refuse('invalid_request', "The schema registry can't look up GUIDs.");
   });
-  return root && complete(connection, { ...root, guid: name }, await locateGuid(connection, path), which);
+  return root && buildSchema(connection, { ...root, guid: name }, await locateGuid(connection, path), which);
 }
 
 export async function fetchLatest(
   connection: RegistryConnection,
   subject: string,
 ): Promise<RegistrySchema | undefined> {
-  if (!isUrlStep(subject)) return undefined;
+  if (!isUrlSegment(subject)) return undefined;
   const root = await getJson(connection, `/subjects/${encodeURIComponent(subject)}/versions/latest`);
   if (root === undefined) return undefined;
   const place = { ...(typeof root['id'] === 'number' && { id: root['id'] }), context: '' };
-  return complete(connection, root, place, `The latest schema of ${quoted(subject)}`);
+  return buildSchema(connection, root, place, `The latest schema of ${quoted(subject)}`);
 }
 
 /** A GUID is the same in all contexts, and has an id in each context that holds its schema. */
 async function locateGuid(connection: RegistryConnection, path: string): Promise<SchemaLocation> {
   const reply: unknown = await getJson(connection, `${path}/ids`, async () => undefined);
   const places = (Array.isArray(reply) ? reply : []).filter(
-    (place): place is Required<SchemaLocation> => Number.isInteger(place?.id) && isUrlStep(`:${place.context}:`),
+    (place): place is Required<SchemaLocation> => Number.isInteger(place?.id) && isUrlSegment(`:${place.context}:`),
   );
   const ownContext = /\/contexts\/:?\.?([^/:]*):?$/.exec(connection.url)?.[1] ?? '';
   const own = places.find(({ context }) => context === `.${ownContext}`);
@@ -86,7 +86,7 @@ async function locateGuid(connection: RegistryConnection, path: string): Promise
 }
 
 /** Turns the registry's reply into a schema, and fetches its references. `which` names it in messages. */
-async function complete(
+async function buildSchema(
   connection: RegistryConnection,
   root: ReplyBody,
   place: SchemaLocation,
@@ -100,7 +100,7 @@ async function complete(
   };
   const type = checkedType(root['schemaType'] ?? 'AVRO', which);
   const mayLackReferences = type === 'JSON' && encryption === undefined;
-  const texts = await (mayLackReferences ? textsIfAny : fetchTexts)(connection, root, place, which);
+  const texts = await (mayLackReferences ? fetchTextsLeniently : fetchTexts)(connection, root, place, which);
   const schema = { ...facts, ...contentOf(type, texts) };
   if (type !== 'JSON' || encryption === undefined) return schema;
   return {
@@ -122,7 +122,9 @@ async function fetchTexts(
 }
 
 /** Like `fetchTexts`, but drops missing, forbidden or oversized references, since filters read JSON without a schema. */
-async function textsIfAny(...[connection, root, place, which]: Parameters<typeof fetchTexts>): Promise<SchemaTexts> {
+async function fetchTextsLeniently(
+  ...[connection, root, place, which]: Parameters<typeof fetchTexts>
+): Promise<SchemaTexts> {
   const text = typeof root['schema'] === 'string' ? root['schema'] : '';
   try {
     return await fetchTexts({ ...connection, isOptional: true }, { ...root, schema: text }, place, which);
@@ -182,5 +184,5 @@ function linkedText(connection: RegistryConnection, reply: ReplyBody, context: s
 
 function isLink(link: Partial<Link> | null): link is Link {
   const { name, subject, version } = link ?? {};
-  return isUrlStep(subject) && typeof name === 'string' && Number.isInteger(version);
+  return isUrlSegment(subject) && typeof name === 'string' && Number.isInteger(version);
 }

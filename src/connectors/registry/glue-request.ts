@@ -12,7 +12,7 @@ import {
   type Attempt,
   bodyIn,
   type Exchange,
-  lastAttempt,
+  sendWithRetries,
   type RegistryConnection,
   refuseUnavailable,
   type ReplyBody,
@@ -26,7 +26,7 @@ const HEADERS = { 'content-type': 'application/x-amz-json-1.1', 'x-amz-target': 
 const ERROR_NAME = /^(?:[\w.]*#)?(\w{1,64})(?::|$)/;
 
 const THROTTLED = /^(Throttl|TooManyRequests|RequestLimitExceeded|RequestThrottled)/;
-const PASSING = /^(InternalService|InternalFailure|ServiceUnavailable|OperationTimeout|RequestTimeout)/;
+const TRANSIENT = /^(InternalService|InternalFailure|ServiceUnavailable|OperationTimeout|RequestTimeout)/;
 const BAD_KEYS = /^(ExpiredToken|UnrecognizedClient|InvalidClientTokenId|InvalidSignature|SignatureDoesNotMatch)/;
 const BAD_TIME = /^(RequestExpired|RequestTimeTooSkewed|RequestInTheFuture)/;
 /** `InvalidSignatureException` stands for a wrong secret too, so its message decides. */
@@ -48,7 +48,7 @@ export async function getSchemaVersion(
     },
     judge: (reply, text) => (reply.status === 200 ? { text } : classifyError(reply, bodyIn(text), held)),
   };
-  const attempt = await lastAttempt(connection, exchange);
+  const attempt = await sendWithRetries(connection, exchange);
   if ('failure' in attempt) refuseUnavailable(attempt.failure);
   if (attempt.text === undefined) return undefined;
   const version = bodyIn(attempt.text);
@@ -69,7 +69,7 @@ function classifyError({ status, headers }: HttpReply, body: ReplyBody, held: He
   const retryAfterMs = retryAfterMsIn(headers);
   if (THROTTLED.test(name) || status === 429)
     return { failure: `${failure}: AWS limits the account's requests. Try again`, retryAfterMs, isThrottled: true };
-  if (PASSING.test(name) || RETRIED_STATUSES.includes(status)) return { failure, retryAfterMs };
+  if (TRANSIENT.test(name) || RETRIED_STATUSES.includes(status)) return { failure, retryAfterMs };
   const final = (advice: string): Attempt => ({ failure: `${failure}. ${advice}`, retryAfterMs: Infinity });
   if (name.startsWith('AccessDenied')) return final(`Allow Winnow's AWS role or user glue:GetSchemaVersion on "*"`);
   if (BAD_TIME.test(name) || BAD_TIME_MESSAGE.test(String(body['message'] ?? body['Message'])))

@@ -83,7 +83,7 @@ export async function getText(
   path: string,
   withoutRoute?: () => Promise<undefined>,
 ): Promise<string | undefined> {
-  const attempt = await lastAttempt(connection, exchangeOf(connection, path));
+  const attempt = await sendWithRetries(connection, exchangeOf(connection, path));
   if ('text' in attempt) return attempt.text;
   if (attempt.status === 404 && withoutRoute !== undefined) return withoutRoute();
   if (attempt.status !== undefined && connection.isOptional === true) return undefined;
@@ -114,7 +114,7 @@ function exchangeOf(connection: RegistryConnection, path: string): Exchange {
 }
 
 /** Retries until there is an answer or no retry is left. A throttled request ignores `retriesMax`. */
-export async function lastAttempt(connection: RegistryConnection, exchange: Exchange): Promise<Attempt> {
+export async function sendWithRetries(connection: RegistryConnection, exchange: Exchange): Promise<Attempt> {
   const { closed, retriesMax = REGISTRY_RETRIES, wait = (ms) => sleep(ms, undefined, { signal: closed }) } = connection;
   for (let retries = 0; ; retries++) {
     const attempt = await sendToAny(connection, exchange);

@@ -50,7 +50,7 @@ export async function collectTexts(root: LinkedText, which: string): Promise<Sch
 }
 
 /** True if `name` can be a URL path segment: it isn't empty, `.` or `..`, and has no lone surrogate. */
-export function isUrlStep(name: unknown): name is string {
+export function isUrlSegment(name: unknown): name is string {
   return typeof name === 'string' && !/^\.{0,2}$|\p{Surrogate}/u.test(name);
 }
 

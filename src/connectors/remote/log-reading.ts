@@ -32,7 +32,7 @@ export class LogReading {
   async next(wanted: ChunkWanted, signal: AbortSignal): Promise<LogChunk> {
     const from = await this.findStartOffset(wanted, signal);
     const { end } = this.ending;
-    if (from >= end) return { ...nothing(from), ...this.ending };
+    if (from >= end) return { ...emptyChunk(from), ...this.ending };
     const bytesMax = Math.min(this.bytesMax, Math.max(BROKER_FIRST_CHUNK_BYTES, Math.ceil(wanted.bytesMax)));
     const chunk = await this.log.read(from, bytesMax, signal);
     this.bytesMax = Math.min(this.bytesMax * BROKER_CHUNK_GROWTH, BROKER_CHUNK_BYTES);
@@ -64,7 +64,7 @@ export function readingUpTo(end: number | undefined, reading: Pick<LogReading, '
   };
 }
 
-function nothing(from: number): Omit<LogChunk, 'end'> {
+function emptyChunk(from: number): Omit<LogChunk, 'end'> {
   const bytes = new Uint8Array(new SharedArrayBuffer(0));
   return { bytes, firstOffset: from, nextOffset: from, logStart: 0, aborted: [] };
 }

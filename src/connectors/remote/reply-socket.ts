@@ -42,7 +42,7 @@ export interface Reply {
 /** Returns the memory for a reply's body. */
 export type ReplyMemory = (bytes: number) => Reply['body'];
 
-interface Waiting {
+interface PendingRequest {
   readonly memory: ReplyMemory;
   readonly answerMsMax: number;
   resolve(reply: Reply): void;
@@ -75,11 +75,11 @@ export abstract class ReplySocket {
   protected hasHungUp = false;
   private readonly socket: Duplex;
   private readonly answerMsMax: number;
-  private readonly waiting: Waiting[] = [];
+  private readonly waiting: PendingRequest[] = [];
   /** The timeout of the oldest pending request. The others can't be answered before it. */
   private answerTimer: NodeJS.Timeout | undefined;
   private answeredAtMs = Infinity;
-  private largeRepliesLead = 0;
+  private largeReplySurplusBytes = 0;
   private hasTriedMoving = false;
   private isReplaced = false;
   private isInHandshake = false;
@@ -115,7 +115,7 @@ export abstract class ReplySocket {
 
   /** True if a connection on a socket thread should take its place. */
   get shouldMove(): boolean {
-    const isHeavy = this.largeRepliesLead >= MOVE_AFTER_BYTES && !this.hasTriedMoving;
+    const isHeavy = this.largeReplySurplusBytes >= MOVE_AFTER_BYTES && !this.hasTriedMoving;
     return isHeavy && !(this.socket instanceof ThreadSocket) && SocketThreads.available !== undefined;
   }
 
@@ -149,8 +149,8 @@ export abstract class ReplySocket {
   protected abstract hangUpHint(): string;
 
   /** Runs the first exchanges, such as the login. Closes the connection if they fail or take too long. */
-  protected async greet(exchanges: () => Promise<void>): Promise<this> {
-    const timer = setTimeout(() => this.endLate(BROKER_CONNECT_MS_MAX), BROKER_CONNECT_MS_MAX);
+  protected async handshake(exchanges: () => Promise<void>): Promise<this> {
+    const timer = setTimeout(() => this.endWithTimeout(BROKER_CONNECT_MS_MAX), BROKER_CONNECT_MS_MAX);
     try {
       await exchanges();
       return this;
@@ -197,12 +197,12 @@ export abstract class ReplySocket {
     this.answerTimer = setTimeout(() => {
       const leftMs = this.mutedUntilMs + answerMsMax - PROCESS_CLOCK.nowMs();
       if (leftMs > 0) this.awaitAnswer(leftMs);
-      else this.endLate(answerMsMax);
+      else this.endWithTimeout(answerMsMax);
     }, waitMs);
   }
 
   /** A port without TLS may take the start of a handshake for a long request, and wait for the rest. */
-  private endLate(waitedMs: number): void {
+  private endWithTimeout(waitedMs: number): void {
     const hint = this.isInHandshake ? `. If it has no TLS, ${this.tlsAdvice.plain}` : '';
     this.end(new BrokerFault(`doesn't answer within ${waitedMs} ms${hint}`));
   }
@@ -238,7 +238,10 @@ export abstract class ReplySocket {
     this.header = this.body = undefined;
     this.replies += 1;
     const { length } = reply.body;
-    this.largeRepliesLead = Math.max(this.largeRepliesLead + (length >= LARGE_REPLY_BYTES ? length : -length), 0);
+    this.largeReplySurplusBytes = Math.max(
+      this.largeReplySurplusBytes + (length >= LARGE_REPLY_BYTES ? length : -length),
+      0,
+    );
     this.answeredAtMs = PROCESS_CLOCK.nowMs();
     const asked = this.waiting.shift()!;
     clearTimeout(this.answerTimer);

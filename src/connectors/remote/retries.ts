@@ -45,7 +45,7 @@ export class Retries {
    * Runs `attempt` and retries temporary failures. Refuses with `unavailable` if they persist. Throws the signal's
    * reason as soon as it aborts.
    */
-  async settled<Result>(
+  async withRetries<Result>(
     signal: AbortSignal,
     attempt: () => Promise<Result>,
     retryMsMax = BROKER_RETRY_MS_MAX,

@@ -11,9 +11,9 @@ import { RecentlyUsed } from '../../core/recently-used.js';
 import { startCollection } from '../../core/shared-garbage.js';
 import { connectBroker, type Endpoint } from './connect-broker.js';
 import type { Receiver } from './socket-reads.js';
-import type { SocketEvent, SocketOrder } from './thread-socket.js';
+import type { SocketEvent, SocketCommand } from './thread-socket.js';
 
-interface OpenOrder {
+interface OpenCommand {
   readonly kind: 'open';
   readonly endpoint: Endpoint;
   /** Equal for copies of the same `endpoint.tls`. */
@@ -21,7 +21,7 @@ interface OpenOrder {
   readonly aheadBytes: number;
 }
 
-export type ToThread = readonly [socketId: number, order: OpenOrder | SocketOrder] | 'collect';
+export type ToThread = readonly [socketId: number, order: OpenCommand | SocketCommand] | 'collect';
 export type FromThread = readonly [socketId: number, event: SocketEvent] | 'ready';
 
 /** A slow reply reports its progress this often, because the Kafka proxy treats 2 s without progress as a stall. */
@@ -69,7 +69,7 @@ class HeldSocket implements Receiver {
     return this.#postedBytes >= this.aheadBytes;
   }
 
-  obey(order: SocketOrder): void {
+  runCommand(order: SocketCommand): void {
     if (order.kind === 'read') this.#read(order.into);
     else if (order.kind === 'destroy') this.#socket.destroy();
     else if (!order.isAwaited) this.#socket.write(order.bytes);
@@ -121,7 +121,7 @@ class HeldSocket implements Receiver {
   }
 }
 
-function open(id: number, { endpoint, tlsId, aheadBytes }: OpenOrder): void {
+function open(id: number, { endpoint, tlsId, aheadBytes }: OpenCommand): void {
   let { tls } = endpoint;
   if (tlsId !== undefined) tlsOptions.set(tlsId, (tls = tlsOptions.get(tlsId) ?? tls!), 0);
   try {
@@ -145,6 +145,6 @@ parentPort!.on('message', (message: ToThread) => {
   if (message === 'collect') return startCollection();
   const [id, order] = message;
   if (order.kind === 'open') open(id, order);
-  else sockets.get(id)?.obey(order);
+  else sockets.get(id)?.runCommand(order);
 });
 parentPort!.postMessage('ready' satisfies FromThread, []);

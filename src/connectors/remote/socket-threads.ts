@@ -17,7 +17,7 @@ import { SentMemory } from '../../core/shared-garbage.js';
 import type { Endpoint } from './connect-broker.js';
 import type { Receiver } from './socket-reads.js';
 import type { FromThread, ToThread } from './socket-thread.js';
-import { type SocketOrder, ThreadSocket } from './thread-socket.js';
+import { type SocketCommand, ThreadSocket } from './thread-socket.js';
 
 /** Reading and decrypting a record takes about half as long as filtering it. */
 const WORKERS_PER_THREAD = 2;
@@ -154,7 +154,7 @@ function newWorker(): Worker {
   return new threads.Worker(new URL('socket-thread.js', import.meta.url), { resourceLimits });
 }
 
-function post(thread: Thread, id: number, order: SocketOrder): void {
+function post(thread: Thread, id: number, order: SocketCommand): void {
   if (order.kind === 'read' && order.into !== undefined) thread.sentMemory.note(order.into.buffer);
   thread.worker.postMessage([id, order] satisfies ToThread, order.kind === 'write' ? [order.bytes.buffer] : []);
 }

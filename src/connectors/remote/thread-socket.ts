@@ -15,7 +15,7 @@ import { Duplex } from 'node:stream';
 import { copyBytes } from '../../core/copy-bytes.js';
 import type { Receiver } from './socket-reads.js';
 
-export type SocketOrder =
+export type SocketCommand =
   | { readonly kind: 'write'; readonly bytes: Uint8Array<ArrayBuffer>; readonly isAwaited: boolean }
   | { readonly kind: 'read'; readonly into: Uint8Array | undefined }
   | { readonly kind: 'destroy' };
@@ -32,7 +32,7 @@ export class ThreadSocket extends Duplex {
   /** Like `Socket.bytesRead`. */
   bytesRead = 0;
   readonly #receiver: Receiver;
-  readonly #post: (order: SocketOrder) => void;
+  readonly #post: (order: SocketCommand) => void;
   #sigalgs: string[] = [];
   #isWriteAwaited = false;
   #isThreadWaiting = false;
@@ -40,7 +40,7 @@ export class ThreadSocket extends Duplex {
   #onWritten: (() => void) | undefined;
   #onThreadDone: (() => void) | undefined;
 
-  constructor(receiver: Receiver, post: (order: SocketOrder) => void) {
+  constructor(receiver: Receiver, post: (order: SocketCommand) => void) {
     super();
     this.#receiver = receiver;
     this.#post = post;

@@ -8,7 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Catalog } from '../catalog/catalog.js';
 import type { Clock } from '../../core/clock.js';
 import { Refusal } from '../../core/error-codes.js';
-import { OUTLINE } from '../../connectors/kafka/client/requests.js';
+import { CLUSTER_METADATA } from '../../connectors/kafka/client/requests.js';
 import type { KafkaSide } from './app-options.js';
 
 /** How long a check's result is cached. `/readyz` needs no key, so this bounds the load on broker and catalog. */
@@ -68,7 +68,7 @@ function lastingFault(thrown: unknown): string | undefined {
 /** One broker is enough. The request has its own connection, so it never waits behind a slow request. */
 async function brokerFault({ cluster }: BrokerSide): Promise<string | undefined> {
   try {
-    await cluster.send(undefined, OUTLINE, 'readiness');
+    await cluster.send(undefined, CLUSTER_METADATA, 'readiness');
     return undefined;
   } catch (thrown) {
     return `Broker ${cluster.name} ${(thrown as Error).message}.`;

@@ -7,7 +7,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Cluster } from '../../connectors/kafka/client/cluster.js';
-import { OUTLINE } from '../../connectors/kafka/client/requests.js';
+import { CLUSTER_METADATA } from '../../connectors/kafka/client/requests.js';
 import type { BrokerSettings } from '../../config/broker-url.js';
 import { BROKER_PAUSE_MS_MAX } from '../../core/limits/broker-limits.js';
 import { DISCOVERY_PAUSE_MS_MAX } from './limits.js';
@@ -53,7 +53,7 @@ export class Discovery {
   }
 
   private async ask(): Promise<void> {
-    const { nodes } = await this.cluster.send(undefined, OUTLINE);
+    const { nodes } = await this.cluster.send(undefined, CLUSTER_METADATA);
     const brokers = [...nodes].map(([nodeId, address]) => ({ nodeId, ...address }));
     await advertise(brokers, this.options.view);
   }

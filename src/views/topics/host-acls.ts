@@ -4,7 +4,7 @@
  */
 import { addressText, type BrokerSettings } from '../../config/broker-url.js';
 import { shellWord } from '../../core/shell-word.js';
-import { type BrokerRequest, speak } from '../../connectors/kafka/client/requests.js';
+import { type BrokerRequest, withVersions } from '../../connectors/kafka/client/requests.js';
 import { DESCRIBE_ACLS } from '../../connectors/kafka/protocol/admin-messages.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
 import { OPERATIONS } from '../../connectors/kafka/protocol/operations.js';
@@ -24,7 +24,7 @@ const NAME_LENGTH_MAX = 249;
 
 /** A search can't ask for "any host but `*`", so this lists every ACL. */
 export const ALL_ACLS: BrokerRequest<AclAnswer> = {
-  ...speak(DESCRIBE_ACLS, 1, 2).createRequest(
+  ...withVersions(DESCRIBE_ACLS, 1, 2).createRequest(
     { type: ANY, patternType: ANY, operation: ANY, permissionType: ANY },
     (reply): AclAnswer => reply,
   ),

@@ -9,7 +9,13 @@ import { JointRequests } from '../../core/joint-requests.js';
 import { shellWord } from '../../core/shell-word.js';
 import type { Cluster } from '../../connectors/kafka/client/cluster.js';
 import { GroupOffsets } from '../../connectors/kafka/client/group-offsets.js';
-import { METADATA_WITH_IDS, OUTLINE, speak, topicsNamed, VERSIONS } from '../../connectors/kafka/client/requests.js';
+import {
+  METADATA_WITH_IDS,
+  CLUSTER_METADATA,
+  withVersions,
+  topicsNamed,
+  VERSIONS,
+} from '../../connectors/kafka/client/requests.js';
 import type { BrokerRequest, TopicOutline } from '../../connectors/kafka/client/requests.js';
 import { KafkaOffsetLookup } from '../../connectors/kafka/client/offset-lookup.js';
 import { answersOf, TOPIC_RESOURCE, WRITE_LIMIT, WRITE_LOCK } from '../../connectors/kafka/client/view-topics.js';
@@ -29,13 +35,13 @@ import { type TopicOperation, topicRight } from '../../connectors/kafka/rights-k
 import { BrokerFault, tryRequest } from '../../connectors/remote/retries.js';
 
 // Brokers from 3.0 on have these versions, and name topics by id in them.
-export const CREATE = speak(admin.CREATE_TOPICS, 7, 7);
-export const GROW = speak(admin.CREATE_PARTITIONS, 3, 3);
-const DELETE = speak(admin.DELETE_TOPICS, 6, 6);
-const ALTER = speak(admin.ALTER_CONFIGS, 1, 1);
-const SETTINGS = speak(admin.DESCRIBE_CONFIGS, 1, 4);
-const ACLS = speak(admin.DESCRIBE_ACLS, 1, 2);
-const METADATA_WITH_CLUSTER_OPERATIONS = speak(METADATA, 8, 10);
+export const CREATE = withVersions(admin.CREATE_TOPICS, 7, 7);
+export const GROW = withVersions(admin.CREATE_PARTITIONS, 3, 3);
+const DELETE = withVersions(admin.DELETE_TOPICS, 6, 6);
+const ALTER = withVersions(admin.ALTER_CONFIGS, 1, 1);
+const SETTINGS = withVersions(admin.DESCRIBE_CONFIGS, 1, 4);
+const ACLS = withVersions(admin.DESCRIBE_ACLS, 1, 2);
+const METADATA_WITH_CLUSTER_OPERATIONS = withVersions(METADATA, 8, 10);
 
 /** The controller's time for a change: less than ADMIN_ANSWER_MS_MAX, so that its refusal still arrives. */
 const timeoutMs = 10_000;
@@ -159,7 +165,7 @@ export class TopicAdmin {
    * Says why Winnow's login can't fetch by topic id, as its fetch caches must. Undefined if all live brokers allow it.
    */
   async whyNoFetching(): Promise<string | undefined> {
-    const { nodes } = await this.#send(OUTLINE);
+    const { nodes } = await this.#send(CLUSTER_METADATA);
     const asked = Array.from(nodes.values(), (node) =>
       tryRequest(AbortSignal.timeout(VERSIONS_MS_MAX), () => this.#cluster.send(node, VERSIONS)),
     );
@@ -293,7 +299,7 @@ export class TopicAdmin {
 
   /** Returns a setting's value on each broker that answers. It is empty if that broker doesn't tell. */
   async brokerSettings(key: string): Promise<string[]> {
-    const { nodes } = await this.#send(OUTLINE);
+    const { nodes } = await this.#send(CLUSTER_METADATA);
     const asked = Array.from(nodes, ([id, node]) => {
       const request = SETTINGS.createRequest(
         { resources: [{ type: BROKER_RESOURCE, name: String(id), keys: [key] }] },
@@ -342,19 +348,19 @@ export class TopicAdmin {
 
   /** Asks every broker once. A cluster stops listing a dead broker within seconds. */
   async #sendToEach<Answer>(request: BrokerRequest<Answer>): Promise<{ answers: Answer[]; isEveryone: boolean }> {
-    const { nodes } = await this.#cluster.send(undefined, OUTLINE);
+    const { nodes } = await this.#cluster.send(undefined, CLUSTER_METADATA);
     const answers = await answersOf([...nodes.values()].map((node) => this.#cluster.send(node, request)));
     return { answers, isEveryone: answers.length === nodes.size };
   }
 
   #send<Answer>(request: BrokerRequest<Answer>): Promise<Answer> {
-    return this.#cluster.settled(this.#signal, () => this.#cluster.send(undefined, request));
+    return this.#cluster.withRetries(this.#signal, () => this.#cluster.send(undefined, request));
   }
 
   /** With ZooKeeper only the controller takes changes. With KRaft, Metadata names a broker that passes them on. */
   #change<One extends TopicAnswer>(request: BrokerRequest<readonly One[]>): Promise<readonly One[]> {
-    return this.#cluster.settled(this.#signal, async () => {
-      const { nodes, controllerId } = await this.#cluster.send(undefined, OUTLINE);
+    return this.#cluster.withRetries(this.#signal, async () => {
+      const { nodes, controllerId } = await this.#cluster.send(undefined, CLUSTER_METADATA);
       const verdicts = await this.#cluster.send(nodes.get(controllerId), request);
       const isLost = ({ error }: TopicAnswer): boolean =>
         error === KAFKA_ERRORS.notController || error === KAFKA_ERRORS.timedOut;
@@ -365,7 +371,7 @@ export class TopicAdmin {
 
   async #until(isDone: () => Promise<boolean>): Promise<boolean> {
     try {
-      return await this.#cluster.settled(
+      return await this.#cluster.withRetries(
         this.#signal,
         async () => (await isDone()) || Promise.reject(new BrokerFault('is behind')),
       );

@@ -33,7 +33,7 @@ async function payloadsIn(log: IggyLog): Promise<string[]> {
 /** One try, without retries. */
 async function endsIn(log: IggyLog): Promise<number[]> {
   const listed = (await log.listed(TOPIC))!;
-  return Promise.all(listed.map(async (size, partition) => (await log.confirmed({ ...TOPIC, partition }, size)).end));
+  return Promise.all(listed.map(async (size, partition) => (await log.confirmSize({ ...TOPIC, partition }, size)).end));
 }
 
 function countOf(code: number, iggy: IggyStandIn): number {

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { publicBrokerUrl } from '../../../src/config/public-url.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
-import { OUTLINE } from '../../../src/connectors/kafka/client/requests.js';
+import { CLUSTER_METADATA } from '../../../src/connectors/kafka/client/requests.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { makeIdentity } from '../../support/certificates.js';
 import { winnow } from '../../support/command.js';
@@ -51,7 +51,7 @@ afterAll(() => {
 it('says where an address comes from, unless the user has given it', async () => {
   const address = { host: '127.0.0.1', port: broker.ports[0]! };
   const ask = (cluster: Cluster) =>
-    cluster.settled(new AbortController().signal, () => cluster.send(address, OUTLINE), 0);
+    cluster.withRetries(new AbortController().signal, () => cluster.send(address, CLUSTER_METADATA), 0);
   await expect(ask(clusterAt(url))).rejects.toThrow(new RegExp(`advertises.*connect_to=127.0.0.1:${address.port}=`));
   await expect(ask(clusterAt(`kafka://127.0.0.1:${address.port}`))).rejects.toThrow(/^(?!.*advertises)/);
 });
@@ -110,7 +110,7 @@ it.each([
   for (const first of [advertised, reached]) {
     const asked = clusterAt(`kafkas://${first}?ca=${cert}&connect_to=${advertised}=${reached}`).send(
       undefined,
-      OUTLINE,
+      CLUSTER_METADATA,
     );
     expect(await asked.then(() => 'accepted', String)).toContain(outcome);
   }

@@ -5,7 +5,7 @@ import { addressText, type BrokerSettings, readBrokerUrl } from '../../../src/co
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import { BROKER_IDLE_MS_MAX, LEADER_WAIT_MS_MAX, TIME_LOOKUP_MS_MAX } from '../../../src/core/limits/broker-limits.js';
 import { KafkaLog } from '../../../src/connectors/kafka/client/kafka-log.js';
-import { OUTLINE } from '../../../src/connectors/kafka/client/requests.js';
+import { CLUSTER_METADATA } from '../../../src/connectors/kafka/client/requests.js';
 import { BrokerLog } from '../../../src/server/run/logs/broker-log.js';
 import { LeaderWait } from '../../../src/search/chunks/leader-wait.js';
 import { SearchedTopic } from '../../../src/search/searched-topic.js';
@@ -167,6 +167,6 @@ it('asks the brokers that the cluster has named once the configured one is dead,
   const log = connect();
   await log.topic(topic().name);
   killAt('Metadata', 1, () => {});
-  const { nodes } = await log.send(undefined, OUTLINE);
+  const { nodes } = await log.send(undefined, CLUSTER_METADATA);
   expect(addressText(log.addresses[0]!)).toBe(addressText(nodes.get(0)!));
 });

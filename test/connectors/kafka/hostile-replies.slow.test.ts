@@ -8,7 +8,11 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import { BrokerConnection } from '../../../src/connectors/kafka/client/connection.js';
 import { buildChunk } from '../../../src/connectors/kafka/client/log-chunk.js';
-import { batchesFrom, OUTLINE, topicsNamed } from '../../../src/connectors/kafka/client/requests.js';
+import {
+  createPartitionFetchRequest,
+  CLUSTER_METADATA,
+  topicsNamed,
+} from '../../../src/connectors/kafka/client/requests.js';
 import { METADATA } from '../../../src/connectors/kafka/protocol/messages.js';
 import { fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { RawWriter } from '../../support/kafka/raw-writer.js';
@@ -80,7 +84,7 @@ describe('a connection', () => {
   it('that was replaced answers the request that waits, and then closes', async () => {
     const reply = framed(2, new RawWriter().noTags().int32(7));
     const connection = await BrokerConnection.open(await serverOf(versions(), reply), NO_LOGIN);
-    const asked = connection.send({ ...OUTLINE, read: (body) => body.readInt32BE() });
+    const asked = connection.send({ ...CLUSTER_METADATA, read: (body) => body.readInt32BE() });
     connection.closeWhenIdle();
     expect(await asked).toBe(7);
     expect(connection.isUsable).toBe(false);
@@ -93,8 +97,8 @@ describe('a connection', () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] });
     const clock = vi.spyOn(PROCESS_CLOCK, 'nowMs').mockImplementation(() => Date.now());
     onTestFinished(() => void (vi.useRealTimers(), clock.mockRestore()));
-    await connection.send(OUTLINE);
-    const asked = connection.send(OUTLINE);
+    await connection.send(CLUSTER_METADATA);
+    const asked = connection.send(CLUSTER_METADATA);
     vi.advanceTimersByTime(79_999);
     expect(connection.isUsable).toBe(true);
     vi.advanceTimersByTime(1);
@@ -117,7 +121,11 @@ describe('a reply', () => {
   it('is read, or refused, whatever stands in it', () => {
     const random = new Seeded(fuzzSeed(20_261_224));
     const rounds = fuzzScale(20_000);
-    const fetch = batchesFrom({ topic: 'orders', topicId: 'B'.repeat(22), partition: 0, isCommitted: true }, 0, 1000);
+    const fetch = createPartitionFetchRequest(
+      { topic: 'orders', topicId: 'B'.repeat(22), partition: 0, isCommitted: true },
+      0,
+      1000,
+    );
     let refused = 0;
     for (let round = 0; round < rounds; round += 1) {
       const bytes = Buffer.from(

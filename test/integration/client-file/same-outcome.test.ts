@@ -8,7 +8,7 @@ import fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
 import { readClientFile } from '../../../src/config/client-file/client-file.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
-import { OUTLINE } from '../../../src/connectors/kafka/client/requests.js';
+import { CLUSTER_METADATA } from '../../../src/connectors/kafka/client/requests.js';
 import { issueIdentity } from '../../support/certificates.js';
 import { winnow } from '../../support/command.js';
 import { freePorts } from '../../support/free-ports.js';
@@ -144,7 +144,7 @@ async function tryWinnow(file: string): Promise<string> {
   const settings = readClientFile(file);
   if ('fault' in settings) return settings.fault;
   const cluster = new Cluster('prod', settings, 60_000);
-  const outcome = await cluster.send(undefined, OUTLINE).then(() => 'connects', String);
+  const outcome = await cluster.send(undefined, CLUSTER_METADATA).then(() => 'connects', String);
   await cluster.close();
   return outcome;
 }

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, 
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
 import { BrokerConnection } from '../../../src/connectors/kafka/client/connection.js';
-import { OUTLINE } from '../../../src/connectors/kafka/client/requests.js';
+import { CLUSTER_METADATA } from '../../../src/connectors/kafka/client/requests.js';
 import { makeIdentity } from '../../support/certificates.js';
 import { winnow } from '../../support/command.js';
 import { KAFKA_PASSWORD, KAFKA_USER } from '../../support/kafka/kafka-broker-security.js';
@@ -90,7 +90,7 @@ function clusterAt(url: string): Cluster {
 }
 
 function visit(url: string): Promise<unknown> {
-  return clusterAt(url).send(undefined, OUTLINE);
+  return clusterAt(url).send(undefined, CLUSTER_METADATA);
 }
 
 /** Asks without a pause until the third login. Only a process that was held up may need a retry. */
@@ -100,7 +100,7 @@ async function outlastLogins(url: string, beforeEachRequest = (): void => undefi
   onTestFinished(() => opened.mockRestore());
   while (opened.mock.calls.length < 3) {
     beforeEachRequest();
-    await cluster.settled(new AbortController().signal, () => cluster.send(undefined, OUTLINE));
+    await cluster.withRetries(new AbortController().signal, () => cluster.send(undefined, CLUSTER_METADATA));
   }
 }
 

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { readAddress } from '../../../src/config/broker-url.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
-import { ownQuota } from '../../../src/connectors/kafka/client/own-quota.js';
+import { fetchOwnQuota } from '../../../src/connectors/kafka/client/own-quota.js';
 import { until } from '../../views/proxy/relay/stage.js';
 import { Consumer } from '../../views/proxy/view-logs/consumer.js';
 import { freePorts } from '../../support/free-ports.js';
@@ -18,7 +18,7 @@ import { sharedBroker } from '../../support/kafka/shared-broker.js';
 async function quotaOf(address: string, clientId: string): Promise<number | undefined> {
   const settings = { addresses: [readAddress(address)!], clientId };
   const cluster = new Cluster('test', settings);
-  return ownQuota(settings, (question) => cluster.send(undefined, question)).finally(() => cluster.close());
+  return fetchOwnQuota(settings, (question) => cluster.send(undefined, question)).finally(() => cluster.close());
 }
 
 async function limit(address: string, who: QuotaEntity, rate: number): Promise<void> {

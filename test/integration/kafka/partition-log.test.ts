@@ -4,7 +4,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { KafkaLog } from '../../../src/connectors/kafka/client/kafka-log.js';
 import { PartitionLog } from '../../../src/connectors/kafka/client/partition-log.js';
-import { OUTLINE } from '../../../src/connectors/kafka/client/requests.js';
+import { CLUSTER_METADATA } from '../../../src/connectors/kafka/client/requests.js';
 import { BROKER_CHUNK_BYTES } from '../../../src/core/limits/broker-limits.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { KafkaClient } from '../../support/kafka/kafka-broker-client.js';
@@ -170,7 +170,7 @@ describe('a login', () => {
     const { address, ca } = broker.secure!;
     await expect(topicSeenBy(`kafka://${address}`)).rejects.toThrow(/speaks TLS: write kafkas:/);
     const withoutTls = clusterAt(`kafkas://${broker.address}`);
-    const asked = withoutTls.send(undefined, OUTLINE);
+    const asked = withoutTls.send(undefined, CLUSTER_METADATA);
     await expect(asked).rejects.toThrow(/If it doesn't use TLS, write kafka:/);
     await expect(topicSeenBy(`kafkas://${address}`)).rejects.toThrow(/certificate that isn't trusted/);
     const byAddress = address.replace('localhost', '127.0.0.1');

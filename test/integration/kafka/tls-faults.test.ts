@@ -12,7 +12,7 @@ import { Connection } from '../../../src/client/connection.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { readTlsFiles } from '../../../src/config/tls-files.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
-import { OUTLINE } from '../../../src/connectors/kafka/client/requests.js';
+import { CLUSTER_METADATA } from '../../../src/connectors/kafka/client/requests.js';
 import { getJson } from '../../../src/connectors/registry/request.js';
 import { type Identity, makeIdentity } from '../../support/certificates.js';
 
@@ -29,7 +29,7 @@ async function addressOf(identity?: Identity): Promise<string> {
 }
 
 function visit(url: string): Promise<unknown> {
-  return new Cluster('main', readBrokerUrl(url) as BrokerSettings).send(undefined, OUTLINE);
+  return new Cluster('main', readBrokerUrl(url) as BrokerSettings).send(undefined, CLUSTER_METADATA);
 }
 
 describe('a failed handshake', () => {

@@ -191,7 +191,7 @@ describe('a broker that is behind', () => {
     if (fate === 'lacks') topics.delete(name);
     else topics.set(name, { ...topics.get(name)!, id: 'ab'.repeat(16) });
     broker.behind.set(1, topics);
-    const settled = cluster.settled.bind(cluster);
+    const settled = cluster.withRetries.bind(cluster);
     vi.spyOn(cluster, 'settled').mockImplementation((signal, attempt) => settled(signal, attempt, 0));
   }
 

@@ -28,7 +28,7 @@ import { MissingRight, NeverReached } from './broker-fault.js';
 import { BrokerConnection, type BrokerConnectionOptions } from './connection.js';
 import { FetchConnections } from './fetch-connections.js';
 import { JointFetches } from './joint-fetches.js';
-import { type BrokerRequest, OUTLINE, type TopicOutline, topicsNamed } from './requests.js';
+import { type BrokerRequest, CLUSTER_METADATA, type TopicOutline, topicsNamed } from './requests.js';
 import { iamKeysFor } from './tokens.js';
 
 export class Cluster extends Retries {
@@ -99,7 +99,7 @@ export class Cluster extends Retries {
       if (!(thrown instanceof BrokerFault)) throw thrown;
       // The extra connections of searches may have hit the broker's connection limit, so close them.
       if (connectionName?.startsWith('fetch ') !== true) this.fetchConnectionsTo(address).shedConnections();
-      const fault = faultOfAll([[this.textOf(address), this.inOwnTerms(thrown)]]);
+      const fault = faultOfAll([[this.textOf(address), this.addClusterAdvice(thrown)]]);
       throw fault.isFinal || this.isKnown(address) ? fault : new NeverReached(fault, address);
     }
   }
@@ -138,12 +138,12 @@ export class Cluster extends Retries {
 
   /** Asks for a topic's id and leaders. Throws a {@link BrokerFault}. */
   async topic(name: string): Promise<TopicOutline> {
-    return (await this.outlines([name]))[0]!;
+    return (await this.fetchTopicOutlines([name]))[0]!;
   }
 
   /** Like {@link topic}, but calls that are made at the same time are batched into one Metadata request. */
   jointTopic(name: string): Promise<TopicOutline> {
-    return this.jointTopics.request('', name, (names) => this.outlines(names));
+    return this.jointTopics.request('', name, (names) => this.fetchTopicOutlines(names));
   }
 
   /** Like {@link jointTopic}, but a call also reuses a request for that topic that is already in flight. */
@@ -171,11 +171,11 @@ export class Cluster extends Retries {
     const { replicas = 0, brokers = [] } = (await tryRequest(signal, () => this.sharedTopic(topic))) ?? {};
     if (replicas < 2 || brokers.length === 0) return false;
     const some = this.preferredFirst(brokers).slice(0, SPARE_BROKERS_MAX);
-    return (await tryRequest(signal, () => this.sendToAny(some, OUTLINE))) !== undefined;
+    return (await tryRequest(signal, () => this.sendToAny(some, CLUSTER_METADATA))) !== undefined;
   }
 
   override refusalOf(fault: BrokerFault): Refusal {
-    return super.refusalOf(this.inOwnTerms(fault));
+    return super.refusalOf(this.addClusterAdvice(fault));
   }
 
   /**
@@ -184,7 +184,7 @@ export class Cluster extends Retries {
    */
   findKeys(signal: AbortSignal): Promise<unknown> | undefined {
     const { login } = this.options;
-    return login?.mechanism === 'aws-iam' ? this.settled(signal, () => iamKeysFor(login)) : undefined;
+    return login?.mechanism === 'aws-iam' ? this.withRetries(signal, () => iamKeysFor(login)) : undefined;
   }
 
   /** Ends all connections. */
@@ -193,7 +193,7 @@ export class Cluster extends Retries {
     return this.connections.close();
   }
 
-  private inOwnTerms(fault: BrokerFault): BrokerFault {
+  private addClusterAdvice(fault: BrokerFault): BrokerFault {
     if (fault instanceof NeverReached) return new BrokerFault(`${fault.message}. ${fault.advice}`);
     return fault instanceof MissingRight ? new BrokerFault(fault.adviceIn(this.rightsKind), true) : fault;
   }
@@ -258,7 +258,7 @@ export class Cluster extends Retries {
   private async checkCluster(address: BrokerAddress, connection: BrokerConnection): Promise<void> {
     const mayMislead = isLoopback(address.host) || this.settings.connectTo !== undefined;
     if (this.id === undefined || !mayMislead || this.isConfigured(address)) return;
-    const { id } = await connection.send(OUTLINE);
+    const { id } = await connection.send(CLUSTER_METADATA);
     if (id !== this.id)
       throw new BrokerFault(`belongs to another cluster: its cluster id is "${id}", not "${this.id}"`);
   }
@@ -282,7 +282,7 @@ export class Cluster extends Retries {
     return answer;
   }
 
-  private async outlines(names: readonly string[]): Promise<readonly TopicOutline[]> {
+  private async fetchTopicOutlines(names: readonly string[]): Promise<readonly TopicOutline[]> {
     const untilMs = PROCESS_CLOCK.nowMs() + RECENT_TOPIC_MS_MAX;
     const topics = await this.send(undefined, topicsNamed(names));
     this.noteBrokers(topics.find(({ brokers }) => brokers !== undefined)?.brokers);

@@ -81,7 +81,7 @@ export class BrokerConnection extends ReplySocket {
       throw new BrokerFault(`isn't on this machine, so ${exposed} needs TLS: use a TLS port, and kafkas://`, true);
     const logIn = options.login && (await prepareLogin(options.login, options.advice));
     const connection = new BrokerConnection(address, options);
-    return connection.greet(async () => {
+    return connection.handshake(async () => {
       connection.versions = await connection.send(VERSIONS);
       for (const api of APIS_NEEDED) connection.versionOf(api);
       if (logIn === undefined) return;

@@ -3,10 +3,10 @@ import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import type { Message } from '../protocol/fields.js';
 import * as messages from '../protocol/group-messages.js';
 import { BrokenMessage } from '../protocol/message-reader.js';
-import { type SendRequest, GROUP_LIST, speak } from './requests.js';
+import { type SendRequest, GROUP_LIST, withVersions } from './requests.js';
 
-const DESCRIBE_GROUPS = speak(messages.DESCRIBE_GROUPS, 1, 2);
-const CONSUMER_GROUP_DESCRIBE = speak(messages.CONSUMER_GROUP_DESCRIBE, 0, 0);
+const DESCRIBE_GROUPS = withVersions(messages.DESCRIBE_GROUPS, 1, 2);
+const CONSUMER_GROUP_DESCRIBE = withVersions(messages.CONSUMER_GROUP_DESCRIBE, 0, 0);
 
 export interface KafkaMember {
   readonly memberId: string;

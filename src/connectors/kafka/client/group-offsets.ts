@@ -11,12 +11,12 @@ import { groupRight } from '../rights-kind.js';
 import { COORDINATOR_ERRORS, faultOf, MissingRight } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
 import { describeGroups } from './group-members.js';
-import { type SendRequest, coordinatorOf, speak } from './requests.js';
+import { type SendRequest, coordinatorOf, withVersions } from './requests.js';
 
 // Every broker that can have views speaks these versions.
-const OFFSET_FETCH = speak(messages.OFFSET_FETCH_FULL, 8, 8);
-const COMMIT = speak(OFFSET_COMMIT, 8, 8);
-const DESCRIBE = speak(messages.DESCRIBE_GROUPS, 3, 5);
+const OFFSET_FETCH = withVersions(messages.OFFSET_FETCH_FULL, 8, 8);
+const COMMIT = withVersions(OFFSET_COMMIT, 8, 8);
+const DESCRIBE = withVersions(messages.DESCRIBE_GROUPS, 3, 5);
 
 /** A transaction has committed an offset for the partition, and hasn't ended yet. */
 const UNSTABLE_COMMIT = 88;
@@ -93,7 +93,7 @@ export class GroupOffsets {
   }
 
   #atCoordinator<Result>(work: (send: SendRequest) => Promise<Result>): Promise<Result> {
-    return this.#cluster.settled(this.#signal, async () => {
+    return this.#cluster.withRetries(this.#signal, async () => {
       const coordinator = await this.#cluster.send(undefined, coordinatorOf(this.#group));
       if (coordinator.error === KAFKA_ERRORS.groupForbidden)
         throw new MissingRight(

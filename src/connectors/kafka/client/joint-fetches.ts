@@ -10,7 +10,7 @@ import { copyBytes } from '../../../core/copy-bytes.js';
 import { JointRequests } from '../../../core/joint-requests.js';
 import { BROKER_CHUNK_BYTES, JOINT_FETCH_BYTES_MAX } from '../../../core/limits/broker-limits.js';
 import { replyMemory, reuseReplyMemory } from '../../remote/reply-memory.js';
-import { batchesOfEach, type BrokerRequest, type FetchAnswer, type PartitionFetch } from './requests.js';
+import { createFetchRequest, type BrokerRequest, type FetchAnswer, type PartitionFetch } from './requests.js';
 
 /** The signal aborts when its search has ended. */
 type WantedFetch = PartitionFetch & { readonly signal: AbortSignal };
@@ -38,10 +38,12 @@ export class JointFetches {
   /** Fetches one partition. The returned records don't share a buffer with other partitions. Throws a `BrokerFault`. */
   async fetch(leader: BrokerAddress, fetch: WantedFetch): Promise<FetchAnswer> {
     const send = (fetches: readonly WantedFetch[]): Promise<FetchAnswer[]> =>
-      this.#cluster.sendSearchFetch(leader, batchesOfEach(fetches), { isFor: fetches.map(({ signal }) => signal) });
+      this.#cluster.sendSearchFetch(leader, createFetchRequest(fetches), {
+        isFor: fetches.map(({ signal }) => signal),
+      });
     if (fetch.bytesMax > JOINT_FETCH_BYTES_MAX) return (await send([fetch]))[0]!;
     const key = [leader.host, leader.port, fetch.topicId === '', fetch.isCommitted].join(' ');
-    return this.#requests.request(key, fetch, async (fetches) => apart(await send(fetches)));
+    return this.#requests.request(key, fetch, async (fetches) => copyRecordsOut(await send(fetches)));
   }
 }
 
@@ -60,7 +62,7 @@ function canJoinRequest(
 }
 
 /** Copies each partition's records out of the reply. Otherwise one slow reader would keep the whole reply in memory. */
-function apart(answers: FetchAnswer[]): FetchAnswer[] {
+function copyRecordsOut(answers: FetchAnswer[]): FetchAnswer[] {
   if (answers.length === 1) return answers;
   let inReply: Uint8Array | undefined;
   const copies = answers.map((answer) => {

@@ -24,7 +24,7 @@ export class KafkaLog extends Cluster implements RemoteLog {
   readonly #viewRequests = new JointRequests<string, ViewTopicAnswer>((names) => names.length < JOINT_TOPICS_MAX);
 
   async topics(only: string | undefined, signal: AbortSignal): Promise<FoundTopic[]> {
-    const listed = await this.settled(signal, () => this.send(undefined, topicList(only)), LOOKUP_RETRY_MS_MAX);
+    const listed = await this.withRetries(signal, () => this.send(undefined, topicList(only)), LOOKUP_RETRY_MS_MAX);
     return listed.map(({ name, partitions }) => ({
       stream: this.name,
       topic: name,
@@ -33,7 +33,7 @@ export class KafkaLog extends Cluster implements RemoteLog {
   }
 
   partitionCount({ topic }: TopicName, signal: AbortSignal): Promise<number> {
-    return this.settled(signal, async () => {
+    return this.withRetries(signal, async () => {
       const { error, leaders } = await this.topic(topic);
       if (isNoTopic(error)) return 0;
       if (error !== KAFKA_ERRORS.none) throw faultOf(error);
@@ -56,7 +56,7 @@ export class KafkaLog extends Cluster implements RemoteLog {
 
   async isViewTopic(topic: string, isListed: boolean, signal: AbortSignal): Promise<boolean | undefined> {
     // The catalog lists it as a view, so check only that it has no record. Through Winnow's proxy it would have some.
-    if (isListed) return (await this.settled(signal, () => writtenTopics(this, [topic]))).get(topic) !== true;
+    if (isListed) return (await this.withRetries(signal, () => writtenTopics(this, [topic]))).get(topic) !== true;
     const asked = this.#viewRequests.request('', topic, async (names) => {
       const answers = await areViewTopics(this, names);
       return names.map((name) => answers.get(name)!);
@@ -69,7 +69,7 @@ export class KafkaLog extends Cluster implements RemoteLog {
     const views: string[][] = [];
     for (let at = 0; at < topics.length; at += JOINT_TOPICS_MAX) {
       const request = markedViews(topics.slice(at, at + JOINT_TOPICS_MAX));
-      views.push(await this.settled(signal, () => this.send(undefined, request), LOOKUP_RETRY_MS_MAX));
+      views.push(await this.withRetries(signal, () => this.send(undefined, request), LOOKUP_RETRY_MS_MAX));
     }
     return views.flat();
   }

@@ -74,7 +74,7 @@ function loginBy(
   secret: string,
   advice: LoginAdvice,
   refusal: Refusal,
-  talk: (exchange: Exchange) => Promise<unknown>,
+  authenticate: (exchange: Exchange) => Promise<unknown>,
 ): LogIn {
   const name = kafkaMechanismOf(login);
   return async (send) => {
@@ -84,7 +84,7 @@ function loginBy(
       throw new BrokerFault(`doesn't accept authentication with ${name}. It accepts: ${others}`, true);
     }
     let lifeMs = 0;
-    await talk(async (message) => {
+    await authenticate(async (message) => {
       const answer = await send(SASL_AUTHENTICATE.createRequest({ bytes: Buffer.from(message) }, (reply) => reply));
       if (answer.error === KAFKA_ERRORS.wrongPassword) throw refusal(answer.errorMessage);
       if (answer.error !== KAFKA_ERRORS.none)

@@ -41,7 +41,7 @@ import {
   LOG_END,
   LOG_START,
   offsetsAt,
-  offsetsOfEach,
+  createListOffsetsRequest,
 } from './requests.js';
 import {
   isNoTopic,
@@ -49,7 +49,7 @@ import {
   type ListedOffset,
   type ListedOffsets,
   NEWEST,
-  OUTLINE,
+  CLUSTER_METADATA,
   printedId,
   type BrokerRequest,
   type TopicOutline,
@@ -132,8 +132,8 @@ export class KafkaOffsetLookup implements OffsetLookup {
     // A lookup by timestamp has a longer timeout. If this attempt has outlasted the retry period, don't try again.
     if (PROCESS_CLOCK.nowMs() - startedAtMs > LOOKUP_ANSWER_MS_MAX + LOOKUP_RETRY_MS_MAX) return found;
     const ranges = wanted?.indexes?.map((index) => found.partitions[index]) ?? found.partitions;
-    const mayPass = wanted && ranges.some((range) => range instanceof Refusal && range.problem.retryable !== false);
-    if (!mayPass || this.#disconnected.aborted || (this.#pausedMs += PAUSE_MS) > LOOKUP_RETRY_MS_MAX) return found;
+    const isTemporary = wanted && ranges.some((range) => range instanceof Refusal && range.problem.retryable !== false);
+    if (!isTemporary || this.#disconnected.aborted || (this.#pausedMs += PAUSE_MS) > LOOKUP_RETRY_MS_MAX) return found;
     return pause(PAUSE_MS).then(() => this.ranges(name, wanted));
   }
 
@@ -249,7 +249,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
   ): Promise<ListedOffsets> {
     const key = [leader.host, leader.port, isCommitted, timeMs].join(' ');
     return (isTime(timeMs) ? this.#timeRequests : this.#offsetRequests).request(key, { topic, indexes }, (asked) =>
-      this.#cluster.sendListOffsets(leader, offsetsOfEach(asked, isCommitted, timeMs)),
+      this.#cluster.sendListOffsets(leader, createListOffsetsRequest(asked, isCommitted, timeMs)),
     );
   }
 
@@ -372,7 +372,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
   }
 
   async #listGroups(): Promise<GroupLists> {
-    const { nodes } = await this.#send(undefined, OUTLINE);
+    const { nodes } = await this.#send(undefined, CLUSTER_METADATA);
     return new Map(Array.from(nodes.values(), (node) => [node, this.#send(node, GROUP_LIST)]));
   }
 
@@ -402,7 +402,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
       // Only an IAM login awaits here. An await for every login would keep simultaneous lookups from sharing a request.
       if (keys !== undefined) await keys;
       late = AbortSignal.timeout(LOOKUP_ANSWER_MS_MAX + (tried.length - 1) * BROKER_TURN_MS);
-      return await unlessAborted(late, this.#cluster.settled(this.#disconnected, send, LOOKUP_RETRY_MS_MAX));
+      return await unlessAborted(late, this.#cluster.withRetries(this.#disconnected, send, LOOKUP_RETRY_MS_MAX));
     } catch (thrown) {
       this.#down.set(key, late?.aborted || this.#disconnected.aborted ? this.#tooLate(tried) : asRefusal(thrown));
       throw this.#down.get(key)!;

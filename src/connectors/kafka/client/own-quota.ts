@@ -2,16 +2,16 @@
 import type { BrokerSettings } from '../../../config/broker-url.js';
 import { DESCRIBE_CLIENT_QUOTAS } from '../protocol/admin-messages.js';
 import { CLIENT_ID } from './connection.js';
-import { type SendRequest, speak } from './requests.js';
+import { type SendRequest, withVersions } from './requests.js';
 
-const QUOTAS = speak(DESCRIBE_CLIENT_QUOTAS, 0, 1);
+const QUOTAS = withVersions(DESCRIBE_CLIENT_QUOTAS, 0, 1);
 const [MATCH_NAME, MATCH_DEFAULT] = [0, 1];
 
 /** A user or client id in a quota's entity. Null means the default one, and undefined that the entity has none. */
 type EntityName = string | null | undefined;
 
 /** Returns bytes per second, Infinity if there is no quota, or undefined if unknown. Throws a `BrokerFault`. */
-export async function ownQuota(settings: BrokerSettings, send: SendRequest): Promise<number | undefined> {
+export async function fetchOwnQuota(settings: BrokerSettings, send: SendRequest): Promise<number | undefined> {
   const ownUser = userOf(settings);
   if (ownUser === undefined) return undefined;
   // This is the order in which a broker looks for the quota that applies.

@@ -27,7 +27,7 @@ import { isBlank } from './fetch-ends.js';
 import { FetchPace } from './fetch-pace.js';
 import { buildChunk, findOffsetNearLast, restOfChunk } from './log-chunk.js';
 import {
-  batchesFrom,
+  createPartitionFetchRequest,
   epochEnd,
   type FetchAnswer,
   isNoTopic,
@@ -91,7 +91,7 @@ export class PartitionLog implements RemotePartition {
     const known = recent && leaderIn(recent, name.partition);
     const { topicId, leader } =
       known === undefined
-        ? await cluster.settled(signal, () => lookUpLeader(cluster, name, isOfSearch))
+        ? await cluster.withRetries(signal, () => lookUpLeader(cluster, name, isOfSearch))
         : { topicId: printedId(recent!.id), leader: known };
     const log = new PartitionLog(cluster, name, topicId, leader);
     log.isOfSearch = isOfSearch;
@@ -167,7 +167,7 @@ export class PartitionLog implements RemotePartition {
   async read(fromOffset: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk> {
     const fetch = (bytes: number) =>
       this.sendToLeader(signal, async (leader) => {
-        await this.checkUncut(leader);
+        await this.checkNotTruncated(leader);
         const found = await this.fetch(leader, fromOffset, bytes);
         if (found === undefined || 'throttleMs' in found || found.bytes.length > 0) return found;
         return fromOffset > found.logStart ? { ...found, epochs: await this.epochAt(leader, fromOffset - 1) } : found;
@@ -219,7 +219,7 @@ export class PartitionLog implements RemotePartition {
         }
         // A leader never truncates records of its own epoch, so only earlier epochs need the check.
         const isOfLeader = this.epochs.every(({ epoch }) => epoch === leader.epoch);
-        if (!isOfLeader) await this.sendToLeader(signal, (now) => this.checkUncut(now));
+        if (!isOfLeader) await this.sendToLeader(signal, (now) => this.checkNotTruncated(now));
         return this.leader === leader ? { ...chunk, epochs: this.remember(chunk.epochs ?? []) } : undefined;
       },
     };
@@ -258,7 +258,7 @@ export class PartitionLog implements RemotePartition {
     const { cluster, name, topicId, insistsOnLeader } = this;
     const { isSlowed } = this.pace;
     const manner = { isSlowed, insistsOnLeader };
-    const request = batchesFrom({ ...name, topicId }, fromOffset, bytesMax, leader.epoch, manner);
+    const request = createPartitionFetchRequest({ ...name, topicId }, fromOffset, bytesMax, leader.epoch, manner);
     const answer = await (this.isOfSearch
       ? cluster.sendSearchFetch(leader.address, request, { isSlowed })
       : cluster.sendFetch(leader.address, request, isSlowed));
@@ -266,14 +266,14 @@ export class PartitionLog implements RemotePartition {
       this.insistsOnLeader = true;
       return this.fetchOnce(leader, fromOffset, bytesMax);
     }
-    if (insistsOnLeader) this.checkSameTopic(printedId(await this.idAt(leader)));
+    if (insistsOnLeader) this.checkSameTopic(printedId(await this.fetchTopicId(leader)));
     // After a blank reply, the retry gives the broker a longer wait.
     if ('records' in answer && isBlank(answer) && !isSlowed) this.pace.noteEmpty(bytesMax);
     return this.toFetchOutcome(answer, leader, fromOffset);
   }
 
   /** Gets the topic's id from the leader. Another broker may not know yet that the topic was recreated. */
-  private async idAt({ address }: Leader): Promise<string> {
+  private async fetchTopicId({ address }: Leader): Promise<string> {
     const [outline] = await this.cluster.send(address, topicsNamed([this.name.topic]));
     if (outline!.error !== KAFKA_ERRORS.none) throw faultOf(outline!.error);
     return outline!.id;
@@ -291,7 +291,7 @@ export class PartitionLog implements RemotePartition {
     return { ...chunk, epochs: (chunk.epochs ?? []).filter(({ epoch }) => epoch <= leader.epoch) };
   }
 
-  private async checkUncut(leader: Leader): Promise<void> {
+  private async checkNotTruncated(leader: Leader): Promise<void> {
     const run = this.epochs.at(-1);
     const found = run && (await this.fetchEpochEnd(leader, run));
     if (run === undefined || found === undefined) return;
@@ -344,7 +344,7 @@ export class PartitionLog implements RemotePartition {
 
   /** Sends a request to the leader, and looks the leader up again after a failure. */
   private sendToLeader<Result>(signal: AbortSignal, send: (leader: Leader) => Promise<Result>): Promise<Result> {
-    return this.cluster.settled(signal, async () => {
+    return this.cluster.withRetries(signal, async () => {
       this.leader ??= await this.findLeader();
       try {
         return await send(this.leader);

@@ -32,7 +32,7 @@ export interface BrokerRequest<Answer> {
 export type SendRequest = <Answer>(request: BrokerRequest<Answer>) => Promise<Answer>;
 
 /** Narrows an API to some versions, and creates requests in those versions. */
-export function speak<Request, Reply>(
+export function withVersions<Request, Reply>(
   { api, request, reply }: Messages<Request, Reply>,
   oldest: number,
   newest: number,
@@ -56,22 +56,22 @@ export function speak<Request, Reply>(
 }
 
 // The oldest versions are those of Kafka 1.0, which Event Hubs speaks. Raise a newest one only if you need its fields.
-const API_VERSIONS = speak(messages.API_VERSIONS, 0, 0);
-const METADATA = speak(messages.METADATA, 4, 12);
-export const METADATA_WITH_IDS = speak(messages.METADATA, messages.METADATA_IDS_FROM, 12);
-export const LIST_OFFSETS = speak(messages.LIST_OFFSETS, 2, 8);
-const EPOCH_ENDS = speak(messages.OFFSET_FOR_LEADER_EPOCH, 2, 3);
-export const FETCH_BY_NAME = speak(messages.FETCH, 5, 12);
+const API_VERSIONS = withVersions(messages.API_VERSIONS, 0, 0);
+const METADATA = withVersions(messages.METADATA, 4, 12);
+export const METADATA_WITH_IDS = withVersions(messages.METADATA, messages.METADATA_IDS_FROM, 12);
+export const LIST_OFFSETS = withVersions(messages.LIST_OFFSETS, 2, 8);
+const EPOCH_ENDS = withVersions(messages.OFFSET_FOR_LEADER_EPOCH, 2, 3);
+export const FETCH_BY_NAME = withVersions(messages.FETCH, 5, 12);
 /** Version 13 has the topic's id instead of its name, so that it can't read another topic of the same name. */
-const FETCH = speak(messages.FETCH, 5, 13);
+const FETCH = withVersions(messages.FETCH, 5, 13);
 /** From version 11 on, a leader may name a preferred replica in place of records, even for a client without a rack. */
-export const FETCH_FROM_LEADER = speak(messages.FETCH, 5, 10);
-const FIND_COORDINATOR = speak(groupMessages.FIND_COORDINATOR, 1, 2);
-const OFFSET_FETCH = speak(groupMessages.OFFSET_FETCH_FULL, 8, 8);
-const OFFSET_FETCH_OF_ONE = speak(groupMessages.OFFSET_FETCH_FULL, 3, 7);
-const LIST_GROUPS = speak(groupMessages.LIST_GROUPS, 1, 4);
-export const SASL_HANDSHAKE = speak(messages.SASL_HANDSHAKE, 1, 1);
-export const SASL_AUTHENTICATE = speak(messages.SASL_AUTHENTICATE, 0, 1);
+export const FETCH_FROM_LEADER = withVersions(messages.FETCH, 5, 10);
+const FIND_COORDINATOR = withVersions(groupMessages.FIND_COORDINATOR, 1, 2);
+const OFFSET_FETCH = withVersions(groupMessages.OFFSET_FETCH_FULL, 8, 8);
+const OFFSET_FETCH_OF_ONE = withVersions(groupMessages.OFFSET_FETCH_FULL, 3, 7);
+const LIST_GROUPS = withVersions(groupMessages.LIST_GROUPS, 1, 4);
+export const SASL_HANDSHAKE = withVersions(messages.SASL_HANDSHAKE, 1, 1);
+export const SASL_AUTHENTICATE = withVersions(messages.SASL_AUTHENTICATE, 0, 1);
 
 /** What every broker has to speak. */
 export const APIS_NEEDED: readonly Api[] = [METADATA.api, LIST_OFFSETS.api, FETCH.api];
@@ -92,7 +92,7 @@ export interface ClusterOutline {
   readonly controllerId: number;
 }
 
-export const OUTLINE: BrokerRequest<ClusterOutline> = METADATA.createRequest(
+export const CLUSTER_METADATA: BrokerRequest<ClusterOutline> = METADATA.createRequest(
   { topics: [], createsTopics: false },
   (reply) => ({
     id: reply.clusterId ?? '',
@@ -182,8 +182,8 @@ export function isTime(timeMs: number): boolean {
 }
 
 /** Older versions would take NEWEST and LOCAL_START for real timestamps, and answer with the first record. */
-const LIST_NEWEST = speak(messages.LIST_OFFSETS, 7, 8);
-const LIST_LOCAL_START = speak(messages.LIST_OFFSETS, 8, 8);
+const LIST_NEWEST = withVersions(messages.LIST_OFFSETS, 7, 8);
+const LIST_LOCAL_START = withVersions(messages.LIST_OFFSETS, 8, 8);
 
 export type ListedOffset = { readonly error: number; readonly offset: number; readonly timeMs?: bigint };
 
@@ -196,7 +196,7 @@ export interface TopicPartitions {
 export type ListedOffsets = (index: number) => ListedOffset;
 
 /** A ListOffsets request for one timestamp in several distinct topics. The answers are in the order of `asked`. */
-export function offsetsOfEach(
+export function createListOffsetsRequest(
   asked: readonly TopicPartitions[],
   isCommitted: boolean,
   timeMs: number,
@@ -224,13 +224,13 @@ export function offsetsOfEach(
   };
 }
 
-/** Like {@link offsetsOfEach}, for one topic. */
+/** Like {@link createListOffsetsRequest}, for one topic. */
 export function offsetsAt(
   { topic, isCommitted }: Omit<KafkaPartition, 'partition'>,
   indexes: readonly number[],
   timeMs: number,
 ): BrokerRequest<ListedOffsets> {
-  return forOne(offsetsOfEach([{ topic, indexes }], isCommitted, timeMs));
+  return forOne(createListOffsetsRequest([{ topic, indexes }], isCommitted, timeMs));
 }
 
 /** A reply may have several entries for one topic. */
@@ -289,7 +289,7 @@ export interface PartitionFetch extends FetchedTopic {
   readonly leaderEpoch: number;
 }
 
-export interface FetchManner {
+export interface FetchOptions {
   /** Waits longer for remote storage. */
   readonly isSlowed?: boolean;
   /** Keeps the leader from naming a preferred replica. The request then has no topic id, so check the id afterwards. */
@@ -300,9 +300,9 @@ export interface FetchManner {
  * A Fetch request for several partitions, answered in the order of `fetches`. All must have the same isolation, and
  * either all or none a topic id. It never waits for new records, because a scan wants only those that exist now.
  */
-export function batchesOfEach(
+export function createFetchRequest(
   fetches: readonly PartitionFetch[],
-  { isSlowed, insistsOnLeader }: FetchManner = {},
+  { isSlowed, insistsOnLeader }: FetchOptions = {},
 ): BrokerRequest<FetchAnswer[]> {
   const ids = new Map(fetches.map(({ topic, topicId }) => [topic, topicId]));
   const asked = [...ids].map(([name, topicId]) => ({
@@ -340,15 +340,15 @@ export function batchesOfEach(
   });
 }
 
-/** Like {@link batchesOfEach}, for one partition. */
-export function batchesFrom(
+/** Like {@link createFetchRequest}, for one partition. */
+export function createPartitionFetchRequest(
   partition: KafkaPartition & FetchedTopic,
   fromOffset: number,
   bytesMax: number,
   leaderEpoch = -1,
-  manner: FetchManner = {},
+  manner: FetchOptions = {},
 ): BrokerRequest<FetchAnswer> {
-  return forOne(batchesOfEach([{ ...partition, fromOffset, bytesMax, leaderEpoch }], manner));
+  return forOne(createFetchRequest([{ ...partition, fromOffset, bytesMax, leaderEpoch }], manner));
 }
 
 /** The protocol types of groups that read topics, unlike Kafka Connect's. A group that only commits has the type ''. */

@@ -54,7 +54,7 @@ interface Issued {
 const SHARED = new WeakMap<TokenEndpoint, { issued?: Issued | undefined; next?: Promise<Issued> | undefined }>();
 
 /** The endpoints that have rejected the secret as it is, and accepted it percent-encoded. */
-const DECODING = new WeakSet<TokenEndpoint>();
+const NEEDS_ENCODED_SECRET = new WeakSet<TokenEndpoint>();
 
 /** Throws a {@link BrokerFault}. */
 export async function tokenFor({ source }: Pick<TokenLogin, 'source'>): Promise<BearerToken> {
@@ -124,13 +124,13 @@ async function request(endpoint: TokenEndpoint): Promise<Issued> {
 /** Sends the secret verbatim if the client file says so. If that is rejected, tries it percent-encoded too. */
 async function postEitherWay(endpoint: TokenEndpoint): ReturnType<typeof post> {
   const encoded = { ...endpoint, isVerbatim: false };
-  if (!endpoint.isVerbatim || DECODING.has(endpoint)) return post(encoded);
+  if (!endpoint.isVerbatim || NEEDS_ENCODED_SECRET.has(endpoint)) return post(encoded);
   const first = await post(endpoint);
   // A stray % makes some decoders fail with 500.
   if (![400, 401, 403, 500].includes(first[0])) return first;
   const second = await post(encoded);
   if (second[0] !== 200) return first;
-  DECODING.add(endpoint);
+  NEEDS_ENCODED_SECRET.add(endpoint);
   return second;
 }
 

@@ -8,11 +8,11 @@ import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { topicRight } from '../rights-kind.js';
 import { faultOf, MissingRight } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
-import { type BrokerRequest, speak, type TopicOutline, topicsNamed } from './requests.js';
+import { type BrokerRequest, withVersions, type TopicOutline, topicsNamed } from './requests.js';
 import { TOPIC_RESOURCE } from './view-topics.js';
 
-const DESCRIBE = speak(DESCRIBE_CONFIGS, 1, 4);
-const LOG_DIRS = speak(DESCRIBE_LOG_DIRS, 0, 2);
+const DESCRIBE = withVersions(DESCRIBE_CONFIGS, 1, 4);
+const LOG_DIRS = withVersions(DESCRIBE_LOG_DIRS, 0, 2);
 
 /** A list of `delete`, `compact` or both. */
 const CLEANUP_POLICY = 'cleanup.policy';
@@ -42,7 +42,7 @@ export function isCompacted(cluster: Cluster, name: string, signal: AbortSignal)
     if (error !== KAFKA_ERRORS.none) throw faultOf(error);
     return values?.get(CLEANUP_POLICY)?.includes('compact') === true;
   };
-  return cluster.settled(signal, send, LOOKUP_RETRY_MS_MAX);
+  return cluster.withRetries(signal, send, LOOKUP_RETRY_MS_MAX);
 }
 
 /** Returns each topic's storage, in the order of `names`, as far as it is known when `until` aborts. No retries. */

@@ -9,7 +9,7 @@ import { BrokerFault } from '../../remote/retries.js';
 import { DESCRIBE_CONFIGS } from '../protocol/admin-messages.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import type { Cluster } from './cluster.js';
-import { isNoTopic, LIST_OFFSETS, LOG_END, speak, topicsNamed } from './requests.js';
+import { isNoTopic, LIST_OFFSETS, LOG_END, withVersions, topicsNamed } from './requests.js';
 import type { BrokerRequest, TopicOutline } from './requests.js';
 
 /** The setting for the largest batch that a topic accepts. */
@@ -28,7 +28,7 @@ export const TOPIC_RESOURCE = 2;
 export const SET_ON_TOPIC = 1;
 
 // Every broker that can have views speaks this version.
-const DESCRIBE = speak(DESCRIBE_CONFIGS, 4, 4);
+const DESCRIBE = withVersions(DESCRIBE_CONFIGS, 4, 4);
 
 /**
  * | answer       | meaning                                                                                  |

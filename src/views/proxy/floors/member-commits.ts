@@ -1,5 +1,5 @@
 /** Reads and writes a group's commits on its member's own connection, and so with that member's rights. */
-import { type SendRequest, speak } from '../../../connectors/kafka/client/requests.js';
+import { type SendRequest, withVersions } from '../../../connectors/kafka/client/requests.js';
 import { type Commit, commitOf, floorOf } from '../../../connectors/kafka/floor.js';
 import { OFFSET_COMMIT } from '../../../connectors/kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
@@ -7,10 +7,10 @@ import { CONSUMER_GROUP_DESCRIBE, OFFSET_FETCH_FULL } from '../../../connectors/
 import type { Assigned, Member } from './membership.js';
 
 /** Version 7 is the first that tells of pending transactions, and the last with one group. */
-const OFFSET_FETCH_OF_ONE = speak(OFFSET_FETCH_FULL, 1, 7);
+const OFFSET_FETCH_OF_ONE = withVersions(OFFSET_FETCH_FULL, 1, 7);
 /** KIP-848 needs version 9, and version 10 has ids in place of names. */
-const COMMIT = speak(OFFSET_COMMIT, 2, 9);
-const DESCRIBE = speak(CONSUMER_GROUP_DESCRIBE, 0, 0);
+const COMMIT = withVersions(OFFSET_COMMIT, 2, 9);
+const DESCRIBE = withVersions(CONSUMER_GROUP_DESCRIBE, 0, 0);
 
 export interface PartitionCommit extends Commit {
   readonly index: number;

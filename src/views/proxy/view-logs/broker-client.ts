@@ -12,7 +12,7 @@ import { JointRequests } from '../../../core/joint-requests.js';
 import { BROKER_THROTTLE_MS_MAX, JOINT_TOPICS_MAX } from '../../../core/limits/broker-limits.js';
 import type { Cluster } from '../../../connectors/kafka/client/cluster.js';
 import { isBlank } from '../../../connectors/kafka/client/fetch-ends.js';
-import { ownQuota } from '../../../connectors/kafka/client/own-quota.js';
+import { fetchOwnQuota } from '../../../connectors/kafka/client/own-quota.js';
 import { METADATA_WITH_IDS, type TopicOutline, topicsNamed } from '../../../connectors/kafka/client/requests.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import { FETCH, FETCH_TOPIC_IDS_FROM } from '../../../connectors/kafka/protocol/messages.js';
@@ -167,7 +167,7 @@ export class BrokerClient {
     if (this.#clock.nowMs() < this.#quotaDueAtMs) return;
     this.#quotaDueAtMs = this.#clock.nowMs() + QUOTA_ASKED_MS;
     try {
-      const quota = await ownQuota(this.#options.settings.broker, async (request) => {
+      const quota = await fetchOwnQuota(this.#options.settings.broker, async (request) => {
         await this.ready('quota');
         return this.#cluster.send(this.#broker, request, 'quota');
       });

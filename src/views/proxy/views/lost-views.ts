@@ -111,7 +111,7 @@ export class LostViews {
   async #settle(findings: ReadonlyMap<string, Finding>): Promise<void> {
     const { cluster, clock, stopped, onFault } = this.#options;
     try {
-      await cluster.settled(stopped, () => this.#checkTopics(findings), this.#isFailing ? 0 : longWaitMs);
+      await cluster.withRetries(stopped, () => this.#checkTopics(findings), this.#isFailing ? 0 : longWaitMs);
       this.#isFailing = false;
     } catch (thrown) {
       this.#isFailing = true;

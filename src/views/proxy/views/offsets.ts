@@ -9,7 +9,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import type { KafkaTopics } from '../../../server/catalog/views/views.js';
 import { PROCESS_CLOCK } from '../../../core/clock.js';
-import { speak } from '../../../connectors/kafka/client/requests.js';
+import { withVersions } from '../../../connectors/kafka/client/requests.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import type { ValueOf } from '../../../connectors/kafka/protocol/fields.js';
 import { ifReadable } from '../../../connectors/kafka/protocol/message-reader.js';
@@ -219,7 +219,10 @@ async function sendAsWinnow(
   const { version } = call.request;
   const topics = bases.map((base) => ({ ...base, partitions: base.partitions.map((one) => ({ ...one, tags: [] })) }));
   const asked = { ...request, replicaId: CONSUMER_ID, topics, tags: [] };
-  const brokerRequest = speak(messagesOf(call.request), version, version).createRequest(asked, (reply) => reply.topics);
+  const brokerRequest = withVersions(messagesOf(call.request), version, version).createRequest(
+    asked,
+    (reply) => reply.topics,
+  );
   const answered = (await call.privateBases.send(call.broker(), brokerRequest, purpose)) ?? [];
   return answered.filter(({ partitions }) => partitions.every(({ error }) => error !== KAFKA_ERRORS.topicForbidden));
 }

@@ -53,7 +53,7 @@ describe("Winnow's own login", () => {
       cluster: {
         send: (...args) => (seen.failures-- > 0 ? Promise.reject(new BrokerFault('is down')) : cluster.send(...args)),
         // Three tries stand for the time of its retries.
-        settled: async (_, attempt, retryMsMax) =>
+        withRetries: async (_, attempt, retryMsMax) =>
           (retryMsMax === 0 ? attempt() : attempt().catch(attempt).catch(attempt)).catch((fault: BrokerFault) => {
             throw cluster.refusalOf(fault);
           }),
