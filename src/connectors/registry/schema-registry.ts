@@ -18,7 +18,7 @@ import {
   REGISTRY_LIKELY_IDS_AHEAD,
   REGISTRY_MISSES_OF_ALL,
   REGISTRY_MISSES_PER_TOPIC,
-  REGISTRY_SPARE_MISSES_OF_ALL,
+  REGISTRY_LIKELY_MISSES_OF_ALL,
   REGISTRY_LIKELY_MISSES_PER_TOPIC,
 } from '../../core/limits/registry-limits.js';
 import type { Diagnosis } from '../../core/record/diagnosis.js';
@@ -60,7 +60,7 @@ export class SchemaRegistry {
     this.api = settings.glue === undefined ? new ConfluentApi(connection) : new GlueApi(connection, settings.glue);
     this.clock = clock;
     this.misses = new MissBudget(clock, REGISTRY_MISSES_PER_TOPIC, REGISTRY_MISSES_OF_ALL);
-    this.spareMisses = new MissBudget(clock, REGISTRY_LIKELY_MISSES_PER_TOPIC, REGISTRY_SPARE_MISSES_OF_ALL);
+    this.spareMisses = new MissBudget(clock, REGISTRY_LIKELY_MISSES_PER_TOPIC, REGISTRY_LIKELY_MISSES_OF_ALL);
     this.subjects = new SchemaSubjects(this.api, clock);
     this.earlier = new EarlierVersions(this.api, clock, (name) => this.lookUp(name));
     setMaxListeners(REGISTRY_FETCHES_MAX, this.closing.signal);

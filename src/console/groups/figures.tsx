@@ -55,7 +55,7 @@ export function Tiles({ status }: { status: GroupOrViewStatus }): VNode {
                 (isTable(status) ? ', deletes included.' : '.')}
           </Tile>
         )}
-        {isView(status) && status.fetching && <SparedTile view={status} fetching={status.fetching} />}
+        {isView(status) && status.fetching && <BrokerTrafficTile view={status} fetching={status.fetching} />}
         <Tile title="Left out" figure={countText(leftOutOf(status))}>
           {reasonsText(status.left_out ?? {}) || "Records that the filter couldn't evaluate"}
         </Tile>
@@ -100,7 +100,7 @@ function AboutFigures({ status, isInKafka }: { status: GroupOrViewStatus; isInKa
   );
 }
 
-function SparedTile({ view, fetching }: { view: ViewStatus; fetching: ViewFetching }): VNode {
+function BrokerTrafficTile({ view, fetching }: { view: ViewStatus; fetching: ViewFetching }): VNode {
   const { mode, bytes_spared: spared } = fetching;
   return (
     <Tile title="Broker traffic saved" figure={bytesText(mode === 'off' ? 0 : spared)}>

@@ -141,12 +141,12 @@ function measured(
  */
 export function widthsOf(columns: readonly Column[], totalPx: number, set: ReadonlyMap<string, number>): number[] {
   const widths = columns.map(({ name, least }) => set.get(name) ?? pixelsOf(least));
-  let spare = Math.max(0, totalPx - sumOf(widths));
+  let remainingPx = Math.max(0, totalPx - sumOf(widths));
   return columns.map(({ name, wanted }, at) => {
     const width = widths[at]!;
     if (set.has(name)) return width;
-    const more = at === columns.length - 1 ? spare : Math.min(spare, pixelsOf(wanted) - width);
-    spare -= more;
+    const more = at === columns.length - 1 ? remainingPx : Math.min(remainingPx, pixelsOf(wanted) - width);
+    remainingPx -= more;
     return width + more;
   });
 }
@@ -154,11 +154,11 @@ export function widthsOf(columns: readonly Column[], totalPx: number, set: Reado
 /** Widths for phones, where the last column has a line of its own. The others share a line, and the widest are cut. */
 export function stackedWidthsOf(columns: readonly Column[], totalPx: number): number[] {
   const [first = 0, ...others] = columns.slice(0, -1).map(({ wanted }) => pixelsOf(wanted));
-  let spare = totalPx - first;
-  let widest = spare;
+  let remainingPx = totalPx - first;
+  let widest = remainingPx;
   for (const [at, width] of others.toSorted((a, b) => a - b).entries()) {
-    widest = Math.min(width, Math.floor(spare / (others.length - at)));
-    spare -= widest;
+    widest = Math.min(width, Math.floor(remainingPx / (others.length - at)));
+    remainingPx -= widest;
   }
   return [first, ...others.map((width) => Math.min(width, widest)), totalPx];
 }

@@ -96,7 +96,7 @@ function unquoted(token: string, start: number): Pick<Scalar, 'value' | 'placeOf
 export function excerptStart([first]: readonly Highlight[], visibleLength: number): number {
   if (first === undefined || first.to <= visibleLength) return 0;
   if (first.to - first.memberAt <= visibleLength) return first.memberAt;
-  const spare = Math.max(0, visibleLength - (first.to - first.from));
+  const contextLength = Math.max(0, visibleLength - (first.to - first.from));
   // Don't replace only an opening quote by an ellipsis, which would save nothing.
-  return first.from <= 1 ? 0 : first.from - Math.floor(spare / 3);
+  return first.from <= 1 ? 0 : first.from - Math.floor(contextLength / 3);
 }

@@ -86,7 +86,7 @@ export const TIME_LOOKUP_PARTITIONS_MAX = 50;
 export const BROKER_TURN_MS = 1_000;
 
 /** Brokers remembered from metadata, in case the configured ones die. A cluster rarely survives losing over two. */
-export const SPARE_BROKERS_MAX = 3;
+export const FALLBACK_BROKERS_MAX = 3;
 
 /** Silence after which TCP checks that a broker still exists, in ms. That also keeps gateways from dropping the connection. */
 export const BROKER_KEEP_ALIVE_MS = 20_000;

@@ -41,7 +41,7 @@ export const WHOLE_BATCH_BYTES_MIN = 8 * KIB;
 export const JOINED_SPAN_BYTES_MAX = 256 * KIB;
 
 /** The memory that a worker keeps for writing filtered batches. It is as much as one pass writes for its sharers. */
-export const SPARE_BATCH_BYTES_MAX = 8 * MIB;
+export const BATCH_BUFFER_BYTES_KEPT = 8 * MIB;
 
 /** A smaller result is copied between threads, which is then cheaper than to transfer it. */
 export const FETCH_TRANSFER_BYTES_MIN = 16 * KIB;

@@ -327,7 +327,7 @@ export const EVALUATIONS_BETWEEN_CHECKS = 64;
 export const PAGE_BYTES_FIRST = 2 * KIB;
 
 /** The largest page buffer that a worker keeps for reuse: 1,000 records of a kilobyte. */
-export const SPARE_PAGE_BYTES_MAX = 1 * MIB;
+export const REUSED_PAGE_BYTES_MAX = 1 * MIB;
 
 /**
  * The most bytes that one scan's open pages hold before they are flushed (docs/contract/scan-protocol.md §1), and that

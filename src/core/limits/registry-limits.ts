@@ -23,7 +23,7 @@ export const REGISTRY_MISSES_OF_ALL = { burst: 256, perSecond: 16 } as const;
 
 /** An extra allowance, only for likely ids (see below). Random ids from garbage almost never use it up. */
 export const REGISTRY_LIKELY_MISSES_PER_TOPIC = { burst: 16, perSecond: 1 } as const;
-export const REGISTRY_SPARE_MISSES_OF_ALL = { burst: 64, perSecond: 4 } as const;
+export const REGISTRY_LIKELY_MISSES_OF_ALL = { burst: 64, perSecond: 4 } as const;
 
 /** Registries count ids upwards, so an id is likely if it is at most this far above the highest that was found. */
 export const REGISTRY_LIKELY_IDS_AHEAD = 1000;

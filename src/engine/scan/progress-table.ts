@@ -96,11 +96,11 @@ export class ProgressTable {
     this.count = cells.length / COLUMNS;
   }
 
-  /** A table of filters that have seen nothing yet. It takes the memory of `spare` if that is large enough. */
-  static startingAt(starts: readonly RowStart[], spare?: ArrayBuffer): ProgressTable {
+  /** A table of filters that have seen nothing yet. It takes the memory of `reusable` if that is large enough. */
+  static startingAt(starts: readonly RowStart[], reusable?: ArrayBuffer): ProgressTable {
     const length = starts.length * COLUMNS;
-    const fits = spare !== undefined && spare.byteLength >= length * Float64Array.BYTES_PER_ELEMENT;
-    const table = new ProgressTable(fits ? new Float64Array(spare, 0, length).fill(0) : new Float64Array(length));
+    const fits = reusable !== undefined && reusable.byteLength >= length * Float64Array.BYTES_PER_ELEMENT;
+    const table = new ProgressTable(fits ? new Float64Array(reusable, 0, length).fill(0) : new Float64Array(length));
     for (let filter = 0; filter < starts.length; filter++) table.begin(filter, starts[filter]!);
     return table;
   }

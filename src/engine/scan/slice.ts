@@ -155,7 +155,7 @@ export class SliceRunner {
   /** Counts the matches of the current slice, if the scan has `countBy`. */
   private counter: Counter | undefined;
   /** The buffer of a finished scan's progress table, kept so that the next sparse scan can reuse it. */
-  private spareTable: ArrayBuffer | undefined;
+  private reusableTable: ArrayBuffer | undefined;
 
   constructor(deps: SliceDeps) {
     this.deps = deps;
@@ -404,7 +404,7 @@ export class SliceRunner {
    * 1,000 filters has 400 kB. A new one for each request makes both threads spend half their time collecting garbage.
    */
   private finishAndKeepTable(changes: FilterChange[], table: ProgressTable): Pick<ScanState, 'changes' | 'table'> {
-    this.spareTable = table.cells.buffer;
+    this.reusableTable = table.cells.buffer;
     const withTotals = changes.map((change) => ({ ...change, totals: table.totals(change.filter) }));
     return { changes: withTotals, table: new Float64Array(0) };
   }
@@ -446,8 +446,8 @@ export class SliceRunner {
   /** Checks the continuations, opens every segment that may be read, and finds where to start. */
   private createFirstState(sources: SliceSources, scan: CompiledScan): { state: ScanState; refused?: RefusedFilter[] } {
     const { starts, refused } = findStarts(scan, this.deps.continuationKeys);
-    const table = ProgressTable.startingAt(starts, scan.spec.isSparse && this.spareTable);
-    if (table.cells.buffer === this.spareTable) this.spareTable = undefined;
+    const table = ProgressTable.startingAt(starts, scan.spec.isSparse && this.reusableTable);
+    if (table.cells.buffer === this.reusableTable) this.reusableTable = undefined;
     const seeksLast = starts.some(({ start }) => start.at === 'last');
     const lowest = starts.reduce((low, _, i) => Math.min(low, table.wantsFrom(i)), OFFSET_MAX);
     const opened = scan.spec.segments.map((segment, index) =>

@@ -16,7 +16,7 @@ import { JOINT_TOPICS_MAX, RECENT_TOPIC_MS_MAX, RECENT_TOPICS_KEPT } from '../..
 import {
   CLUSTER_FETCH_CONNECTIONS_MAX,
   FETCH_CONNECTIONS_MAX,
-  SPARE_BROKERS_MAX,
+  FALLBACK_BROKERS_MAX,
 } from '../../../core/limits/broker-limits.js';
 import { isLoopback } from '../../../core/loopback.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
@@ -42,7 +42,7 @@ export class Cluster extends Retries {
   private id: string | undefined;
   private readonly rightsKind: RightsKind;
   /** Some other brokers from the cluster's metadata, to try if the bootstrap addresses are down. */
-  private spare: readonly BrokerAddress[] = [];
+  private fallbackBrokers: readonly BrokerAddress[] = [];
   private readonly options: Omit<BrokerConnectionOptions, 'tls'>;
   private readonly tls: FollowedTls | undefined;
   /** By `HOST:PORT` and connection name. */
@@ -73,7 +73,7 @@ export class Cluster extends Retries {
 
   /** The brokers for a request that any of them can answer, in the order in which they are tried. */
   get addresses(): readonly BrokerAddress[] {
-    return this.preferredFirst([...this.settings.addresses, ...this.spare]);
+    return this.preferredFirst([...this.settings.addresses, ...this.fallbackBrokers]);
   }
 
   /** True if some broker is so far away that a search needs several connections to it. */
@@ -170,7 +170,7 @@ export class Cluster extends Retries {
   async mayElect({ topic }: { readonly topic: string }, signal: AbortSignal): Promise<boolean> {
     const { replicas = 0, brokers = [] } = (await tryRequest(signal, () => this.sharedTopic(topic))) ?? {};
     if (replicas < 2 || brokers.length === 0) return false;
-    const some = this.preferredFirst(brokers).slice(0, SPARE_BROKERS_MAX);
+    const some = this.preferredFirst(brokers).slice(0, FALLBACK_BROKERS_MAX);
     return (await tryRequest(signal, () => this.sendToAny(some, CLUSTER_METADATA))) !== undefined;
   }
 
@@ -301,7 +301,8 @@ export class Cluster extends Retries {
   }
 
   private noteBrokers(brokers: readonly BrokerAddress[] | undefined): void {
-    this.spare = brokers?.filter((one) => !this.isConfigured(one)).slice(0, SPARE_BROKERS_MAX) ?? this.spare;
+    this.fallbackBrokers =
+      brokers?.filter((one) => !this.isConfigured(one)).slice(0, FALLBACK_BROKERS_MAX) ?? this.fallbackBrokers;
   }
 
   private noteThrottle(ms: number): void {

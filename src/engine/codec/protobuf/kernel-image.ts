@@ -21,7 +21,7 @@ const HEADER_WORDS = 7;
 /** A group is a stack entry in which the kernel collects the occurrences of one field. It is not a Protobuf group. */
 const GROUP_BYTES = 16;
 /** Each level of nesting needs a group for each of its fields, and at most this many for work in progress. */
-const SPARE_GROUPS = 8;
+const SCRATCH_GROUPS = 8;
 
 export interface ProtobufImage {
   readonly bytes: Uint8Array;
@@ -80,7 +80,7 @@ export function protobufImage(
 
 /** Returns the most bytes that the stack of groups needs. A field has a group only if it takes 2+ payload bytes. */
 function stackBytes(levels: number, widest: number, { maxPayloadBytes }: DecoderLimits): number {
-  return (Math.min(levels * widest, maxPayloadBytes / 2) + levels * SPARE_GROUPS) * GROUP_BYTES;
+  return (Math.min(levels * widest, maxPayloadBytes / 2) + levels * SCRATCH_GROUPS) * GROUP_BYTES;
 }
 
 function newBudget(): (words: number) => void {

@@ -124,9 +124,9 @@ class Anchored implements ByteTest {
   test(bytes: Uint8Array, start: number, end: number): boolean {
     const literal = this.#literal;
     const fold = this.#fold;
-    const spare = end - start - literal.length;
-    if (spare < 0 || (spare > 0 && this.#kind === 'equals')) return false;
-    const from = this.#kind === 'suffix' ? start + spare : start;
+    const extraBytes = end - start - literal.length;
+    if (extraBytes < 0 || (extraBytes > 0 && this.#kind === 'equals')) return false;
+    const from = this.#kind === 'suffix' ? start + extraBytes : start;
     for (let i = 0; i < literal.length; i++) if (fold[bytes[from + i]!] !== literal[i]) return false;
     return true;
   }

@@ -114,8 +114,8 @@ class BlockPruner {
   private readonly everyRow: RowSet;
   /** The rows that are candidates of every filter. No further conditions are evaluated on them. */
   private readonly candidates: RowSet;
-  private spare = new Int32Array(0);
-  private spareUsed = 0;
+  private setPool = new Int32Array(0);
+  private setPoolUsed = 0;
   private readonly answers: (Answers | undefined)[] = [];
   private readonly columns: readonly LoadedColumn[];
   private readonly plan: ColumnPlan;
@@ -271,11 +271,11 @@ class BlockPruner {
   /** Returns an empty set. PERF: it is cut from a pool, since a new typed array costs about a microsecond. */
   private noRows(): RowSet {
     const words = this.everyRow.length;
-    if (this.spareUsed + words > this.spare.length) {
-      this.spare = new Int32Array(SETS_AT_ONCE * words);
-      this.spareUsed = 0;
+    if (this.setPoolUsed + words > this.setPool.length) {
+      this.setPool = new Int32Array(SETS_AT_ONCE * words);
+      this.setPoolUsed = 0;
     }
-    return this.spare.subarray(this.spareUsed, (this.spareUsed += words));
+    return this.setPool.subarray(this.setPoolUsed, (this.setPoolUsed += words));
   }
 }
 

@@ -6,7 +6,7 @@
  * collections. So the worker keeps one such buffer for reuse.
  */
 import { copyBytes } from '../../../core/copy-bytes.js';
-import { SPARE_PAGE_BYTES_MAX } from '../../../core/limits/limits.js';
+import { REUSED_PAGE_BYTES_MAX } from '../../../core/limits/limits.js';
 import { PAGE_HEAD_BYTES, PAGE_TAIL_BYTES, SHARED_PAGE_BYTES_MIN } from '../../../core/limits/page-limits.js';
 import { isShared, type PageMemory } from '../../../core/page-memory.js';
 
@@ -18,7 +18,7 @@ interface LatePage {
 export class PageBuffers {
   private readonly shared: PageMemory | undefined;
   private holder: number | undefined;
-  private spare: Uint8Array | null = null;
+  private reusableBuffer: Uint8Array | null = null;
   private readonly late: LatePage[] = [];
 
   constructor(shared?: PageMemory) {
@@ -49,18 +49,19 @@ export class PageBuffers {
   take(wanted: number): Uint8Array | null {
     const shared = this.takeShared(wanted, PAGE_HEAD_BYTES + PAGE_TAIL_BYTES);
     if (shared !== null) return shared.subarray(PAGE_HEAD_BYTES, -PAGE_TAIL_BYTES);
-    const { spare } = this;
+    const { reusableBuffer } = this;
     // Don't give the large reusable buffer to a small page: it would never outgrow that and move to shared memory.
     if (this.holder !== undefined && wanted < SHARED_PAGE_BYTES_MIN) return null;
-    if (spare === null || spare.length < wanted) return null;
-    this.spare = null;
-    return spare;
+    if (reusableBuffer === null || reusableBuffer.length < wanted) return null;
+    this.reusableBuffer = null;
+    return reusableBuffer;
   }
 
   /** Gives back a buffer of records. The caller must not use it again. */
   give(bytes: Uint8Array): void {
     if (isShared(bytes)) this.shared!.free(this.holder!, bytes);
-    else if (bytes.length <= SPARE_PAGE_BYTES_MAX && bytes.length > (this.spare?.length ?? 0)) this.spare = bytes;
+    else if (bytes.length <= REUSED_PAGE_BYTES_MAX && bytes.length > (this.reusableBuffer?.length ?? 0))
+      this.reusableBuffer = bytes;
   }
 
   /** Returns memory for an encoded page. The caller must write all of it. */

@@ -14,7 +14,7 @@ import {
   AUTO_PACKED_BYTES_MIN,
   JOINED_BYTES_MAX,
   PACKED_BYTES_MIN,
-  SPARE_BATCH_BYTES_MAX,
+  BATCH_BUFFER_BYTES_KEPT,
   WHOLE_BATCH_BYTES_MIN,
 } from '../../../core/limits/fetch-filter-limits.js';
 import { crc32cOf } from '../checksum.js';
@@ -65,8 +65,8 @@ const NOTHING = new Uint8Array(0);
 const NO_VIEW = new DataView(NOTHING.buffer);
 
 /** PERF: a pool of the output buffers of this thread's earlier passes. Allocating costs several percent of a pass. */
-const spares: DataView<ArrayBuffer>[] = [];
-let spareBytes = 0;
+const bufferPool: DataView<ArrayBuffer>[] = [];
+let pooledBytes = 0;
 /** Shared by all instances, because it keeps no state about a batch between calls. */
 const writer = new BatchWriter();
 
@@ -167,9 +167,9 @@ export class FilteredBatches {
   /** Returns the buffer to the pool. The caller must have copied `bytes` first. */
   release(): void {
     const { length } = this.#bytes;
-    if (length === 0 || spareBytes + length > SPARE_BATCH_BYTES_MAX) return;
-    spares.push(this.#view);
-    spareBytes += length;
+    if (length === 0 || pooledBytes + length > BATCH_BUFFER_BYTES_KEPT) return;
+    bufferPool.push(this.#view);
+    pooledBytes += length;
   }
 
   /** Returns the records of the open batch, if they are to be compressed. `codec` is the stored one. */
@@ -213,9 +213,10 @@ export class FilteredBatches {
 
   #reserve(length: number): void {
     if (length <= this.#bytes.length) return;
-    const spare = this.length === 0 ? spares.pop() : undefined;
-    spareBytes -= spare?.byteLength ?? 0;
-    this.#view = spare !== undefined && spare.byteLength >= length ? spare : new DataView(new ArrayBuffer(4 * length));
+    const pooled = this.length === 0 ? bufferPool.pop() : undefined;
+    pooledBytes -= pooled?.byteLength ?? 0;
+    this.#view =
+      pooled !== undefined && pooled.byteLength >= length ? pooled : new DataView(new ArrayBuffer(4 * length));
     const bytes = new Uint8Array(this.#view.buffer);
     bytes.set(this.#bytes.subarray(0, this.length));
     this.#bytes = bytes;

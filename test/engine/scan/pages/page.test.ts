@@ -1,6 +1,6 @@
 /** Buffers of pages: a page that gets the buffer of an earlier one holds its own bytes and no others. */
 import { describe, expect, it } from 'vitest';
-import { PAGE_BYTES_FIRST, SPARE_PAGE_BYTES_MAX } from '../../../../src/core/limits/limits.js';
+import { PAGE_BYTES_FIRST, REUSED_PAGE_BYTES_MAX } from '../../../../src/core/limits/limits.js';
 import { PageBuffers } from '../../../../src/engine/scan/pages/page-buffers.js';
 import { OpenPage } from '../../../../src/engine/scan/pages/page.js';
 import { Frame } from '../../../../src/engine/segment/frame.js';
@@ -48,7 +48,7 @@ describe('the buffer of a closed page', () => {
     const spare = new PageBuffers();
     filled(spare, 3 * PAGE_BYTES_FIRST, 1).close();
     expect(spare.take(3 * PAGE_BYTES_FIRST + 1)).toBeNull();
-    filled(spare, SPARE_PAGE_BYTES_MAX + 1, 1).close();
+    filled(spare, REUSED_PAGE_BYTES_MAX + 1, 1).close();
     expect(spare.take(1)!.length).toBe(3 * PAGE_BYTES_FIRST);
     expect(spare.take(1)).toBeNull();
   });

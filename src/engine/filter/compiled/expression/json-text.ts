@@ -51,7 +51,7 @@ function writeEntries(run: TermRun, container: Operand, depth: number): boolean 
       writeText(printed(cells.keyOf(cell, piece), piece, run.arena), true);
       writeAscii(':');
     }
-    if (!write(run, cells.value(cell, run.spare(depth)), depth + 1)) return false;
+    if (!write(run, cells.value(cell, run.scratchOperand(depth)), depth + 1)) return false;
     run.arena.used = used;
   }
   writeAscii(isObject ? '}' : ']');

@@ -252,7 +252,8 @@ export class RecordSearch {
     if (kind === BYTES && isUtf8(bytes, start, end)) return isFound;
     const cells = run.cellsOf(value);
     for (let entryIndex = 0; entryIndex < value.entries && run.workLeft >= 0; entryIndex++) {
-      if (this.isInValue(cells.value(cells.entry(value, entryIndex), run.spare(depth)), depth + 1)) isFound = true;
+      if (this.isInValue(cells.value(cells.entry(value, entryIndex), run.scratchOperand(depth)), depth + 1))
+        isFound = true;
       run.arena.used = used;
     }
     return isFound;

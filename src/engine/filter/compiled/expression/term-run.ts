@@ -55,7 +55,7 @@ export class TermRun {
   patterns: ComputedPatterns | null = null;
   readonly parser = new EmbeddedJson(this.embedded.tape, this.arena);
   /** Two operands for each level of the containers that are being compared. */
-  private readonly spares: Operand[] = [];
+  private readonly scratchOperands: Operand[] = [];
   private readonly element = new Operand();
 
   constructor(tape: ValueTape) {
@@ -176,8 +176,8 @@ export class TermRun {
     const { used } = this.arena;
     for (let entryIndex = 0; entryIndex < value.entries; entryIndex++) {
       const cell = cells.entry(value, entryIndex);
-      if (value.kind === OBJECT) this.spend(sizeWork(cells.keyOf(cell, this.spare(depth))));
-      if (!this.spendOn(cells.value(cell, this.spare(depth)), depth + 1)) return false;
+      if (value.kind === OBJECT) this.spend(sizeWork(cells.keyOf(cell, this.scratchOperand(depth))));
+      if (!this.spendOn(cells.value(cell, this.scratchOperand(depth)), depth + 1)) return false;
       this.arena.used = used;
     }
     return true;
@@ -201,8 +201,8 @@ export class TermRun {
   private areEntriesEqual(left: Operand, right: Operand, depth: number): boolean {
     const lefts = this.cellsOf(left);
     const rights = this.cellsOf(right);
-    const first = this.spare(2 * depth);
-    const second = this.spare(2 * depth + 1);
+    const first = this.scratchOperand(2 * depth);
+    const second = this.scratchOperand(2 * depth + 1);
     const { used } = this.arena;
     let isEqual = true;
     for (let entryIndex = 0; entryIndex < left.entries && isEqual; entryIndex++) {
@@ -216,8 +216,8 @@ export class TermRun {
   }
 
   /** An operand for one level of a walk through containers. */
-  spare(index: number): Operand {
-    return (this.spares[index] ??= new Operand());
+  scratchOperand(index: number): Operand {
+    return (this.scratchOperands[index] ??= new Operand());
   }
 }
 
