@@ -35,17 +35,20 @@ export function byteOffset(text: string, index: number): number {
  * so the caret stays aligned. At the end of the text the caret is one past the last character.
  */
 export function caretLines(text: string, index: number): string {
-  const before = stretch(
+  const before = toPrintableCodePoints(
     text
       .slice(Math.max(0, index - 2 * SHOWN_AROUND), index)
       .split('\n')
       .at(-1) ?? '',
   ).slice(-SHOWN_AROUND);
-  const after = stretch(text.slice(index, index + 2 * SHOWN_AROUND).split('\n')[0] ?? '').slice(0, SHOWN_AROUND);
+  const after = toPrintableCodePoints(text.slice(index, index + 2 * SHOWN_AROUND).split('\n')[0] ?? '').slice(
+    0,
+    SHOWN_AROUND,
+  );
   return `${before.join('')}${after.join('')}\n${' '.repeat(before.length)}^`;
 }
 
 /** Splits text into code points for display. Control characters and halves of surrogate pairs become spaces. */
-function stretch(text: string): string[] {
+function toPrintableCodePoints(text: string): string[] {
   return Array.from(text, (point) => (/[\p{Cc}\p{Cs}\u2028\u2029]/u.test(point) ? ' ' : point));
 }

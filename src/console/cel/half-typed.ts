@@ -8,7 +8,7 @@
 import type { EditorToken } from './tokens.js';
 
 /** The range of some tokens in the text. */
-export interface Stretch {
+export interface TextRange {
   readonly from: number;
   readonly to: number;
 }
@@ -47,7 +47,7 @@ function pathStart(tokens: readonly EditorToken[], end: number): number | undefi
   return endsWith(tokens, end, ['name']) ? end - 1 : undefined;
 }
 
-function pathBefore(tokens: readonly EditorToken[], end: number): Stretch | undefined {
+function pathBefore(tokens: readonly EditorToken[], end: number): TextRange | undefined {
   const start = pathStart(tokens, end);
   return start === undefined ? undefined : { from: tokens[start]!.from, to: tokens[end - 1]!.to };
 }
@@ -58,7 +58,7 @@ export function mayGrow(token: EditorToken): boolean {
 }
 
 /** Returns each macro that has been opened with its variable, as in `items.exists(i,`, from first to last. */
-export function loopsIn(tokens: readonly EditorToken[]): { readonly list: Stretch; readonly variable: string }[] {
+export function loopsIn(tokens: readonly EditorToken[]): { readonly list: TextRange; readonly variable: string }[] {
   return tokens.flatMap((_, dot) => {
     const end = dot + LOOP_HEAD.length;
     const list = endsWith(tokens, end, LOOP_HEAD) ? pathBefore(tokens, dot) : undefined;
@@ -70,7 +70,9 @@ export function loopsIn(tokens: readonly EditorToken[]): { readonly list: Stretc
  * The field that waits for a value, as in `a ==`, `a in` or `a in [1, 2,`. With `needsList`, the value's list hasn't
  * been opened yet.
  */
-export function comparedField(tokens: readonly EditorToken[]): (Stretch & { readonly needsList: boolean }) | undefined {
+export function comparedField(
+  tokens: readonly EditorToken[],
+): (TextRange & { readonly needsList: boolean }) | undefined {
   const needsList = is(tokens.at(-1), 'in');
   const operator = needsList || is(tokens.at(-1), EQUALITY) ? tokens.length - 1 : inOfOpenList(tokens);
   const field = operator === undefined ? undefined : pathBefore(tokens, operator);
@@ -102,7 +104,7 @@ export function awaitsOperand(tokens: readonly EditorToken[]): boolean {
 }
 
 /** The path that the tokens end with, unless it is the right side of `==` or `!=`. */
-export function lastSubject(tokens: readonly EditorToken[]): Stretch | undefined {
+export function lastSubject(tokens: readonly EditorToken[]): TextRange | undefined {
   const start = pathStart(tokens, tokens.length);
   return start === undefined || is(tokens[start - 1], EQUALITY) ? undefined : pathBefore(tokens, tokens.length);
 }

@@ -9,7 +9,7 @@ import {
   loopsIn,
   mayEndCondition,
   mayGrow,
-  type Stretch,
+  type TextRange,
 } from '../cel/half-typed.js';
 import { type EditorToken, tokensOf } from '../cel/tokens.js';
 import { countText } from '../parts/format.js';
@@ -87,7 +87,7 @@ function fieldsIn(
   return fields;
 }
 
-function fieldAt({ text, fields }: Typed, place: Stretch | undefined): KnownField | undefined {
+function fieldAt({ text, fields }: Typed, place: TextRange | undefined): KnownField | undefined {
   return place && fields.get(text.slice(place.from, place.to));
 }
 

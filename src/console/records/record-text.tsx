@@ -6,7 +6,7 @@ import { countText } from '../parts/format.js';
 import { highlightsIn } from './highlights.js';
 import { indented } from '../../core/json/json-levels.js';
 import type { Sought } from './sought.js';
-import { Stretch, ValueText } from './value-text.js';
+import { TextExcerpt, ValueText } from './value-text.js';
 import { hexOf, storedBytes, valueAt } from './values.js';
 
 /** A browser lays out this much within a few frames. */
@@ -21,7 +21,9 @@ export function PayloadText({ record, sought = [] }: { record: SearchRecord; sou
   const isShortJson = isJson && stored.text.length <= PART_LENGTH;
   const text = isShortJson ? indented(stored.text) : stored.text;
   const highlights = highlightsIn({ ...stored, text }, PAYLOAD, sought);
-  const draw = (from: number, to: number): VNode => <Stretch {...{ text, isJson, from, to, highlights }} hasLines />;
+  const draw = (from: number, to: number): VNode => (
+    <TextExcerpt {...{ text, isJson, from, to, highlights }} hasLines />
+  );
   return <Parts name="payload" length={text.length} size={isShortJson ? text.length : PART_LENGTH} draw={draw} />;
 }
 

@@ -32,7 +32,7 @@ interface DisplayOptions {
   readonly hasLines?: boolean;
 }
 
-interface StretchProps extends DisplayOptions, Span {
+interface TextExcerptProps extends DisplayOptions, Span {
   readonly text: string;
   readonly isJson: boolean;
 }
@@ -41,7 +41,7 @@ interface StretchProps extends DisplayOptions, Span {
 const COLOURED_END_MAX = 100_000;
 
 /** Shows the range `from` to `to` of a text. */
-export function Stretch({ text, isJson, highlights = [], hasLines = false, ...span }: StretchProps): VNode {
+export function TextExcerpt({ text, isJson, highlights = [], hasLines = false, ...span }: TextExcerptProps): VNode {
   const [from, to] = [cutNear(text, span.from), cutNear(text, span.to)];
   const plain = (start: number, end: number): ComponentChildren => {
     const piece = text.slice(start, end);
@@ -98,7 +98,7 @@ export function ValueText({ value, length, room = length, ...look }: ValueTextPr
       {value.isCut && <i class="no-value tag">cut</i>}
       {value.kind === 'bytes' && <i class="no-value tag">{value.text === undefined ? 'binary' : 'text'}</i>}
       {from > 0 && <i class="no-value">…</i>}
-      <Stretch text={text} isJson={value.kind === 'json'} from={from} to={from + length} {...look} />
+      <TextExcerpt text={text} isJson={value.kind === 'json'} from={from} to={from + length} {...look} />
       {(value.isCut || from + length < text.length) && <i class="no-value">…</i>}
     </>
   );

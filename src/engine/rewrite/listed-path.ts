@@ -32,7 +32,7 @@ export function isName(step: unknown): step is string {
  * Repeats `**` until the path has `length` steps: `a.**.b` becomes `a.**.**.b` for 4, and `a.b` for 2 or less. A path
  * without `**` is returned unchanged.
  */
-export function stretched(steps: readonly Step[], length: number): readonly Step[] {
+export function expandAnyDepth(steps: readonly Step[], length: number): readonly Step[] {
   const at = steps.indexOf(ANY_DEPTH);
   return at < 0
     ? steps

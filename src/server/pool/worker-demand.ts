@@ -40,7 +40,7 @@ export interface OwnTurn {
 
 export class WorkerDemand {
   private readonly outlook: Outlook;
-  private stretch = stretchFrom(0);
+  private period = newPeriod(0);
   private share = 0;
   private allTasksMs = 0;
 
@@ -50,27 +50,27 @@ export class WorkerDemand {
 
   /** Returns how many workers to add. */
   after({ taskMs, otherMs, idleMs, waiting }: OwnTurn): number {
-    const { stretch, share: shareBefore } = this;
+    const { period, share: shareBefore } = this;
     const share = (this.share = this.outlook.shareRead?.() ?? 0);
     this.allTasksMs += taskMs;
     // Restart the measurement: the work before the first known share says nothing about the reading speed.
     if (shareBefore === 0 && share > 0) {
-      this.stretch = stretchFrom(share);
+      this.period = newPeriod(share);
       return 0;
     }
-    stretch.tasksMs += taskMs;
-    stretch.otherMs += otherMs;
-    stretch.idleMs += idleMs;
-    if (waiting > 0) stretch.awaitedMs += taskMs;
+    period.tasksMs += taskMs;
+    period.otherMs += otherMs;
+    period.idleMs += idleMs;
+    if (waiting > 0) period.awaitedMs += taskMs;
     // A worker saves time by running a task in parallel with another task, or with reading and printing.
-    const savedMs = Math.max(stretch.awaitedMs, Math.min(stretch.tasksMs, stretch.otherMs));
-    const hasPace = share > Math.max(shareBefore, stretch.share) && stretch.tasksMs >= PACE_MS_MIN;
+    const savedMs = Math.max(period.awaitedMs, Math.min(period.tasksMs, period.otherMs));
+    const hasPace = share > Math.max(shareBefore, period.share) && period.tasksMs >= PACE_MS_MIN;
     if (!hasPace && savedMs < this.outlook.patienceMs) return 0;
-    this.stretch = stretchFrom(share);
+    this.period = newPeriod(share);
     // The command mostly waits for its input or output.
-    if (stretch.idleMs > stretch.tasksMs + stretch.otherMs) return 0;
+    if (period.idleMs > period.tasksMs + period.otherMs) return 0;
     const warmth = this.allTasksMs / (this.allTasksMs + WARM_UP_MS);
-    const leftMs = hasPace ? (warmth * savedMs * (1 - share)) / (share - stretch.share) : Infinity;
+    const leftMs = hasPace ? (warmth * savedMs * (1 - share)) / (share - period.share) : Infinity;
     const repaid = Math.max(0, Math.floor(leftMs / WORK_PER_THREAD_MS) - 1);
     return Math.min(repaid, Math.max(1, waiting));
   }
@@ -79,6 +79,6 @@ export class WorkerDemand {
 /**
  * The sums since the latest decision, and the share read at that time. `awaitedMs` sums the tasks that delayed others.
  */
-function stretchFrom(share: number): Record<'share' | 'tasksMs' | 'awaitedMs' | 'otherMs' | 'idleMs', number> {
+function newPeriod(share: number): Record<'share' | 'tasksMs' | 'awaitedMs' | 'otherMs' | 'idleMs', number> {
   return { share, tasksMs: 0, awaitedMs: 0, otherMs: 0, idleMs: 0 };
 }

@@ -14,7 +14,7 @@ import {
   type ListedPath,
   type ListName,
   type Step,
-  stretched,
+  expandAnyDepth,
 } from '../../rewrite/listed-path.js';
 
 export interface RecordPath extends ListedPath {
@@ -62,7 +62,7 @@ export function covers(outer: RecordPath, inner: RecordPath): boolean {
     steps.length <= inner.steps.length && steps.every((step, at) => takes(step, inner.steps[at] as Step));
   if (outer.part !== inner.part) return false;
   if (!outer.steps.includes(ANY_DEPTH)) return begins(outer.steps);
-  return inner.steps.some((_, at) => begins(stretched(outer.steps, at + 1)));
+  return inner.steps.some((_, at) => begins(expandAnyDepth(outer.steps, at + 1)));
 }
 
 /** True if `path` may overlap `kept`: the same field, a parent or a child. For example, `**.pin` overlaps `user`. */
@@ -111,7 +111,7 @@ function pathOf(list: ListName, text: string): RecordPath {
   if (root === 'headers') {
     if (steps.length === 0 && list === 'hash') refusePath('Name each header, as in headers.user.');
     // Other dialects expose the record key as this header. Hiding only the header would leave the key visible.
-    if (stretched(steps, 0)[0] === RECORD_KEY_HEADER) refusePath('For the key, write record.key.');
+    if (expandAnyDepth(steps, 0)[0] === RECORD_KEY_HEADER) refusePath('For the key, write record.key.');
     return { list, text, part: 'headers', steps };
   }
   if (steps[0] !== 'key')

@@ -5,7 +5,7 @@
  */
 import type { EncryptedFields } from '../../../engine/codec/schema-source.js';
 import type { FieldRule, RecordPart, RecordRules } from '../../../engine/rewrite/field-rule.js';
-import { EVERY_KEY, inLowerCase, isName, type Step, stretched } from '../../../engine/rewrite/listed-path.js';
+import { EVERY_KEY, inLowerCase, isName, type Step, expandAnyDepth } from '../../../engine/rewrite/listed-path.js';
 import { withinWork } from '../../../engine/rewrite/work.js';
 import { listedText } from '../../../engine/scan/plan/field-lists.js';
 
@@ -188,7 +188,7 @@ export function isAt(
   const takes = (step: Step, name: string): boolean =>
     !isName(step) || step === name || (!isExact && inLowerCase(step) === inLowerCase(name));
   const { part, steps } = place;
-  const listed = stretched(path.steps, steps.length);
+  const listed = expandAnyDepth(path.steps, steps.length);
   return path.part === part && listed.length === steps.length && listed.every((step, at) => takes(step, steps[at]!));
 }
 
