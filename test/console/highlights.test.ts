@@ -2,10 +2,10 @@
 import { expect, it } from 'vitest';
 import { excerptStart, type Highlight, highlightsIn } from '../../src/console/records/highlights.js';
 import { jsonOf } from '../../src/core/json/json-levels.js';
-import { soughtBy } from '../../src/console/records/sought.js';
+import { extractHighlightRules } from '../../src/console/records/sought.js';
 
 function find(filter: string, json: string): Highlight[] {
-  return highlightsIn(jsonOf(json), { owner: 'payload', steps: [] }, soughtBy({ dialect: 'cel', filter }));
+  return highlightsIn(jsonOf(json), { owner: 'payload', steps: [] }, extractHighlightRules({ dialect: 'cel', filter }));
 }
 
 it.each([

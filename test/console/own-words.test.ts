@@ -4,7 +4,13 @@ import { checkSamePrivacy } from '../../src/server/catalog/views/privacy.js';
 import { checkSameTopics } from '../../src/server/catalog/views/view-mutations.js';
 import type { StoredView } from '../../src/server/catalog/views/view.js';
 import { ServiceError } from '../../src/client/errors.js';
-import { hintOf, inOwnWords, messageOf, splitCommand, withoutFlags } from '../../src/console/parts/own-words.js';
+import {
+  hintOf,
+  applyConsoleRemedy,
+  messageOf,
+  splitCommand,
+  withoutFlags,
+} from '../../src/console/parts/own-words.js';
 import { problemOf } from '../../src/core/error-codes.js';
 import { plainGain } from '../../src/api/view-gain.js';
 import { showsMoreFindings } from '../../src/views/http/check/shows-more.js';
@@ -27,7 +33,7 @@ function refusalOf(check: () => void): string {
   throw new Error('Nothing was refused.');
 }
 
-const shown = ({ detail, remedy }: ViewProblem): string => inOwnWords(detail, remedy);
+const shown = ({ detail, remedy }: ViewProblem): string => applyConsoleRemedy(detail, remedy);
 const lists = listsAdvice(
   [{ list: 'hide', text: 'a' }],
   ['b', '$&'].map((text) => ({ list: 'hide', text })),
@@ -48,7 +54,7 @@ it.each([
     message: refusalOf(() => checkSameTopics(VIEW, { ...VIEW, topic: 'refunds' })),
     control: /tick "Also delete its empty topic"/,
   },
-  { message: inOwnWords(lists.cli, lists), control: /^hide "b", "\$&"$/ },
+  { message: applyConsoleRemedy(lists.cli, lists), control: /^hide "b", "\$&"$/ },
 ])('names the control $control, and no flag or command', ({ message, control }) => {
   expect(message).toMatch(control);
   expect(message).not.toMatch(/--|winnow |eu\.orders`/);

@@ -5,7 +5,7 @@ import { Winnow } from '../../src/client/client.js';
 import { CountRun } from '../../src/console/counts/count-run.js';
 import { Export } from '../../src/console/search/export.js';
 import { buildSearchQuery } from '../../src/console/search/question.js';
-import { SearchReader, UNASKED } from '../../src/console/search/reading.js';
+import { SearchReader, AUTO_READ_MAX } from '../../src/console/search/reading.js';
 import { LIMITS, SearchRun } from '../../src/console/search/run.js';
 import { describeSkipped, cannotResume, statusOf } from '../../src/console/search/status.js';
 
@@ -97,8 +97,8 @@ test.each([
   ],
   [[end('end_of_range', { examined: 0 })], 'This topic is empty.', 'empty'],
   [[end('end_of_range', { examined: 5 }, { is_complete: false })], 'Some records were deleted before they were read.'],
-  [[end('deadline', UNASKED)], '0 matches so far in 5 of 10 records. Stopped at the limit for one request.'],
-  [[end('budget', UNASKED)], 'The rest was not read.'],
+  [[end('deadline', AUTO_READ_MAX)], '0 matches so far in 5 of 10 records. Stopped at the limit for one request.'],
+  [[end('budget', AUTO_READ_MAX)], 'The rest was not read.'],
   [[end('cancelled', {})], 'The search was cut off. The service is shutting down.'],
   [
     [end('', {}, { frame: 'error', problem: PROBLEM })],
@@ -110,7 +110,7 @@ test.each([
     [end('end_of_range', { examined: 10 }, { held_back: [1] })],
     '0 matches so far in 10 records. An open transaction hides the newest records of 1 partition.',
   ],
-  [[end('budget', UNASKED, { held_back: [1] })], 'The rest was not read. An open transaction hides'],
+  [[end('budget', AUTO_READ_MAX, { held_back: [1] })], 'The rest was not read. An open transaction hides'],
   [
     [
       end(
@@ -196,7 +196,7 @@ test.each(['examined', 'examined_bytes'] as const)(
   'a search asks before it goes past its bound on %s, and then may read as much again',
   async (name) => {
     const { service, run } = await started();
-    const readHalf = () => service.last.send(begin(0, 9), end('deadline', { [name]: UNASKED[name] / 2 }));
+    const readHalf = () => service.last.send(begin(0, 9), end('deadline', { [name]: AUTO_READ_MAX[name] / 2 }));
     for (const requests of [2, 4]) {
       await settled(run.resume());
       await readHalf();
@@ -299,7 +299,7 @@ test('a live search that nobody sees holds no connection, and later goes on wher
   const { service, run } = await started(true);
   const live = service.last;
   let show!: (value?: unknown) => void;
-  run.whenSeen = () => new Promise((resolve) => (show = resolve));
+  run.waitUntilVisible = () => new Promise((resolve) => (show = resolve));
   await live.send(begin(0, 0), end('deadline', {}));
   expect(service.requests.filter(({ body }) => body['follow']).map(({ body }) => body['deadline_ms'])).toEqual([5000]);
   await settled(show());

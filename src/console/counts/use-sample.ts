@@ -39,7 +39,7 @@ export function useSample(
         replies.set(topic, await fieldsIn(topic));
       }
       const samples = topics.map((topic) => replies.get(topic)!);
-      return 'topic' in scope || samples.length === 0 ? samples[0] : joined(samples);
+      return 'topic' in scope || samples.length === 0 ? samples[0] : mergeSamples(samples);
     },
     [replies, JSON.stringify(topics)],
   );
@@ -54,7 +54,7 @@ export function useSample(
 }
 
 /** Merges the samples of several topics. For a field that several have, the last topic's description wins. */
-function joined(samples: readonly FieldsReply[]): FieldsReply {
+function mergeSamples(samples: readonly FieldsReply[]): FieldsReply {
   const fields = new Map(samples.flatMap((one) => one.fields).map((field) => [field.path, field]));
   const declared = new Map(samples.flatMap((one) => one.declared_fields ?? []).map((field) => [field.path, field]));
   declared.set(TOPIC_PATH, { path: TOPIC_PATH, schema_types: ['string'] });

@@ -24,12 +24,12 @@ import {
   useFindings,
 } from './findings.js';
 import { TextChange } from './revisions.js';
-import { listSampleWarnings, Outlook } from './sample.js';
+import { listSampleWarnings, DeliveryPreview } from './sample.js';
 import { TableChoice, type TableChoiceName } from './table-choice.js';
 import {
   checkTargetOf,
   findSourceTopic,
-  readPresent,
+  readTargetState,
   setFilter,
   type DeliveryTarget,
   targetText,
@@ -61,7 +61,7 @@ export function ChangeFilterDialog({
   const saved = proposed && 'filter_id' in proposed ? proposed : undefined;
   const [name, isView] = [targetText(target), target.kind === 'view'];
   const load = useLoad(async () => {
-    const present = await readPresent(winnow, target);
+    const present = await readTargetState(winnow, target);
     if (present === undefined || present.state === 'deleted') throw new Error(`There is no ${name}.`);
     if (present.revision?.beside['faults_of'] !== undefined)
       throw new Error(`The ${name} delivers the faults of another view, and takes no filter.`);
@@ -87,7 +87,7 @@ export function ChangeFilterDialog({
   const apply = async (filter: FilterDefinition, widen: boolean): Promise<void> => {
     await setFilter(winnow, target, saved ?? filter, present.changedAt, widen).catch(async (thrown: unknown) => {
       const isConflict = thrown instanceof ServiceError && thrown.code === 'conflict';
-      if (!isConflict || (await readPresent(winnow, target))?.changedAt === present.changedAt) throw thrown;
+      if (!isConflict || (await readTargetState(winnow, target))?.changedAt === present.changedAt) throw thrown;
       load.reload();
       throw new Error(
         `Someone else has changed the ${name}, so your filter wasn't applied. Check the comparison again.`,
@@ -200,7 +200,7 @@ export function ReviewDialog(props: ReviewProps): VNode {
         </Fold>
       )}
       {children}
-      <Outlook
+      <DeliveryPreview
         told={listShownMistakes(findings)}
         filter={after}
         isCompared

@@ -24,9 +24,9 @@ import { afterChecks, ShownFindings, listShownMistakes, useFindings, Warnings } 
 import { type DeliveryKind, freeViewName, mayUse, namingGrants, suggestedNames } from './names.js';
 import { MakeAgainDialog, PrivacyChoice, whyNotPrivate } from './privacy.js';
 import { TextChange } from './revisions.js';
-import { Outlook, readPreview } from './sample.js';
+import { DeliveryPreview, readPreview } from './sample.js';
 import { TableChoice, type TableChoiceName } from './table-choice.js';
-import { checkTargetOf, readPresent, setFilter, type DeliveryTarget, targetHref, targetText } from './target.js';
+import { checkTargetOf, readTargetState, setFilter, type DeliveryTarget, targetHref, targetText } from './target.js';
 import { LoadedAccess } from './view-access.js';
 
 const KINDS = {
@@ -156,23 +156,30 @@ function DeliverDialog({
   useLayoutEffect(() => {
     if (typed === undefined) nameField.current?.setSelectionRange(0, name.length);
   }, [free.value]);
-  const [judging, setJudging] = useState(searched);
+  const [baseFilter, setBaseFilter] = useState(searched);
   const mustHide = searched.filter === EVERY_RECORD.filter;
   const [choice, setChoice] = useState(mustHide ? NOTHING_TICKED : undefined);
   const lists = choice && listsOfChoice(choice);
   const [as_table, setForm] = useState<TableChoiceName>();
-  const filter = useMemo(() => ({ ...judging, ...lists, ...(as_table && { as_table }) }), [judging, choice, as_table]);
+  const filter = useMemo(
+    () => ({ ...baseFilter, ...lists, ...(as_table && { as_table }) }),
+    [baseFilter, choice, as_table],
+  );
   const [isPrivate, setPrivate] = useState(false);
   const [next, setNext] = useState<VNode>();
   const listId = useId();
-  const preview = useLoad(() => readPreview(session, place, judging), [judging]);
+  const preview = useLoad(() => readPreview(session, place, baseFilter), [baseFilter]);
   const groups = useLoad(async () => (kind === 'group' ? listOf(winnow.groups({ stream, topic })) : []), []);
   const target: DeliveryTarget = kind === 'view' ? { kind, name } : { kind: 'group', stream, topic, group: name };
   const isAllowed = mayUse(me, kind, place, name);
   const checked = kind === 'saved' ? { saved: name } : checkTargetOf(target, topic, isPrivate);
-  const isLiving = async (): Promise<boolean> =>
-    ((await readPresent(winnow, target))?.state ?? 'deleted') !== 'deleted';
-  const findings = useFindings(isAllowed && name !== '' && !obstacle && !next ? checked : undefined, filter, isLiving);
+  const targetExists = async (): Promise<boolean> =>
+    ((await readTargetState(winnow, target))?.state ?? 'deleted') !== 'deleted';
+  const findings = useFindings(
+    isAllowed && name !== '' && !obstacle && !next ? checked : undefined,
+    filter,
+    targetExists,
+  );
   if (obstacle)
     return (
       <Dialog title={title} onClose={onClose}>
@@ -182,21 +189,21 @@ function DeliverDialog({
   if (next) return next;
 
   // Without `filter:read`, the user can't see existing saved filters, and can only save under a new name.
-  const isUnseen = kind === 'saved' && !me.may('filter:read');
-  const endPassing = (): void => {
-    if (judging.fault_policy === 'pass') setJudging({ ...judging, fault_policy: 'stop' });
+  const cannotReadSaved = kind === 'saved' && !me.may('filter:read');
+  const resetPassPolicy = (): void => {
+    if (baseFilter.fault_policy === 'pass') setBaseFilter({ ...baseFilter, fault_policy: 'stop' });
   };
   const choosePrivacy = (isChosen: boolean): void => {
     setPrivate(isChosen);
-    if (isChosen) endPassing();
+    if (isChosen) resetPassPolicy();
   };
   const chooseFields = (chosen: FieldChoice | undefined): void => {
     setChoice(chosen);
-    if (chosen) endPassing();
+    if (chosen) resetPassPolicy();
   };
   const chooseForm = (form: TableChoiceName): void => {
     setForm(form);
-    if (form !== 'none') endPassing();
+    if (form !== 'none') resetPassPolicy();
   };
   const finish = (href: string, what: string, { warnings = [] }: Warned<object>): void => {
     setNext(
@@ -204,14 +211,14 @@ function DeliverDialog({
         <Warnings warnings={warnings} />
         {isPrivate && <LoadedAccess name={name} told={warnings.map(({ hint }) => hint)} />}
         {kind !== 'saved' && <ConsumerLines target={target} place={place} isPrivate={isPrivate} />}
-        {!isUnseen && <a href={href}>Open the {what}</a>}
+        {!cannotReadSaved && <a href={href}>Open the {what}</a>}
       </Dialog>,
     );
   };
   const save = async (): Promise<void> => {
     const done = (id: number, reply: Warned<object>): void =>
       finish(hrefOf('filter', { id: String(id), ...paramsOf(place) }), `saved filter ${name}`, reply);
-    const saved = isUnseen ? undefined : await findSaved(winnow, name);
+    const saved = cannotReadSaved ? undefined : await findSaved(winnow, name);
     if (saved === undefined)
       return withRegistry(place, (named) => winnow.filters.register({ ...filter, ...named, name })).then((made) =>
         done(made.id, made),
@@ -222,7 +229,7 @@ function DeliverDialog({
   };
   const give = async (): Promise<void> => {
     const done = (reply: Warned<object> = {}): void => finish(targetHref(target), targetText(target), reply);
-    const present = await readPresent(winnow, target);
+    const present = await readTargetState(winnow, target);
     const run = (): Promise<void> =>
       (kind === 'view'
         ? winnow.view(name).create(topic, filter, { private: isPrivate, widen: findings.widen })
@@ -295,15 +302,15 @@ function DeliverDialog({
       )}
       {kind === 'view' && <TableChoice findings={findings} chosen={as_table} onChoose={chooseForm} />}
       <ShownFindings findings={findings} />
-      <Outlook
+      <DeliveryPreview
         told={listShownMistakes(findings)}
         isView={kind === 'view'}
         isPrivate={isPrivate}
         filter={filter}
         preview={preview}
-        onPolicy={(fault_policy) => setJudging({ ...judging, fault_policy })}
+        onPolicy={(fault_policy) => setBaseFilter({ ...baseFilter, fault_policy })}
       >
-        {!isUnseen && <p>If Winnow has the name already, you first see what would change.</p>}
+        {!cannotReadSaved && <p>If Winnow has the name already, you first see what would change.</p>}
         {kind === 'view' && (
           <p>
             Winnow creates an empty topic of that name on the cluster, for the consumers' offsets.{' '}
@@ -311,7 +318,7 @@ function DeliverDialog({
           </p>
         )}
         {choice && <p>A hash hides a string, but equal strings stay equal, so consumers can count and join by it.</p>}
-      </Outlook>
+      </DeliveryPreview>
     </Dialog>
   );
 }

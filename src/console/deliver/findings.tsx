@@ -51,7 +51,7 @@ const SAMPLE = { max_records: 5 };
 /** Debounce delay: longer than the pause between two keystrokes, so that typing sends no requests. */
 export const TYPING_MS = 300;
 
-export interface Checking extends Load<FilterCheck> {
+export interface FindingsState extends Load<FilterCheck> {
   /** Runs the check at once, without the debounce delay. Without a target or a filter, the promise never settles. */
   readonly checkNow: () => Promise<FilterCheck>;
   /** True if the filter hides fields. Only this check finds leaks, so the user is warned if it read too few records. */
@@ -69,7 +69,7 @@ export function useFindings(
   target: FindingsTarget | undefined,
   filter: ViewFilter | undefined,
   isReviewedLater?: () => Promise<boolean>,
-): Checking {
+): FindingsState {
   const { winnow } = useSession();
   const checkIdentity = useMemo(() => ({}), [JSON.stringify(target), filter]);
   const [agreed, setAgreed] = useState<object>();
@@ -105,7 +105,10 @@ export function useFindings(
  * would refuse the change. If pressed before the checks are done, it waits for them. It then proceeds only if they find
  * no mistake, and no sign that the view would have more readers, or show more data, than the user may expect.
  */
-export function afterChecks(action: DialogAction, { value, error, checkNow, isHiding, widen }: Checking): DialogAction {
+export function afterChecks(
+  action: DialogAction,
+  { value, error, checkNow, isHiding, widen }: FindingsState,
+): DialogAction {
   if (leavesTenant(error) || (value !== undefined && isRefused(value))) return { ...action, isDisabled: true };
   const isRisky = value !== undefined && hasMistake(value);
   const mustBeSeen = (check: FilterCheck): boolean =>
@@ -156,7 +159,7 @@ export function Warnings({ warnings }: { warnings: readonly Warning[] }): VNode 
 }
 
 interface ShownFindingsProps {
-  readonly findings: Checking;
+  readonly findings: FindingsState;
   /** The check of the view's current filter. Notes that it has too are not shown for the new filter. */
   readonly present?: Load<FilterCheck> | undefined;
   /** True if the dialog itself needs the user's consent to show more. */
@@ -165,12 +168,12 @@ interface ShownFindingsProps {
 
 export function ShownFindings({ findings, present, asksToWiden }: ShownFindingsProps): VNode {
   const { value: check, error, isHiding, widen, setWiden } = findings;
-  const isUntold = (reason: string): boolean =>
+  const isNotShownByPreview = (reason: string): boolean =>
     !SHOWN_BY_PREVIEW.has(reason) || (isHiding && reason === 'records_not_checked');
   const all = check?.findings ?? [];
   // While the current filter's check is still loading, hide all notes: any of them may turn out not to be new.
   const old = present && !present.error ? (present.value?.findings ?? all) : [];
-  const notes = newFindings(all, old).filter(({ level, reason }) => level !== 'mistake' && isUntold(reason));
+  const notes = newFindings(all, old).filter(({ level, reason }) => level !== 'mistake' && isNotShownByPreview(reason));
   const folded = notes.filter(({ reason }) => FOR_CONSUMERS.has(reason));
   return (
     <>

@@ -3,7 +3,7 @@ import { commandText, shellWord } from '../../core/shell-word.js';
 import type { TopicLocation } from '../parts/place.js';
 import { escapeOf } from '../records/hidden.js';
 
-interface KafkaReading {
+interface KafkaConsumerSettings {
   readonly address: string;
   readonly tls: boolean;
   /** The mechanism, such as `PLAIN`, if consumers must log in. */
@@ -20,7 +20,7 @@ interface KafkaReading {
 const JAVA_SECURITY = 'org.apache.kafka.common.security';
 const TOKEN_URL = 'sasl.oauthbearer.token.endpoint.url=TOKEN_URL';
 
-export function propertyLines(reading: KafkaReading): string {
+export function propertyLines(reading: KafkaConsumerSettings): string {
   const { address, topic, group, isPrivate, iamRegion } = reading;
   // The proxy finds a Fetch's group by its client id. Set one, because most libraries default to a fixed id.
   const ids =
@@ -32,7 +32,7 @@ export function propertyLines(reading: KafkaReading): string {
   return [...first, ...securitySettings(reading, loginOf), ...ids, 'auto.offset.reset=earliest'].join('\n');
 }
 
-export function kcatLine(reading: KafkaReading): string {
+export function kcatLine(reading: KafkaConsumerSettings): string {
   const { address, topic, group } = reading;
   const start = [`kcat -b ${shellWord(address)}`, ...securitySettings(reading, librdkafkaLogin)].join(' -X ');
   if (group === undefined) return `${start} -C -t ${shellWord(topic)}`;
@@ -40,7 +40,7 @@ export function kcatLine(reading: KafkaReading): string {
   return commandText(`${start} ${member}`, [topic]);
 }
 
-function securitySettings({ tls, sasl }: KafkaReading, loginOf: (mechanism: string) => string[]): string[] {
+function securitySettings({ tls, sasl }: KafkaConsumerSettings, loginOf: (mechanism: string) => string[]): string[] {
   if (sasl === undefined) return tls ? ['security.protocol=SSL'] : [];
   return [`security.protocol=${tls ? 'SASL_SSL' : 'SASL_PLAINTEXT'}`, `sasl.mechanism=${sasl}`, ...loginOf(sasl)];
 }
@@ -71,7 +71,7 @@ function librdkafkaLogin(mechanism: string): string[] {
   return ['sasl.oauthbearer.method=oidc', ...client, TOKEN_URL];
 }
 
-interface ClientReading {
+interface TypeScriptConsumerSettings {
   readonly address: string;
   readonly needsKey: boolean;
   readonly place: TopicLocation;
@@ -79,7 +79,7 @@ interface ClientReading {
   readonly generation: string;
 }
 
-export function clientLines({ address, needsKey, place, group, generation }: ClientReading): string {
+export function clientLines({ address, needsKey, place, group, generation }: TypeScriptConsumerSettings): string {
   const quoted = JSON.stringify;
   const source = `${place.kind}: ${quoted(place.name)}${generation && `, generation: ${quoted(generation)}`}`;
   return `import { Winnow } from "winnow/client";

@@ -35,7 +35,7 @@ export function suggestedNames(me: Me, kind: DeliveryKind, place: Topic, filter:
   const word = pickNameWord(filter);
   const words = Array.from({ length: CHOICES_MAX }, (_, at) => (at === 0 ? word : `${word}-${at + 1}`));
   const granted = namingGrants(me, place.stream).flatMap(({ topics, group }) =>
-    kind === 'view' ? words.map((one) => filled(topics.tail, one, topic)) : (group ?? []),
+    kind === 'view' ? words.map((one) => fillPattern(topics.tail, one, topic)) : (group ?? []),
   );
   const names = [...words.map((one) => `${one}-${topic}`), ...granted, ...words.map((one) => `${topic}-${one}`)];
   return [...new Set(names)]
@@ -49,7 +49,7 @@ function pickNameWord(filter: FilterDefinition): string {
 }
 
 /** Fills the first wildcard of a pattern, so `shop.*` gives `shop.eu-orders` for the topic `shop.orders`. */
-function filled([start = '', ...rest]: readonly string[], word: string, topic: string): string {
+function fillPattern([start = '', ...rest]: readonly string[], word: string, topic: string): string {
   if (rest.length === 0) return start;
   const own = topic.startsWith(start) ? topic.slice(start.length) : topic;
   const parts = [start, word, rest.join('') || own].filter((part) => part !== '');

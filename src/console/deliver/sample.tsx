@@ -24,7 +24,7 @@ const POLICY_CHOICES = Object.entries({
 });
 const ONLY_CANDIDATES =
   "A malformed record counts only if it may match. If its bytes show that it can't, it is rejected unparsed.";
-const FATES = { stop: 'would stop a partition', drop: 'would be left out', pass: 'would be delivered' };
+const POLICY_EFFECTS = { stop: 'would stop a partition', drop: 'would be left out', pass: 'would be delivered' };
 
 export function rangeOf({ me }: Session, place: TopicLocation | undefined): ReturnType<typeof toRequestFields> {
   if (place === undefined) throw new Error("The console doesn't know which broker or store has the records.");
@@ -70,7 +70,7 @@ export function listSampleWarnings({ stop, fault, sample, torn_bytes: torn }: Re
   ];
 }
 
-interface OutlookProps {
+interface DeliveryPreviewProps {
   readonly filter: FilterDefinition;
   readonly isView: boolean;
   readonly isPrivate: boolean;
@@ -87,7 +87,7 @@ interface OutlookProps {
   readonly children?: ComponentChildren;
 }
 
-export function Outlook(props: OutlookProps): VNode {
+export function DeliveryPreview(props: DeliveryPreviewProps): VNode {
   const { filter, isView, isPrivate, preview, told, isCompared = false, onPolicy, children } = props;
   const { value, error } = preview ?? {};
   const policy = policyOf(useSession(), filter);
@@ -117,7 +117,7 @@ export function Outlook(props: OutlookProps): VNode {
   );
 }
 
-interface DeliveredProps extends Pick<OutlookProps, 'told' | 'isCompared'> {
+interface DeliveredProps extends Pick<DeliveryPreviewProps, 'told' | 'isCompared'> {
   readonly preview: Preview;
   readonly policy: FaultPolicyName;
   readonly parsesAll: boolean;
@@ -129,14 +129,14 @@ function Delivered({ preview, policy, parsesAll, told, isCompared }: DeliveredPr
   const reasons = reasonsText(left_out);
   const rejected = sumOf(Object.values(left_out)) - dropped;
   const fates = [
-    dropped > 0 && `${parsesAll || policy !== 'stop' ? '' : 'at most '}${countText(dropped)} ${FATES[policy]}`,
-    passed > 0 && `${countText(passed)} ${FATES.pass}`,
+    dropped > 0 && `${parsesAll || policy !== 'stop' ? '' : 'at most '}${countText(dropped)} ${POLICY_EFFECTS[policy]}`,
+    passed > 0 && `${countText(passed)} ${POLICY_EFFECTS.pass}`,
     rejected > 0 && `${countText(rejected)} would be left out for a wrong type or codec`,
   ].filter(Boolean);
-  const untold = [...warnings.map(({ hint }) => hint), ...hints].filter((hint) => !told.includes(hint));
+  const newHints = [...warnings.map(({ hint }) => hint), ...hints].filter((hint) => !told.includes(hint));
   const why = reasons && ` (${reasons})`;
   const unjudged = fates.length > 0 && `The filter can't evaluate some sampled records${why}: ${fates.join(', and ')}.`;
-  if (isCompared) return <Notes texts={[unjudged, ...untold]} />;
+  if (isCompared) return <Notes texts={[unjudged, ...newHints]} />;
   return (
     <>
       {examined === 0 ? (
@@ -147,7 +147,7 @@ function Delivered({ preview, policy, parsesAll, told, isCompared }: DeliveredPr
           {sampleText(preview)}.
         </p>
       )}
-      <Notes texts={[unjudged, ...listSampleWarnings(preview), ...untold]} />
+      <Notes texts={[unjudged, ...listSampleWarnings(preview), ...newHints]} />
     </>
   );
 }

@@ -2,13 +2,13 @@
 import type { VNode } from 'preact';
 import { useRef } from 'preact/hooks';
 import type { OptionType } from '../../core/options/filter-options.js';
-import type { Checking } from './findings.js';
+import type { FindingsState } from './findings.js';
 
 export type TableChoiceName = OptionType<'as_table'>;
 
 export const LEAVING_ROW = 'A row that stops matching';
 
-export const ROW_FATES: Readonly<Record<TableChoiceName, string>> = {
+export const LEAVING_ROW_EFFECTS: Readonly<Record<TableChoiceName, string>> = {
   none: "stays in consumers' tables",
   debezium: 'arrives as a delete event (debezium)',
   upsert: 'arrives as a tombstone (upsert)',
@@ -23,7 +23,7 @@ const OF_FEEDS: ReadonlySet<string> = new Set([
 ]);
 
 interface TableChoiceProps {
-  readonly findings: Checking;
+  readonly findings: FindingsState;
   readonly chosen: TableChoiceName | undefined;
   readonly onChoose: (form: TableChoiceName) => void;
 }
@@ -38,7 +38,7 @@ export function TableChoice({ findings, chosen, onChoose }: TableChoiceProps): V
     <label class="row">
       {LEAVING_ROW}
       <select value={chosen ?? 'none'} onChange={(event) => onChoose(event.currentTarget.value as TableChoiceName)}>
-        {Object.entries(ROW_FATES).map(([form, fate]) => (
+        {Object.entries(LEAVING_ROW_EFFECTS).map(([form, fate]) => (
           <option value={form}>{fate}</option>
         ))}
       </select>

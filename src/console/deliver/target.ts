@@ -21,7 +21,7 @@ export type DeliveryTarget =
   | { readonly kind: 'view'; readonly name: string }
   | ({ readonly kind: 'group' } & GroupName);
 
-interface Present {
+interface TargetState {
   readonly stream: string;
   readonly topic: string;
   readonly changedAt: number;
@@ -61,7 +61,7 @@ export function groupOf(winnow: Winnow, { stream, topic, group }: GroupName, opt
 export async function findSourceTopic(
   { winnow, me }: Session,
   target: DeliveryTarget,
-  present: Present,
+  present: TargetState,
 ): Promise<TopicLocation | undefined> {
   const { stream, topic } = present;
   const only = target.kind === 'group' ? winnow.groups({ stream, topic, group: target.group }) : undefined;
@@ -71,9 +71,9 @@ export async function findSourceTopic(
 }
 
 /** Returns undefined if there is no such view or group. Throws if it has a filter that can't be read. */
-export async function readPresent(winnow: Winnow, target: DeliveryTarget): Promise<Present | undefined> {
+export async function readTargetState(winnow: Winnow, target: DeliveryTarget): Promise<TargetState | undefined> {
   if (target.kind === 'view') {
-    const view = await winnow.view(target.name).status().catch(absent);
+    const view = await winnow.view(target.name).status().catch(ignoreNotFound);
     if (view === undefined) return undefined;
     const { stream, topic, state, revision, saved_filter: savedAs, changed_at: changedAt } = view;
     if (!revision && state !== 'deleted') throw new Error("To see this view's filter, you need filter:read.");
@@ -89,7 +89,7 @@ export async function readPresent(winnow: Winnow, target: DeliveryTarget): Promi
     };
   }
   const group = groupOf(winnow, target);
-  const info = await group.info().catch(absent);
+  const info = await group.info().catch(ignoreNotFound);
   const bound = info?.binding && (await group.filter().get());
   const savedAs = bound?.filter.owner === undefined ? bound?.filter.name : undefined;
   return info && { ...target, revision: bound?.revision, savedAs, changedAt: info.changed_at, isPrivate: false };
@@ -109,7 +109,7 @@ export function setFilter(
   return 'filter' in to ? filter.configure(to, options) : filter.configureWith(to.filter_id, to.revision, options);
 }
 
-function absent(thrown: unknown): undefined {
+function ignoreNotFound(thrown: unknown): undefined {
   if (thrown instanceof WinnowError && thrown.code === 'not_found') return undefined;
   throw thrown;
 }

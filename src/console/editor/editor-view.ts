@@ -26,7 +26,7 @@ import type { EditorFinding } from './findings.js';
 import { type Suggestion, suggestionsAfter } from './suggestions.js';
 
 /** The editor's current props. After changing them, dispatch an empty transaction to make CodeMirror redraw. */
-export interface Shown {
+export interface EditorInputs {
   readonly label: string;
   readonly isPlainText: boolean;
   readonly fields: readonly KnownField[];
@@ -64,7 +64,7 @@ const THEME = EditorView.theme({
 });
 
 /** The content security policy lets CodeMirror add its styles only to a shadow root. */
-export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () => Shown): EditorView {
+export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () => EditorInputs): EditorView {
   /** The editor's text when Arrow Up was pressed. Until that text changes, only recent filters are suggested. */
   let recalledAt: EditorState['doc'] | undefined;
   const findingsIn = (state: EditorState): readonly EditorFinding[] =>
@@ -83,14 +83,14 @@ export function editorIn(root: ShadowRoot, doc: string, hint: string, shown: () 
     const options = offered(state, explicit).map((one) => ({
       ...one,
       displayLabel: escaped(one.label.replaceAll('\n', ' ')),
-      apply: (view: EditorView) => take(view, one),
+      apply: (view: EditorView) => applySuggestion(view, one),
     }));
     return { from: options[0]?.from ?? pos, options, filter: false };
   };
   const takeFirst = (view: EditorView): boolean => {
     // The displayed list lags behind typing, so compute the first suggestion again.
     const [first] = completionStatus(view.state) === null ? [] : offered(view.state, isListing(view.state));
-    if (first !== undefined) take(view, first);
+    if (first !== undefined) applySuggestion(view, first);
     return first !== undefined;
   };
   const submit = (view: EditorView): boolean => {
@@ -155,7 +155,7 @@ function isListing(state: EditorState): boolean {
 }
 
 /** Inserts a suggestion. If it has no `to`, it also replaces the rest of the word that the caret is in. */
-function take(view: EditorView, { label, from, to, before = label, after = '' }: Suggestion): void {
+function applySuggestion(view: EditorView, { label, from, to, before = label, after = '' }: Suggestion): void {
   const { head } = view.state.selection.main;
   const rest = /["']/.test(view.state.sliceDoc(from, head)) ? /^(?:[\w-]*["']\]?)?/ : /^\w*/;
   const end = rest.exec(view.state.sliceDoc(head))![0];

@@ -9,7 +9,7 @@ import { hasGap } from '../cel/tokens.js';
 import type { TopicLocation } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Message } from '../parts/states.js';
-import { editorIn, type Shown } from './editor-view.js';
+import { editorIn, type EditorInputs } from './editor-view.js';
 import { type EditorFinding, fetchFindings } from './findings.js';
 import { recentFilters, rememberFilter } from './recent-filters.js';
 
@@ -47,7 +47,7 @@ export function FilterEditor(props: FilterEditorProps): VNode {
   const findings = isChecked ? check.findings : [];
   const host = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView>(null);
-  const shown = useRef<Shown>(null);
+  const shown = useRef<EditorInputs>(null);
   shown.current = {
     label,
     isPlainText,

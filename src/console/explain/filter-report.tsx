@@ -17,7 +17,7 @@ import { useLoad } from '../parts/use-load.js';
 import { withRegistry } from '../parts/with-registry.js';
 import { escaped } from '../records/hidden.js';
 import { Expression } from './expression.js';
-import { type ShownFunnelNode, withFix, without, worstOf } from './funnel.js';
+import { type ShownFunnelNode, withFix, removeCondition, worstOf } from './funnel.js';
 
 interface FilterReportProps {
   readonly place: TopicLocation;
@@ -62,7 +62,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
     ...(partitions ? ['choice of partitions'] : []),
     ...((from ?? to) ? ['range of offsets'] : []),
   ].join(' or ');
-  const doubt = latest
+  const likelyCause = latest
     ? 'they may be older records of their keys. Turn off Latest per key to see them.'
     : `its ${cause} is the likely cause. Try a wider one.`;
   const offer = (label: string, other: string | undefined): ComponentChildren =>
@@ -77,7 +77,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
       <p>
         The sample is {sampleText(preview)} of {place.topic}.{' '}
         <b>{matched === 0 ? 'None matches.' : `${counted(matched, 'matches', 'match')}.`}</b>
-        {isNoMatch && matched > 0 && ` The search found none, so ${doubt}`}
+        {isNoMatch && matched > 0 && ` The search found none, so ${likelyCause}`}
       </p>
       <Notes texts={listSampleWarnings(preview)} />
       {[...hints, ...warnings.map(({ hint }) => hint)].map((sentence, at) => {
@@ -113,7 +113,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
             {worst === funnel.root ? 'The filter' : 'The marked condition'} rejects {counted(worst.rejected, 'record')}
             <Examples {...props} of={worst} />
           </p>
-          {offer('Search without it', without(text, funnel.root, worst))}
+          {offer('Search without it', removeCondition(text, funnel.root, worst))}
         </div>
       )}
       {funnel.unjudged.map((group) => (
@@ -122,7 +122,7 @@ function Findings(props: FilterReportProps & { preview: Preview }): VNode {
           <Examples {...props} of={group} />
         </p>
       ))}
-      {matched > 0 && <Outlay {...props} />}
+      {matched > 0 && <DeliveryCost {...props} />}
       {!isMissingText && <Comparison {...props} text={text} />}
     </>
   );
@@ -141,9 +141,9 @@ function Examples({ place, filter, of }: FilterReportProps & { of: Pick<ShownFun
 }
 
 /** The share of records and bytes that consumers would get, and the cost of finding them. */
-function Outlay({ place, filter }: FilterReportProps): VNode {
+function DeliveryCost({ place, filter }: FilterReportProps): VNode {
   const session = useSession();
-  const outlay = useLoad(async () => {
+  const costSummary = useLoad(async () => {
     const [{ both, neither }, { cost }] = await Promise.all([
       readDiff(session, { place, before: filter, after: filter }),
       withRegistry(place, (named) => session.winnow.filters.validate({ ...filter, ...named })),
@@ -152,7 +152,7 @@ function Outlay({ place, filter }: FilterReportProps): VNode {
     const bytes = shareText(both.bytes, both.bytes + neither.bytes);
     return `The filter delivers ${records} of the sampled records, and ${bytes} of their uncompressed bytes. ${COSTS[cost.class]}`;
   }, []);
-  return <Loaded load={outlay}>{(sentences) => <p class="muted">{sentences}</p>}</Loaded>;
+  return <Loaded load={costSummary}>{(sentences) => <p class="muted">{sentences}</p>}</Loaded>;
 }
 
 function Comparison({ place, filter, text }: FilterReportProps & { text: string }): VNode {

@@ -18,7 +18,7 @@ export function worstOf(root: ShownFunnelNode): ShownFunnelNode | undefined {
 }
 
 /** Returns the filter without the condition `node` and its `!`. Undefined unless that is an operand of the top `&&`. */
-export function without(text: string, root: ShownFunnelNode, node: ShownFunnelNode): string | undefined {
+export function removeCondition(text: string, root: ShownFunnelNode, node: ShownFunnelNode): string | undefined {
   const isNode = (one: ShownFunnelNode): boolean => one === node || (one.label === '!' && isNode(one.children![0]!));
   const at = root.label === '&&' ? root.children!.findIndex(isNode) : -1;
   const parts = splitFilter(text)?.parts;

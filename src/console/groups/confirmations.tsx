@@ -34,7 +34,7 @@ export interface ConfirmationProps<Of extends GroupOrViewStatus = GroupOrViewSta
 }
 
 /** `ask` opens a dialog. The dialog keeps the props that it was opened with, even when the page's status refreshes. */
-export type Watched = ConfirmationProps & { readonly ask: (dialog: VNode) => void };
+export type StatusActionProps = ConfirmationProps & { readonly ask: (dialog: VNode) => void };
 
 type ConfirmProps = ConfirmationProps &
   Pick<DialogProps, 'title' | 'children' | 'isWide'> &
@@ -191,21 +191,25 @@ export function DeleteDialog(asked: ConfirmationProps<ViewStatus>): VNode {
   const { winnow } = useSession();
   const { name, topic, state, changed_at, taken_over, topic_warning, private: isPrivate } = asked.status;
   const isDeleted = state === 'deleted';
-  const [fate, setFate] = useState<'delete' | 'give back' | undefined>(
+  const [topicAction, setTopicAction] = useState<'delete' | 'give back' | undefined>(
     isDeleted && !topic_warning ? (taken_over ? 'give back' : 'delete') : undefined,
   );
   const [removed, setRemoved] = useState<readonly string[]>([]);
   const running = runningFinding(asked.status.groups, asked.status.groups_problem);
   const run = async (): Promise<string | typeof STAYS_OPEN> => {
     // Consumers may have started or stopped since the dialog was opened.
-    const runsNow = fate === 'delete' && runningFinding((await winnow.view(name).status()).groups);
+    const runsNow = topicAction === 'delete' && runningFinding((await winnow.view(name).status()).groups);
     if (runsNow && runsNow.level === 'mistake') throw new Error(`Nothing was deleted. ${runsNow.hint}`);
-    const options = { deleteTopic: fate === 'delete', giveBack: fate === 'give back', ifChangedAt: changed_at };
+    const options = {
+      deleteTopic: topicAction === 'delete',
+      giveBack: topicAction === 'give back',
+      ifChangedAt: changed_at,
+    };
     const { warnings = [] } = await winnow.view(name).delete(options);
     const offsets = warnings.filter(({ reason }) => reason === 'offsets_removed').map(hintOf);
     setRemoved(offsets);
     if (offsets.length > 0) return STAYS_OPEN;
-    if (fate !== undefined || warnings.some(({ reason }) => reason === 'topic_given_back')) go('views');
+    if (topicAction !== undefined || warnings.some(({ reason }) => reason === 'topic_given_back')) go('views');
     return ['Deleted.', ...warnings.map(hintOf)].join(' ');
   };
   if (removed.length > 0)
@@ -216,9 +220,14 @@ export function DeleteDialog(asked: ConfirmationProps<ViewStatus>): VNode {
         ))}
       </Dialog>
     );
-  const choice = (own: typeof fate, label: string): VNode => (
+  const choice = (own: typeof topicAction, label: string): VNode => (
     <label>
-      <input type="checkbox" checked={fate === own} onChange={() => setFate(fate === own ? undefined : own)} /> {label}
+      <input
+        type="checkbox"
+        checked={topicAction === own}
+        onChange={() => setTopicAction(topicAction === own ? undefined : own)}
+      />{' '}
+      {label}
     </label>
   );
   const notes = {
@@ -231,9 +240,9 @@ export function DeleteDialog(asked: ConfirmationProps<ViewStatus>): VNode {
     <Confirm
       {...asked}
       title={`Delete ${name}?`}
-      label={fate && topic_warning ? 'Delete anyway' : 'Delete'}
+      label={topicAction && topic_warning ? 'Delete anyway' : 'Delete'}
       isRisky
-      isDisabled={isDeleted && !fate}
+      isDisabled={isDeleted && !topicAction}
       run={run}
       done="Deleted."
     >
@@ -243,9 +252,9 @@ export function DeleteDialog(asked: ConfirmationProps<ViewStatus>): VNode {
       </p>
       {choice('delete', 'Also delete its empty topic')}
       {choice('give back', 'Make its empty topic an ordinary one')}
-      {fate && topic_warning && <Note text={topic_warning.hint} isMistake />}
-      {fate && running && <Note text={running.hint} />}
-      <p class={fate ? 'note warn' : 'note'}>{fate ? notes[fate] : taken_over ? taken : kept}</p>
+      {topicAction && topic_warning && <Note text={topic_warning.hint} isMistake />}
+      {topicAction && running && <Note text={running.hint} />}
+      <p class={topicAction ? 'note warn' : 'note'}>{topicAction ? notes[topicAction] : taken_over ? taken : kept}</p>
     </Confirm>
   );
 }

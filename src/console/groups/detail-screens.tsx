@@ -13,13 +13,13 @@ import { currentAddress, go, hrefOf, type Params } from '../parts/address.js';
 import { Fold } from '../parts/controls.js';
 import { CopyButton, KafkaCommands, Snippet } from '../parts/copy.js';
 import { agoText, UNAVAILABLE } from '../parts/format.js';
-import { inOwnWords } from '../parts/own-words.js';
+import { applyConsoleRemedy } from '../parts/own-words.js';
 import { clusterParams, toRequestFields, searchHref } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Message, Note } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
-import { DeleteDialog, PauseDialog, RateDialog, ReleaseDialog, type Watched } from './confirmations.js';
+import { DeleteDialog, PauseDialog, RateDialog, ReleaseDialog, type StatusActionProps } from './confirmations.js';
 import { Badges, Members, Partitions, Risks, Tiles } from './figures.js';
 import { PreviewDialog } from './preview-dialog.js';
 import { ResetDialog } from './reset-dialog.js';
@@ -87,7 +87,7 @@ function Screen({ target }: { target: DeliveryTarget }): VNode {
   );
 }
 
-function Actions({ ask, ...asked }: Watched): VNode {
+function Actions({ ask, ...asked }: StatusActionProps): VNode {
   const { me } = useSession();
   const { status, onEnd } = asked;
   const may = rightsOn(me, status);
@@ -135,7 +135,7 @@ function Actions({ ask, ...asked }: Watched): VNode {
   );
 }
 
-function Body(watched: Watched): VNode {
+function Body(watched: StatusActionProps): VNode {
   const { me } = useSession();
   const { status } = watched;
   const { binding, saved_filter } = status;
@@ -249,7 +249,7 @@ function Policy({ status: { binding, policy_generation } }: { status: GroupStatu
   );
 }
 
-function Readers({ status, ask, onEnd }: Watched & { status: ViewStatus }): VNode {
+function Readers({ status, ask, onEnd }: StatusActionProps & { status: ViewStatus }): VNode {
   const { groups, groups_problem: problem } = status;
   if (groups.length === 0 && !problem) return <p class="muted">None runs or has committed an offset.</p>;
   const areFew =
@@ -285,7 +285,7 @@ function Readers({ status, ask, onEnd }: Watched & { status: ViewStatus }): VNod
 function FallToZero({ detail, remedy, command }: OffsetFall): VNode {
   return (
     <div class="stack">
-      <Note text={inOwnWords(detail, remedy)} />
+      <Note text={applyConsoleRemedy(detail, remedy)} />
       <KafkaCommands commands={[command]} />
     </div>
   );

@@ -5,7 +5,7 @@ import type { FilterDefinition, GroupStatus } from '../../client/client.js';
 import { definitionOf, optionsText } from '../deliver/definition.js';
 import { ShownDiff } from '../deliver/filter-diff.js';
 import { DraftEditor, isShownInEditor, describeIncompleteDraft, useTrial } from '../deliver/filter-draft.js';
-import { Outlook } from '../deliver/sample.js';
+import { DeliveryPreview } from '../deliver/sample.js';
 import { Dialog } from '../parts/dialog.js';
 import { Problem } from '../parts/states.js';
 import { findSourceOfStatus } from './watched.js';
@@ -26,7 +26,14 @@ export function PreviewDialog({ status, onClose }: { status: GroupStatus; onClos
       {check.error && !isShownInEditor(check.error, after) && <Problem error={check.error} retry={check.reload} />}
       {!lack && !check.error && <ShownDiff {...{ place, before, after, diff }} showsKept />}
       {check.value && !diff.error && (
-        <Outlook filter={after} preview={preview} isView={false} isPrivate={false} told={[]} onPolicy={undefined} />
+        <DeliveryPreview
+          filter={after}
+          preview={preview}
+          isView={false}
+          isPrivate={false}
+          told={[]}
+          onPolicy={undefined}
+        />
       )}
     </Dialog>
   );

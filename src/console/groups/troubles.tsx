@@ -8,15 +8,15 @@ import { definitionOf, withoutLists } from '../deliver/definition.js';
 import { go, type Params } from '../parts/address.js';
 import { agoText, counted } from '../parts/format.js';
 import { toRequestFields, paramsOf } from '../parts/place.js';
-import { inOwnWords } from '../parts/own-words.js';
+import { applyConsoleRemedy } from '../parts/own-words.js';
 import { useSession } from '../parts/session.js';
 import { Message, Notes } from '../parts/states.js';
 import { RecordPanel } from '../records/record-panel.js';
-import { SkipDialog, type Watched } from './confirmations.js';
+import { SkipDialog, type StatusActionProps } from './confirmations.js';
 import { faultsOf, isView, type GroupOrViewStatus } from './standing.js';
 import { findSourceOfStatus, rightsOn } from './watched.js';
 
-export function Troubles(watched: Watched): VNode {
+export function Troubles(watched: StatusActionProps): VNode {
   const faults = watched.status.partitions.flatMap(({ stuck, last_fault }) => (stuck && last_fault) || []);
   return (
     <>
@@ -31,7 +31,7 @@ export function Troubles(watched: Watched): VNode {
 function viewNotesOf(view: ViewStatus): string[] {
   const { topic, problems, fetching } = view;
   const notes = problems.map(({ code, detail, remedy }) =>
-    code === 'base_forbidden' ? `Its consumers wait. ${detail}` : inOwnWords(detail, remedy),
+    code === 'base_forbidden' ? `Its consumers wait. ${detail}` : applyConsoleRemedy(detail, remedy),
   );
   const failure = conditionsOf(view).find(({ code }) => code === 'cannot_fetch')?.detail;
   if (failure !== undefined) notes.push(`Its consumers wait, because Winnow can't fetch ${topic}. ${failure}`);
@@ -57,7 +57,7 @@ function notesOf(status: GroupOrViewStatus): string[] {
   return notes;
 }
 
-function Stuck({ ask, fault, isFirst, ...asked }: Watched & { fault: GroupFault; isFirst: boolean }): VNode {
+function Stuck({ ask, fault, isFirst, ...asked }: StatusActionProps & { fault: GroupFault; isFirst: boolean }): VNode {
   const { me } = useSession();
   const { status } = asked;
   const { partition_id: partition, reason } = fault;

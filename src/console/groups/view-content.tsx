@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import type { ViewStatus } from '../../client/client.js';
 import { type HidingOptions, tableFormOf } from '../../core/options/filter-options.js';
 import { flagsOf } from '../deliver/field-choice.js';
-import { LEAVING_ROW, ROW_FATES } from '../deliver/table-choice.js';
+import { LEAVING_ROW, LEAVING_ROW_EFFECTS } from '../deliver/table-choice.js';
 import { tenantText } from '../deliver/target.js';
 import { hrefOf } from '../parts/address.js';
 import { CopyButton } from '../parts/copy.js';
@@ -47,7 +47,7 @@ export function TenantAndTable({ view: { tenant, revision, warnings, byte_rate }
   const form = revision && tableFormOf(revision.beside);
   return (
     <>
-      {form && <p>{`${LEAVING_ROW} ${ROW_FATES[form]}.`}</p>}
+      {form && <p>{`${LEAVING_ROW} ${LEAVING_ROW_EFFECTS[form]}.`}</p>}
       {byte_rate && <p>Each replica sends its consumers at most {bytesText(byte_rate)} a second.</p>}
       {tenant && <Remark text={tenantText(tenant)} />}
       <Notes texts={[warnings?.find(({ reason }) => reason === 'tenant_left')?.hint]} />

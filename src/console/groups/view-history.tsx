@@ -9,13 +9,13 @@ import { useSession } from '../parts/session.js';
 import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
-import type { Watched } from './confirmations.js';
+import type { StatusActionProps } from './confirmations.js';
 import { UndoDialog } from './undo-dialog.js';
 import { byteRateText, rightsOn } from './watched.js';
 
 type Properties = Pick<ViewStatus, 'tenant' | 'byte_rate'>;
 
-interface HistoryProps extends Watched {
+interface HistoryProps extends StatusActionProps {
   readonly status: ViewStatus;
   /** The source topic. If given, the filters before and after a change can be compared on its records. */
   readonly place: TopicLocation | undefined;

@@ -18,19 +18,19 @@ const FLAG_IN_BRACKETS = / \((?:winnow serve )?--[a-z][a-z-]+ (?:'[^']*'|[^()'])
 
 const SENTENCE_END = /(?<=[.?])\s+(?=[A-Z])/;
 
-export function inOwnWords(message: string, remedy: Remedy | undefined): string {
+export function applyConsoleRemedy(message: string, remedy: Remedy | undefined): string {
   // With a function, a `$` in a field's name is no replacement pattern.
   return remedy === undefined ? message : message.replace(remedy.cli, () => remedy.console);
 }
 
 export function hintOf({ hint, remedy }: Warning): string {
-  return inOwnWords(hint, remedy);
+  return applyConsoleRemedy(hint, remedy);
 }
 
 /** Applies the error's remedy. A refusal by the setting `views.strict` quotes findings, so theirs are applied too. */
 export function messageOf(error: Error): string {
   const parts = error instanceof ServiceError ? [error.problem, ...error.findings] : [];
-  return parts.reduce((message, { remedy }) => inOwnWords(message, remedy), error.message);
+  return parts.reduce((message, { remedy }) => applyConsoleRemedy(message, remedy), error.message);
 }
 
 export function withoutFlags(message: string): string {

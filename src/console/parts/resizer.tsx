@@ -57,7 +57,7 @@ export function Resizer({ label, side, width, least, most, onWidth }: ResizerPro
   );
 }
 
-type SetWidths = readonly [
+type StoredWidths = readonly [
   widths: ReadonlyMap<string, number>,
   setWidth: (name: string, width: number | undefined) => void,
 ];
@@ -66,7 +66,7 @@ type SetWidths = readonly [
 const WIDTHS_KEPT = 200;
 
 /** The widths that the user has set, by name. They depend on the screen, so they are in localStorage, not the URL. */
-export function useSetWidths(storageKey: string): SetWidths {
+export function useStoredWidths(storageKey: string): StoredWidths {
   const stored = (): Map<string, number> => new Map(JSON.parse(localStorage.getItem(storageKey) ?? '[]'));
   const [widths, setWidths] = useState(() => withStorage(stored) ?? new Map<string, number>());
   const setWidth = (name: string, width: number | undefined): void => {

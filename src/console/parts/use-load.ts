@@ -17,7 +17,7 @@ interface Answer<T> {
 }
 
 /** When polling, wait this many times as long as the load took, so that a costly one doesn't keep the service busy. */
-const REST_FACTOR = 9;
+const BACKOFF_FACTOR = 9;
 
 /**
  * Calls `load` whenever `inputs` change. With `everyMs` it also polls, waiting at least that long after each result.
@@ -33,26 +33,26 @@ export function useLoad<T>(
   const lastMs = useRef(0);
   const reload = (): void => setRound((last) => last + 1);
   useEffect(() => {
-    const over = new AbortController();
+    const controller = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;
     // A hidden tab gets no animation frames, so polling pauses until the tab is shown.
-    const again = (): void => void requestAnimationFrame(() => over.signal.aborted || reload());
+    const again = (): void => void requestAnimationFrame(() => controller.signal.aborted || reload());
     const startMs = performance.now();
     const settle = (outcome: Omit<Answer<T>, 'question'>): void => {
-      if (over.signal.aborted) return;
+      if (controller.signal.aborted) return;
       const tookMs = outcome.error ? 0 : performance.now() - startMs;
       // Back off only after two slow loads in a row. A single one may be a chance delay.
-      const restMs = REST_FACTOR * Math.min(tookMs, lastMs.current);
+      const backoffMs = BACKOFF_FACTOR * Math.min(tookMs, lastMs.current);
       lastMs.current = tookMs;
       setAnswer({ question, ...outcome });
-      if (everyMs !== undefined) timer = setTimeout(again, Math.max(everyMs, restMs));
+      if (everyMs !== undefined) timer = setTimeout(again, Math.max(everyMs, backoffMs));
     };
-    load(over.signal).then(
+    load(controller.signal).then(
       (value) => settle({ value }),
       (thrown: unknown) => settle({ error: errorOf(thrown) }),
     );
     return () => {
-      over.abort();
+      controller.abort();
       clearTimeout(timer);
     };
   }, [question, round]);

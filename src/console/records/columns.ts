@@ -3,7 +3,7 @@ import type { SearchRecord } from '../../client/client.js';
 import { sumOf } from '../parts/format.js';
 import { highlightsIn } from './highlights.js';
 import { typeOf } from '../../core/json/json-levels.js';
-import type { Sought } from './sought.js';
+import type { HighlightRule } from './sought.js';
 import { dataPath, keyPath, pathOf, type ValuePath, valueAt } from './values.js';
 
 export interface Column {
@@ -61,16 +61,20 @@ export function positionColumns(records: readonly SearchRecord[], size: TableSiz
 
 export function chosenColumns(paths: readonly string[], sample: readonly SearchRecord[]): Column[] {
   // At least 14 characters, so that the heading's buttons fit.
-  return paths.map((path) => measured({ name: path, kind: 'chosen', pathIn: fixedPath(path) }, sample, 14));
+  return paths.map((path) => measureColumn({ name: path, kind: 'chosen', pathIn: fixedPath(path) }, sample, 14));
 }
 
 /** The key, a log's level, service and message, the headers if the match is in them, and the payload. */
-export function usualColumns(sample: readonly SearchRecord[], hasKey: boolean, sought: readonly Sought[]): Column[] {
+export function defaultColumns(
+  sample: readonly SearchRecord[],
+  hasKey: boolean,
+  sought: readonly HighlightRule[],
+): Column[] {
   const columns: Column[] = [];
   const add = (name: string, kind: Column['kind'], path = name): void =>
-    void columns.push(measured({ name, kind, pathIn: fixedPath(path) }, sample));
+    void columns.push(measureColumn({ name, kind, pathIn: fixedPath(path) }, sample));
   if (hasKey) {
-    const key = folded({ name: 'Key', kind: 'value' }, keyPath, sample);
+    const key = createUnwrappedColumn({ name: 'Key', kind: 'value' }, keyPath, sample);
     const length = Math.min(key.wanted, ID_LENGTH);
     columns.push({ ...key, least: length, wanted: length });
   }
@@ -85,20 +89,20 @@ export function usualColumns(sample: readonly SearchRecord[], hasKey: boolean, s
   const payload = pathOf('payload')!;
   return [
     ...columns,
-    folded({ name: 'Payload', kind: message === undefined ? 'main' : 'value' }, () => payload, sample),
+    createUnwrappedColumn({ name: 'Payload', kind: message === undefined ? 'main' : 'value' }, () => payload, sample),
   ];
 }
 
 /** Builds a column. If values are Kafka Connect's `{schema, payload}` envelopes, it shows only their `payload`. */
-function folded(
+function createUnwrappedColumn(
   { name, kind }: Pick<Column, 'name' | 'kind'>,
   wholeIn: (record: SearchRecord) => ValuePath,
   sample: readonly SearchRecord[],
 ): Column {
   const dataIn = (record: SearchRecord): ValuePath | undefined => dataPath(record, wholeIn(record));
-  if (!sample.some(dataIn)) return measured({ name, kind, pathIn: wholeIn }, sample);
+  if (!sample.some(dataIn)) return measureColumn({ name, kind, pathIn: wholeIn }, sample);
   const pathIn = (record: SearchRecord): ValuePath => dataIn(record) ?? wholeIn(record);
-  return measured({ name: `${name} (schema folded)`, kind, pathIn }, sample);
+  return measureColumn({ name: `${name} (schema folded)`, kind, pathIn }, sample);
 }
 
 /** The first of the paths at which most records, and some of each topic, have a text or a number. */
@@ -119,7 +123,7 @@ function fixedPath(text: string): () => ValuePath | undefined {
   return () => path;
 }
 
-function measured(
+function measureColumn(
   column: Required<Pick<Column, 'name' | 'kind' | 'pathIn'>>,
   sample: readonly SearchRecord[],
   shortest: number = 6,

@@ -1,6 +1,6 @@
 /** Finds the ranges to highlight in a value's text: those that a filter's conditions match. */
 import { jsonOf, type JsonStep, jsonTokensOf, type JsonType, typeOf } from '../../core/json/json-levels.js';
-import type { Sought, Span } from './sought.js';
+import type { HighlightRule, Span } from './sought.js';
 import type { ShownValue, ValuePath } from './values.js';
 
 export interface Highlight extends Span {
@@ -14,7 +14,11 @@ const READ_LENGTH_MAX = 65_536;
 const HIGHLIGHTS_MAX = 500;
 
 /** Returns highlights in text order, without overlaps. `path` is the value's path in the record. */
-export function highlightsIn(value: ShownValue, path: ValuePath | undefined, sought: readonly Sought[]): Highlight[] {
+export function highlightsIn(
+  value: ShownValue,
+  path: ValuePath | undefined,
+  sought: readonly HighlightRule[],
+): Highlight[] {
   if (sought.length === 0 || path === undefined || !('text' in value) || value.text === undefined) return [];
   const text = value.text.slice(0, READ_LENGTH_MAX);
   const scalars: Iterable<Scalar> =
@@ -34,7 +38,7 @@ export function highlightsIn(value: ShownValue, path: ValuePath | undefined, sou
   return found;
 }
 
-function looksAt({ path, isElement = false }: Sought, owner: string, steps: readonly JsonStep[]): boolean {
+function looksAt({ path, isElement = false }: HighlightRule, owner: string, steps: readonly JsonStep[]): boolean {
   // CEL's `search()` looks at neither metadata, such as the offset, nor `bigEndian(record.key)`.
   if (path === undefined) return ['payload', 'headers', 'record.key', 'decoded(record.key)'].includes(owner);
   if (path.owner !== owner || steps.length !== path.steps.length + Number(isElement)) return false;

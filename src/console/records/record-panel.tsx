@@ -15,7 +15,7 @@ import { Empty, Loaded, Problem } from '../parts/states.js';
 import { errorOf, useLoad } from '../parts/use-load.js';
 import { PayloadText, StoredBytes } from './record-text.js';
 import { RecordTree } from './record-tree.js';
-import { soughtBy } from './sought.js';
+import { extractHighlightRules } from './sought.js';
 import { type Position, TopicReader } from './topic-reader.js';
 import { type Picked, ValueMenu } from './value-menu.js';
 import { Visible } from './value-text.js';
@@ -46,7 +46,7 @@ const VERDICTS = {
 export function RecordPanel(props: RecordPanelProps): VNode {
   const { topic, partition, offset, filter, onMove, onCondition, onColumn, onClose } = props;
   const place = { ...props.place, topic: topic ?? props.place.topic };
-  const sought = useMemo(() => soughtBy(filter), [filter?.filter]);
+  const sought = useMemo(() => extractHighlightRules(filter), [filter?.filter]);
   const reader = new TopicReader(useSession().winnow, place, filter);
   const which = JSON.stringify([place, partition, offset, filter?.codec]);
   const load = useLoad(

@@ -8,7 +8,7 @@ import { sumOf, zoneText } from '../parts/format.js';
 import { type TopicLocation, recordText } from '../parts/place.js';
 import { useWidthOf } from '../parts/resizer.js';
 import { useSession } from '../parts/session.js';
-import { soughtBy } from './sought.js';
+import { extractHighlightRules } from './sought.js';
 import { Cells, Head } from './table-cells.js';
 import { useTableLayout } from './table-layout.js';
 import { type Position, TopicReader } from './topic-reader.js';
@@ -43,7 +43,7 @@ export function RecordTable(props: RecordTableProps): VNode {
   const { winnow } = useSession();
   const id = useId();
   const grid = useRef<HTMLDivElement>(null);
-  const sought = useMemo(() => soughtBy(filter), [filter]);
+  const sought = useMemo(() => extractHighlightRules(filter), [filter]);
   const layout = useTableLayout(records, columns, sought, useWidthOf(grid));
   const rowPx = layout.isStacked ? STACKED_ROW_PX : ROW_PX;
   const rows = useRows(grid, records.length, rowPx);

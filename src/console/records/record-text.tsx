@@ -5,7 +5,7 @@ import type { SearchRecord } from '../../client/client.js';
 import { countText } from '../parts/format.js';
 import { highlightsIn } from './highlights.js';
 import { indented } from '../../core/json/json-levels.js';
-import type { Sought } from './sought.js';
+import type { HighlightRule } from './sought.js';
 import { TextExcerpt, ValueText } from './value-text.js';
 import { hexOf, storedBytes, valueAt } from './values.js';
 
@@ -14,7 +14,13 @@ const [PART_LENGTH, PART_BYTES] = [16_384, 2048];
 const BYTES_PER_LINE = 8;
 const PAYLOAD = { owner: 'payload', steps: [] };
 
-export function PayloadText({ record, sought = [] }: { record: SearchRecord; sought?: readonly Sought[] }): VNode {
+export function PayloadText({
+  record,
+  sought = [],
+}: {
+  record: SearchRecord;
+  sought?: readonly HighlightRule[];
+}): VNode {
   const stored = useMemo(() => valueAt(record, PAYLOAD), [record]);
   if (!('text' in stored) || stored.text === undefined) return <ValueText value={stored} length={3 * BYTES_PER_LINE} />;
   const isJson = stored.kind === 'json';

@@ -6,7 +6,7 @@ import { envelopeData } from '../../core/record/connect-envelope.js';
 import { moveFocus } from '../parts/controls.js';
 import { highlightsIn } from './highlights.js';
 import { childrenOf, type JsonStep, typeOf } from '../../core/json/json-levels.js';
-import type { Sought } from './sought.js';
+import type { HighlightRule } from './sought.js';
 import type { Picked } from './value-menu.js';
 import { ValueText, Visible } from './value-text.js';
 import { headerValue, keyPath, type ValuePath, type ShownValue, valueAt } from './values.js';
@@ -23,7 +23,7 @@ const LINES_LENGTH = 16_384;
 
 interface Shared {
   readonly record: SearchRecord;
-  readonly sought: readonly Sought[];
+  readonly sought: readonly HighlightRule[];
   readonly onPick: (picked: Picked) => void;
   /** Branches at a depth below this start expanded. */
   readonly openLevels: number;

@@ -2,12 +2,12 @@
 import './records.css';
 import type { ComponentChildren, VNode } from 'preact';
 import { useRef } from 'preact/hooks';
-import { Resizer, useSetWidths, useWidthOf } from '../parts/resizer.js';
+import { Resizer, useStoredWidths, useWidthOf } from '../parts/resizer.js';
 
 const [LEAST_PX, USUAL_PX] = [320, 440];
 
 export function SidePanel({ children }: { children: ComponentChildren }): VNode {
-  const [widths, setWidth] = useSetWidths('winnow.panel-widths');
+  const [widths, setWidth] = useStoredWidths('winnow.panel-widths');
   const panel = useRef<HTMLDivElement>(null);
   const wanted = widths.get('record') ?? USUAL_PX;
   // The style sheet reserves a minimum width for the table, so the panel can be narrower than `wanted`.

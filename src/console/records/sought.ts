@@ -16,7 +16,7 @@ export interface Span {
   readonly to: number;
 }
 
-export interface Sought {
+export interface HighlightRule {
   /** The field to highlight in. If undefined, all values are searched. */
   readonly path?: ValuePath;
   /** True if `path` is that of a list, whose elements are looked at. */
@@ -43,7 +43,7 @@ const ANCHORS: Readonly<Record<string, readonly [string, string]>> = {
   'ends with': ['', '$'],
 };
 
-export function soughtBy(definition: FilterDefinition | undefined): Sought[] {
+export function extractHighlightRules(definition: FilterDefinition | undefined): HighlightRule[] {
   if (definition?.dialect !== 'cel' || typeof definition.filter !== 'string') return [];
   const simple: string[] = [];
   let texts = [definition.filter];
@@ -58,7 +58,7 @@ export function soughtBy(definition: FilterDefinition | undefined): Sought[] {
   return simple.flatMap((text) => [...ofSearch(text), ...readCondition(text).flatMap(ofCondition)]);
 }
 
-function ofSearch(part: string): Sought[] {
+function ofSearch(part: string): HighlightRule[] {
   const tokens = tokensOf(part);
   const shape = tokens.map(({ kind, text }) => (kind === 'string' ? '"' : text)).join('');
   if (shape !== 'search(")' && shape !== 'search(",")') return [];
@@ -72,7 +72,7 @@ function ofSearch(part: string): Sought[] {
   return [{ findIn: (value, type) => (type === 'keyword' ? [] : spansOf(pattern, value)) }];
 }
 
-function ofCondition({ path: pathText, operator, kind, values }: Condition): Sought[] {
+function ofCondition({ path: pathText, operator, kind, values }: Condition): HighlightRule[] {
   const path = pathOf(pathText);
   if (path === undefined || operator === undefined) return [];
   const anchors = ANCHORS[operator.name];

@@ -3,7 +3,7 @@
  */
 import { useMemo } from 'preact/hooks';
 import type { SearchRecord } from '../../client/client.js';
-import { useSetWidths } from '../parts/resizer.js';
+import { useStoredWidths } from '../parts/resizer.js';
 import {
   chosenColumns,
   type Column,
@@ -12,10 +12,10 @@ import {
   sizeOf,
   stackedWidthsOf,
   type TableSize,
-  usualColumns,
+  defaultColumns,
   widthsOf,
 } from './columns.js';
-import type { Sought } from './sought.js';
+import type { HighlightRule } from './sought.js';
 
 export interface TableLayout {
   readonly columns: readonly Column[];
@@ -24,7 +24,7 @@ export interface TableLayout {
   readonly size: TableSize;
   /** True if a row has two lines, the second for its last column. */
   readonly isStacked: boolean;
-  readonly sought: readonly Sought[];
+  readonly sought: readonly HighlightRule[];
   readonly setWidth: (name: string, width: number | undefined) => void;
 }
 
@@ -34,10 +34,10 @@ const FIRST_LINE_COLUMNS = 3;
 export function useTableLayout(
   records: readonly SearchRecord[],
   chosen: readonly string[],
-  sought: readonly Sought[],
+  sought: readonly HighlightRule[],
   widthPx: number,
 ): TableLayout {
-  const [set, setWidth] = useSetWidths('winnow.column-widths');
+  const [set, setWidth] = useStoredWidths('winnow.column-widths');
   const size = sizeOf(widthPx);
   const positions = useMemo(() => positionColumns(records, size), [records, size]);
   const hasKey = useMemo(
@@ -47,7 +47,7 @@ export function useTableLayout(
   // The sample is frozen once it is full, so that the columns of a live search don't shift.
   const sample = useMemo(() => records.slice(0, SAMPLE_RECORDS), [Math.min(records.length, SAMPLE_RECORDS)]);
   const values = useMemo(
-    () => (chosen.length > 0 ? chosenColumns(chosen, sample) : usualColumns(sample, hasKey, sought)),
+    () => (chosen.length > 0 ? chosenColumns(chosen, sample) : defaultColumns(sample, hasKey, sought)),
     [chosen.join('\n'), sample, hasKey, sought],
   );
   return useMemo(() => {

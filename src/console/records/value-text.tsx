@@ -8,22 +8,22 @@ import { type BytesValue, hexOf, type ShownValue } from './values.js';
 
 /** Shows untrusted text, with its invisible characters as escapes. */
 export function Visible({ text }: { text: string }): VNode {
-  return <bdi dir="ltr">{marked(text)}</bdi>;
+  return <bdi dir="ltr">{markInvisible(text)}</bdi>;
 }
 
-function marked(text: string): ComponentChildren {
+function markInvisible(text: string): ComponentChildren {
   return text.split(HIDDEN).map((piece, at) => (at % 2 === 0 ? piece : <mark>{escaped(piece)}</mark>));
 }
 
 const SPACING: Readonly<Record<string, string>> = { '\\r\\n': '\n', '\\n': '\n', '\\t': '\t' };
 
 /** Turns the escapes of line breaks and tabs into what they stand for. A backslash stays doubled. */
-function spaced(json: string): string {
+function unescapeWhitespace(json: string): string {
   return json.replaceAll(/\\r\\n|\\./g, (escape) => SPACING[escape] ?? escape);
 }
 
 function renderLines(text: string): ComponentChildren {
-  return text.split(/(\r?\n|\t)/).map((piece, at) => (at % 2 === 0 ? marked(piece) : piece));
+  return text.split(/(\r?\n|\t)/).map((piece, at) => (at % 2 === 0 ? markInvisible(piece) : piece));
 }
 
 interface DisplayOptions {
@@ -45,7 +45,7 @@ export function TextExcerpt({ text, isJson, highlights = [], hasLines = false, .
   const [from, to] = [cutNear(text, span.from), cutNear(text, span.to)];
   const plain = (start: number, end: number): ComponentChildren => {
     const piece = text.slice(start, end);
-    return hasLines ? renderLines(isJson ? spaced(piece) : piece) : marked(piece);
+    return hasLines ? renderLines(isJson ? unescapeWhitespace(piece) : piece) : markInvisible(piece);
   };
   const highlighted = (start: number, end: number): ComponentChildren => {
     const pieces: ComponentChildren[] = [];

@@ -5,7 +5,7 @@ import type { FilterObject, Revision } from '../../client/client.js';
 import { ChangeFilterDialog } from '../deliver/change-filter.js';
 import { definitionOf, hasPassPolicy, searchParamsOf } from '../deliver/definition.js';
 import { Revisions } from '../deliver/revisions.js';
-import { findSourceTopic, readPresent, type DeliveryTarget, targetHref, targetText } from '../deliver/target.js';
+import { findSourceTopic, readTargetState, type DeliveryTarget, targetHref, targetText } from '../deliver/target.js';
 import { FilterReport } from '../explain/filter-report.js';
 import { go, type Params } from '../parts/address.js';
 import { Dialog } from '../parts/dialog.js';
@@ -57,7 +57,7 @@ function usersOf({ views = [], groups = [] }: FilterObject): DeliveryTarget[] {
 /** A saved filter has no topic, so default to the topic of the first view or group that runs it. */
 async function findDefaultTopic(session: Session, filter: FilterObject): Promise<TopicLocation | undefined> {
   const [first] = usersOf(filter);
-  const present = first && (await readPresent(session.winnow, first).catch(() => undefined));
+  const present = first && (await readTargetState(session.winnow, first).catch(() => undefined));
   return present && findSourceTopic(session, first, present);
 }
 
@@ -162,7 +162,7 @@ interface UserProps {
 
 function User({ target, latest, onMove }: UserProps): VNode {
   const { winnow, me } = useSession();
-  const { value, error } = useLoad(() => readPresent(winnow, target), []);
+  const { value, error } = useLoad(() => readTargetState(winnow, target), []);
   const running = value?.revision?.revision;
   const isPrivate = value?.isPrivate === true;
   const rights =

@@ -19,7 +19,7 @@ import type {
 } from '../../client/client.js';
 import { errorOf } from '../parts/use-load.js';
 
-/** `paused`: the requested number of matches was found. `spent`: the search has read {@link UNASKED} and waits. */
+/** `paused`: the requested number of matches was found. `spent`: the search has read {@link AUTO_READ_MAX} and waits. */
 export type Phase = 'new' | 'reading' | 'ended' | 'paused' | 'spent' | 'stopped' | 'cut off' | 'failed';
 
 export interface SearchObserver {
@@ -27,14 +27,14 @@ export interface SearchObserver {
   onChange(): void;
   onProgress?(progress: SearchProgress): void;
   /** Awaited before each follow-up request. */
-  whenWanted?(): Promise<unknown>;
+  beforeNextRequest?(): Promise<unknown>;
 }
 
 /**
  * How much a search reads before the user must press "Continue", so that an abandoned one doesn't read a whole cluster.
  * It limits work and not time, so a slow machine needs no more clicks. A fast one reads it in one request.
  */
-export const UNASKED: Readonly<Work> = { examined: 20_000_000, examined_bytes: 10_000_000_000 };
+export const AUTO_READ_MAX: Readonly<Work> = { examined: 20_000_000, examined_bytes: 10_000_000_000 };
 
 type Work = Pick<SearchProgress['totals'], 'examined' | 'examined_bytes'>;
 
@@ -110,7 +110,7 @@ export class SearchReader {
   }
 
   /**
-   * Starts or resumes the search, until it has `limit` more matches or has read {@link UNASKED}. The limit may be
+   * Starts or resumes the search, until it has `limit` more matches or has read {@link AUTO_READ_MAX}. The limit may be
    * `Infinity`. Without a limit it reads to the end. It never throws.
    */
   async read(limit?: number): Promise<void> {
@@ -123,10 +123,10 @@ export class SearchReader {
       (this.progress?.totals[name] ?? 0) - (before?.totals[name] ?? 0);
     const needsConfirmation = (): boolean =>
       limit !== undefined &&
-      (gained('examined') >= UNASKED.examined || gained('examined_bytes') >= UNASKED.examined_bytes);
+      (gained('examined') >= AUTO_READ_MAX.examined || gained('examined_bytes') >= AUTO_READ_MAX.examined_bytes);
     let phase = await this.#reply(limit, signal);
     while (phase === 'spent' && !needsConfirmation()) {
-      await this.#listener.whenWanted?.();
+      await this.#listener.beforeNextRequest?.();
       phase = await this.#reply(limit && limit - gained('matched'), signal);
     }
     [this.phase, this.#running] = [phase, undefined];

@@ -12,28 +12,32 @@ interface ResultsProps extends Omit<RecordTableProps, 'records' | 'onSelect'> {
 }
 
 /** A live table freezes for this long after the pointer moves, so that a row doesn't shift away under a click. */
-const AIM_MS = 2000;
+const POINTER_FREEZE_MS = 2000;
 
 export function Results({ run, ...table }: ResultsProps): VNode | null {
   const [isAtTop, setAtTop] = useState(true);
-  const [aim, setAim] = useState<object>();
+  const [pointerMove, setPointerMove] = useState<object>();
   const [jumps, setJumps] = useState(0);
   // A new table starts at its top.
   const key = useMemo(() => ({}), [run, jumps]);
-  const isHeld = !isAtTop || aim !== undefined || table.selected !== undefined;
+  const isHeld = !isAtTop || pointerMove !== undefined || table.selected !== undefined;
   useEffect(() => run.hold(isHeld && run.rows.length > 0), [run, isHeld, run.rows.length > 0]);
   useEffect(() => {
-    const timer = setTimeout(() => setAim(undefined), AIM_MS);
+    const timer = setTimeout(() => setPointerMove(undefined), POINTER_FREEZE_MS);
     return () => clearTimeout(timer);
-  }, [aim]);
+  }, [pointerMove]);
   const showNew = (): void => {
-    setAim(undefined);
+    setPointerMove(undefined);
     setJumps(jumps + 1);
     table.onSelect(undefined);
   };
   if (run.rows.length === 0) return null;
   return (
-    <div class="search-table" onPointerMove={run.live && (() => setAim({}))} onPointerLeave={() => setAim(undefined)}>
+    <div
+      class="search-table"
+      onPointerMove={run.live && (() => setPointerMove({}))}
+      onPointerLeave={() => setPointerMove(undefined)}
+    >
       <RecordTable key={key} {...table} records={run.rows} onEnd={() => run.more()} onTop={setAtTop} />
       {run.waiting > 0 && (
         <button class="primary search-new" onClick={showNew}>

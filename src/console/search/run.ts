@@ -46,7 +46,7 @@ export class SearchRun {
   readonly live: SearchReader | undefined;
   readonly question: SearchQuery;
   /** Awaited before each follow-up request of the live search, which then catches up. Used to pause a hidden tab. */
-  whenSeen: (() => Promise<unknown>) | undefined;
+  waitUntilVisible: (() => Promise<unknown>) | undefined;
   readonly #onRedraw: () => void;
   readonly #limits: typeof LIMITS;
   readonly #past = new Rows();
@@ -83,7 +83,7 @@ export class SearchRun {
         onChange,
         onRecord: (record) => this.#addFresh(record),
         onProgress: (progress) => this.#followed(progress),
-        whenWanted: async () => this.whenSeen?.(),
+        beforeNextRequest: async () => this.waitUntilVisible?.(),
       },
     );
   }
@@ -171,15 +171,15 @@ export class SearchRun {
   #redraw(): void {
     const matches = this.live?.matches ?? 0;
     this.#isRedrawDue = false;
-    const hasNews = !this.#isHeld && matches > this.#shownMatches;
-    if (hasNews) [this.#shownFresh, this.#shownMatches] = [this.#fresh.records.toReversed(), matches];
+    const hasNewMatches = !this.#isHeld && matches > this.#shownMatches;
+    if (hasNewMatches) [this.#shownFresh, this.#shownMatches] = [this.#fresh.records.toReversed(), matches];
     this.waiting = matches - this.#shownMatches;
     if (this.#shownFresh.length < this.#shownMatches) {
       this.past.stop();
       this.#past.dropFirst(Infinity);
       this.dropped = this.#shownMatches - this.#shownFresh.length + this.past.matches;
     }
-    if (hasNews || this.rows.length !== this.#shownFresh.length + this.#past.records.length)
+    if (hasNewMatches || this.rows.length !== this.#shownFresh.length + this.#past.records.length)
       this.rows = this.#shownFresh.concat(this.#past.records);
     if (this.past.phase === 'paused' && this.#wantsMore) this.#readPast();
     this.#onRedraw();

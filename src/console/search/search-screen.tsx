@@ -46,9 +46,9 @@ import { SearchRun } from './run.js';
 import { namesOf, locateTopic, scopeOf, type SearchScope } from './scope.js';
 import { SearchOptions } from './search-options.js';
 import { StatusLine } from './status-line.js';
-import { isMistake, statusOf } from './status.js';
+import { isFilterError, statusOf } from './status.js';
 import { DRAFT, SwitchedSearch } from './switched-search.js';
-import { TakeAway } from './take-away.js';
+import { ExportActions } from './take-away.js';
 import { TopicPicker } from './topic-picker.js';
 
 /** Without these, a search selects every record. */
@@ -76,13 +76,13 @@ export function SearchScreen({ params }: { params: Params }): VNode {
     return <ScopeSearch key={named} scope={scope} params={params} />;
   return (
     <Empty title={scope === undefined ? 'This link names no topic' : `You may not search ${namesOf(scope).join(', ')}`}>
-      {scope && <Needed scope={scope} />}
+      {scope && <RequiredRole scope={scope} />}
       <a href={hrefOf('topics')}>Show the topics</a>
     </Empty>
   );
 }
 
-function Needed({ scope }: { scope: SearchScope }): VNode {
+function RequiredRole({ scope }: { scope: SearchScope }): VNode {
   const source = { stream: scope.stream, ...('topic' in scope && { topic: scope.topic }) };
   const place = { source, [scope.kind]: scope.name };
   return (
@@ -153,7 +153,7 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
       {label}
     </button>
   );
-  const mayDeliver = place !== undefined && !isView && !isMistake((run?.live ?? run?.past)?.error);
+  const mayDeliver = place !== undefined && !isView && !isFilterError((run?.live ?? run?.past)?.error);
   const deliveries = (...wanted: DeliveryKind[]): VNode | false => {
     const kinds = mayDeliver ? wanted.filter((kind) => isOffered(session, kind, place)) : [];
     return (
@@ -177,7 +177,7 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
             {isFolded ? 'More' : 'Less'}
           </button>
           <div class="row search-actions optional">
-            {run && <TakeAway question={run.question} columns={columns} isLive={isLive(params)} />}
+            {run && <ExportActions question={run.question} columns={columns} isLive={isLive(params)} />}
             {(advanced || session.me.may('filter:read')) && (
               <button class="quiet" aria-pressed={isAdvanced} onClick={() => setAdvanced(!isAdvanced)}>
                 Advanced
@@ -361,7 +361,7 @@ function useRun(
     try {
       const run = new SearchRun(winnow, buildSearchQuery(scope, params, Date.now()), isLive(params), redraw);
       // A hidden tab gets no animation frames, so its live search pauses and frees its connection and scan slot.
-      run.whenSeen = () => new Promise(requestAnimationFrame);
+      run.waitUntilVisible = () => new Promise(requestAnimationFrame);
       return { run };
     } catch (thrown) {
       return { error: errorOf(thrown) };
@@ -393,8 +393,8 @@ function useKeptFocus(): void {
   const focused = document.activeElement;
   useLayoutEffect(() => {
     if (focused?.isConnected !== false || document.activeElement !== document.body) return;
-    const heirs = document.querySelectorAll<HTMLElement>('.search-status [role=status], .record-table');
-    Array.from(heirs).at(-1)?.focus({ preventScroll: true });
+    const focusTargets = document.querySelectorAll<HTMLElement>('.search-status [role=status], .record-table');
+    Array.from(focusTargets).at(-1)?.focus({ preventScroll: true });
   });
 }
 

@@ -7,7 +7,7 @@ import { recordText } from '../parts/place.js';
 import { Message } from '../parts/states.js';
 import type { SearchReader } from './reading.js';
 import type { SearchRun } from './run.js';
-import { describeSkipped, isMistake, cannotResume, type StatusText, troublesOf } from './status.js';
+import { describeSkipped, isFilterError, cannotResume, type StatusText, troublesOf } from './status.js';
 
 export function StatusLine({
   run,
@@ -22,7 +22,7 @@ export function StatusLine({
   const readings = live === undefined ? [past] : [live, past];
   const { phase, error } = live?.phase === 'reading' && past.error !== undefined ? past : (live ?? past);
   const isBusy = phase === 'new' || phase === 'reading';
-  const canGoOn = phase !== 'ended' && !isMistake(error) && (live !== undefined || !run.isFull);
+  const canGoOn = phase !== 'ended' && !isFilterError(error) && (live !== undefined || !run.isFull);
   const isLost = readings.some((reading) => cannotResume(reading.error));
   return (
     <div class={`search-status ${status.tone}`}>

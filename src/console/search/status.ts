@@ -157,24 +157,25 @@ function boundText({ matches, reported }: SearchReader): string {
 }
 
 /** True for a mistake in the filter's text, which another try won't fix. */
-export function isMistake(error: Error | undefined): boolean {
+export function isFilterError(error: Error | undefined): boolean {
   return error instanceof ServiceError && error.problem.position !== undefined;
 }
 
 /** True if the search can't be resumed: the service rejects its continuation token, or the source has changed. */
 export function cannotResume(error: Error | undefined): boolean {
-  return isForgotten(error) || (error instanceof WinnowError && error.code === 'source_changed');
+  return isContinuationRejected(error) || (error instanceof WinnowError && error.code === 'source_changed');
 }
 
-function isForgotten(error: Error | undefined): boolean {
+function isContinuationRejected(error: Error | undefined): boolean {
   return error instanceof ServiceError && error.code === 'invalid_request' && error.problem.field === '/continuation';
 }
 
 /** Returns an error's text. For a filter error, only its first line, since the editor underlines the position. */
 function reasonOf(error: Error): string {
-  if (isForgotten(error)) return "It can't go on, because the service has restarted or another Winnow server answers.";
+  if (isContinuationRejected(error))
+    return "It can't go on, because the service has restarted or another Winnow server answers.";
   // The status line already says that the search was cut off.
-  if (!isMistake(error)) return messageOf(error).replace(`${SEARCH_CUT_OFF} `, '');
+  if (!isFilterError(error)) return messageOf(error).replace(`${SEARCH_CUT_OFF} `, '');
   const isOverLimit = (error as ServiceError).problem.limit !== undefined;
   return error.message.split('\n')[0] + (isOverLimit ? '' : ' To find this as text, choose "Plain text".');
 }

@@ -12,12 +12,12 @@ import type { SearchQuery } from './question.js';
 import { Gaps } from './status-line.js';
 import { cannotResume, statusOfReading } from './status.js';
 
-interface TakeAwayProps {
+interface ExportActionsProps {
   readonly question: SearchQuery;
   readonly columns: readonly string[];
 }
 
-export function TakeAway({ question, columns, isLive }: TakeAwayProps & { isLive: boolean }): VNode {
+export function ExportActions({ question, columns, isLive }: ExportActionsProps & { isLive: boolean }): VNode {
   const { me } = useSession();
   const [open, setOpen] = useState<'export' | 'command'>();
   const close = (): void => setOpen(undefined);
@@ -37,7 +37,7 @@ export function TakeAway({ question, columns, isLive }: TakeAwayProps & { isLive
   );
 }
 
-function ExportDialog({ question, columns, onClose }: TakeAwayProps & { onClose: () => void }): VNode {
+function ExportDialog({ question, columns, onClose }: ExportActionsProps & { onClose: () => void }): VNode {
   const { winnow } = useSession();
   const [format, setFormat] = useState<Format>('jsonl');
   const [job, setJob] = useState<Export>();

@@ -16,7 +16,7 @@ import { SearchScreen } from '../search/search-screen.js';
 import { TopicsScreen } from '../topics/topics-screen.js';
 import { ClusterSwitch, keyOf, useCluster } from './cluster-switch.js';
 import { connect, isUnauthenticated } from './connect.js';
-import { advancedScreen, land } from './landing.js';
+import { advancedScreen, redirectToStartScreen } from './landing.js';
 import { type Login, useLogin } from './login.js';
 import { NoRights } from './no-rights.js';
 import { SignIn } from './sign-in.js';
@@ -53,7 +53,7 @@ export function App(): VNode {
   const maySignOut = isUnchecked || (!isRefused && caller !== undefined && caller !== UI_KEY_NAME);
   const hidesFilters = value?.me.info.has_catalog && !value.me.may('filter:read');
   const isConnected = value !== undefined && 'winnow' in value;
-  useLayoutEffect(() => void (isConnected && land(value)), [value]);
+  useLayoutEffect(() => void (isConnected && redirectToStartScreen(value)), [value]);
   const cluster = useCluster(address, isConnected ? value : undefined);
   const advanced = isConnected ? advancedScreen(value.me) : undefined;
   const hrefs: Params = {

@@ -7,7 +7,7 @@ import { currentAddress, go, type Screen } from '../parts/address.js';
 import type { Session } from '../parts/session.js';
 
 /** Redirects a user who may not search, such as an operator, from the topic list to the views or groups. */
-export function land({ me }: Session): void {
+export function redirectToStartScreen({ me }: Session): void {
   const { grants, kafka, has_catalog } = me.info;
   if (currentAddress().screen !== 'topics' || me.mayBrowse() || grants === undefined || !has_catalog) return;
   const watched = grantIn(grants).permissions.filter(({ action, isDenied }) => !isDenied && SEE_VIEW.includes(action));

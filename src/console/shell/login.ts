@@ -25,9 +25,9 @@ const SESSION_GOES_ON =
 
 /** Call it before reading the URL: it removes secrets from there, and restores the link saved before a sign-on. */
 export function useLogin(): LoginControl {
-  const [coming, setLogin] = useState(takeLogin);
-  const awaited = useLoad(async () => coming, [coming]).value;
-  const login = coming instanceof Promise ? awaited : coming;
+  const [loginOrPromise, setLogin] = useState(takeLogin);
+  const awaited = useLoad(async () => loginOrPromise, [loginOrPromise]).value;
+  const login = loginOrPromise instanceof Promise ? awaited : loginOrPromise;
   // Each tab has its own tokens, and signing out in one must leave none in the others.
   const otherTabs = useMemo(() => new BroadcastChannel(`winnow-sign-out:${location.pathname}`), []);
   const replace = (key?: string, isLasting?: boolean): void => {
@@ -35,14 +35,14 @@ export function useLogin(): LoginControl {
     setLogin({ key });
   };
   useEffect(() => {
-    const over = new AbortController();
+    const controller = new AbortController();
     const follow = (): void => {
       if (login?.signOn === undefined) return;
       void login.signOn.drop();
       replace();
     };
-    otherTabs.addEventListener('message', follow, { signal: over.signal });
-    return () => over.abort();
+    otherTabs.addEventListener('message', follow, { signal: controller.signal });
+    return () => controller.abort();
   }, [login]);
   const signOut = (): void => {
     replace();

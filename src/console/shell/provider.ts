@@ -5,7 +5,7 @@ import { type Query, type Secrets, type Setup, type Tokens, withQuery } from '..
 import { faultOf, SignOnFault } from './provider-faults.js';
 
 /** The service's settings for its identity provider. */
-export type Offer = NonNullable<Awaited<ReturnType<Winnow['signInOptions']>>['oidc']>;
+export type OidcSettings = NonNullable<Awaited<ReturnType<Winnow['signInOptions']>>['oidc']>;
 
 /** The redirect URI. It includes a reverse proxy's path prefix, and has no query or fragment. */
 export function consoleUrl(): string {

@@ -7,7 +7,7 @@ import { Message, Notes } from '../parts/states.js';
 import { errorOf, useLoad } from '../parts/use-load.js';
 import { serviceAddress } from './connect.js';
 import { NO_WEB_CRYPTO } from './provider-faults.js';
-import type { Offer } from './provider.js';
+import type { OidcSettings } from './provider.js';
 import { beginSignOn } from './sign-on.js';
 
 interface SignInProps {
@@ -84,12 +84,12 @@ function ProviderButton({ issuer, isBusy, onClick }: { issuer: string; isBusy: b
   );
 }
 
-async function readOffer(): Promise<Offer | undefined> {
+async function readOffer(): Promise<OidcSettings | undefined> {
   return (await new Winnow({ address: serviceAddress() }).signInOptions()).oidc;
 }
 
 /** Throws if the service's OIDC settings are missing or unusable. */
-function setupOf(offer: Offer | undefined): Setup {
+function setupOf(offer: OidcSettings | undefined): Setup {
   if (offer?.client_id === undefined) throw new Error('The service no longer has single sign-on. Use an API key.');
   const { metadata, client_id, trouble } = offer;
   if (metadata === undefined) throw new Error(`${trouble} Try again later, or use an API key.`);

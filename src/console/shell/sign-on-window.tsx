@@ -13,13 +13,13 @@ import { consoleUrl, type Provider } from './provider.js';
 /** The prefix of the OAuth `state` of a sign-in in a second window. The whole `state` names the channel. */
 const STATE_PREFIX = 'window.';
 
-/** Prompts until a sign-in works. Returns undefined if the user cancels or `over` aborts. Throws in an outage. */
-export async function signOnInWindow(provider: Provider, over: AbortSignal): Promise<Tokens | undefined> {
+/** Prompts until a sign-in works. Returns undefined if the user cancels or `signal` aborts. Throws in an outage. */
+export async function signOnInWindow(provider: Provider, signal: AbortSignal): Promise<Tokens | undefined> {
   let fault: Error | undefined;
   for (;;) {
     const state = STATE_PREFIX + crypto.randomUUID();
     const { url, secrets } = await provider.request({ state });
-    const reply = over.aborted ? undefined : await askForReply(url, state, fault, over);
+    const reply = signal.aborted ? undefined : await askForReply(url, state, fault, signal);
     if (reply === undefined) return undefined;
     try {
       return await provider.redeem(new URLSearchParams(reply), secrets);
@@ -30,13 +30,18 @@ export async function signOnInWindow(provider: Provider, over: AbortSignal): Pro
 }
 
 /** Shows a dialog first, because browsers open a window only after a click. */
-function askForReply(url: string, state: string, fault: Error | undefined, over: AbortSignal): Promise<string | void> {
+function askForReply(
+  url: string,
+  state: string,
+  fault: Error | undefined,
+  signal: AbortSignal,
+): Promise<string | void> {
   const channel = new BroadcastChannel(state);
   const host = document.body.appendChild(document.createElement('div'));
   const run = async (): Promise<unknown> => window.open(url, '_blank', 'noopener');
   return new Promise<string | void>((resolve) => {
     channel.addEventListener('message', ({ data }) => resolve(data));
-    over.addEventListener('abort', () => resolve());
+    signal.addEventListener('abort', () => resolve());
     render(
       <Dialog title="Sign in again" action={{ label: 'Sign in', run }} onClose={() => resolve()}>
         <p>Your sign-in can't be renewed. Sign in from a new tab, and this page stays as it is.</p>

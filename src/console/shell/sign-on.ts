@@ -21,20 +21,20 @@ import { signOnInWindow } from './sign-on-window.js';
 import { keepKey } from './stored-key.js';
 
 /** Services below different paths of one host don't share a sign-in. */
-const TRIP = `winnow-sign-in:${location.pathname}`;
-const HELD = `winnow-tokens:${location.pathname}`;
+const PENDING_SIGN_IN_KEY = `winnow-sign-in:${location.pathname}`;
+const TOKENS_KEY = `winnow-tokens:${location.pathname}`;
 
 /** Set in `localStorage` after a sign-out, so that the next sign-in prompts even if the provider's session survived. */
 const SIGNED_OUT = `winnow-signed-out:${location.pathname}`;
 
 /** The least time between two renewals, so that a failing one doesn't delay each request. */
-const REST_MS = 5000;
+const RENEWAL_INTERVAL_MS_MIN = 5000;
 
 /** If a token is refused this soon after it was issued, the next would be too, so don't redirect: that would loop. */
-const NEW_MS = 30_000;
+const FRESH_TOKEN_MS = 30_000;
 
 /** What the tab remembers while it shows the provider's pages. */
-interface Trip {
+interface PendingSignIn {
   readonly setup: Setup;
   readonly secrets: Secrets;
   readonly fragment: string;
@@ -42,7 +42,7 @@ interface Trip {
   readonly subject: string | undefined;
 }
 
-interface Held extends Pick<Tokens, 'access' | 'refresh' | 'hint'> {
+interface StoredTokens extends Pick<Tokens, 'access' | 'refresh' | 'hint'> {
   readonly setup: Setup;
   readonly subject: string;
   readonly name: string;
@@ -53,21 +53,22 @@ interface Held extends Pick<Tokens, 'access' | 'refresh' | 'hint'> {
 
 /** Redirects to the provider's sign-in page. The Back button returns to the console. Throws a {@link SignOnFault}. */
 export async function beginSignOn(setup: Setup): Promise<void> {
-  location.assign(await prepareTrip(setup));
+  location.assign(await prepareRedirect(setup));
 }
 
 /** Replaces this page with the provider's sign-in page, and so never resolves. */
-async function signOnAgain(setup: Setup, subject: string | undefined, over?: AbortSignal): Promise<never> {
-  const url = await prepareTrip(setup, subject);
-  if (over?.aborted) throw new SignOnFault('You have signed out.');
+async function signOnAgain(setup: Setup, subject: string | undefined, signOutSignal?: AbortSignal): Promise<never> {
+  const url = await prepareRedirect(setup, subject);
+  if (signOutSignal?.aborted) throw new SignOnFault('You have signed out.');
   location.replace(url);
   return new Promise(() => undefined);
 }
 
-async function prepareTrip(setup: Setup, subject?: string): Promise<string> {
+async function prepareRedirect(setup: Setup, subject?: string): Promise<string> {
   const hasSignedOut = withStorage(() => localStorage.getItem(SIGNED_OUT)) !== undefined;
   const { url, secrets } = await new Provider(setup).request(hasSignedOut ? { prompt: 'login' } : {});
-  if (!store(TRIP, { setup, secrets, fragment: location.hash, subject })) throw new SignOnFault(NO_STORAGE);
+  if (!store(PENDING_SIGN_IN_KEY, { setup, secrets, fragment: location.hash, subject }))
+    throw new SignOnFault(NO_STORAGE);
   return url;
 }
 
@@ -77,10 +78,10 @@ async function prepareTrip(setup: Setup, subject?: string): Promise<string> {
  */
 export function takeSignOn(): SignOn | Promise<SignOn> | undefined {
   const reply = new URLSearchParams(location.search);
-  const held = stored<Held>(HELD);
+  const held = stored<StoredTokens>(TOKENS_KEY);
   if (!['code', 'state', 'error'].some((name) => reply.has(name))) return held && new SignOn(held);
-  const trip = stored<Trip>(TRIP);
-  forget(TRIP);
+  const trip = stored<PendingSignIn>(PENDING_SIGN_IN_KEY);
+  forget(PENDING_SIGN_IN_KEY);
   const link = new URL(consoleUrl());
   link.hash = trip?.fragment ?? '';
   history.replaceState(null, '', link);
@@ -89,8 +90,8 @@ export function takeSignOn(): SignOn | Promise<SignOn> | undefined {
   return held === undefined ? Promise.reject(new SignOnFault(FOREIGN_REPLY)) : new SignOn(held);
 }
 
-async function finish({ setup, secrets, subject }: Trip, reply: URLSearchParams): Promise<SignOn> {
-  forget(HELD);
+async function finish({ setup, secrets, subject }: PendingSignIn, reply: URLSearchParams): Promise<SignOn> {
+  forget(TOKENS_KEY);
   const tokens = await new Provider(setup).redeem(reply, secrets);
   withStorage(() => localStorage.removeItem(SIGNED_OUT));
   const { bearer = '', claims } = tokens;
@@ -103,20 +104,20 @@ async function finish({ setup, secrets, subject }: Trip, reply: URLSearchParams)
   if (sub !== subject) keepKey(undefined);
   const shown = [email, preferred_username, name].find((one) => typeof one === 'string' && one !== '');
   const held = { setup, subject: sub, name: String(shown ?? sub), ...toStoredTokens(bearer, tokens) };
-  store(HELD, held);
+  store(TOKENS_KEY, held);
   return new SignOn(held);
 }
 
 export class SignOn {
   /** Why the last renewal failed. */
   trouble: string | undefined;
-  #held: Held;
-  readonly #over = new AbortController();
+  #held: StoredTokens;
+  readonly #signOutSignal = new AbortController();
   #renewal: Promise<void> | undefined;
   #restsUntilMs = 0;
   readonly #provider: Provider;
 
-  constructor(held: Held) {
+  constructor(held: StoredTokens) {
     this.#held = held;
     this.#provider = new Provider(held.setup);
   }
@@ -130,15 +131,16 @@ export class SignOn {
   async bearer(refused?: string): Promise<string> {
     const { bearer, renewAtMs } = this.#held;
     const isDue = bearer === refused || Date.now() >= renewAtMs;
-    if (isDue && !this.#over.signal.aborted && Date.now() >= this.#restsUntilMs) this.#renewal ??= this.#renew();
+    if (isDue && !this.#signOutSignal.signal.aborted && Date.now() >= this.#restsUntilMs)
+      this.#renewal ??= this.#renew();
     await this.#renewal;
     return this.#held.bearer;
   }
 
   /** Forgets the tokens at once, and then has the provider revoke them. */
   async drop(): Promise<void> {
-    this.#over.abort();
-    forget(HELD);
+    this.#signOutSignal.abort();
+    forget(TOKENS_KEY);
     // A renewal that is under way brings newer tokens.
     await this.#renewal;
     const { refresh, access } = this.#held;
@@ -158,12 +160,12 @@ export class SignOn {
     this.trouble = undefined;
     try {
       const isRefreshed = await this.#refresh();
-      if (!isRefreshed && Date.now() - this.#held.gotAtMs >= NEW_MS) await this.#signOnAgain();
+      if (!isRefreshed && Date.now() - this.#held.gotAtMs >= FRESH_TOKEN_MS) await this.#signOnAgain();
     } catch (thrown) {
       this.trouble = errorOf(thrown).message;
     }
     this.#renewal = undefined;
-    this.#restsUntilMs = Date.now() + REST_MS;
+    this.#restsUntilMs = Date.now() + RENEWAL_INTERVAL_MS_MIN;
   }
 
   /** Returns false if only a new sign-in can help. Throws in an outage. */
@@ -178,7 +180,7 @@ export class SignOn {
 
   /** An open dialog wouldn't survive a redirect, so then use a second window. If another user signs in, redirect. */
   async #signOnAgain(): Promise<void> {
-    const { signal } = this.#over;
+    const { signal } = this.#signOutSignal;
     if (document.querySelector('dialog[open]') !== null) {
       const tokens = await signOnInWindow(this.#provider, signal);
       if (tokens === undefined || this.#keep(tokens)) return;
@@ -191,7 +193,7 @@ export class SignOn {
     const { subject } = this.#held;
     if (tokens.bearer === undefined || (tokens.claims?.sub ?? subject) !== subject) return false;
     this.#held = { ...this.#held, ...toStoredTokens(tokens.bearer, tokens) };
-    if (!this.#over.signal.aborted) store(HELD, this.#held);
+    if (!this.#signOutSignal.signal.aborted) store(TOKENS_KEY, this.#held);
     return true;
   }
 }
@@ -199,17 +201,17 @@ export class SignOn {
 function toStoredTokens(
   bearer: string,
   { access, refresh, hint, lifeMs }: Tokens,
-): Omit<Held, 'setup' | 'subject' | 'name'> {
+): Omit<StoredTokens, 'setup' | 'subject' | 'name'> {
   const gotAtMs = Date.now();
   return { bearer, access, refresh, ...(hint && { hint }), gotAtMs, renewAtMs: gotAtMs + renewalAgeMs(lifeMs) };
 }
 
-function stored<T extends Trip | Held>(name: string): T | undefined {
+function stored<T extends PendingSignIn | StoredTokens>(name: string): T | undefined {
   return withStorage(() => JSON.parse(sessionStorage.getItem(name) ?? 'null') as T | null);
 }
 
 /** Returns false if the browser stores nothing. */
-function store(name: string, value: Trip | Held): boolean {
+function store(name: string, value: PendingSignIn | StoredTokens): boolean {
   const isStored = withStorage(() => {
     sessionStorage.setItem(name, JSON.stringify(value));
     return true;
