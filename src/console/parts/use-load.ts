@@ -9,7 +9,7 @@ export interface Load<T> {
   readonly reload: () => void;
 }
 
-interface Answer<T> {
+interface LoadResult<T> {
   /** Identifies the inputs that this result was loaded for. */
   readonly question: object;
   readonly value?: T;
@@ -29,7 +29,7 @@ export function useLoad<T>(
 ): Load<T> {
   const question = useMemo(() => ({}), inputs);
   const [round, setRound] = useState(0);
-  const [answer, setAnswer] = useState<Answer<T>>();
+  const [answer, setAnswer] = useState<LoadResult<T>>();
   const lastMs = useRef(0);
   const reload = (): void => setRound((last) => last + 1);
   useEffect(() => {
@@ -38,7 +38,7 @@ export function useLoad<T>(
     // A hidden tab gets no animation frames, so polling pauses until the tab is shown.
     const again = (): void => void requestAnimationFrame(() => controller.signal.aborted || reload());
     const startMs = performance.now();
-    const settle = (outcome: Omit<Answer<T>, 'question'>): void => {
+    const settle = (outcome: Omit<LoadResult<T>, 'question'>): void => {
       if (controller.signal.aborted) return;
       const tookMs = outcome.error ? 0 : performance.now() - startMs;
       // Back off only after two slow loads in a row. A single one may be a chance delay.

@@ -26,7 +26,7 @@ export interface RequestAtWork {
   /** `sending` means that the status line has been sent, but the end of the reply hasn't. */
   readonly replyState: 'not_begun' | 'sending' | 'sent';
   /** Called if the request was answered directly on the socket, bypassing its reply object. */
-  answeredBelow(problem: Problem): void;
+  answeredOnSocket(problem: Problem): void;
 }
 
 /** Converts a parser or timeout error to a problem. */
@@ -82,7 +82,7 @@ export function answerClientError(
   const requestId = broken?.requestId ?? randomUUID();
   const body = JSON.stringify(problemDocument(problem, requestId));
   // A client that stops in the middle of a request counts as gone, even if it is still reading.
-  if (error.code !== ENDED_EARLY) broken?.answeredBelow(problem);
+  if (error.code !== ENDED_EARLY) broken?.answeredOnSocket(problem);
   socket.end(
     `HTTP/1.1 ${status} ${REASONS[status]!}\r\nContent-Type: ${PROBLEM_TYPE}\r\nContent-Length: ${Buffer.byteLength(body)}\r\n` +
       `Connection: close\r\n\r\n${body}`,

@@ -196,7 +196,7 @@ export class RequestTrace implements RequestAtWork {
     if (this.reply.socket === null) this.reply.destroy().emit('close');
   }
 
-  answeredBelow(problem: Problem): void {
+  answeredOnSocket(problem: Problem): void {
     this.below = problem;
   }
 

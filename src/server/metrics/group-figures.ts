@@ -107,7 +107,7 @@ export class GroupFigures {
 
   add(status: OneGroup, absences?: Absences): void {
     const { stuck, lag, offsets_in_kafka } = status;
-    const isMeasured = offsets_in_kafka ? isAnswered(status) : lag !== undefined;
+    const isMeasured = offsets_in_kafka ? countsAsMeasured(status) : lag !== undefined;
     const state = status.schema_drift ? 'drifted' : isMeasured ? 'ok' : 'unmeasured';
     this.#groups.set(keyOf(namesOf(status)), stuck ? 'stuck' : state);
     if (status.schema_drift) this.#addDrift(namesOf(status), 'schema_drift', status.schema_drift);
@@ -272,7 +272,7 @@ function areOfOne(a: Labels, b: Labels): boolean {
 }
 
 /** True if a Kafka group counts as measured, as it does without a commit, or if another replica measures it. */
-function isAnswered(figures: Figures): boolean {
+function countsAsMeasured(figures: Figures): boolean {
   return isMeasuredHere(figures) || figures.problem?.code === 'unsupported';
 }
 

@@ -11,7 +11,7 @@ const answered: string[] = [];
 const atWork = (replyState: RequestAtWork['replyState'], requestId = 'r'): RequestAtWork => ({
   requestId,
   replyState,
-  answeredBelow: ({ code }) => answered.push(`${requestId} ${code}`),
+  answeredOnSocket: ({ code }) => answered.push(`${requestId} ${code}`),
 });
 const SENDING = atWork('sending');
 const NOT_BEGUN = atWork('not_begun');

@@ -17,17 +17,17 @@ export function chooseEmptyBranch({ branches }: AvroUnion): number {
   return index;
 }
 
-interface Answers {
+interface CachedResults {
   containsItself?: boolean;
   /** The cached results of `endsWithin`, indexed by `levels`. */
   readonly endsWithin: (boolean | undefined)[];
 }
 
 /** Caches the results per type. A named type can be used many times, so the work could otherwise double per level. */
-const answersOf = onceForEach<AvroType, Answers>(() => ({ endsWithin: [] }));
+const cachedResultsOf = onceForEach<AvroType, CachedResults>(() => ({ endsWithin: [] }));
 
 function containsItself(type: AvroType): boolean {
-  return (answersOf(type).containsItself ??= leadsTo(type, type));
+  return (cachedResultsOf(type).containsItself ??= leadsTo(type, type));
 }
 
 function leadsTo(from: AvroType, to: AvroType): boolean {
@@ -49,7 +49,7 @@ function endsWithin(type: AvroType, levels: number): boolean {
   if (levels < 0) return false;
   if (type.kind === 'enum') return type.symbols.length > 0;
   const ends = (inner: AvroType): boolean => endsWithin(inner, levels - 1);
-  const known = answersOf(type).endsWithin;
+  const known = cachedResultsOf(type).endsWithin;
   return (known[levels] ??= type.kind === 'union' ? type.branches.some(ends) : contentsOf(type).every(ends));
 }
 

@@ -98,7 +98,7 @@ interface Truths {
 }
 
 /** What is known of one condition so far. */
-interface Answers extends Truths {
+interface ConditionResults extends Truths {
   /** The rows for which the record itself has to be evaluated. */
   readonly open: RowSet;
   readonly tested: RowSet;
@@ -116,7 +116,7 @@ class BlockPruner {
   private readonly candidates: RowSet;
   private setPool = new Int32Array(0);
   private setPoolUsed = 0;
-  private readonly answers: (Answers | undefined)[] = [];
+  private readonly answers: (ConditionResults | undefined)[] = [];
   private readonly columns: readonly LoadedColumn[];
   private readonly plan: ColumnPlan;
   private readonly program: InspectableProgram;
@@ -210,7 +210,7 @@ class BlockPruner {
     const { candidates } = this;
     const column = this.columns[this.plan.conditions[condition]!.column]!;
     const { codes } = column;
-    const answers = this.answers[condition] ?? this.firstAnswers(condition, column);
+    const answers = this.answers[condition] ?? this.createResults(condition, column);
     if (condition < CONDITION_RESULTS_CACHED_MAX) this.answers[condition] = answers;
     const { yes, no, open, tested } = answers;
     for (let word = 0; word < reached.length; word++) {
@@ -234,7 +234,7 @@ class BlockPruner {
   }
 
   /** Creates a condition's results. With `borders`, evaluates one value per range, which decides all sorted rows. */
-  private firstAnswers(condition: number, column: LoadedColumn): Answers {
+  private createResults(condition: number, column: LoadedColumn): ConditionResults {
     const answers = { yes: this.noRows(), no: this.noRows(), open: this.noRows(), tested: this.noRows() };
     const { borders, column: at } = this.plan.conditions[condition]!;
     if (borders === undefined) return answers;

@@ -96,7 +96,7 @@ export async function gather(
     };
     const leftMs = isFirst ? waitMs : timed.leftOf(waitMs);
     reply = await (read === undefined ? forward(mayWait ? leftMs : 0) : inSteps(forward, read, timed, ownWaitMs));
-    answers = answersIn(reply, taken);
+    answers = matchReplyPartitions(reply, taken);
     for (const { records } of reply.partitions) metrics.fetches.recordFetched('client', records.length);
     if (others.length === 0 && hasUnserved) await timed.idle(waitMs);
   } else {
@@ -125,7 +125,7 @@ async function inSteps(
   }
 }
 
-function answersIn({ partitions }: FetchReply, taken: readonly ClientPartition[]): ClientAnswer[] {
+function matchReplyPartitions({ partitions }: FetchReply, taken: readonly ClientPartition[]): ClientAnswer[] {
   const sent = new Set(taken.map((one) => keyOf(one.sent)));
   const answers = new Map(partitions.map((one) => [keyOf(one), one]));
   for (const key of answers.keys()) if (!sent.has(key)) throw new BrokenMessage('a partition that was not asked for');

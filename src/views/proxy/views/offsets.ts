@@ -140,7 +140,7 @@ async function lookUpOrdinaryViews(
   const { version } = call.request;
   const messages = messagesOf(call.request);
   let bases: Found['bases'] | undefined;
-  const answers = await answersFor(views.map(whole), request, async (topics) => {
+  const answers = await collectAnswers(views.map(whole), request, async (topics) => {
     const body = messages.request.write({ ...request, topics }, version);
     const [reply, found] = await Promise.all([call.forward(body), findBases(call, views)]);
     bases = found;
@@ -181,7 +181,7 @@ async function lookUpPrivateViews(
   const names = views.map(({ name }) => ({ name }));
   const trustedUntilMs = PROCESS_CLOCK.nowMs() + RIGHTS_TRUSTED_MS;
   const [answers, ofClient] = await Promise.all([
-    answersFor(asked, request, askWinnow),
+    collectAnswers(asked, request, askWinnow),
     call.ask(names, METADATA_IDS_FROM),
   ]);
   const bases = await findBases(call, views, PROCESS_CLOCK.nowMs() < trustedUntilMs ? ofClient : [], ofWinnow);
@@ -228,7 +228,7 @@ async function sendAsWinnow(
 }
 
 /** Returns the bases' answers, by the partitions of these views. */
-async function answersFor(
+async function collectAnswers(
   views: readonly AskedView[],
   request: OffsetRequest,
   ask: SendOffsetRequest,
