@@ -19,7 +19,7 @@ import {
   ROUND_LATE_MS,
   ROUND_MS_MIN,
   SCRAPE_OVERDUE_MS,
-  SCRAPE_REST_FACTOR,
+  SCRAPE_PAUSE_FACTOR,
   SCRAPE_WAIT_MS,
   STATUS_LIST_MS,
 } from '../core/limits/status-limits.js';
@@ -237,14 +237,14 @@ export class GroupGauges implements GaugeRounds {
       this.#lastRoundMs = clock.nowMs() - startedAtMs;
       this.#usualRoundMs = Math.min(this.#lastRoundMs, Math.max(this.#usualRoundMs * ROUND_GROWTH, ROUND_MS_MIN));
       // The next round should end after the pause plus about the duration of this round.
-      this.#staleAtMs = clock.nowMs() + this.#lastRoundMs * (SCRAPE_REST_FACTOR + 1) + SCRAPE_OVERDUE_MS;
+      this.#staleAtMs = clock.nowMs() + this.#lastRoundMs * (SCRAPE_PAUSE_FACTOR + 1) + SCRAPE_OVERDUE_MS;
     } catch (thrown) {
       this.#staleAtMs = -Infinity;
       this.#logIfFault(thrown);
     } finally {
       this.#lateAtMs = Infinity;
       const countedMs = clock.nowMs() - startedAtMs - extraSearchMs;
-      this.#dueAtMs = clock.nowMs() + Math.min(countedMs, this.#usualRoundMs) * SCRAPE_REST_FACTOR;
+      this.#dueAtMs = clock.nowMs() + Math.min(countedMs, this.#usualRoundMs) * SCRAPE_PAUSE_FACTOR;
       release();
     }
   }

@@ -10,7 +10,7 @@ import {
   OVERSIZED_BATCH,
   PREVIEW_HINT,
 } from '../../core/record/fault-advice.js';
-import type { Advised, NamedFault } from '../../core/record/fault-advice.js';
+import type { AdviceTarget, NamedFault } from '../../core/record/fault-advice.js';
 import { commandText } from '../../core/shell-word.js';
 import { CONDITIONS } from '../../api/view-health.js';
 import type {
@@ -27,7 +27,7 @@ import { shown } from '../terminal-text.js';
 import { type PrintedMember, type ServiceAccess, timeText, unless } from './service-command.js';
 
 /** A group or a view, as messages and commands name it. */
-export interface GroupOrView extends Advised {
+export interface GroupOrView extends AdviceTarget {
   readonly names: readonly string[];
   readonly title: string;
   readonly topic: string;

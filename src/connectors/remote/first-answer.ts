@@ -3,7 +3,7 @@
  *
  * Invariant: while the first one answers promptly, no other is asked.
  */
-import { BROKER_TURN_MS } from '../../core/limits/broker-limits.js';
+import { NEXT_BROKER_DELAY_MS } from '../../core/limits/broker-limits.js';
 import { BrokerFault } from './retries.js';
 
 /**
@@ -27,7 +27,7 @@ export function firstAnswer<Address, Answer>(
       const address = left.shift();
       if (address === undefined) return;
       clearTimeout(timer);
-      if (left.length > 0) timer = setTimeout(sendToNext, BROKER_TURN_MS);
+      if (left.length > 0) timer = setTimeout(sendToNext, NEXT_BROKER_DELAY_MS);
       try {
         resolve({ address, answer: await send(address) });
         stopSending();

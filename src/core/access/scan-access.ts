@@ -31,7 +31,7 @@ import { isPermitted, isRuledOut, type Resource } from './permission.js';
 /** The group name used to check filters that have no group. No real group has an empty name. */
 const NO_GROUP = '';
 
-const NO_SCAN: Lack = { what: 'sending a filter, which requires the scope `scan`' };
+const NO_SCAN: MissingRight = { what: 'sending a filter, which requires the scope `scan`' };
 
 /** A placeholder topic for the advice when a request names none. A grant on it opens no real topic. */
 const ANY_LABEL = { stream: 'files', topic: 'files' };
@@ -74,7 +74,7 @@ interface Brokers {
 }
 
 /** What a grant doesn't allow, in words for the error message, and the JSON Pointer of the request's field. */
-interface Lack {
+interface MissingRight {
   readonly what: string;
   readonly field?: string;
 }
@@ -91,9 +91,9 @@ export function scanAccess({ caller, permit, listenersBroker }: Asking, request:
     if (isRuledOut(caller.grant.permissions, 'source:read', resourceOf(group)))
       refuseDenied('source:read', resourceOf(group));
     const lack = lackOfAll(partsOf(caller.grant), caller.grant, (one) =>
-      scanLack(one, caller, request, group, listenersBroker),
+      findMissingScanRight(one, caller, request, group, listenersBroker),
     );
-    if (lack !== undefined) refuseLack(lack, scanAdvice(request, group, listenersBroker));
+    if (lack !== undefined) refuseMissingRight(lack, scanAdvice(request, group, listenersBroker));
   }
   const check = (): void => groups.forEach((group) => permit(['source:read'], resourceOf(group)));
   check();
@@ -152,7 +152,7 @@ export function checkSomeTopic(caller: Caller | undefined, { source: { stream },
     return { what: 'any topic of this broker', field: '/broker' };
   });
   if (lack !== undefined)
-    refuseLack(
+    refuseMissingRight(
       lack,
       `${askToSearch({ source: { stream }, store, broker })} For less, put a topic in place of the stream's *.`,
     );
@@ -195,36 +195,38 @@ export function granted<W extends Wanted>(caller: Caller | undefined, wanted: W)
   const lack = lackOfAll(
     parts,
     caller.grant,
-    (grant) => sourceLack(grant, source) ?? segmentsLack(grant, caller, segments),
+    (grant) => findMissingSourceRight(grant, source) ?? findMissingSegmentRight(grant, caller, segments),
   );
   if (lack === undefined) return wanted;
-  if (source !== undefined && files.length === 0) refuseLack(lack, askToSearch({ ...wanted, source }));
+  if (source !== undefined && files.length === 0) refuseMissingRight(lack, askToSearch({ ...wanted, source }));
   // `scan` needs some stream, even where a request names none.
-  return refuseLack(lack, formatGrantRequest([...grantsToSearch({ source: source ?? ANY_LABEL }), ...files]));
+  return refuseMissingRight(lack, formatGrantRequest([...grantsToSearch({ source: source ?? ANY_LABEL }), ...files]));
 }
 
 /** Returns `undefined` if one part alone allows the request. Otherwise returns what is missing, for the error. */
 function lackOfAll(
   parts: readonly Grant[],
   whole: Grant,
-  lackOf: (grant: Grant) => Lack | undefined,
-): Lack | undefined {
+  lackOf: (grant: Grant) => MissingRight | undefined,
+): MissingRight | undefined {
   if (parts.some((part) => lackOf(part) === undefined)) return undefined;
   return lackOf(whole) ?? { what: 'this, because the grants of different roles and groups are not combined' };
 }
 
-function scanLack(
+function findMissingScanRight(
   grant: Grant,
   caller: Caller,
   request: WantedScan,
   group: string | undefined,
   listenersBroker?: string,
-): Lack | undefined {
+): MissingRight | undefined {
   const { source, segments = [], store, broker } = request;
   const resource = { stream: source.stream, topic: source.topic, group: group ?? NO_GROUP };
   if (group === undefined && !grant.scopes.includes('scan')) return NO_SCAN;
   if (group !== undefined && !mayDo({ grant }, 'source:read', resource)) return { what: 'reading through this group' };
-  const lack = (group === undefined ? sourceLack(grant, source) : undefined) ?? segmentsLack(grant, caller, segments);
+  const lack =
+    (group === undefined ? findMissingSourceRight(grant, source) : undefined) ??
+    findMissingSegmentRight(grant, caller, segments);
   if (lack !== undefined) return lack;
   // The file names aren't known yet. A pattern that covers all of them also matches the folder with a trailing slash.
   const folder = `${source.stream}/${source.topic}/${request.partition_id}/`;
@@ -236,12 +238,12 @@ function scanLack(
   return { what: 'reading this topic from the broker', field: '/broker' };
 }
 
-function sourceLack({ streams }: Grant, source: Wanted['source']): Lack | undefined {
+function findMissingSourceRight({ streams }: Grant, source: Wanted['source']): MissingRight | undefined {
   if (source === undefined || isGranted(streams, source.stream, source.topic)) return undefined;
   return { what: `reading ${source.stream}/${source.topic}`, field: '/source' };
 }
 
-function segmentsLack(grant: Grant, caller: Caller, segments: Segments): Lack | undefined {
+function findMissingSegmentRight(grant: Grant, caller: Caller, segments: Segments): MissingRight | undefined {
   const opens = (store: string, path: string): boolean =>
     isGranted(grant.stores, store, path) && (!hasRoles(grant) || isFileOfRole(grant, caller, path));
   // The planner refuses a segment that has only one of `store` and `path`, with a better message.
@@ -289,7 +291,7 @@ function storeGrantsFor(segments: Segments): string[] {
   return [...new Set(grants)];
 }
 
-function refuseLack({ what, field }: Lack, advice: string): never {
+function refuseMissingRight({ what, field }: MissingRight, advice: string): never {
   refuse('forbidden', `Your API key or token does not allow ${what}. ${advice}`, field === undefined ? {} : { field });
 }
 

@@ -83,7 +83,7 @@ export const TIME_LOOKUP_MS_MAX = 35_000;
 export const TIME_LOOKUP_PARTITIONS_MAX = 50;
 
 /** How long to wait for one bootstrap broker before also trying the next, in ms. A distant login takes half of it. */
-export const BROKER_TURN_MS = 1_000;
+export const NEXT_BROKER_DELAY_MS = 1_000;
 
 /** Brokers remembered from metadata, in case the configured ones die. A cluster rarely survives losing over two. */
 export const FALLBACK_BROKERS_MAX = 3;

@@ -22,7 +22,7 @@ export const DRIFT_SAMPLES_BYTES_MAX = 32 * 1024 * 1024;
 export const DRIFT_ROUND = { partitions: 64, bytes: 16 * 1024 * 1024, workerMs: 500 } as const;
 
 /** If a round takes n times `workerMs`, the pause after it is n intervals, up to this many. */
-export const DRIFT_RESTS_MAX = 4;
+export const DRIFT_PAUSE_INTERVALS_MAX = 4;
 
 /** Steps of the binary search for the offset where a change began. They narrow 60 million offsets to one window. */
 export const DRIFT_BISECTIONS_MAX = 20;

@@ -52,7 +52,7 @@ export const PATTERN_STEP_WORK = 2;
 /**
  * Calling a function that has only its reference implementation (`obvious-body.ts`). Passing short values takes 1 µs.
  */
-export const OBVIOUS_CALL_WORK = 128;
+export const REFERENCE_CALL_WORK = 128;
 
 /** Each part that `split` or `replace` cuts from a text takes up to 0.5 µs. */
 export const PIECE_WORK = 64;

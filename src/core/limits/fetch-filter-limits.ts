@@ -64,8 +64,8 @@ export const FETCH_TEXTS_CACHED_MAX = 1.5 * SHARED_FILTERS_BYTES_MAX;
  * After a program of at least this many filters is compiled, it accepts no new filter for 1 ms per filter. Linking
  * costs a worker about 20 µs per filter, so a steady stream of new filters takes 2 % of its time.
  */
-export const PROGRAM_REST_FILTERS_MIN = 64;
-export const PROGRAM_REST_MS_PER_FILTER = 1;
+export const PROGRAM_COOLDOWN_FILTERS_MIN = 64;
+export const PROGRAM_COOLDOWN_MS_PER_FILTER = 1;
 
 /**
  * A new filter first runs in a trial program, in case it crashes the worker. In each period, this many new filters of a
@@ -95,7 +95,7 @@ export const SHARED_LAG_BYTES_MAX = 4 * MIB;
 export const RESULTS_AGED_MS = 10;
 
 /** While the result cache is nearly full, passes wait as long as consumers take a result at least this often. */
-export const RESULTS_STILL_MS = 250;
+export const RESULTS_STALLED_MS = 250;
 
 /** The most that one pass writes for sharers that haven't fetched yet: in bytes, and as a share of the result cache. */
 export const SHARED_PASS_BYTES_MAX = 8 * MIB;
@@ -138,8 +138,8 @@ export const FETCH_FILTER_TURNS_MAX = 128;
  * Backoff for a filter that keeps crashing its worker on a partition. Clients retry for ever, so it would otherwise
  * occupy one worker. It begins with the second crash in a row, and doubles with each further one.
  */
-export const FETCH_FILTER_REST_MS_MIN = 4000;
-export const FETCH_FILTER_REST_MS_MAX = 60_000;
+export const FETCH_FILTER_BACKOFF_MS_MIN = 4000;
+export const FETCH_FILTER_BACKOFF_MS_MAX = 60_000;
 
 /** How long a Fetch waits for the schema registry. It equals the clients' default `fetch.max.wait.ms`. */
 export const SCHEMA_WAIT_MS = 500;

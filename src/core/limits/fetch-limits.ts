@@ -23,7 +23,7 @@ export const STALL_REPORT_MS = 5000;
 /**
  * After this long without a reply from the broker, its log end offset is queried. It normally answers a Fetch in 0.5 s.
  */
-export const END_DOUBTED_MS = 3000;
+export const LOG_END_CHECK_AFTER_MS = 3000;
 
 /** The minimum time between two such queries for one topic, however many consumers wait. */
 export const LOG_END_REPEAT_MS = 1000;

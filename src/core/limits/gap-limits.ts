@@ -14,7 +14,7 @@ export const GAP_CHECK_MS_MAX = 2000;
 /**
  * After a leader has failed to answer, gaps in that partition aren't checked for this long, so consumers don't wait.
  */
-export const GAP_CHECK_REST_MS = 30_000;
+export const GAP_CHECK_BACKOFF_MS = 30_000;
 
 /** Warn if consumers disconnect inside a gap this often after starting at one offset. Once or twice may be restarts. */
 export const GAP_DEPARTURES_WARNED = 3;

@@ -28,7 +28,7 @@ export const LISTS_FOLLOWED = 4;
 export const SCRAPE_WAIT_MS = 2000;
 
 /** After a round, the service pauses this many times as long, so that measuring takes a tenth of one worker. */
-export const SCRAPE_REST_FACTOR = 9;
+export const SCRAPE_PAUSE_FACTOR = 9;
 
 /**
  * That pause is based on a smoothed round time, which starts at ROUND_MS_MIN and grows by this factor per round at

@@ -5,28 +5,28 @@
 import { DECIMAL_SCALE_MAX, Meaning } from './meaning.js';
 
 /** A time type that is stored as an integer. Other tools print that integer, so `search` also matches it. */
-function count(kind: Meaning['kind'], scale: number): Meaning {
-  return new Meaning(kind, { scale, isCountSought: true });
+function integerTime(kind: Meaning['kind'], scale: number): Meaning {
+  return new Meaning(kind, { scale, searchesRawInteger: true });
 }
 
 const TIME_TEXT = new Meaning('timeText');
 
 /** The time types of Debezium and Kafka Connect, keyed by the underlying Avro type and the name. */
 export const CONNECT_TIMES = new Map([
-  ['int io.debezium.time.Date', count('time', 0)],
-  ['long io.debezium.time.Timestamp', count('time', 3)],
-  ['long io.debezium.time.MicroTimestamp', count('time', 6)],
-  ['long io.debezium.time.NanoTimestamp', count('time', 9)],
+  ['int io.debezium.time.Date', integerTime('time', 0)],
+  ['long io.debezium.time.Timestamp', integerTime('time', 3)],
+  ['long io.debezium.time.MicroTimestamp', integerTime('time', 6)],
+  ['long io.debezium.time.NanoTimestamp', integerTime('time', 9)],
   ['string io.debezium.time.ZonedTimestamp', TIME_TEXT],
   ['string io.debezium.time.IsoTimestamp', TIME_TEXT],
-  ['int io.debezium.time.Time', count('clock', 3)],
-  ['long io.debezium.time.MicroTime', count('clock', 6)],
-  ['long io.debezium.time.NanoTime', count('clock', 9)],
-  ['long io.debezium.time.MicroDuration', count('span', 6)],
-  ['long io.debezium.time.NanoDuration', count('span', 9)],
-  ['int org.apache.kafka.connect.data.Date', count('time', 0)],
-  ['long org.apache.kafka.connect.data.Timestamp', count('time', 3)],
-  ['int org.apache.kafka.connect.data.Time', count('clock', 3)],
+  ['int io.debezium.time.Time', integerTime('clock', 3)],
+  ['long io.debezium.time.MicroTime', integerTime('clock', 6)],
+  ['long io.debezium.time.NanoTime', integerTime('clock', 9)],
+  ['long io.debezium.time.MicroDuration', integerTime('span', 6)],
+  ['long io.debezium.time.NanoDuration', integerTime('span', 9)],
+  ['int org.apache.kafka.connect.data.Date', integerTime('time', 0)],
+  ['long org.apache.kafka.connect.data.Timestamp', integerTime('time', 3)],
+  ['int org.apache.kafka.connect.data.Time', integerTime('clock', 3)],
 ]);
 
 export const CONNECT_DECIMAL = 'org.apache.kafka.connect.data.Decimal';

@@ -29,7 +29,7 @@ export const PREVIEW_HINT = '"winnow preview" shows which one differs.';
 export const OTHER_TYPE_ADVICE = `A field probably has another type than its test needs, such as a number that is stored as a string. Kafka's headers are strings, so compare them with "2", not 2. ${PREVIEW_HINT}`;
 
 /** A group or a view. Without `names`, its commands have placeholders. */
-export interface Advised {
+export interface AdviceTarget {
   readonly kind: 'group' | 'view';
   readonly names?: readonly string[];
   /** If this view delivers the faults of another view: that view's name. */
@@ -220,7 +220,7 @@ function isKnown(cause: string): cause is KnownCause {
 export function groupAdvice(
   faults: readonly NamedFault[],
   skipHint?: string,
-  { kind, faultsOf, mayPass, names = kind === 'view' ? ['NAME'] : ['STREAM', 'TOPIC', 'GROUP'] }: Advised = {
+  { kind, faultsOf, mayPass, names = kind === 'view' ? ['NAME'] : ['STREAM', 'TOPIC', 'GROUP'] }: AdviceTarget = {
     kind: 'group',
   },
 ): string[] {

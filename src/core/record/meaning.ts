@@ -49,7 +49,7 @@ interface MeaningParts {
   readonly scale?: number;
   readonly names?: readonly string[];
   readonly symbols?: ReadonlyMap<number, Meaning>;
-  readonly isCountSought?: boolean;
+  readonly searchesRawInteger?: boolean;
 }
 
 export class Meaning {
@@ -59,19 +59,22 @@ export class Meaning {
   /** For an enum as a whole: the meaning of each number that has a name. */
   readonly symbols: ReadonlyMap<number, Meaning> | undefined;
   /** True if `search` sees the plain integer as well as what it means. */
-  readonly isCountSought: boolean;
+  readonly searchesRawInteger: boolean;
   #utf8: readonly Uint8Array[] | undefined;
 
-  constructor(kind: Meaning['kind'], { scale = 0, names = [], symbols, isCountSought = false }: MeaningParts = {}) {
+  constructor(
+    kind: Meaning['kind'],
+    { scale = 0, names = [], symbols, searchesRawInteger = false }: MeaningParts = {},
+  ) {
     this.kind = kind;
     this.scale = scale;
     this.names = names;
     this.symbols = symbols;
-    this.isCountSought = isCountSought;
+    this.searchesRawInteger = searchesRawInteger;
   }
 
   /** For a list or an object: false if its meaning can't be compared with a number, a text, a boolean or null. */
-  get meetsLiterals(): boolean {
+  get isComparableToLiterals(): boolean {
     return this.kind !== 'message' && this.kind !== 'bytes';
   }
 

@@ -9,7 +9,7 @@ import { isUtf8 } from 'node:buffer';
 import type { Members } from './given-record.js';
 
 /** A member that may be text, with the start of a value as it was given. */
-export type DoubtedMember =
+export type SuspectMember =
   | { readonly part: 'key' | 'payload'; readonly example: string }
   | { readonly part: 'header'; readonly name: string; readonly example: string };
 
@@ -30,18 +30,18 @@ export class UnencodedText {
 
   /** Inspects a record as the request gave it. Call it after the record's members were validated. */
   note({ key, payload, headers }: Members): void {
-    weigh(this.#key, key);
-    weigh(this.#payload, payload);
+    updateEvidence(this.#key, key);
+    updateEvidence(this.#payload, payload);
     for (const { key: name, value } of (headers ?? []) as { key: string; value: Members | null }[]) {
       if (value?.['kind'] !== 'raw') continue;
       if (!this.#headers.has(name) && this.#headers.size < HEADERS_WATCHED_MAX)
         this.#headers.set(name, { isBase64: false });
       const evidence = this.#headers.get(name);
-      if (evidence !== undefined) weigh(evidence, value['value']);
+      if (evidence !== undefined) updateEvidence(evidence, value['value']);
     }
   }
 
-  get doubted(): DoubtedMember[] {
+  get doubted(): SuspectMember[] {
     const examplesIn = ({ isBase64, example }: Evidence): string[] => (isBase64 || !example ? [] : [example]);
     return [
       ...examplesIn(this.#key).map((example) => ({ part: 'key' as const, example })),
@@ -53,7 +53,7 @@ export class UnencodedText {
   }
 }
 
-function weigh(evidence: Evidence, given: unknown): void {
+function updateEvidence(evidence: Evidence, given: unknown): void {
   if (evidence.isBase64 || typeof given !== 'string') return;
   if (given.endsWith('=') || given.includes('+')) evidence.isBase64 = true;
   // Some numbers decode to UTF-8 by chance, such as 0400.

@@ -37,7 +37,7 @@ const CELLS_FIRST = 1024;
  * tape therefore never uses more than two million cells, 80 MB, per MiB of payload, and only while such payloads keep
  * coming. Avro can double that, because its nulls take no bytes.
  */
-const CELLS_BEFORE_ANEW = 1024 * 1024;
+const CELLS_BEFORE_CLEAR = 1024 * 1024;
 
 /** The size up to which a tape never shrinks, 2.5 MB. A larger tape is freed once small records follow. */
 const CELLS_KEPT = 64 * 1024;
@@ -46,7 +46,7 @@ const CELLS_KEPT = 64 * 1024;
  * The next size after that, which is enough for a payload of 1 MiB. Only pages that are written take memory, so one
  * large step costs less than several small ones.
  */
-const CELLS_LARGE = CELLS_BEFORE_ANEW + CELLS_KEPT;
+const CELLS_LARGE = CELLS_BEFORE_CLEAR + CELLS_KEPT;
 
 export type TapeColumn = Float64Array | Uint32Array | Int32Array | Uint8Array;
 
@@ -151,7 +151,7 @@ export class ValueTape {
 
   /** Clears the tape if another value of the same record might not fit. Call it before writing a value. */
   clearIfFull(payloadBytes: number): void {
-    if (this.count >= Math.max(CELLS_BEFORE_ANEW, payloadBytes)) this.clear();
+    if (this.count >= Math.max(CELLS_BEFORE_CLEAR, payloadBytes)) this.clear();
   }
 
   /** Forgets every value. */

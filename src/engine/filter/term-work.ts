@@ -5,7 +5,7 @@ import {
   EXPRESSION_WORK_MAX,
   FILTER_WORK_MAX,
   MEMBER_WORK,
-  OBVIOUS_CALL_WORK,
+  REFERENCE_CALL_WORK,
   PATTERN_CALL_WORK,
   PATTERN_SEARCHES_MAX,
   PRINT_WORK,
@@ -17,7 +17,7 @@ import { isContainer, shownAs, textInBytes } from './typed-values.js';
 
 /** The work that a term costs before it is evaluated. */
 export function callWork(term: Term): number {
-  if (term.term === 'matches_computed') return OBVIOUS_CALL_WORK;
+  if (term.term === 'matches_computed') return REFERENCE_CALL_WORK;
   if (term.term !== 'call') return term.term === 'matches' ? PATTERN_CALL_WORK : 0;
   const { callee, args, overloads } = term;
   const more = (arg: Term, at: number): number =>

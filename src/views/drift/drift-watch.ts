@@ -85,7 +85,8 @@ export class DriftWatch {
 
   async run(): Promise<void> {
     const { stopped, settings, onFault } = this.#options;
-    const overrun = (): number => Math.min(this.#spent.workerMs / limits.DRIFT_ROUND.workerMs, limits.DRIFT_RESTS_MAX);
+    const overrun = (): number =>
+      Math.min(this.#spent.workerMs / limits.DRIFT_ROUND.workerMs, limits.DRIFT_PAUSE_INTERVALS_MAX);
     const restMs = (): number => settings.drift_interval * Math.max(overrun(), 1);
     if (settings.drift_interval > 0) await repeat(stopped, () => this.round(), restMs, onFault);
     // The gauges of a replica that doesn't watch still show what the others have found.

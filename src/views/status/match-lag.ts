@@ -21,7 +21,7 @@ import {
   MATCH_SEARCH_MS_MIN,
   MATCH_SHOWN_AGE_MS_MAX,
   MATCH_WARNING_REPEAT_MS,
-  SCRAPE_REST_FACTOR,
+  SCRAPE_PAUSE_FACTOR,
 } from '../../core/limits/status-limits.js';
 import { LoopShare } from '../../core/loop-share.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
@@ -249,7 +249,7 @@ export class MatchLag {
     const passedMs = Math.min(clock.nowMs() - this.#measuredAtMs, MATCH_SAVED_MS_MAX);
     this.#measuredAtMs = clock.nowMs();
     this.#bytesLeft = Math.min(this.#bytesLeft + bytesFor(passedMs), bytesFor(MATCH_SAVED_MS_MAX));
-    return Math.max(passedMs / (SCRAPE_REST_FACTOR + 1), MATCH_SEARCH_MS_MIN);
+    return Math.max(passedMs / (SCRAPE_PAUSE_FACTOR + 1), MATCH_SEARCH_MS_MIN);
   }
 
   #noteFetch(bytes: number): number {

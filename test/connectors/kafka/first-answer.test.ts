@@ -1,7 +1,7 @@
 /** Which brokers of a list are asked, and what is said if none answers. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { addressText } from '../../../src/config/broker-url.js';
-import { BROKER_TURN_MS } from '../../../src/core/limits/broker-limits.js';
+import { NEXT_BROKER_DELAY_MS } from '../../../src/core/limits/broker-limits.js';
 import { firstAnswer } from '../../../src/connectors/remote/first-answer.js';
 import { BrokerFault } from '../../../src/connectors/remote/retries.js';
 
@@ -25,9 +25,9 @@ async function outcomeOf(...brokers: (() => Promise<string>)[]): Promise<{ asked
 }
 
 it.each([
-  ['only the first, if that answers promptly', [answers(BROKER_TURN_MS - 1), silent], [0], 0],
+  ['only the first, if that answers promptly', [answers(NEXT_BROKER_DELAY_MS - 1), silent], [0], 0],
   ['the next after each that is silent or fails', [silent, fails('no'), silent, answers(1), silent], [0, 1, 2, 3], 3],
-  ['the next, but still takes a slow answer', [answers(5 * BROKER_TURN_MS), fails('no', true)], [0, 1], 0],
+  ['the next, but still takes a slow answer', [answers(5 * NEXT_BROKER_DELAY_MS), fails('no', true)], [0, 1], 0],
 ])('asks %s', async (_, brokers, asked, result) => {
   expect(await outcomeOf(...brokers)).toEqual({ asked, result });
 });

@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../../../core/clock.js';
 import { REQUEST_ITEMS_MAX } from '../../../core/limits/broker-limits.js';
-import { GAP_CHECK_MS_MAX, GAP_CHECK_REST_MS } from '../../../core/limits/gap-limits.js';
+import { GAP_CHECK_MS_MAX, GAP_CHECK_BACKOFF_MS } from '../../../core/limits/gap-limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import type { LeadersLog } from '../../../core/same-log.js';
 import { BrokerFault, tryRequest } from '../../remote/retries.js';
@@ -66,7 +66,7 @@ export class LeaderLookup {
     // SAFETY: a topic's name has no space, so the two kinds of request have different keys.
     if (known !== undefined && this.#clock.nowMs() < known.untilMs) return known.answer as Promise<Answer | undefined>;
     const answer = tryRequest(AbortSignal.timeout(GAP_CHECK_MS_MAX), send);
-    this.#asked.set(key, { answer, untilMs: this.#clock.nowMs() + GAP_CHECK_REST_MS }, 0);
+    this.#asked.set(key, { answer, untilMs: this.#clock.nowMs() + GAP_CHECK_BACKOFF_MS }, 0);
     if ((await answer) !== undefined) this.#asked.delete(key);
     return answer;
   }

@@ -16,7 +16,11 @@ import { addressText, type BrokerAddress } from '../../../config/broker-url.js';
 import { PROCESS_CLOCK } from '../../../core/clock.js';
 import { asRefusal, Refusal, refuse } from '../../../core/error-codes.js';
 import { JointRequests } from '../../../core/joint-requests.js';
-import { BROKER_TURN_MS, JOINT_TOPICS_MAX, TIME_LOOKUP_PARTITIONS_MAX } from '../../../core/limits/broker-limits.js';
+import {
+  NEXT_BROKER_DELAY_MS,
+  JOINT_TOPICS_MAX,
+  TIME_LOOKUP_PARTITIONS_MAX,
+} from '../../../core/limits/broker-limits.js';
 import {
   GROUP_REQUESTS_AT_ONCE,
   GROUPS_PER_REQUEST,
@@ -401,7 +405,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
       const keys = this.#cluster.findKeys(this.#disconnected);
       // Only an IAM login awaits here. An await for every login would keep simultaneous lookups from sharing a request.
       if (keys !== undefined) await keys;
-      late = AbortSignal.timeout(LOOKUP_ANSWER_MS_MAX + (tried.length - 1) * BROKER_TURN_MS);
+      late = AbortSignal.timeout(LOOKUP_ANSWER_MS_MAX + (tried.length - 1) * NEXT_BROKER_DELAY_MS);
       return await unlessAborted(late, this.#cluster.withRetries(this.#disconnected, send, LOOKUP_RETRY_MS_MAX));
     } catch (thrown) {
       this.#down.set(key, late?.aborted || this.#disconnected.aborted ? this.#tooLate(tried) : asRefusal(thrown));

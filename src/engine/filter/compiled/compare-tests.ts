@@ -214,7 +214,7 @@ class TypedComparison implements ValueComparison {
         return true;
       case SLOT_ARRAY:
       case SLOT_OBJECT:
-        return !meaningAt(this.texts.walker, slots, index).meetsLiterals;
+        return !meaningAt(this.texts.walker, slots, index).isComparableToLiterals;
       case SLOT_DOUBLE:
         // A 32-bit float needs the typed comparison only if a literal rounds to exactly that float.
         if (!Number.isNaN(this.onlyFloat)) return slots.numbers[index] !== this.onlyFloat;

@@ -1,5 +1,5 @@
 /** The CEL functions that convert a value to a number, a string, a boolean or bytes. */
-import { OBVIOUS_CALL_WORK, PRINT_WORK } from '../../../core/limits/expression-limits.js';
+import { REFERENCE_CALL_WORK, PRINT_WORK } from '../../../core/limits/expression-limits.js';
 import { scaledOf, unitsAt } from '../term-decimals.js';
 import { secondsOf } from '../term-times.js';
 import { atomText, doubleOf, INT_MAX, INT_MIN, parseDouble, parseInteger, within } from '../term-values.js';
@@ -112,7 +112,7 @@ export const CONVERSIONS: readonly CelFunction[] = [
     description: 'true or false, from a string such as "true" or "0"',
     example: { call: 'bool(paid)', payload: '{"paid":"True"}', gives: 'true' },
     isConversion: true,
-    cost: { work: OBVIOUS_CALL_WORK, score: 250, growth: 1 },
+    cost: { work: REFERENCE_CALL_WORK, score: 250, growth: 1 },
     overloads: [
       overload([BOOLEAN], 'a condition', (value) => value),
       overload([BOOLEAN_TEXT], 'a condition', parseBoolean),

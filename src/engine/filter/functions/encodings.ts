@@ -1,6 +1,10 @@
 /** The CEL functions that decode or encode strings and bytes: JSON, hex, base64, integers and record keys. */
 import { decodeJson } from '../../codec/json/decode.js';
-import { EMBEDDED_JSON_DEPTH_MAX, JSON_BYTE_WORK, OBVIOUS_CALL_WORK } from '../../../core/limits/expression-limits.js';
+import {
+  EMBEDDED_JSON_DEPTH_MAX,
+  JSON_BYTE_WORK,
+  REFERENCE_CALL_WORK,
+} from '../../../core/limits/expression-limits.js';
 import { binaryIdEnd } from '../../../core/record/key-window.js';
 import { Fault, MALFORMED } from '../../../core/record/verdict.js';
 import { unitsOf } from '../term-decimals.js';
@@ -44,7 +48,7 @@ export const ENCODINGS: readonly CelFunction[] = [
     form: 'function',
     description: 'bytes as base64',
     example: { call: 'base64.encode(bytes(user))', payload: '{"user":"u-1"}', gives: '"dS0x"' },
-    cost: { work: OBVIOUS_CALL_WORK, score: 250, growth: 2, printedBytes: 4 },
+    cost: { work: REFERENCE_CALL_WORK, score: 250, growth: 2, printedBytes: 4 },
     overloads: [overload([AS_BYTES], 'a string', (bytes) => Buffer.from(bytes).toString('base64'))],
   },
   {
@@ -52,7 +56,7 @@ export const ENCODINGS: readonly CelFunction[] = [
     form: 'function',
     description: 'the bytes in base64, with or without padding',
     example: { call: 'string(base64.decode(data))', payload: '{"data":"dS0x"}', gives: '"u-1"' },
-    cost: { work: OBVIOUS_CALL_WORK, score: 250, growth: 1 },
+    cost: { work: REFERENCE_CALL_WORK, score: 250, growth: 1 },
     overloads: [overload([BASE64_TEXT], 'bytes', fromBase64)],
   },
   {

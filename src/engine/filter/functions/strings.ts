@@ -4,7 +4,7 @@
  * Searches run on UTF-8 with `LiteralSearch`. Both the string and the substring may come from the record, and
  * JavaScript's own searches don't take linear time in the worst case.
  */
-import { OBVIOUS_CALL_WORK, PIECE_WORK } from '../../../core/limits/expression-limits.js';
+import { REFERENCE_CALL_WORK, PIECE_WORK } from '../../../core/limits/expression-limits.js';
 import { unwrapped, type Value } from '../../codec/value.js';
 import { LiteralSearch, SAME_BYTES } from '../text/text-search.js';
 import { type CelFunction, type Cost, overload } from './declaration.js';
@@ -12,9 +12,9 @@ import { formatted, formatWork, TEMPLATE } from './format.js';
 import { INTEGER, LIST, TEXT } from './parameters.js';
 
 /** The cost of a function that takes linear time, and whose result is no longer than its input. */
-const LINEAR: Cost = { work: 2 * OBVIOUS_CALL_WORK, score: 500, growth: 1 };
+const LINEAR: Cost = { work: 2 * REFERENCE_CALL_WORK, score: 500, growth: 1 };
 /** The cost of a function whose overloads compute their extra work from the arguments. */
-const MEASURED: Cost = { work: 2 * OBVIOUS_CALL_WORK, score: 1000 };
+const MEASURED: Cost = { work: 2 * REFERENCE_CALL_WORK, score: 1000 };
 
 /** Work units per character in `reverse` and `strings.quote`, which take up to 60 ns a character. */
 const LETTER_WORK = 8;

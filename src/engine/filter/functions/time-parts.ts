@@ -1,5 +1,5 @@
 /** CEL's accessors of times and durations, such as `getHours`. As in CEL, some count from 0 and some from 1. */
-import { OBVIOUS_CALL_WORK } from '../../../core/limits/expression-limits.js';
+import { REFERENCE_CALL_WORK } from '../../../core/limits/expression-limits.js';
 import { type Nanos, nanosOf, SECOND_NANOS, secondsOf } from '../term-times.js';
 import { type CelFunction, overload, type Parameter } from './declaration.js';
 import { DURATION, textFor, TIME } from './parameters.js';
@@ -89,7 +89,7 @@ export const TIME_PARTS: readonly CelFunction[] = PARTS.map(({ name, description
     form: 'method',
     description,
     example: { call: `timestamp(at).${name}()`, payload: '{"at":"2026-01-31T08:15:20.5Z"}', gives },
-    cost: { work: OBVIOUS_CALL_WORK + ZONE_OFFSET_WORK, score: 500, growth: 1 },
+    cost: { work: REFERENCE_CALL_WORK + ZONE_OFFSET_WORK, score: 500, growth: 1 },
     overloads: [
       overload([TIME], 'an integer', partIn),
       overload([TIME, ZONE], 'an integer', partIn),

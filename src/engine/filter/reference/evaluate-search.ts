@@ -63,7 +63,7 @@ export function searchRecord(
     if (meant instanceof Uint8Array && hasInBytes(meant)) return true;
     if (meant instanceof Uint8Array && isCompressedField(meant, 0, meant.length)) compressed.push(meant);
     if (isContainer(value)) return textInBytes(typed) === undefined && [...value.values()].some(isInValue);
-    if (typed instanceof Typed && typed.meaning.isCountSought && isInValue(typed.plain)) return true;
+    if (typed instanceof Typed && typed.meaning.searchesRawInteger && isInValue(typed.plain)) return true;
     if (typed instanceof Typed && typed.meaning.kind === 'uuid') return sought.isInUuid(Buffer.from(value as string));
     return has(value instanceof Uint8Array ? value : shownText(typed, value));
   };

@@ -67,7 +67,7 @@ export class ValueWriter {
       return;
     }
     const isMeant =
-      reader.kind >= SLOT_TYPED && meaningAt(reader.texts.walker, reader.slots, reader.index).meetsLiterals;
+      reader.kind >= SLOT_TYPED && meaningAt(reader.texts.walker, reader.slots, reader.index).isComparableToLiterals;
     if (detail === 'whole' || isMeant) return this.cell(reader.tape, reader.writeTape(), reader.texts);
     this.byte(kind);
     this.byte(END);

@@ -4,7 +4,7 @@
  * bytes, as `hex(record.key) == "ff00"` does, gets no warning.
  */
 import { RECORD_KEY_HEADER } from '../../../core/record/record-marks.js';
-import type { DoubtedMember } from '../../../core/record/unencoded-text.js';
+import type { SuspectMember } from '../../../core/record/unencoded-text.js';
 import { forEachLeaf, type Leaf, type LoweredFilter, sourcesOf, type ValueSource } from '../../filter/ir.js';
 import { operandsOf, type Term, type TermInput } from '../../filter/term.js';
 import type { Warning } from '../../../api/warnings.js';
@@ -14,7 +14,7 @@ const FUNCTIONS_OF_BYTES: ReadonlySet<string> = new Set(['hex', 'bigEndian', 'ba
 /** `search()` also suits binary values, so it warns only for values like a hex id. Real base64 is rarely all hex. */
 const HEX_ID = /^[\da-f]{8,}$/i;
 
-export function base64Warnings(filter: LoweredFilter, doubted: readonly DoubtedMember[]): Warning[] {
+export function base64Warnings(filter: LoweredFilter, doubted: readonly SuspectMember[]): Warning[] {
   const member = doubted.find((one) => isTestedAsText(filter, one));
   if (member === undefined) return [];
   const [name, remedy] =
@@ -27,7 +27,7 @@ export function base64Warnings(filter: LoweredFilter, doubted: readonly DoubtedM
   return [{ pointer: '', reason: 'text_read_as_base64', hint }];
 }
 
-function isTestedAsText({ root, codec }: LoweredFilter, member: DoubtedMember): boolean {
+function isTestedAsText({ root, codec }: LoweredFilter, member: SuspectMember): boolean {
   // With any other codec, such a payload is a fault, which the page reports.
   if (member.part === 'payload' && codec === 'text') return true;
   let isTested = false;
@@ -39,7 +39,7 @@ function isTestedAsText({ root, codec }: LoweredFilter, member: DoubtedMember): 
   return isTested;
 }
 
-function isMember(source: ValueSource | TermInput, member: DoubtedMember): boolean {
+function isMember(source: ValueSource | TermInput, member: SuspectMember): boolean {
   if (member.part === 'payload') return false;
   const name = member.part === 'header' ? member.name : RECORD_KEY_HEADER;
   if (source.from === 'header') return source.key === name;

@@ -23,13 +23,13 @@ import { NumberedMembers } from '../../../core/json/numbered-members.js';
 import { plainJson } from '../../../core/json/plain-json.js';
 import type { EvaluatedRecord } from '../../filter/reference/record-values.js';
 import { RECORD_KEY_HEADER } from '../../../core/record/record-marks.js';
-import { type DoubtedMember, UnencodedText } from '../../../core/record/unencoded-text.js';
+import { type SuspectMember, UnencodedText } from '../../../core/record/unencoded-text.js';
 import { storedHeaders } from '../preview/explained-record.js';
 
 const ROOT = '/record';
 
 /** The record to evaluate. Throws `invalid_request` with `field`. */
-export function readTestRecord(text: string): EvaluatedRecord & { readonly doubted: readonly DoubtedMember[] } {
+export function readTestRecord(text: string): EvaluatedRecord & { readonly doubted: readonly SuspectMember[] } {
   const document = readJson(text);
   const numbered = new NumberedMembers();
   const plain = plainJson(document, document.root, (_, node) => void numbered.countIn(node), ROOT);

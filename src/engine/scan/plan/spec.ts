@@ -1,5 +1,5 @@
 /** A planned scan: what to read, with which filters and budgets. Plain data, the same for each of its worker tasks. */
-import type { DoubtedMember } from '../../../core/record/unencoded-text.js';
+import type { SuspectMember } from '../../../core/record/unencoded-text.js';
 import type { TableTerms } from '../../filter/ir.js';
 import type { Warning } from '../../../api/warnings.js';
 import type { SchemaSource } from '../../codec/schema-source.js';
@@ -137,7 +137,7 @@ export interface SegmentSpec {
   /** What the caller should know about a segment that it has sent. */
   readonly warning?: Warning;
   /** For a list of `records`: the keys, payloads and headers that were read as base64 but look like plain text. */
-  readonly doubted?: readonly DoubtedMember[];
+  readonly doubted?: readonly SuspectMember[];
   /** The log's start offset. Records below it count as deleted, even if the segment still has them. */
   readonly logStart?: number;
   /** Transactions whose records are left out. */

@@ -15,7 +15,7 @@ import {
   U64_MAX,
 } from '../../../core/record/given-record.js';
 import { TEXT_KEY_KIND } from '../../../core/record/header-value.js';
-import { type DoubtedMember, UnencodedText } from '../../../core/record/unencoded-text.js';
+import { type SuspectMember, UnencodedText } from '../../../core/record/unencoded-text.js';
 import { FrameWriter, type ListedHeader, type ListedRecord } from './frame-writer.js';
 
 const RECORD_MEMBERS = ['offset', 'payload', 'payload_text', 'key', 'key_text', 'headers', 'timestamp'];
@@ -30,7 +30,7 @@ export type FramedList = never[] & {
   bytes: Uint8Array;
   /** 0 if no record has a time. */
   readonly firstTime: number;
-  readonly doubted: readonly DoubtedMember[];
+  readonly doubted: readonly SuspectMember[];
 };
 
 export function isFramed(records: unknown): records is FramedList {

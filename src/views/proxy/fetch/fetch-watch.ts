@@ -13,7 +13,7 @@
  * same if none does.
  */
 import type { GroupKey } from '../../../server/catalog/catalog.js';
-import { END_DOUBTED_MS, PAUSE_MS, STALL_REPORT_MS } from '../../../core/limits/fetch-limits.js';
+import { LOG_END_CHECK_AFTER_MS, PAUSE_MS, STALL_REPORT_MS } from '../../../core/limits/fetch-limits.js';
 import { SOURCE_NAME_BYTES_MAX } from '../../../core/limits/limits.js';
 import { isViewKey, viewKey } from '../../../core/view-key.js';
 import { isBlank, readableEnd } from '../../../connectors/kafka/client/fetch-ends.js';
@@ -108,7 +108,7 @@ export class FetchWatch {
     this.#isThrottled = throttleMs > 0;
     this.#dueAtMs = Math.min(this.#dueAtMs, nowMs);
     for (const { asked, answeredAtMs = nowMs } of answers)
-      if (nowMs - answeredAtMs >= END_DOUBTED_MS) (this.#doubted ??= new Set()).add(asked);
+      if (nowMs - answeredAtMs >= LOG_END_CHECK_AFTER_MS) (this.#doubted ??= new Set()).add(asked);
   }
 
   /** The catalog has confirmed these. Other topics keep their routes. */
@@ -205,7 +205,7 @@ export class FetchWatch {
    * to miss records. Otherwise a login that has lost all its rights would leave its private views `ok`.
    */
   #mayHaveMore(seen: SeenWait, { reader, topic }: ReaderOfTopic, error: number): boolean {
-    if (seen.waitedMs < END_DOUBTED_MS) return true;
+    if (seen.waitedMs < LOG_END_CHECK_AFTER_MS) return true;
     const log = { topic, id: reader.is === 'view' ? reader.view.base_id : undefined };
     const end = this.#context.ends.of(log, seen.wait.partition_id, this.#request.isCommitted, seen.sinceMs);
     if (end === undefined) return true;

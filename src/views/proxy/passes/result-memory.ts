@@ -11,7 +11,7 @@
  *   long.
  */
 import type { Clock } from '../../../core/clock.js';
-import { RESULTS_AGED_MS, RESULTS_STILL_MS, SHARED_LAG_MS_MAX } from '../../../core/limits/fetch-filter-limits.js';
+import { RESULTS_AGED_MS, RESULTS_STALLED_MS, SHARED_LAG_MS_MAX } from '../../../core/limits/fetch-filter-limits.js';
 import type { PoolFigures } from '../../../server/metrics/fetch-metrics.js';
 
 export interface KeptResult {
@@ -108,7 +108,7 @@ export class ResultMemory {
           this.#waiting.delete(resume);
           resolve();
         };
-        const timer = setTimeout(resume, RESULTS_STILL_MS).unref();
+        const timer = setTimeout(resume, RESULTS_STALLED_MS).unref();
         this.#waiting.add(resume);
       });
       this.#isStalled = removals === this.#removals;

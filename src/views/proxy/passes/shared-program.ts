@@ -5,8 +5,8 @@
  * a filter that skips a pass, or is removed, costs nothing.
  */
 import {
-  PROGRAM_REST_FILTERS_MIN,
-  PROGRAM_REST_MS_PER_FILTER,
+  PROGRAM_COOLDOWN_FILTERS_MIN,
+  PROGRAM_COOLDOWN_MS_PER_FILTER,
   SHARED_FILTERS_BYTES_MAX,
   SHARED_FILTERS_MAX,
 } from '../../../core/limits/fetch-filter-limits.js';
@@ -45,7 +45,7 @@ export class SharedProgram {
     if (size >= SHARED_FILTERS_MAX || this.#bytes >= SHARED_FILTERS_BYTES_MAX) return false;
     if (this.#compiled === undefined) return true;
     const { numbers, atMs } = this.#compiled;
-    return numbers.size < PROGRAM_REST_FILTERS_MIN || nowMs >= atMs + numbers.size * PROGRAM_REST_MS_PER_FILTER;
+    return numbers.size < PROGRAM_COOLDOWN_FILTERS_MIN || nowMs >= atMs + numbers.size * PROGRAM_COOLDOWN_MS_PER_FILTER;
   }
 
   /** The filter must not be a member yet. */

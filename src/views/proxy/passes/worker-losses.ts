@@ -7,8 +7,8 @@
  */
 import type { Problem } from '../../../core/error-codes.js';
 import {
-  FETCH_FILTER_REST_MS_MAX,
-  FETCH_FILTER_REST_MS_MIN,
+  FETCH_FILTER_BACKOFF_MS_MAX,
+  FETCH_FILTER_BACKOFF_MS_MIN,
   FETCH_FILTERS_MAX,
 } from '../../../core/limits/fetch-filter-limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
@@ -29,7 +29,7 @@ export class WorkerLosses {
     const restMs =
       before === undefined
         ? 0
-        : Math.min(Math.max(2 * before.restMs, FETCH_FILTER_REST_MS_MIN), FETCH_FILTER_REST_MS_MAX);
+        : Math.min(Math.max(2 * before.restMs, FETCH_FILTER_BACKOFF_MS_MIN), FETCH_FILTER_BACKOFF_MS_MAX);
     this.losses.set(run.key, { offset: run.next, problem, atMs: nowMs, restMs }, 0);
   }
 

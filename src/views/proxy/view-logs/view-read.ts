@@ -34,7 +34,7 @@
  */
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import { FETCH_FILTER_MS_MAX } from '../../../core/limits/fetch-filter-limits.js';
-import { END_DOUBTED_MS } from '../../../core/limits/fetch-limits.js';
+import { LOG_END_CHECK_AFTER_MS } from '../../../core/limits/fetch-limits.js';
 import { type Marker, PROGRESS_BATCH_BYTES } from '../../../connectors/kafka/client/fetched-batches.js';
 import type { FetchCall } from '../exchange.js';
 import type { RequestedPartition, FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
@@ -333,7 +333,7 @@ export class ViewRead implements PositionFetch {
         (reach > offset && member.position.mayDeferMarker(markedSinceMs) && !member.reader.isOlderThan(catalog, view));
       // A partition isn't quiet if the cache's offsets are stale, or if the connection skipped a rejected range (`sent
       // !== asked`), which `FetchServing` has to confirm.
-      if (hasNoNews && nowMs - answeredAtMs < END_DOUBTED_MS && sent === asked) {
+      if (hasNoNews && nowMs - answeredAtMs < LOG_END_CHECK_AFTER_MS && sent === asked) {
         quiet.push({ partition: member.partition, offsets });
         continue;
       }

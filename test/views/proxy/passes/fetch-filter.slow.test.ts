@@ -5,7 +5,7 @@ import { refuse } from '../../../../src/core/error-codes.js';
 import {
   SHARING_PAUSE_MS,
   FETCH_FILTER_MS_MAX,
-  FETCH_FILTER_REST_MS_MIN,
+  FETCH_FILTER_BACKOFF_MS_MIN,
 } from '../../../../src/core/limits/fetch-filter-limits.js';
 import { FilterRun } from '../../../../src/views/proxy/passes/filter-run.js';
 import { FetchedSchemas } from '../../../../src/server/run/fetched-schemas.js';
@@ -161,7 +161,7 @@ describe('turns', () => {
       expect(await fetch()).toMatchObject([{ problem: LOST }, { lastOffset: 9 }]);
     expect(losses).toBe(3);
     stage.onTask = () => false;
-    stage.clock.ms += FETCH_FILTER_REST_MS_MIN;
+    stage.clock.ms += FETCH_FILTER_BACKOFF_MS_MIN;
     expect(await fetch()).toMatchObject([{ lastOffset: 9 }, { lastOffset: 9 }]);
   });
 });

@@ -2,7 +2,7 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { refuse } from '../../../../src/core/error-codes.js';
-import { FETCH_FILTER_REST_MS_MAX } from '../../../../src/core/limits/fetch-filter-limits.js';
+import { FETCH_FILTER_BACKOFF_MS_MAX } from '../../../../src/core/limits/fetch-filter-limits.js';
 import { BATCH_BYTES_MAX, FETCHED_PAYLOAD_BYTES as LIMIT } from '../../../../src/core/limits/limits.js';
 import { SELECTED, verdictOf } from '../../../../src/core/record/verdict.js';
 import { FetchedSchemas } from '../../../../src/server/run/fetched-schemas.js';
@@ -119,7 +119,7 @@ describe('under the policy drop, a pass that fails', () => {
     onRecord((offset) => failsAt(offset) && refuse('too_large', 'A payload has too many values.'));
     const readAll = async (more: Partial<Asked> = {}): Promise<number[]> => {
       const got: number[] = [];
-      for (let from = 0; from < 5; stage.clock.ms += FETCH_FILTER_REST_MS_MAX) {
+      for (let from = 0; from < 5; stage.clock.ms += FETCH_FILTER_BACKOFF_MS_MAX) {
         const [result] = await stage.filterAll({ entry, records, from, ...more });
         if ('problem' in result!) continue;
         got.push(...(await offsetsIn(recordsOf(result))));

@@ -1,6 +1,6 @@
 /** The memory for results stays within its bound, and results are made no faster than their readers take them. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { RESULTS_STILL_MS, SHARED_LAG_MS_MAX } from '../../../../src/core/limits/fetch-filter-limits.js';
+import { RESULTS_STALLED_MS, SHARED_LAG_MS_MAX } from '../../../../src/core/limits/fetch-filter-limits.js';
 import { type KeptResult, ResultMemory } from '../../../../src/views/proxy/passes/result-memory.js';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] }));
@@ -49,7 +49,7 @@ test('all passes wait while readers take from a crowded memory, until half is fr
   const [first, second] = [wait(), wait()];
   for (const result of results.slice(0, 2)) {
     memory.remove(result);
-    expect([await first(RESULTS_STILL_MS), await second(), memory.isStalled]).toEqual([false, false, false]);
+    expect([await first(RESULTS_STALLED_MS), await second(), memory.isStalled]).toEqual([false, false, false]);
   }
   memory.remove(results[2]!);
   expect([await first(), await second()]).toEqual([true, true]);
@@ -58,7 +58,7 @@ test('all passes wait while readers take from a crowded memory, until half is fr
 test('results that nobody takes hold up one pass briefly, and no later one', async () => {
   const { memory, results, wait } = holding(300, 300);
   const first = wait();
-  expect([await first(RESULTS_STILL_MS - 1), await first(1), memory.isStalled]).toEqual([false, true, true]);
+  expect([await first(RESULTS_STALLED_MS - 1), await first(1), memory.isStalled]).toEqual([false, true, true]);
   expect(await wait()()).toBe(true);
   memory.remove(results[0]!);
   expect(memory.isStalled).toBe(false);

@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { cel } from '../../../../src/client/client.js';
 import { PROCESS_CLOCK } from '../../../../src/core/clock.js';
-import { RESULTS_STILL_MS } from '../../../../src/core/limits/fetch-filter-limits.js';
+import { RESULTS_STALLED_MS } from '../../../../src/core/limits/fetch-filter-limits.js';
 import { everyFifth, fill, FillingStage, isForBacklog, readToEnd } from './filling-stage.js';
 
 const stage = new FillingStage();
@@ -24,7 +24,7 @@ describe('readers that are behind', () => {
     // So do results of which none is taken for a while, and a timer measures that.
     const startTimer = setTimeout;
     vi.spyOn(globalThis, 'setTimeout').mockImplementation((run, ms, ...given) =>
-      startTimer(run, ms === RESULTS_STILL_MS ? 10_000 : ms, ...given),
+      startTimer(run, ms === RESULTS_STALLED_MS ? 10_000 : ms, ...given),
     );
     const [base, starts] = [stage.base(2), {} as Record<string, number>];
     fill(base, 25);

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel, type ViewDefinition, Winnow } from '../../../../src/client/client.js';
-import { FETCH_FILTER_REST_MS_MIN } from '../../../../src/core/limits/fetch-filter-limits.js';
+import { FETCH_FILTER_BACKOFF_MS_MIN } from '../../../../src/core/limits/fetch-filter-limits.js';
 import { FETCHED_PAYLOAD_BYTES as LIMIT } from '../../../../src/core/limits/limits.js';
 import { TENANCY } from '../../../../src/engine/filter/dialect/cel/tenancy.js';
 import { winnow } from '../../../support/command.js';
@@ -24,7 +24,7 @@ function stepsOn(stage: Stage) {
   const statusOf = ({ place }: Consumer) => stage.winnow.view(place.topic).status();
   const run = (words: string) => winnow([...words.split(' '), '--address', stage.service.address]);
   const poll = async (reader: Consumer): Promise<void> => {
-    if ((await reader.poll())[0]!.bytes === 0) stage.skipTime(FETCH_FILTER_REST_MS_MIN);
+    if ((await reader.poll())[0]!.bytes === 0) stage.skipTime(FETCH_FILTER_BACKOFF_MS_MIN);
   };
   let views = 0;
   return {

@@ -241,7 +241,7 @@ export class RecordSearch {
     if (value.kind === TEXT) return this.isInText(value, used);
     if (value.kind < LIST) {
       if (!sought.mayBeInNumber || !run.spend(printWork(value))) return false;
-      if (meaning?.isCountSought === true && this.isInText(printed(typed, this.out, run.arena), used)) return true;
+      if (meaning?.searchesRawInteger === true && this.isInText(printed(typed, this.out, run.arena), used)) return true;
       return this.isInText(shownText(typed, value, this.out, run.arena), used);
     }
     const { kind, bytes, start, end } = asBytes(value);
