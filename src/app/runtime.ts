@@ -165,5 +165,5 @@ export async function startRuntime<Pool extends TaskPool>(options: RuntimeOption
 
 function hashSecretsOf(secret: string, isForTrials: boolean): HashSecrets {
   const ofViews = secret === '' ? undefined : new TextEncoder().encode(secret);
-  return { ofViews, ofTrials: isForTrials && ofViews !== undefined ? ofViews : randomBytes(HASH_SECRET_BYTES_MIN) };
+  return { ofViews, forPreviews: isForTrials && ofViews !== undefined ? ofViews : randomBytes(HASH_SECRET_BYTES_MIN) };
 }

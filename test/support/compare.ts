@@ -20,7 +20,7 @@ export const VIEW_SECRET = Buffer.alloc(32, 's');
 /** The schemas get the ids 1, 2 and so on. */
 export function viewRunner(sources: readonly SchemaSource[] = [], ofViews = VIEW_SECRET): SliceRunner {
   const schemas = sources.map((source, at) => ({ id: at + 1, hash: schemaHash(source), source }));
-  return newRunner({ schemas, hashSecrets: { ofViews, ofTrials: Buffer.alloc(32) } });
+  return newRunner({ schemas, hashSecrets: { ofViews, forPreviews: Buffer.alloc(32) } });
 }
 
 let usualRunner: SliceRunner | undefined;

@@ -78,7 +78,7 @@ class Reader extends MsgpackReader {
   private values = 0;
   private isInList = false;
   /** The position at which the main thread gives up, and leaves the body to a worker. */
-  private cheapEnd = WORKER_BODY_BYTES_MIN;
+  private giveUpAt = WORKER_BODY_BYTES_MIN;
   private readonly numbered = new NumberedMembers();
 
   constructor(bytes: Uint8Array, room: SegmentArena, isInPlace: boolean, hint: FilterListHint | undefined) {
@@ -140,7 +140,7 @@ class Reader extends MsgpackReader {
     const { at: position, values, hint } = this;
     if (hint?.known?.position === position) {
       this.at += hint.known.length;
-      this.cheapEnd += hint.known.length;
+      this.giveUpAt += hint.known.length;
       this.values += hint.known.values;
       if (this.values > JSON_VALUES_MAX) refuseTooManyValues();
       return locate([], hint.known, true) as Plain;
@@ -165,7 +165,7 @@ class Reader extends MsgpackReader {
     const list = this.room.takeList(pointer, {
       count,
       usual: () => {
-        this.spend(0);
+        this.checkMainThreadBudget(0);
         const record = packed.read(this.at, JSON_VALUES_MAX - this.values);
         if (record === undefined) return undefined;
         this.at = packed.at;
@@ -180,19 +180,19 @@ class Reader extends MsgpackReader {
 
   private bin(length: number, pointer: string): Uint8Array {
     const bytes = this.take(length);
-    this.cheapEnd += length;
+    this.giveUpAt += length;
     this.mayRememberFilters = false;
     return this.isInPlace || this.isInList || isAt(pointer, BYTES_POINTER) ? bytes : new Uint8Array(bytes);
   }
 
   protected override text(length: number): string {
-    this.spend(length);
+    this.checkMainThreadBudget(length);
     return super.text(length);
   }
 
   /** Throws FOR_A_WORKER if decoding the next `length` bytes would be too much for the main thread. */
-  private spend(length: number): void {
-    if (this.isInPlace && this.at + length >= this.cheapEnd) throw FOR_A_WORKER;
+  private checkMainThreadBudget(length: number): void {
+    if (this.isInPlace && this.at + length >= this.giveUpAt) throw FOR_A_WORKER;
   }
 
   /** Reads the next value as JSON text. Bytes become base64, and doubles stay doubles (1 is written as `1.0`). */
@@ -204,7 +204,7 @@ class Reader extends MsgpackReader {
       case 'text':
         return JSON.stringify(this.text(head.length));
       case 'bytes':
-        this.spend(head.length);
+        this.checkMainThreadBudget(head.length);
         return `"${Buffer.from(this.take(head.length)).toString('base64')}"`;
       case 'list': {
         this.enter();
@@ -231,7 +231,7 @@ class Reader extends MsgpackReader {
   }
 
   protected override head(): BodyHead {
-    this.spend(0);
+    this.checkMainThreadBudget(0);
     this.values += 1;
     if (this.values > JSON_VALUES_MAX) refuseTooManyValues();
     const start = this.at;

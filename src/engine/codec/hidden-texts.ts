@@ -21,7 +21,7 @@ import { resolveAvro } from './avro/resolve.js';
 import type { AvroConstant, AvroSchema, AvroType } from './avro/schema.js';
 import { meaningOf } from './avro/type-tree.js';
 import type { WriterSchema } from './codecs.js';
-import { mayMeetAny } from './protobuf/any-places.js';
+import { mayNeedUnpacking } from './protobuf/any-places.js';
 import { meaningOfMessage } from './protobuf/meanings.js';
 import type { ProtobufField, ProtobufMessage, ProtobufSchema } from './protobuf/message.js';
 import type { ValueRead } from './schema-source.js';
@@ -65,7 +65,7 @@ export function mayHideText(
 
 /** Returns true if `reads` may reach the contents of a Protobuf `Any`. `mayHideText` doesn't cover that case. */
 export function mayReadPacked(schema: WriterSchema, reads: readonly ValueRead[]): boolean {
-  return schema.family === 'protobuf' && mayMeetAny(schema.root, reads);
+  return schema.family === 'protobuf' && mayNeedUnpacking(schema.root, reads);
 }
 
 /** Returns true if a filter may see a field of type bytes in this schema. */

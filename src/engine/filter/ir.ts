@@ -263,7 +263,7 @@ export function followsSchemas({ findsSchemas, codec, schemaRefs }: LoweredFilte
 }
 
 /** True if the filter parses a payload's schema reference (prefix or header). `json` only skips the prefix. */
-export function readsNames({ codec, findsSchemas }: LoweredFilter): boolean {
+export function readsSchemaReference({ codec, findsSchemas }: LoweredFilter): boolean {
   return takesSchemas(codec) || (codec === 'json' && findsSchemas === true);
 }
 

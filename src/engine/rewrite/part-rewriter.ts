@@ -16,7 +16,7 @@ import { NO_REASON, NOT_REWRITABLE, type Reason, SCHEMA_PENDING, UNKNOWN_SCHEMA 
 import { needsSchema } from '../../core/codecs.js';
 import type { ProgramRecord } from '../filter/compiled/record.js';
 import { SchemaReading } from '../filter/compiled/schema-reading.js';
-import { KEY_RULES, type LoweredFilter, packedKeyFault, readsNames, unpacks } from '../filter/ir.js';
+import { KEY_RULES, type LoweredFilter, packedKeyFault, readsSchemaReference, unpacks } from '../filter/ir.js';
 import { unpackPayload } from '../segment/compressed-payload.js';
 import { avroRewriter } from './avro/rewriter.js';
 import { RewriteFault } from './fault.js';
@@ -127,7 +127,7 @@ export class PartRewriter {
     this.start = start;
     this.detail = undefined;
     this.names.name = NO_ID;
-    return readsNames(filter) ? this.reading.read(start, end) : this.tryJson(start, end);
+    return readsSchemaReference(filter) ? this.reading.read(start, end) : this.tryJson(start, end);
   }
 
   /**

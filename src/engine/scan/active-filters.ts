@@ -148,7 +148,7 @@ export class ActiveFilters {
   admit(frame: Frame): void {
     const { pass } = this;
     if (frame.offset >= this.waiting.nextStart) this.waiting.enterUpTo(frame.offset);
-    if (this.waiting.waitsForTime) this.waiting.enterInTime(frame);
+    if (this.waiting.waitsForTime) this.waiting.enterUpToTime(frame);
     const isNear =
       pass[RECORDS]! >= pass[NEAREST_RECORDS]! ||
       pass[BYTES]! + frame.frameEnd - frame.frameStart > pass[NEAREST_BYTES]!;
@@ -273,7 +273,7 @@ export class ActiveFilters {
   }
 
   /** Estimates how many stored bytes the filters may still examine. Reading further ahead would be wasted. */
-  worthReading(averageFrameBytes: number): number {
+  estimateBytesToRead(averageFrameBytes: number): number {
     // Records before a filter's start don't count, so no budget limits the reading while a filter waits.
     const { pass } = this;
     const isSomeoneWaiting = this.waiting.nextStart < Infinity || this.waiting.waitsForTime;
@@ -357,9 +357,9 @@ export class ActiveFilters {
     if (records <= 0 && pass[LAST_OFFSET]! < table.wantsFrom(filter)) return;
     const bytes = pass[BYTES]! - this.settledBytes[filter]!;
     table.classify(filter, REJECTED_COUNT, records, bytes, pass[LAST_OFFSET]!);
-    table.hintAt(filter, pass[LAST_SEGMENT]!, pass[LAST_POSITION]!);
+    table.setHint(filter, pass[LAST_SEGMENT]!, pass[LAST_POSITION]!);
     if (records > 0) {
-      table.stampAt(filter, pass[LAST_OFFSET]!, pass[LAST_POSITION]!, pass[LAST_FINGERPRINT]!, pass[LAST_TIMESTAMP]!);
+      table.setStamp(filter, pass[LAST_OFFSET]!, pass[LAST_POSITION]!, pass[LAST_FINGERPRINT]!, pass[LAST_TIMESTAMP]!);
     }
     this.settledRecords[filter] = pass[RECORDS]!;
     this.settledBytes[filter] = pass[BYTES]!;

@@ -72,8 +72,8 @@ export function faultFacts(
       if (isUnexplained && hasOtherShape(bytes.subarray(payloadStart, payloadEnd), filter.codec))
         return withOtherFormat(facts);
       // For a small payload and a CEL filter, `detail` already says if another codec would fit.
-      const isUntold = schema === undefined && (isLarge || filter.findsSchemas !== true);
-      return isUntold && isOfOtherFormat(reading!, filter, last.record) ? withOtherFormat(facts) : facts;
+      const lacksCodecHint = schema === undefined && (isLarge || filter.findsSchemas !== true);
+      return lacksCodecHint && isOfOtherFormat(reading!, filter, last.record) ? withOtherFormat(facts) : facts;
     } catch (thrown) {
       // A payload with too many values for the reference decoder stays a fault without details.
       if (thrown instanceof Refusal) return {};

@@ -75,7 +75,7 @@ export class KeyTest {
 /** The second pass: tests whether an offset is in the sorted list of the records to evaluate. */
 export class OffsetMask {
   /** How many of the listed offsets the scan has found a record for. */
-  met = 0;
+  foundCount = 0;
   readonly #offsets: DataView;
   #at = 0;
 
@@ -95,6 +95,6 @@ export class OffsetMask {
 
   /** Call it once for each record that the scan is past. */
   pass(offset: number): void {
-    if (this.has(offset)) this.met += 1;
+    if (this.has(offset)) this.foundCount += 1;
   }
 }

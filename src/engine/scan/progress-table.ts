@@ -123,7 +123,7 @@ export class ProgressTable {
     cells[row + HINT_PROOF] = hint?.proof ?? NO_PROOF;
     cells[row + PAGE_LAST] = -1;
     if (stamp === undefined) cells[row + STAMP_OFFSET] = -1;
-    else this.stampAt(filter, stamp.offset, stamp.position, stamp.fingerprint, stamp.timestamp);
+    else this.setStamp(filter, stamp.offset, stamp.position, stamp.fingerprint, stamp.timestamp);
   }
 
   isRunning(filter: number): boolean {
@@ -155,7 +155,7 @@ export class ProgressTable {
   }
 
   /** Starts the filter at `offset`, the first record at or after its timestamp. */
-  waitsNoMore(filter: number, offset: number): void {
+  endTimeWait(filter: number, offset: number): void {
     this.cells[filter * COLUMNS + WAITS] = 0;
     this.cells[filter * COLUMNS + START_OFFSET] = offset;
   }
@@ -241,12 +241,12 @@ export class ProgressTable {
     return this.cells[filter * COLUMNS + NEXT_OFFSET]!;
   }
 
-  goOnAt(filter: number, offset: number): void {
+  setNextOffset(filter: number, offset: number): void {
     this.cells[filter * COLUMNS + NEXT_OFFSET] = offset;
   }
 
   /** Notes a frame that a continuation can jump to. */
-  hintAt(filter: number, segment: number, position: number): void {
+  setHint(filter: number, segment: number, position: number): void {
     this.cells[filter * COLUMNS + HINT_SEGMENT] = segment;
     this.cells[filter * COLUMNS + HINT_POSITION] = position;
     this.cells[filter * COLUMNS + HINT_PROOF] = MOVED;
@@ -266,7 +266,7 @@ export class ProgressTable {
   }
 
   /** Notes the stamp of the last classified record. */
-  stampAt(filter: number, offset: number, position: number, fingerprint: number, timestamp: number): void {
+  setStamp(filter: number, offset: number, position: number, fingerprint: number, timestamp: number): void {
     const { cells } = this;
     const row = filter * COLUMNS;
     cells[row + STAMP_OFFSET] = offset;

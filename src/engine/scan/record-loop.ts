@@ -97,7 +97,7 @@ export class RecordLoop {
     const { frame } = cursor;
     for (;;) {
       const blocks = this.blocks !== null && cursor.nextPosition >= this.blocks.idleUntil ? this.blocks : null;
-      if (blocks?.follow() === true) this.changePace();
+      if (blocks?.follow() === true) this.resetReadSize();
       const check = control.check();
       if (check !== CHECK_GO_ON) return check;
       const maySkip = this.isQuiet || cursor.rows.isNextRuledOut;
@@ -112,7 +112,7 @@ export class RecordLoop {
         this.noteLast();
         if (this.isFile && control.isCheckDue) this.setReadAhead();
       } else {
-        this.examine(blocks === null ? ANY_FILTER : blocks.met());
+        this.examine(blocks === null ? ANY_FILTER : blocks.noteRecordRead());
         if (!activeFilters.isRunning) return CHECK_GO_ON;
         if (activeFilters.activeCount === 0) this.endBeforeUnwanted();
       }
@@ -126,7 +126,7 @@ export class RecordLoop {
   private endBeforeUnwanted(): void {
     const { cursor, control, activeFilters } = this.deps;
     const { waiting } = activeFilters;
-    if (cursor.unpacks && !waiting.waitsForTime && waiting.nextStart > cursor.shownFrom) control.endSlice();
+    if (cursor.unpacks && !waiting.waitsForTime && waiting.nextStart > cursor.firstReturnedOffset) control.endSlice();
   }
 
   /** Offers the current record to every active filter, or just to `only` if the columns rule out all the others. */
@@ -222,7 +222,7 @@ export class RecordLoop {
   }
 
   /** On entering a block, restores the read size that jumps had lowered. Pruning is slow, so check the clock soon. */
-  private changePace(): void {
+  private resetReadSize(): void {
     this.deps.cursor.rows.most = ROWS_UNLIMITED;
     this.setReadAhead();
     this.deps.control.checkSoon();
@@ -278,7 +278,7 @@ export class RecordLoop {
    */
   private setReadAhead(): void {
     const { cursor, control, activeFilters } = this.deps;
-    const worth = activeFilters.worthReading(cursor.averageFrameBytes);
+    const worth = activeFilters.estimateBytesToRead(cursor.averageFrameBytes);
     // The time bound may end the slice at any record. The next slice then rereads the bytes that were read ahead.
     const likely = this.isFile ? Math.max(FILE_READ_BYTES_MIN, control.bytes >>> 1) : Infinity;
     cursor.readAheadBytes = Math.max(0, Math.min(control.bytesLeft, worth, likely));

@@ -256,7 +256,7 @@ export class ScanPass {
     cursor.saveNext(mark);
     this.closeSegment();
     if (chunk !== undefined) {
-      this.nextChunkBytesMax = activeFilters.worthReading(cursor.averageFrameBytes);
+      this.nextChunkBytesMax = activeFilters.estimateBytesToRead(cursor.averageFrameBytes);
       if (chunk.nextOffset < chunk.end) {
         this.requestChunkAfter(mark.previousOffset);
         return;

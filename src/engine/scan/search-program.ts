@@ -95,7 +95,7 @@ export class SearchProgram implements Program {
     entry?: LogEntry,
   ): void {
     const record = this.#record;
-    if (record.offset < entry!.offset) this.#note();
+    if (record.offset < entry!.offset) this.#countRecord();
     record.offset = entry!.offset;
     record.timeUs = entry!.timestampHigh * 2 ** 32 + entry!.timestampLow;
     this.#judged = this.#isInside() ? 1 : 0;
@@ -124,7 +124,7 @@ export class SearchProgram implements Program {
     const count = this.#rejectedRows(frames, bytes, from, end);
     this.#judged = 0;
     if (count === 0) return 0;
-    if (this.#record.offset < frames.offsets[from]!) this.#note();
+    if (this.#record.offset < frames.offsets[from]!) this.#countRecord();
     const outsideBefore = this.#outside;
     for (let row = from; row < from + count;) row = this.#noteRows(frames, row, from + count);
     this.#record.offset = Infinity;
@@ -134,7 +134,7 @@ export class SearchProgram implements Program {
 
   /** Call it once, at the end of the slice. The scan goes on at `nextOffset`. */
   timesBelow(nextOffset: number, work: number): ExaminedTimes {
-    if (this.#record.offset < nextOffset) this.#note();
+    if (this.#record.offset < nextOffset) this.#countRecord();
     return {
       runs: this.#runs,
       histogram: this.#histogram?.counts(),
@@ -142,7 +142,7 @@ export class SearchProgram implements Program {
       work,
       order: this.#order,
       ...(this.#keys && { keys: this.#keys.finish() }),
-      ...(this.#mask && { offsetsMet: this.#mask.met }),
+      ...(this.#mask && { offsetsMet: this.#mask.foundCount }),
     };
   }
 
@@ -182,7 +182,7 @@ export class SearchProgram implements Program {
     for (let row = from; row < past; row++) {
       this.#record.offset = offsets[row]!;
       this.#record.timeUs = timestampHigh[row]! * 2 ** 32 + timestampLow[row]!;
-      this.#note();
+      this.#countRecord();
     }
     return past;
   }
@@ -196,7 +196,7 @@ export class SearchProgram implements Program {
   }
 
   /** Counts `#record`. PERF: if its time were passed as an argument, V8 would allocate a heap number in every call. */
-  #note(): void {
+  #countRecord(): void {
     const { timeUs, matched } = this.#record;
     this.#record.matched = 0;
     this.#mask?.pass(this.#record.offset);

@@ -70,7 +70,7 @@ export function checkStartTimes(
 /** Returns where a filter starts. Throws `invalid_request`, `conflict` or `source_changed` for a bad continuation. */
 function findFilterStart(scan: CompiledScan, index: number, keys: readonly Uint8Array[]): RowStart {
   const spec = startSpecOf(scan.spec, index);
-  const { start, hint, logIdentity } = resolved(scan, index, spec, keys);
+  const { start, hint, logIdentity } = resolveStart(scan, index, spec, keys);
   const { log } = scan.spec;
   if (log === undefined) return { start, hint };
   const before = start.at === 'offset' ? start.offset - 1 : -1;
@@ -82,7 +82,7 @@ function findFilterStart(scan: CompiledScan, index: number, keys: readonly Uint8
   return { start, hint, stamp: stampOfIdentity(logIdentity ?? identityAt(log, before)) };
 }
 
-function resolved(scan: CompiledScan, index: number, spec: StartSpec, keys: readonly Uint8Array[]): Continuation {
+function resolveStart(scan: CompiledScan, index: number, spec: StartSpec, keys: readonly Uint8Array[]): Continuation {
   switch (spec.at) {
     case 'continue':
       return readContinuation(keys, spec.token, bindingOf(scan.spec, scan.entries[index]!), spec.pointer);

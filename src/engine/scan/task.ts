@@ -571,5 +571,5 @@ export interface HashSecrets {
   /** For saved views. Without it, `hash` is refused. */
   readonly ofViews?: Uint8Array | undefined;
   /** For hidden-field lists that are only tried out. With the views' secret, a trial could hash guesses and compare. */
-  readonly ofTrials: Uint8Array;
+  readonly forPreviews: Uint8Array;
 }

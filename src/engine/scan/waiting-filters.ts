@@ -47,7 +47,7 @@ export class WaitingFilters {
   }
 
   /** Activates the filters that start at or before the time of `frame`. */
-  enterInTime(frame: Frame): void {
+  enterUpToTime(frame: Frame): void {
     const { forTime, table } = this;
     while (forTime.length > 0) {
       const filter = forTime.at(-1)!;
@@ -55,7 +55,7 @@ export class WaitingFilters {
       const isThere =
         frame.timestampHigh > high || (frame.timestampHigh === high && frame.timestampLow >= table.timeLow(filter));
       if (!isThere) return;
-      table.waitsNoMore(filter, frame.offset);
+      table.endTimeWait(filter, frame.offset);
       this.enter(forTime.pop()!);
     }
   }

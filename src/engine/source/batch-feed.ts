@@ -255,7 +255,9 @@ export class BatchFeed {
   /** Returns why the batch's offsets can't be right, or ''. */
   #findOffsetFault(): FrameFault {
     const fault = this.#isResumed ? '' : this.#orderFault();
-    return fault === '' && this.#reader.hasUncheckedOffsets === true && this.#liesTooHigh() ? 'overlap' : fault;
+    return fault === '' && this.#reader.hasUncheckedOffsets === true && this.#overlapsLaterBatches()
+      ? 'overlap'
+      : fault;
   }
 
   /**
@@ -263,7 +265,7 @@ export class BatchFeed {
    * a reader that stored such an offset would skip the records that really have it. A gap before the batch only
    * triggers the check, because compaction leaves gaps too.
    */
-  #liesTooHigh(): boolean {
+  #overlapsLaterBatches(): boolean {
     const { firstOffset, lastOffset } = this.#batch;
     const { firstOffset: named = 0, endsBefore = Number.POSITIVE_INFINITY } = this.#options;
     if (lastOffset >= endsBefore) return true;

@@ -56,7 +56,7 @@ const INLINE_CHUNK_BYTES = 64 * 1024;
  * The most bytes that the prefilter gets at a time. The payloads that it rules out aren't copied again, so this much
  * still fits the L2 cache. The clock isn't checked meanwhile, but validating these bytes takes under a millisecond.
  */
-const SIFTED_BYTES_MAX = 256 * 1024;
+const PREFILTER_BYTES_MAX = 256 * 1024;
 
 /** The first read of a stored segment is this many times the size of the smallest frame. */
 const FIRST_READ_RECORDS_MAX = 128;
@@ -106,7 +106,7 @@ export class FrameCursor {
   #logStart = 0;
   #previousOffset = -1;
   #isNextReadShort = false;
-  #siftsRows = true;
+  #prefiltersRows = true;
   #final: CursorStatus = CURSOR_END;
   #isFinal = true;
   readonly #gapless = new GaplessOrder();
@@ -143,7 +143,7 @@ export class FrameCursor {
     this.options = options;
     this.#logStart = options.logStart ?? 0;
     this.prefilter = null;
-    this.#siftsRows = !(reader.unpacks === true && reader.sifts === true);
+    this.#prefiltersRows = !(reader.unpacks === true && reader.sifts === true);
     const named = mark.position === 0 ? options.firstOffset : undefined;
     this.#gapless.begin(options.isGapless === true && reader.unpacks !== true, named);
     this.#previousOffset = mark.previousOffset;
@@ -223,7 +223,7 @@ export class FrameCursor {
   }
 
   /** The cursor leaves out the records below this offset. */
-  get shownFrom(): number {
+  get firstReturnedOffset(): number {
     return this.#feed === null ? 0 : (this.options.wantedFrom ?? 0);
   }
 
@@ -348,7 +348,8 @@ export class FrameCursor {
     const { at, end } = this.#loaded;
     const marks = this.#reader instanceof PlainFrameReader ? MARKS : 0;
     const { isChecked } = this.#gapless;
-    if (!this.#siftsRows || !prefilter?.image) return rows.read(this.#reader, this.bytes, at, end, marks, isChecked);
+    if (!this.#prefiltersRows || !prefilter?.image)
+      return rows.read(this.#reader, this.bytes, at, end, marks, isChecked);
     for (let bytes = this.#bytesAtOnce; ; bytes *= 2) {
       if (rows.read(this.#reader, this.bytes, at, Math.min(end, at + bytes), marks, isChecked)) break;
       if (at + bytes >= end) return false;
@@ -364,7 +365,7 @@ export class FrameCursor {
    */
   get #bytesAtOnce(): number {
     if (!this.prefilter?.image) return INLINE_CHUNK_BYTES;
-    const likely = Math.min(this.nextPosition - this.#startPosition, this.readAheadBytes, SIFTED_BYTES_MAX);
+    const likely = Math.min(this.nextPosition - this.#startPosition, this.readAheadBytes, PREFILTER_BYTES_MAX);
     return Math.max(likely, INLINE_CHUNK_BYTES) | 0;
   }
 
@@ -447,7 +448,7 @@ export class FrameCursor {
   #refill(neededBytes: number): boolean {
     this.rows.forget(this.#reader);
     let wanted = this.#loaded.source.resident === null ? this.readAheadBytes : INLINE_CHUNK_BYTES;
-    if (this.prefilter?.image) wanted = Math.min(wanted, SIFTED_BYTES_MAX);
+    if (this.prefilter?.image) wanted = Math.min(wanted, PREFILTER_BYTES_MAX);
     if (this.#isNextReadShort) wanted = Math.min(wanted, FIRST_READ_RECORDS_MAX * this.#reader.frameBytesMin);
     this.#isNextReadShort = false;
     const isLoaded = this.#loaded.load(neededBytes, wanted);

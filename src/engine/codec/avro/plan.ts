@@ -49,7 +49,7 @@ export function planWalk(
 }
 
 /** A procedure that will be written later, and the words to patch with its address. */
-interface Waiting {
+interface PendingProcedure {
   start: number;
   readonly words: number[];
   readonly write: () => void;
@@ -65,8 +65,8 @@ class Planner {
   private facts = new SchemaFacts({ kind: 'null' });
   private isDepthBound = false;
   /** Programs of records by node of the path tree. */
-  private programs = new Map<AvroRecord, Map<number, Waiting>>();
-  private waiting: Waiting[] = [];
+  private programs = new Map<AvroRecord, Map<number, PendingProcedure>>();
+  private waiting: PendingProcedure[] = [];
   /** Values begun since the last instruction that counted. */
   private pending = 0;
   /** The address of the last instruction if it skips a span of values and can be extended, otherwise NONE. */
@@ -136,7 +136,7 @@ class Planner {
       case 'record':
         if (this.shouldInline(type)) return this.fields(type, node, level);
         this.count(op.CALL, NONE, level);
-        this.later(this.words.length - 2, type, node, () => {
+        this.deferProcedure(this.words.length - 2, type, node, () => {
           this.begin(false);
           this.fields(type, node, 0);
           this.count(op.RETURN);
@@ -312,7 +312,7 @@ class Planner {
   /**
    * Arranges to patch `word` with the address of the procedure for `type` at `node`. Only the first `write` is used.
    */
-  private later(word: number, type: AvroRecord, node: number, write: () => void): void {
+  private deferProcedure(word: number, type: AvroRecord, node: number, write: () => void): void {
     let known = this.programs.get(type);
     if (known === undefined) {
       known = new Map();

@@ -59,7 +59,7 @@ const FULL_NAME = /^[A-Za-z_][A-Za-z0-9_-]*(?:\.[A-Za-z_][A-Za-z0-9_-]*)*$/;
 const SHOWN_MAX = 64;
 
 /** The location of a type within the schema. */
-interface Around {
+interface TypeContext {
   /** JSON pointer of the node. */
   readonly pointer: string;
   /** The enclosing namespace, or an empty string. */
@@ -84,28 +84,28 @@ class SchemaReader {
     return this.type(root, { pointer: '', namespace: '', level: 0 });
   }
 
-  private type(node: JsonNode, around: Around): AvroType {
-    if (around.level > SCHEMA_DEPTH_MAX) {
-      this.fail(node, around.pointer, `Types may be nested at most ${SCHEMA_DEPTH_MAX} levels deep.`, {
+  private type(node: JsonNode, context: TypeContext): AvroType {
+    if (context.level > SCHEMA_DEPTH_MAX) {
+      this.fail(node, context.pointer, `Types may be nested at most ${SCHEMA_DEPTH_MAX} levels deep.`, {
         limit: SCHEMA_DEPTH_MAX,
-        given: around.level,
+        given: context.level,
       });
     }
     switch (node.kind) {
       case 'string':
-        return this.reference(node, around);
+        return this.reference(node, context);
       case 'array':
-        return this.union(node, around);
+        return this.union(node, context);
       case 'object':
-        return this.definition(node, around);
+        return this.definition(node, context);
       default:
-        return this.fail(node, around.pointer, `Expected a type name, an object or an array, but got ${node.kind}.`, {
+        return this.fail(node, context.pointer, `Expected a type name, an object or an array, but got ${node.kind}.`, {
           given: node.kind,
         });
     }
   }
 
-  private reference(node: JsonString, { pointer, namespace }: Around): AvroType {
+  private reference(node: JsonString, { pointer, namespace }: TypeContext): AvroType {
     const name = node.value;
     const primitive = this.primitives.get(name);
     if (primitive !== undefined) return primitive;
@@ -118,11 +118,11 @@ class SchemaReader {
     });
   }
 
-  private union(node: JsonArray, around: Around): AvroUnion {
+  private union(node: JsonArray, context: TypeContext): AvroUnion {
     const branches: AvroType[] = [];
     const seen = new Set<string>();
     for (const [index, item] of node.items.entries()) {
-      const inner = inside(around, String(index));
+      const inner = inside(context, String(index));
       const branch = this.type(item, inner);
       if (branch.kind === 'union')
         this.fail(item, inner.pointer, 'A union cannot contain another union. Merge their branches.', {
@@ -137,24 +137,24 @@ class SchemaReader {
     return { kind: 'union', branches };
   }
 
-  private definition(node: JsonObject, around: Around): AvroType {
-    const type = this.attribute(node, 'type', around.pointer);
-    const inner = inside(around, 'type');
+  private definition(node: JsonObject, context: TypeContext): AvroType {
+    const type = this.attribute(node, 'type', context.pointer);
+    const inner = inside(context, 'type');
     if (type.kind !== 'string') return this.type(type, inner);
     switch (type.value) {
       case 'record':
       case 'enum':
       case 'fixed':
-        return this.namedType(type.value, node, around);
+        return this.namedType(type.value, node, context);
       case 'array':
         return {
           kind: 'array',
-          items: this.type(this.attribute(node, 'items', around.pointer), inside(around, 'items')),
+          items: this.type(this.attribute(node, 'items', context.pointer), inside(context, 'items')),
         };
       case 'map':
         return {
           kind: 'map',
-          values: this.type(this.attribute(node, 'values', around.pointer), inside(around, 'values')),
+          values: this.type(this.attribute(node, 'values', context.pointer), inside(context, 'values')),
         };
       default: {
         const known = this.reference(type, inner);
@@ -165,18 +165,18 @@ class SchemaReader {
   }
 
   /** Apicurio's serializers write a shared `fixed` out in every text that uses it. So another text may have an equal type. */
-  private namedType(kind: AvroNamed['kind'], node: JsonObject, around: Around): AvroNamed {
-    const { name, namespace } = this.newName(node, around);
+  private namedType(kind: AvroNamed['kind'], node: JsonObject, context: TypeContext): AvroNamed {
+    const { name, namespace } = this.newName(node, context);
     const earlier = this.named.get(name);
     const type =
       kind === 'record'
-        ? this.record(node, around, name, namespace)
+        ? this.record(node, context, name, namespace)
         : kind === 'enum'
-          ? this.enumeration(node, around, name)
-          : this.fixed(node, around, name);
+          ? this.enumeration(node, context, name)
+          : this.fixed(node, context, name);
     if (earlier !== undefined && !isDeepStrictEqual(earlier, type)) {
       const detail = `${quoted(name)} is defined differently in a reference. Rename one of the two.`;
-      this.fail(node, around.pointer, detail, { given: shown(name) });
+      this.fail(node, context.pointer, detail, { given: shown(name) });
     }
     this.named.set(name, earlier ?? type);
     return earlier ?? type;
@@ -206,12 +206,12 @@ class SchemaReader {
     });
   }
 
-  private record(node: JsonObject, around: Around, name: string, namespace: string): AvroRecord {
+  private record(node: JsonObject, context: TypeContext, name: string, namespace: string): AvroRecord {
     const fields: AvroField[] = [];
     const record: AvroRecord = { kind: 'record', name, fields, ...aliasesOf(node) };
     // Register the record first, because its fields may refer to it.
     this.named.set(name, record);
-    const { items, pointer } = this.list(node, 'fields', around.pointer);
+    const { items, pointer } = this.list(node, 'fields', context.pointer);
     const seen = new Set<string>();
     for (const [index, item] of items.entries()) {
       const at = `${pointer}/${index}`;
@@ -223,7 +223,7 @@ class SchemaReader {
       const type = this.type(this.attribute(item, 'type', at), {
         pointer: `${at}/type`,
         namespace,
-        level: around.level + 1,
+        level: context.level + 1,
       });
       const byDefault = lastMember(item, 'default');
       const defaulted = byDefault && { defaultText: this.document.sourceOf(byDefault) };
@@ -232,8 +232,8 @@ class SchemaReader {
     return setMeaning(record, this.meaning(node, record));
   }
 
-  private enumeration(node: JsonObject, around: Around, name: string): AvroEnum {
-    const { items, pointer } = this.list(node, 'symbols', around.pointer);
+  private enumeration(node: JsonObject, context: TypeContext, name: string): AvroEnum {
+    const { items, pointer } = this.list(node, 'symbols', context.pointer);
     const seen = new Set<string>();
     const symbols = items.map((item, index) => this.plainName(item, `${pointer}/${index}`, 'A symbol', seen));
     const byDefault = lastMember(node, 'default');
@@ -241,13 +241,13 @@ class SchemaReader {
     return { kind: 'enum', name, symbols, ...aliasesOf(node), ...defaulted };
   }
 
-  private fixed(node: JsonObject, around: Around, name: string): AvroFixed {
-    const size = this.attribute(node, 'size', around.pointer);
+  private fixed(node: JsonObject, context: TypeContext, name: string): AvroFixed {
+    const size = this.attribute(node, 'size', context.pointer);
     const value = size.kind === 'number' && size.isInteger ? this.document.doubleOf(size) : -1;
     if (!Number.isSafeInteger(value) || value < 0) {
       this.fail(
         size,
-        `${around.pointer}/size`,
+        `${context.pointer}/size`,
         `"size" must be an integer of 0 or more, but got ${shown(this.document.sourceOf(size))}.`,
         {
           given: shown(this.document.sourceOf(size)),
@@ -259,7 +259,7 @@ class SchemaReader {
   }
 
   /** Returns the full name of the type that `node` defines, and the namespace for names inside it. */
-  private newName(node: JsonObject, { pointer, namespace: outer }: Around): { name: string; namespace: string } {
+  private newName(node: JsonObject, { pointer, namespace: outer }: TypeContext): { name: string; namespace: string } {
     const given = this.text(this.attribute(node, 'name', pointer), `${pointer}/name`, 'The name of a type');
     if (!FULL_NAME.test(given.value)) this.failName(given, `${pointer}/name`, 'The name of a type');
     const lastDot = given.value.lastIndexOf('.');
@@ -308,9 +308,9 @@ class SchemaReader {
       : this.fail(node, pointer, `${what} must be a string, but got ${node.kind}.`, { given: node.kind });
   }
 
-  private list(node: JsonObject, key: string, around: string): { items: readonly JsonNode[]; pointer: string } {
-    const pointer = `${around}/${key}`;
-    const value = this.attribute(node, key, around);
+  private list(node: JsonObject, key: string, context: string): { items: readonly JsonNode[]; pointer: string } {
+    const pointer = `${context}/${key}`;
+    const value = this.attribute(node, key, context);
     if (value.kind !== 'array')
       this.fail(value, pointer, `"${key}" must be an array, but got ${value.kind}.`, { given: value.kind });
     return { items: value.items, pointer };
@@ -372,8 +372,8 @@ function textsIn({ items }: JsonArray): string[] {
   return items.flatMap((item) => (item.kind === 'string' ? [item.value] : []));
 }
 
-function inside(around: Around, token: string): Around {
-  return { pointer: `${around.pointer}/${token}`, namespace: around.namespace, level: around.level + 1 };
+function inside(context: TypeContext, token: string): TypeContext {
+  return { pointer: `${context.pointer}/${token}`, namespace: context.namespace, level: context.level + 1 };
 }
 
 function shown(name: string): string {

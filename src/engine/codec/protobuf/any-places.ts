@@ -10,14 +10,14 @@ import type { ValueRead } from '../schema-source.js';
 import type { ProtobufField, ProtobufMessage } from './message.js';
 
 /** How a read uses the message in an `Any`: a field `inside` it, the `whole` message, or not at all. */
-export type Meeting = 'inside' | 'whole' | undefined;
+export type AnyAccess = 'inside' | 'whole' | undefined;
 
 /** Says how a read uses the message in an `Any`, given that the first `at` steps of its path lead to the `Any`. */
-export function meetingAt(
+export function findAnyAccessAt(
   { path, isDeep, isLookup, member }: ValueRead,
   at: number,
   entryLists: readonly string[] = [],
-): Meeting {
+): AnyAccess {
   const step = path[at];
   if (step === undefined && (isLookup === true || (member === 'type_url' && !isDeep))) return undefined;
   if (step === 'type_url' || (step === 'value' && entryLists.includes(ANY_BYTES))) return undefined;
@@ -26,12 +26,12 @@ export function meetingAt(
 }
 
 /** Says how a read may use an `Any` in some message of this type. In doubt, it assumes that the read does. */
-export function meetingIn(root: ProtobufMessage, read: ValueRead, entryLists?: readonly string[]): Meeting {
+export function findAnyAccessIn(root: ProtobufMessage, read: ValueRead, entryLists?: readonly string[]): AnyAccess {
   const { path, isDeep } = read;
   const takesMembers = isDeep && read.member === undefined;
   let message: ProtobufMessage | null | undefined = root;
   for (let at = 0; message?.mayHaveAny === true; at++) {
-    if (message.anyTypes !== undefined) return meetingAt(read, at, entryLists);
+    if (message.anyTypes !== undefined) return findAnyAccessAt(read, at, entryLists);
     if (at === path.length) return takesMembers ? 'whole' : undefined;
     const step = path[at];
     if (step === null) return 'whole';
@@ -47,12 +47,12 @@ export function meetingIn(root: ProtobufMessage, read: ValueRead, entryLists?: r
 }
 
 /** False only if no `Any` in a message of this type has to be unpacked for these reads. */
-export function mayMeetAny(
+export function mayNeedUnpacking(
   root: ProtobufMessage,
   reads: readonly ValueRead[],
   entryLists?: readonly string[],
 ): boolean {
-  return reads.some((read) => meetingIn(root, read, entryLists) !== undefined);
+  return reads.some((read) => findAnyAccessIn(root, read, entryLists) !== undefined);
 }
 
 const WIRE_VARINT = 0;

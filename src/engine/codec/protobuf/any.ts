@@ -16,7 +16,7 @@ import { withinSmallHeap } from '../heap-budget.js';
 import type { PackedParts, ValueRead } from '../schema-source.js';
 import { type Decoded, type PayloadDecoder, plainOf, Typed, unwrapped, type Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
-import { hasAny, meetingAt, meetingIn } from './any-places.js';
+import { hasAny, findAnyAccessAt, findAnyAccessIn } from './any-places.js';
 import { protobufDecoder } from './decode.js';
 import type { ProtobufMessage, ProtobufSchema } from './message.js';
 import { compileProtoText } from './proto-text.js';
@@ -56,17 +56,17 @@ export function decodeUnpacked(
 export function allPacked({ root }: ProtobufSchema, { entryLists }: DecoderLimits): PackedParts {
   const detail = 'the payload is too large, or has too many values, to unpack its google.protobuf.Any';
   return (read) => {
-    const meeting = meetingIn(root, read, entryLists);
-    return meeting && { detail, isInside: meeting === 'inside' };
+    const access = findAnyAccessIn(root, read, entryLists);
+    return access && { detail, isInside: access === 'inside' };
   };
 }
 
 /** A tree of the paths in a value where an `Any` stayed packed. Each leaf is a text that says why. */
-type Left = string | Map<string | number, Left>;
+type StillPacked = string | Map<string | number, StillPacked>;
 
 interface Unpacked {
   readonly value: Value;
-  readonly left?: Left | undefined;
+  readonly left?: StillPacked | undefined;
 }
 
 class Unpacker {
@@ -80,7 +80,7 @@ class Unpacker {
   message(value: Value, type: ProtobufMessage, depth: number): Unpacked {
     if (type.anyTypes !== undefined) return this.any(value as Map<string, Value>, type.anyTypes, depth);
     const members = plainOf(value) as Map<string, Value>;
-    const left = new Map<string, Left>();
+    const left = new Map<string, StillPacked>();
     for (const { name, shape, message } of type.fields) {
       const member = members.get(name);
       if (member === undefined || message?.mayHaveAny !== true) continue;
@@ -98,7 +98,7 @@ class Unpacker {
 
   private entries(value: Value, type: ProtobufMessage, depth: number): Unpacked {
     const entries = value as Value[] | Map<string, Value>;
-    const left = new Map<string | number, Left>();
+    const left = new Map<string | number, StillPacked>();
     for (const [step, entry] of entries.entries()) {
       const inner = this.message(entry, type, depth);
       if (Array.isArray(entries)) entries[step as number] = inner.value;
@@ -144,11 +144,11 @@ function withType(message: Value, url: string): Value {
   return message instanceof Typed ? new Typed(members, message.meaning) : members;
 }
 
-function findIn(left: Left, read: ValueRead, at: number, limits: DecoderLimits): ReturnType<PackedParts> {
+function findIn(left: StillPacked, read: ValueRead, at: number, limits: DecoderLimits): ReturnType<PackedParts> {
   const step = read.path[at];
   if (typeof left === 'string') {
-    const meeting = meetingAt(read, at, limits.entryLists);
-    return meeting && { detail: left, isInside: meeting === 'inside' };
+    const access = findAnyAccessAt(read, at, limits.entryLists);
+    return access && { detail: left, isInside: access === 'inside' };
   }
   const isObject = typeof left.keys().next().value === 'string';
   if (step === undefined && (!read.isDeep || (isObject && read.member !== undefined))) return undefined;

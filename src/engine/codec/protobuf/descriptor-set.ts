@@ -27,7 +27,7 @@ import {
   type Presence,
 } from './declaration.js';
 import { parser, runtime, wellKnown } from './libraries.js';
-import { shown } from './shown.js';
+import { quoteName } from './shown.js';
 
 /** The features that affect how payloads are read. */
 interface Features {
@@ -42,17 +42,17 @@ const LEVELS_AROUND = 16;
 export function readDescriptorSet(bytes: Uint8Array): DeclaredFile[] {
   const mistake = (why: string): string =>
     `The descriptor set is not a binary google.protobuf.FileDescriptorSet: ${why}. Create it with protoc --include_imports --descriptor_set_out=FILE.`;
-  return decoded(wellKnown().FileDescriptorSetSchema, bytes, mistake).file.map(declaredFile);
+  return decodeDescriptor(wellKnown().FileDescriptorSetSchema, bytes, mistake).file.map(declaredFile);
 }
 
 /** Reads the descriptor of one file, which a schema registry may give in place of its text. */
 export function readFileDescriptor(bytes: Uint8Array): DeclaredFile {
   const mistake = (why: string): string => `The schema is neither .proto text nor a descriptor in base64: ${why}.`;
-  return declaredFile(decoded(wellKnown().FileDescriptorProtoSchema, bytes, mistake, true));
+  return declaredFile(decodeDescriptor(wellKnown().FileDescriptorProtoSchema, bytes, mistake, true));
 }
 
 /** Custom options are unknown fields. Only a registry's schemas need them, for their tags. */
-function decoded<Type extends DescMessage>(
+function decodeDescriptor<Type extends DescMessage>(
   type: Type,
   bytes: Uint8Array,
   mistake: (why: string) => string,
@@ -94,15 +94,15 @@ function fileFeatures(file: FileDescriptorProto): Features {
       if (editions.includes(file.edition)) return { presence: FeatureSet_FieldPresence.EXPLICIT, encoding };
       const given = Edition[file.edition] ?? file.edition;
       const limit = editions.map((edition) => Edition[edition]).join(', ');
-      const detail = `File ${shown(file.name)} uses the unsupported edition ${given}. Use one of: ${limit}.`;
+      const detail = `File ${quoteName(file.name)} uses the unsupported edition ${given}. Use one of: ${limit}.`;
       return refuse('invalid_request', detail, { given, limit });
     }
     default:
       return refuse(
         'invalid_request',
-        `File ${shown(file.name)} uses the unknown syntax ${shown(file.syntax)}. Use proto2, proto3 or editions.`,
+        `File ${quoteName(file.name)} uses the unknown syntax ${quoteName(file.syntax)}. Use proto2, proto3 or editions.`,
         {
-          given: shown(file.syntax),
+          given: quoteName(file.syntax),
           limit: 'proto2, proto3, editions',
         },
       );
@@ -126,7 +126,7 @@ function declaredMessage(
   if (level > SCHEMA_DEPTH_MAX) {
     refuse(
       'invalid_request',
-      `Messages in file ${shown(file.name)} are nested more than ${SCHEMA_DEPTH_MAX} levels deep. Move some to the top level.`,
+      `Messages in file ${quoteName(file.name)} are nested more than ${SCHEMA_DEPTH_MAX} levels deep. Move some to the top level.`,
       {
         limit: SCHEMA_DEPTH_MAX,
         given: level,

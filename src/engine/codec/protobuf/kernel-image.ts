@@ -13,7 +13,7 @@ import type { DecoderLimits } from '../walker.js';
 import { ImageWords } from './image-words.js';
 import { PathNode, PathNodeWriter } from './kernel-places.js';
 import { MessageTables } from './kernel-tables.js';
-import { spelledOut } from './meanings.js';
+import { expandWrapperSteps } from './meanings.js';
 import type { ProtobufSchema } from './message.js';
 import { withMaps } from './written-maps.js';
 
@@ -38,7 +38,7 @@ export interface ProtobufImage {
  * Returns the image, or null if the program doesn't fit the kernel's regions. Refuses with `invalid_request` if the
  * tables exceed their limit.
  */
-export function protobufImage(
+export function buildProtobufImage(
   regions: KernelExports,
   paths: readonly Path[],
   limits: DecoderLimits,
@@ -64,7 +64,7 @@ export function protobufImage(
     const tree = new PathNode();
     const slots = paths.map((path, slot) => ({
       slot,
-      filled: tree.add(isTyped ? spelledOut(root, path) : path, slot),
+      filled: tree.add(isTyped ? expandWrapperSteps(root, path) : path, slot),
     }));
     const tables = new MessageTables(image, names, isTyped ? meanings : null, spend);
     const places = new PathNodeWriter(image, tables);

@@ -9,7 +9,7 @@
 import type { Path } from '../../../core/record/path.js';
 import type { ImageWords } from './image-words.js';
 import { HAS_DEFAULT, IS_NULLABLE, RAW_BYTE, SHAPES, TYPES } from './kernel-codes.js';
-import { type FieldRecord, fieldWords, type MessageTables, type OwnField } from './kernel-tables.js';
+import { type FieldRecord, fieldWords, type MessageTables, type FieldOverride } from './kernel-tables.js';
 import { isNullable, meaningOfMessage } from './meanings.js';
 import type { ProtobufField, ProtobufMessage } from './message.js';
 
@@ -117,7 +117,7 @@ export class PathNodeWriter {
     for (const { name, oneof } of message.fields) {
       if (oneof >= 0 && node.keys.has(name) && !oneofs.has(oneof)) oneofs.set(oneof, this.image.reserve(1));
     }
-    const own = new Map<ProtobufField, OwnField>();
+    const own = new Map<ProtobufField, FieldOverride>();
     for (const field of message.fields) {
       const child = node.keys.get(field.name);
       const chosenAt = oneofs.get(field.oneof) ?? 0;

@@ -41,7 +41,7 @@ export interface FieldRecord {
 }
 
 /** Replaces a field's shared `ImageField` in one table. If `isWanted`, a filter reads it, and it is an `ImagePlace`. */
-export interface OwnField {
+export interface FieldOverride {
   readonly address: number;
   readonly isWanted: boolean;
 }
@@ -92,7 +92,7 @@ export class MessageTables {
   }
 
   /** Returns the address of a new table, in which the fields in `own` are overridden. */
-  add(message: ProtobufMessage, own: ReadonlyMap<ProtobufField, OwnField>): number {
+  add(message: ProtobufMessage, own: ReadonlyMap<ProtobufField, FieldOverride>): number {
     const { rowCount } = this.partsOf(message);
     this.spend(rowCount * ROW_WORDS);
     const table = this.image.reserve(MESSAGE_WORDS + rowCount * ROW_WORDS);
@@ -104,7 +104,7 @@ export class MessageTables {
     while (this.unfilled.length > 0) this.unfilled.pop()!();
   }
 
-  private fill(table: number, message: ProtobufMessage, own: ReadonlyMap<ProtobufField, OwnField>): void {
+  private fill(table: number, message: ProtobufMessage, own: ReadonlyMap<ProtobufField, FieldOverride>): void {
     const { image } = this;
     const { head, fields } = this.partsOf(message);
     const addressOf = (field: ProtobufField): number => (own.get(field) ?? fields.get(field)!).address;
@@ -158,8 +158,8 @@ export class MessageTables {
     const list = image.add(implicit.map((field) => fields.get(field)!.address));
     const defaults = image.add([list, list + implicit.length * 4], DEFAULTS_WORDS);
     // A member of a oneof can be replaced after its bit was set.
-    const mayLoseOne = sorted.some(({ presence, oneof }) => presence === 'required' && oneof >= 0);
-    const bits = required <= REQUIRED_BITS && !mayLoseOne ? 2 ** required - 1 : NEVER_COMPLETE;
+    const hasRequiredInOneof = sorted.some(({ presence, oneof }) => presence === 'required' && oneof >= 0);
+    const bits = required <= REQUIRED_BITS && !hasRequiredInOneof ? 2 ** required - 1 : NEVER_COMPLETE;
     const head = [bits, required, dense, sparse.length, image.add(sparse), defaults];
     this.widest = Math.max(this.widest, sorted.length);
     return { head, rowCount: dense + sparse.length, fields };

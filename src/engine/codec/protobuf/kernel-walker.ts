@@ -16,9 +16,9 @@ import { KernelWalker } from '../kernel-walker.js';
 import type { PackedParts, ValueRead } from '../schema-source.js';
 import { TapeParts } from '../tape-parts.js';
 import type { DecoderLimits } from '../walker.js';
-import { hasAny, mayMeetAny } from './any-places.js';
+import { hasAny, mayNeedUnpacking } from './any-places.js';
 import { allPacked, decodeUnpacked, unpackingDecoder } from './any.js';
-import { type ProtobufImage, protobufImage } from './kernel-image.js';
+import { type ProtobufImage, buildProtobufImage } from './kernel-image.js';
 import type { ProtobufSchema } from './schema.js';
 
 export class ProtobufKernelWalker extends KernelWalker {
@@ -37,10 +37,10 @@ export class ProtobufKernelWalker extends KernelWalker {
   /** The last payload. */
   private start = 0;
   private end = 0;
-  /** The last tape and its epoch. `turn` increases when either changes, which invalidates defaults on the tape. */
+  /** The last tape and its epoch. `tapeGeneration` increases when either changes, which invalidates defaults on the tape. */
   private tape: ValueTape | null = null;
   private epoch = 0;
-  private turn = 0;
+  private tapeGeneration = 0;
 
   /** `reads` says what is read at the paths. By default that is everything. */
   constructor(
@@ -51,14 +51,14 @@ export class ProtobufKernelWalker extends KernelWalker {
     reads: readonly ValueRead[] = paths.map((path) => ({ path, isDeep: true })),
   ) {
     const { exports, buffer } = kernel;
-    const image = protobufImage(exports, paths, limits, schemas);
+    const image = buildProtobufImage(exports, paths, limits, schemas);
     const memory = image === null ? undefined : { buffer, at: exports.PROTOBUF_SLOTS_AT.value, rows: 1 };
     const table = image?.meanings ?? new MeaningTable();
     super(kernel, new Adapter(paths, limits, schemas.map(unpackingDecoder), new Slots(paths.length, memory), table));
     this.meanings = table.meanings;
     this.limits = limits;
     this.unpacking = schemas.map((schema) =>
-      limits.isTyped === true && mayMeetAny(schema.root, reads, limits.entryLists) ? schema : null,
+      limits.isTyped === true && mayNeedUnpacking(schema.root, reads, limits.entryLists) ? schema : null,
     );
     this.validator = image !== null && this.unpacking.every((schema) => schema === null) ? this : undefined;
     this.image = image;
@@ -112,15 +112,15 @@ export class ProtobufKernelWalker extends KernelWalker {
     if (tape !== this.tape || tape.epoch !== this.epoch) {
       this.tape = tape;
       this.epoch = tape.epoch;
-      this.turn++;
+      this.tapeGeneration++;
     }
     const nodeAddress = this.image!.places[this.schema]![slot]!;
     if (tape === kernel.tape && !tape.hasGrown) {
-      const count = kernel.exports.writeProtobufTape(nodeAddress, this.turn, tape.count);
+      const count = kernel.exports.writeProtobufTape(nodeAddress, this.tapeGeneration, tape.count);
       tape.count = count < 0 ? ~count : count;
       if (count >= 0) return;
     } else {
-      kernel.exports.beginProtobufValue(nodeAddress, this.turn);
+      kernel.exports.beginProtobufValue(nodeAddress, this.tapeGeneration);
     }
     (this.parts ??= new TapeParts(kernel, kernel.exports.writeProtobufTapePart)).writeTape(tape);
   }

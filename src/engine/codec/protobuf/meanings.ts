@@ -79,7 +79,7 @@ export function meaningOfEnum({ values }: DeclaredEnum): Meaning {
 }
 
 /** Adds the steps that a path leaves out in wrappers. For a `Struct`, `meta.color` becomes `meta.fields.color`. */
-export function spelledOut(root: ProtobufMessage, path: Path): Path {
+export function expandWrapperSteps(root: ProtobufMessage, path: Path): Path {
   const steps: (string | number)[] = [];
   let message: ProtobufMessage | null = root;
   /** The repeated field or map that the next step looks into. */

@@ -25,7 +25,7 @@ import {
 import { declaredFile, readFileDescriptor } from './descriptor-set.js';
 import { parser } from './libraries.js';
 import { linkSchema, type ProtobufSchema } from './schema.js';
-import { shown } from './shown.js';
+import { quoteName } from './shown.js';
 
 /** The file's name in error messages. */
 const FILE_NAME = 'text.proto';
@@ -52,11 +52,11 @@ export function compileProtoText(
   const names = new Set(used.map(({ name }) => name));
   const texts = [{ name: names.has(FILE_NAME) ? '' : FILE_NAME, text }, ...used];
   const read = texts.map(readFile);
-  const isThere = (path: string): boolean =>
+  const isAvailable = (path: string): boolean =>
     names.has(path) || (builtInText(path) ?? wellKnownFile(path)) !== undefined;
   // A registry may have more files built in, such as `buf/validate/validate.proto`. Most declare only options.
   const files = new Map<string, DeclaredFile>(
-    read.map((file) => [file.name, { ...file, imports: file.imports.filter(isThere) }]),
+    read.map((file) => [file.name, { ...file, imports: file.imports.filter(isAvailable) }]),
   );
   const own = files.get(texts[0]!.name)!;
   // The map grows during the loop.
@@ -66,9 +66,9 @@ export function compileProtoText(
   try {
     return linkSchema([...files.values()], messageType === '' ? firstMessage(own, files) : messageType);
   } catch (thrown) {
-    const at = read.findIndex(({ imports }) => !imports.every(isThere));
+    const at = read.findIndex(({ imports }) => !imports.every(isAvailable));
     if (!(thrown instanceof Refusal) || at < 0) throw thrown;
-    const path = read[at]!.imports.find((one) => !isThere(one))!;
+    const path = read[at]!.imports.find((one) => !isAvailable(one))!;
     return refuseImport(texts[at]!.text, path, thrown.problem.detail);
   }
 }
@@ -102,8 +102,8 @@ function readFile({ name, text }: SchemaReference): DeclaredFile {
 /** `failure` says what couldn't be linked without the file. */
 function refuseImport(text: string, path: string, failure: string): never {
   const location = isDescriptor(text) ? 'A descriptor' : `Line ${importLine(text, path)}`;
-  const detail = `${location} imports ${shown(path)}, but only the files of google/protobuf, google/type, confluent and AWS Glue's serializer are built in. Declare its types in the schema itself, register it as a reference, or use a descriptor set made with protoc --include_imports. ${failure}`;
-  return refuse('invalid_request', detail, { given: shown(path) });
+  const detail = `${location} imports ${quoteName(path)}, but only the files of google/protobuf, google/type, confluent and AWS Glue's serializer are built in. Declare its types in the schema itself, register it as a reference, or use a descriptor set made with protoc --include_imports. ${failure}`;
+  return refuse('invalid_request', detail, { given: quoteName(path) });
 }
 
 function parsedFile(name: string, text: string): DeclaredFile {
@@ -205,8 +205,8 @@ function editionFeatures(type: protobuf.Type): Features {
   const features = EDITIONS.get(edition);
   if (features !== undefined) return features;
   const known = [...EDITIONS.keys()].join(', ');
-  return refuse('invalid_request', `Unknown .proto syntax or edition ${shown(edition)}. Use one of: ${known}.`, {
-    given: shown(edition),
+  return refuse('invalid_request', `Unknown .proto syntax or edition ${quoteName(edition)}. Use one of: ${known}.`, {
+    given: quoteName(edition),
     limit: known,
   });
 }
@@ -287,7 +287,7 @@ function declaredField(field: protobuf.Field, features: Features, parent: protob
   const defaultText = String(field.options?.['default'] ?? '');
   const presence = PRESENCES[features.presence] ?? 'explicit';
   return {
-    ...single(field.name, field.id, isMap ? entryName(field) : field.type),
+    ...singularField(field.name, field.id, isMap ? entryName(field) : field.type),
     ...(isGroup ? { type: 'group' } : {}),
     isDelimited: features.encoding === 'DELIMITED',
     isRepeated: isMap || field.repeated,
@@ -315,7 +315,7 @@ function mapEntry(field: protobuf.MapField): DeclaredMessage {
     name: entryName(field),
     isMapEntry: true,
     oneofCount: 0,
-    fields: [single('key', 1, field.keyType), single('value', 2, field.type)],
+    fields: [singularField('key', 1, field.keyType), singularField('value', 2, field.type)],
     messages: [],
     enums: [],
   };
@@ -331,7 +331,7 @@ const SCALARS: ReadonlySet<string> = new Set(
 );
 
 /** Declares a singular field with a scalar or named type. */
-function single(name: string, number: number, type: string): FieldDeclaration {
+function singularField(name: string, number: number, type: string): FieldDeclaration {
   const isScalar = SCALARS.has(type);
   return {
     name,

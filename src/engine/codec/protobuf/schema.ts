@@ -19,7 +19,7 @@ import {
 import { readDescriptorSet } from './descriptor-set.js';
 import { meaningOfEnum } from './meanings.js';
 import type { IndexedMessage, ProtobufField, ProtobufMessage, ProtobufSchema } from './message.js';
-import { shown } from './shown.js';
+import { quoteName } from './shown.js';
 
 export type { ProtobufSchema } from './message.js';
 
@@ -74,19 +74,19 @@ class Linker {
     const names = new Set<string>();
     for (const file of files) {
       if (names.has(file.name))
-        refuse('invalid_request', `The schema has two files named ${shown(file.name)}. Remove one.`);
+        refuse('invalid_request', `The schema has two files named ${quoteName(file.name)}. Remove one.`);
       names.add(file.name);
     }
     for (const file of files) {
       const packageLevels = file.package.split('.').length;
       if (packageLevels > SCHEMA_DEPTH_MAX) {
-        const detail = `The package of file ${shown(file.name)} has ${packageLevels} parts, but the limit is ${SCHEMA_DEPTH_MAX}. Shorten its name.`;
+        const detail = `The package of file ${quoteName(file.name)} has ${packageLevels} parts, but the limit is ${SCHEMA_DEPTH_MAX}. Shorten its name.`;
         refuse('invalid_request', detail, { limit: SCHEMA_DEPTH_MAX, given: packageLevels });
       }
       for (const name of file.imports) {
         if (names.has(name)) continue;
-        const detail = `File ${shown(file.name)} imports ${shown(name)}, which is not in the descriptor set. Create the set with protoc --include_imports.`;
-        refuse('invalid_request', detail, { given: shown(name) });
+        const detail = `File ${quoteName(file.name)} imports ${quoteName(name)}, which is not in the descriptor set. Create the set with protoc --include_imports.`;
+        refuse('invalid_request', detail, { given: quoteName(name) });
       }
       this.declare(file.package, file.messages, file.enums, file.name);
     }
@@ -98,18 +98,18 @@ class Linker {
     if (root?.kind !== 'message') {
       return refuse(
         'invalid_request',
-        `The schema declares no message ${shown(messageType)}. Give the full name with its package, such as "shop.Order".`,
+        `The schema declares no message ${quoteName(messageType)}. Give the full name with its package, such as "shop.Order".`,
         {
-          given: shown(messageType),
+          given: quoteName(messageType),
         },
       );
     }
     if (root.linked.isMapEntry) {
       refuse(
         'invalid_request',
-        `Message ${shown(messageType)} is a map entry. Use the message that contains the map.`,
+        `Message ${quoteName(messageType)} is a map entry. Use the message that contains the map.`,
         {
-          given: shown(messageType),
+          given: quoteName(messageType),
         },
       );
     }
@@ -196,15 +196,15 @@ class Linker {
 
   private fullName(scope: string, name: string, file: string): string {
     const full = scope === '' ? name : `${scope}.${name}`;
-    if (name === '') refuse('invalid_request', `A type in file ${shown(file)} has no name. ${REGENERATE}`);
+    if (name === '') refuse('invalid_request', `A type in file ${quoteName(file)} has no name. ${REGENERATE}`);
     const bytes = Buffer.byteLength(full, 'utf8');
     if (bytes > MESSAGE_TYPE_BYTES_MAX) {
-      const detail = `Type ${shown(full)} in file ${shown(file)} has a name of ${bytes} bytes, but the limit is ${MESSAGE_TYPE_BYTES_MAX}. Shorten it.`;
+      const detail = `Type ${quoteName(full)} in file ${quoteName(file)} has a name of ${bytes} bytes, but the limit is ${MESSAGE_TYPE_BYTES_MAX}. Shorten it.`;
       refuse('invalid_request', detail, { limit: MESSAGE_TYPE_BYTES_MAX, given: bytes });
     }
     if (this.named.has(full)) {
-      refuse('invalid_request', `Type ${shown(full)} in file ${shown(file)} is declared twice. Rename one.`, {
-        given: shown(full),
+      refuse('invalid_request', `Type ${quoteName(full)} in file ${quoteName(file)} is declared twice. Rename one.`, {
+        given: quoteName(full),
       });
     }
     return full;
@@ -214,7 +214,7 @@ class Linker {
     const { fields, byNumber } = message.linked;
     const names = new Set<string>();
     for (const field of message.declared.fields) {
-      const fieldLabel = `Field ${shown(field.name)} of message ${shown(message.linked.name)} in file ${shown(message.file)}`;
+      const fieldLabel = `Field ${quoteName(field.name)} of message ${quoteName(message.linked.name)} in file ${quoteName(message.file)}`;
       if (!Number.isInteger(field.number) || field.number < 1 || field.number > FIELD_NUMBER_MAX) {
         const detail = `${fieldLabel} has the number ${field.number}. Use a number from 1 to ${FIELD_NUMBER_MAX}.`;
         refuse('invalid_request', detail, { limit: FIELD_NUMBER_MAX, given: field.number });
@@ -225,14 +225,14 @@ class Linker {
         });
       }
       if (names.has(field.name))
-        refuse('invalid_request', `${fieldLabel} is declared twice. Rename one.`, { given: shown(field.name) });
+        refuse('invalid_request', `${fieldLabel} is declared twice. Rename one.`, { given: quoteName(field.name) });
       names.add(field.name);
       const linked = this.linkField(field, message, fieldLabel);
       fields.push(linked);
       byNumber.set(field.number, linked);
     }
     if (message.declared.isMapEntry && !isMapEntry(message.linked)) {
-      const detail = `Message ${shown(message.linked.name)} in file ${shown(message.file)} is marked as a map entry, but does not consist of a valid key and value. ${REGENERATE}`;
+      const detail = `Message ${quoteName(message.linked.name)} in file ${quoteName(message.file)} is marked as a map entry, but does not consist of a valid key and value. ${REGENERATE}`;
       refuse('invalid_request', detail);
     }
   }
@@ -253,7 +253,7 @@ class Linker {
     }
     if (holdsEntry && !field.isRepeated) {
       refuse('invalid_request', `${fieldLabel} has a map entry as its type, so it must be repeated.`, {
-        given: shown(field.typeName),
+        given: quoteName(field.typeName),
       });
     }
     if (field.oneof >= message.linked.oneofCount || (field.oneof >= 0 && field.isRepeated)) {
@@ -287,24 +287,28 @@ class Linker {
     if (type !== 'named' && type !== 'message' && type !== 'group' && type !== 'enum') return null;
     const target = this.find(typeName, message.linked.name);
     if (target === undefined) {
-      return refuse('invalid_request', `${fieldLabel} has the unknown type ${shown(typeName)}. Declare or import it.`, {
-        given: shown(typeName),
-      });
+      return refuse(
+        'invalid_request',
+        `${fieldLabel} has the unknown type ${quoteName(typeName)}. Declare or import it.`,
+        {
+          given: quoteName(typeName),
+        },
+      );
     }
     const kind = type === 'group' ? 'message' : type;
     if (kind !== 'named' && kind !== target.kind) {
       refuse(
         'invalid_request',
-        `${fieldLabel} has type ${kind}, but refers to the ${target.kind} ${shown(typeName)}. ${REGENERATE}`,
-        { given: shown(typeName) },
+        `${fieldLabel} has type ${kind}, but refers to the ${target.kind} ${quoteName(typeName)}. ${REGENERATE}`,
+        { given: quoteName(typeName) },
       );
     }
     if (target.kind === 'enum' && target.declared.values.length === 0) {
       refuse(
         'invalid_request',
-        `${fieldLabel} uses the enum ${shown(typeName)}, which has no values. Add at least one.`,
+        `${fieldLabel} uses the enum ${quoteName(typeName)}, which has no values. Add at least one.`,
         {
-          given: shown(typeName),
+          given: quoteName(typeName),
         },
       );
     }

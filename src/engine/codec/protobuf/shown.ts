@@ -2,6 +2,6 @@
 
 const SHOWN_CHARACTERS_MAX = 120;
 
-export function shown(name: string): string {
+export function quoteName(name: string): string {
   return JSON.stringify(name.length > SHOWN_CHARACTERS_MAX ? `${name.slice(0, SHOWN_CHARACTERS_MAX)}…` : name);
 }

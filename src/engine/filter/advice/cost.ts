@@ -8,7 +8,7 @@
  */
 import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_CEILING, PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
 import { MATCH } from '../../../core/record/truth.js';
-import { computedEqualityOf, equalityOf, hasBoundedText } from '../compiled/equality.js';
+import { computedEqualityOf, equalityOf, hasHazard } from '../compiled/equality.js';
 import {
   forEachLeaf,
   headerFirst,
@@ -93,7 +93,7 @@ const LOWER_SEARCH_UNITS = 400;
 const MATCHES = { eq: 0.2, in: 0.4, ne: 0.8, range: 0.5, text: 0.3, present: 0.8 } as const;
 
 /** A floor on the chance of reaching a node, because earlier tests may decide fewer records than assumed. */
-const REACH_LEAST = 1 / 8;
+const REACH_MIN = 1 / 8;
 
 /** The cost of a predicate tree. */
 export function filterCost(root: Predicate): FilterCost {
@@ -141,7 +141,7 @@ class Estimate {
         // `all` continues after a match, and `any` after anything else.
         let goesOn = 1;
         for (const child of headerFirst(node.children)) {
-          const matches = this.visit(child, Math.max(reach * goesOn, REACH_LEAST));
+          const matches = this.visit(child, Math.max(reach * goesOn, REACH_MIN));
           goesOn *= node.node === 'all' ? matches : 1 - matches;
         }
         return node.node === 'all' ? goesOn : 1 - goesOn;
@@ -152,7 +152,7 @@ class Estimate {
         this.leafUnits += reach * leafUnits(node);
         if (sourcesOf(node).some(({ from }) => from === 'payload' || from === 'search'))
           this.payloadReach = Math.max(this.payloadReach, reach);
-        return matchesOften(node);
+        return assumedMatchRate(node);
     }
   }
 
@@ -288,7 +288,7 @@ function literalUnits(literal: Literal): number {
   }
 }
 
-function matchesOften(leaf: Leaf): number {
+function assumedMatchRate(leaf: Leaf): number {
   if (leaf.node === 'presence') return leaf.wanted ? MATCHES.present : 1 - MATCHES.present;
   if (leaf.node === 'text' || leaf.node === 'some') return MATCHES.text;
   if (leaf.node === 'constant') return leaf.truth === MATCH ? 1 : 0;
@@ -313,7 +313,7 @@ function matchesOften(leaf: Leaf): number {
 function isIndexable(root: Predicate): boolean {
   for (const child of root.node === 'all' ? headerFirst(root.children) : [root]) {
     if ((equalityOf(child) ?? computedEqualityOf(child)) !== undefined) return true;
-    if (hasBoundedText(child)) return false;
+    if (hasHazard(child)) return false;
   }
   return false;
 }

@@ -41,7 +41,9 @@ export interface Suspect {
   /** It is cleared if this many records have given no hint. */
   readonly recordsMax?: number;
   /** Returns undefined if it works in this record. */
-  symptomIn(record: Specimen): { symptom: Symptom; form?: Form | undefined; fixes?: Iterable<Fix> } | undefined;
+  symptomIn(
+    record: SampledRecord,
+  ): { symptom: Symptom; form?: StorageForm | undefined; fixes?: Iterable<Fix> } | undefined;
   /** Compiles the condition of a fix. Returns undefined if that is refused. */
   compile(condition: string): LoweredFilter | undefined;
 }
@@ -70,7 +72,7 @@ export interface Symptom {
 }
 
 /** How one record stores a value, such as in milliseconds. A fix is offered only if it suits each form that was seen. */
-export interface Form {
+export interface StorageForm {
   /** The schema's name for the type. In the hint, it follows the `start` of the symptom. */
   readonly name?: string;
   /** Forms have the same `test` if one fix suits them. Undefined if none does. */
@@ -106,20 +108,20 @@ export interface HintLine {
 /** For each suspect, what the records so far have shown, or null if it is cleared. */
 export interface HintState {
   records: number;
-  readonly cases: (Case | null)[];
+  readonly cases: (Evidence | null)[];
 }
 
-interface Case {
+interface Evidence {
   readonly symptom: Symptom;
   count: number;
   readonly fixes: Fix[];
-  readonly forms: Form[];
+  readonly forms: StorageForm[];
   /** True once a fix has made the condition hold in a record. `fixes` then has only that fix. */
   readonly isProven: boolean;
 }
 
 /** `fails` is true if the first fix was tried, and made the condition hold in no record. */
-type Hint = Case & {
+type Hint = Evidence & {
   readonly suspect: Suspect;
   readonly fact: string;
   readonly fails: boolean;
@@ -169,7 +171,7 @@ export class Hints {
 
   /** `reading` must have all the record's headers. */
   add(reading: RecordValues): void {
-    const record = new Specimen(reading, this.regex, this.mayQuote);
+    const record = new SampledRecord(reading, this.regex, this.mayQuote);
     this.state.records += 1;
     for (const [at, suspect] of this.suspects.entries()) {
       try {
@@ -185,7 +187,7 @@ export class Hints {
     }
   }
 
-  private examine(at: number, suspect: Suspect, record: Specimen): void {
+  private examine(at: number, suspect: Suspect, record: SampledRecord): void {
     const { cases, records } = this.state;
     const known = cases[at]!;
     const { symptom, form, fixes = [] } = suspect.symptomIn(record) ?? {};
@@ -207,7 +209,7 @@ export class Hints {
     // Prefer a symptom that needs a fix: one that needs none, such as a time in 1970, may be a coincidence.
     else if (symptom.needsFix && !known.symptom.needsFix) Object.assign(known, { symptom });
     known.count += 1;
-    const isSeen = (one: Form): boolean => JSON.stringify(one) === JSON.stringify(form);
+    const isSeen = (one: StorageForm): boolean => JSON.stringify(one) === JSON.stringify(form);
     if (form && known.forms.length < FIXES_MAX && !known.forms.some(isSeen)) known.forms.push(form);
     if (known.isProven) return;
     for (const fix of records <= SEARCHED_RECORDS_MAX ? fixes : []) {
@@ -319,19 +321,19 @@ export class Hints {
   }
 }
 
-function newEvidence(symptom: Symptom): Case {
+function newEvidence(symptom: Symptom): Evidence {
   return { symptom, count: 0, fixes: [], forms: [], isProven: false };
 }
 
-function isReportable(known: Case | null | undefined): boolean {
+function isReportable(known: Evidence | null | undefined): boolean {
   return !!known && known.symptom.stage >= 0 && (known.symptom.needsFix !== true || known.fixes.length > 0);
 }
 
 /** False if the condition suits the forms of the records that it decides. */
-function isMisread(forms: readonly Form[]): boolean {
+function isMisread(forms: readonly StorageForm[]): boolean {
   const deciding = forms.filter(({ decides }) => decides);
   const scales = new Set(deciding.flatMap(({ fit, name }) => (fit === 'scaled' ? name : [])));
-  const isWrong = ({ fit }: Form): boolean => fit === 'wrong';
+  const isWrong = ({ fit }: StorageForm): boolean => fit === 'wrong';
   return forms.every(isWrong) || deciding.some(isWrong) || scales.size > 1;
 }
 
@@ -345,7 +347,7 @@ export function forTypesOnly(suspect: Suspect): Suspect {
 }
 
 /** One record, as suspects see it. */
-export class Specimen {
+export class SampledRecord {
   keysLeft = KEYS_MAX;
   /** False for a view that hides fields. A hint then has no value of the record, and lists no map's keys. */
   readonly mayQuote: boolean;

@@ -11,7 +11,7 @@ import { MATCH, negate, NO_MATCH, type Truth } from '../../../core/record/truth.
 import { WorkBudget } from '../../../core/work-budget.js';
 import { forEachLeaf, headerFirst, type Leaf, type Predicate } from '../ir.js';
 import { needsValidPayload } from '../term.js';
-import { casesOf, type Claim, claimOf, type ProofSetting, settles } from './leaf-implication.js';
+import { casesOf, type Claim, claimOf, type ProofSetting, claimImplies } from './leaf-implication.js';
 
 /** A unit takes about a microsecond. Turning 60 conditions `id == …` into one `in` needs half of this. */
 const PROOF_WORK_MAX = 200_000;
@@ -67,7 +67,7 @@ function proves(facts: readonly Formula[], goal: Formula, setting: ProofSetting)
   const claims = facts.filter((fact) => fact.kind === 'claim');
   const isProven =
     goal.kind === 'claim'
-      ? claims.some(({ claim }) => settles(claim, goal.claim, setting))
+      ? claims.some(({ claim }) => claimImplies(claim, goal.claim, setting))
       : reachedParts(goal, facts).some((part) => proves(part.kind === 'and' ? facts : claims, part, setting));
   // Case split: each branch of an `or` is combined only with the plain claims. Other `or`s would each double the work.
   return (

@@ -74,7 +74,7 @@ export function casesOf({ leaf, truth, subject }: Claim, { budget }: ProofSettin
 }
 
 /** True only if `goal` holds for every value for which `fact` does. */
-export function settles(fact: Claim, goal: Claim, setting: ProofSetting): boolean {
+export function claimImplies(fact: Claim, goal: Claim, setting: ProofSetting): boolean {
   if (fact.subject !== goal.subject) return false;
   if (fact.test === goal.test) return fact.truth === goal.truth;
   if (fact.truth === goal.truth) {

@@ -70,7 +70,7 @@ export interface ValueComparison {
 export function comparisonOf(leaf: CompareLeaf, texts: Texts, tape: ValueTape | null): ValueComparison {
   const { numbers, literals, op } = leaf;
   const prepared = literals.map((literal) => new CompareLiteral(literal, numbers));
-  const wholes = literals.map((literal) => {
+  const containerTests = literals.map((literal) => {
     if (literal.kind !== 'array' && literal.kind !== 'object') return null;
     if (tape === null) throw new Error('whole values are compared on the tape only');
     return equalsTest(literal, numbers, tape, texts);
@@ -79,11 +79,11 @@ export function comparisonOf(leaf: CompareLeaf, texts: Texts, tape: ValueTape | 
     return new HashedList(
       texts,
       literals,
-      wholes.filter((whole) => whole !== null),
+      containerTests.filter((whole) => whole !== null),
     );
   }
-  if (op === 'in') return new Membership(texts, prepared, wholes, leaf.undecided);
-  return new Comparison(texts, opCode(op), prepared[0]!, wholes[0]!, leaf);
+  if (op === 'in') return new Membership(texts, prepared, containerTests, leaf.undecided);
+  return new Comparison(texts, opCode(op), prepared[0]!, containerTests[0]!, leaf);
 }
 
 /** Compiles a comparison of the extracted value in `slot`. Without `readTyped`, logical types are ignored. */
@@ -291,25 +291,25 @@ class Comparison implements ValueComparison {
 class Membership implements ValueComparison {
   private readonly texts: Texts;
   private readonly items: readonly CompareLiteral[];
-  private readonly wholes: readonly (CellTest | null)[];
+  private readonly containerTests: readonly (CellTest | null)[];
   private readonly undecided: Undecided;
   private readonly whenNull: Truth;
 
   constructor(
     texts: Texts,
     items: readonly CompareLiteral[],
-    wholes: readonly (CellTest | null)[],
+    containerTests: readonly (CellTest | null)[],
     undecided: Undecided,
   ) {
     this.texts = texts;
     this.items = items;
-    this.wholes = wholes;
+    this.containerTests = containerTests;
     this.undecided = undecided;
     this.whenNull = items.some(({ valueClass }) => valueClass === CLASS_NULL) ? MATCH : undecided.nullValue;
   }
 
   at(slots: Slots, index: number): Truth {
-    const { texts, items, wholes, undecided } = this;
+    const { texts, items, containerTests, undecided } = this;
     const kind = slots.kinds[index]!;
     if (kind === SLOT_NULL) return this.whenNull;
     const valueClass = classOf(kind);
@@ -325,7 +325,7 @@ class Membership implements ValueComparison {
         isUndecided ||= order === UNORDERED && undecided.notANumber === undefined;
       } else if (pair === PAIR_WHOLE) {
         isComparable = true;
-        if (wholes[itemIndex]!(index)) return MATCH;
+        if (containerTests[itemIndex]!(index)) return MATCH;
       } else isUndecided ||= undecided.incomparable === UNKNOWN;
     }
     if (!isComparable) return incomparable(texts, undecided);
@@ -341,19 +341,19 @@ class HashedList implements ValueComparison {
   private readonly texts: Texts;
   private readonly strings: TextTable;
   private readonly numbers: NumberTable;
-  private readonly wholes: readonly CellTest[];
+  private readonly containerTests: readonly CellTest[];
   /** Whether the list contains null, true and false, indexed by slot kind. */
   private readonly holds: Uint8Array;
 
-  /** `wholes` are the containers among `items`. */
-  constructor(texts: Texts, items: readonly Literal[], wholes: readonly CellTest[]) {
+  /** `containerTests` are the containers among `items`. */
+  constructor(texts: Texts, items: readonly Literal[], containerTests: readonly CellTest[]) {
     const encoder = new TextEncoder();
     this.texts = texts;
     this.strings = new TextTable(items.flatMap((item) => (item.kind === 'string' ? [encoder.encode(item.value)] : [])));
     this.numbers = new NumberTable(
       items.flatMap((item) => (item.kind === 'integer' || item.kind === 'double' ? [Number(item.value)] : [])),
     );
-    this.wholes = wholes;
+    this.containerTests = containerTests;
     this.holds = new Uint8Array(SLOT_OBJECT + 1);
     for (const item of items) {
       if (item.kind === 'null') this.holds[SLOT_NULL] = 1;
@@ -366,7 +366,7 @@ class HashedList implements ValueComparison {
   }
 
   private has(slots: Slots, index: number): boolean {
-    const { texts, wholes } = this;
+    const { texts, containerTests } = this;
     const kind = slots.kinds[index]!;
     switch (kind) {
       case SLOT_NULL:
@@ -378,7 +378,8 @@ class HashedList implements ValueComparison {
         return this.strings.find(texts.record.bytes, slots, index, texts.walker) >= 0;
       case SLOT_ARRAY:
       case SLOT_OBJECT:
-        for (let itemIndex = 0; itemIndex < wholes.length; itemIndex++) if (wholes[itemIndex]!(index)) return true;
+        for (let itemIndex = 0; itemIndex < containerTests.length; itemIndex++)
+          if (containerTests[itemIndex]!(index)) return true;
         return false;
       default:
         return this.numbers.findIndex(slots, index) >= 0;

@@ -114,7 +114,7 @@ export class EqualityIndex {
   select(): number {
     this.count = 0;
     this.record.work = 0;
-    this.reach(this.root);
+    this.visitNode(this.root);
     return this.count;
   }
 
@@ -175,7 +175,7 @@ export class EqualityIndex {
     return true;
   }
 
-  private reach(node: IndexNode): void {
+  private visitNode(node: IndexNode): void {
     this.add(node.filters);
     for (let at = 0; at < node.headers.length; at++) this.visitHeaderBranch(node.headers[at]!);
     for (let at = 0; at < node.sure.length; at++) this.visitPayloadBranch(node.sure[at]!);
@@ -187,7 +187,7 @@ export class EqualityIndex {
     if (gate.active === 0) return;
     const node = gate.active >= GATE_FILTERS_MIN && this.record.hasHeaders() ? gate.next() : null;
     if (node === null) this.add(gate.filters);
-    else this.reach(node);
+    else this.visitNode(node);
   }
 
   private visitHeaderBranch(branch: Branch): void {
@@ -226,8 +226,8 @@ export class EqualityIndex {
     const { slots, texts } = source;
     let found = branch.table.find(this.record.bytes, slots, slots.base + slot, texts.walker);
     if (found === UNKNOWN_VALUE) found = branch.findTyped();
-    if (found >= 0) this.reach(branch.nodes[found]!);
-    else if (found === UNDECIDED) this.reach(branch.undecidedFor(slots, slots.base));
+    if (found >= 0) this.visitNode(branch.nodes[found]!);
+    else if (found === UNDECIDED) this.visitNode(branch.undecidedFor(slots, slots.base));
     else if (found === UNKNOWN_VALUE) this.add(branch.filters);
   }
 

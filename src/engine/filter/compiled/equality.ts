@@ -91,7 +91,7 @@ function findEqualities(filter: LoweredFilter): FilterEqualities {
     onHeaders: equalitiesIn(early),
     onPayload: equalitiesIn(late),
     computed: early
-      .filter(hasBoundedText)
+      .filter(hasHazard)
       .slice(0, 1)
       .flatMap((child) => computedEqualityOf(child) ?? []),
     headerLeaves,
@@ -110,7 +110,7 @@ function phasesOf(root: Predicate): [Predicate[], Predicate[]] {
 
 /** Returns the equalities before the first hazard. */
 function equalitiesIn(children: readonly Predicate[]): Equality[] {
-  const end = children.findIndex(hasBoundedText);
+  const end = children.findIndex(hasHazard);
   return children.slice(0, end < 0 ? undefined : end).flatMap((child) => equalityOf(child) ?? []);
 }
 
@@ -191,7 +191,7 @@ function asDouble(literal: Literal): Literal {
 }
 
 /** Returns true if the subtree may fault on a valid record: in a regex or in an expression. */
-export function hasBoundedText(node: Predicate): boolean {
+export function hasHazard(node: Predicate): boolean {
   return hazardsOf(node).length > 0;
 }
 

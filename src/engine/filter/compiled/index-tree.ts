@@ -186,7 +186,7 @@ export class IndexBuilder {
   private readonly equalities: readonly FilterEqualities[];
   private readonly parts: ProgramParts;
   /** How many filters use each pair of value and literal. They are counted only if some filter has a choice. */
-  private crowds: Map<string, number> | undefined;
+  private sharingCounts: Map<string, number> | undefined;
 
   constructor(filters: readonly LoweredFilter[], parts: ProgramParts) {
     this.filters = filters;
@@ -197,8 +197,8 @@ export class IndexBuilder {
 
   place(index: number): void {
     const facts = this.equalities[index]!;
-    const header = this.leastCrowded(index, facts.onHeaders);
-    const second = this.leastCrowded(index, [...facts.computed, ...facts.onPayload]);
+    const header = this.leastShared(index, facts.onHeaders);
+    const second = this.leastShared(index, [...facts.computed, ...facts.onPayload]);
     const fitsBelow = (header?.literals.length ?? 0) * (second?.literals.length ?? 0) <= NESTED_ENTRIES_MAX;
     // If only one of the two can be used, the header stays unless it would leave far more candidates.
     if (
@@ -214,7 +214,12 @@ export class IndexBuilder {
       this.insertBelow(index, branch.nodeOf(literal), below, facts.headerLeaves === 1);
   }
 
-  private insertBelow(index: number, node: IndexNode, equality: AnyEquality | undefined, isSure: boolean): void {
+  private insertBelow(
+    index: number,
+    node: IndexNode,
+    equality: AnyEquality | undefined,
+    alwaysReadsPayload: boolean,
+  ): void {
     if (equality === undefined) {
       node.addFilter(index);
       return;
@@ -228,7 +233,7 @@ export class IndexBuilder {
     } else {
       const { earlyHazards, payloadUndecided } = this.equalities[index]!;
       const below = this.joinHazards(index, node, earlyHazards);
-      const list = isSure && earlyHazards.length === 0 ? 'sure' : 'guarded';
+      const list = alwaysReadsPayload && earlyHazards.length === 0 ? 'sure' : 'guarded';
       lookup = this.joinBranch(index, below, list, equality, payloadUndecided);
     }
     for (const literal of equality.literals) lookup.nodeOf(literal).addFilter(index);
@@ -273,7 +278,7 @@ export class IndexBuilder {
     return group;
   }
 
-  private leastCrowded<One extends AnyEquality>(index: number, equalities: readonly One[]): One | undefined {
+  private leastShared<One extends AnyEquality>(index: number, equalities: readonly One[]): One | undefined {
     let best: One | undefined;
     for (const equality of equalities) {
       if (best === undefined) {
@@ -288,21 +293,21 @@ export class IndexBuilder {
   }
 
   private sharingCount(index: number, equality: AnyEquality): number {
-    const crowds = (this.crowds ??= this.countCrowds());
-    return Math.max(...this.crowdKeys(index, equality).map((key) => crowds.get(key)!));
+    const sharingCounts = (this.sharingCounts ??= this.countSharing());
+    return Math.max(...this.sharingKeys(index, equality).map((key) => sharingCounts.get(key)!));
   }
 
-  private countCrowds(): Map<string, number> {
-    const crowds = new Map<string, number>();
+  private countSharing(): Map<string, number> {
+    const sharingCounts = new Map<string, number>();
     for (const [index, { onHeaders, computed, onPayload }] of this.equalities.entries()) {
       for (const equality of [...onHeaders, ...computed, ...onPayload]) {
-        for (const key of this.crowdKeys(index, equality)) crowds.set(key, (crowds.get(key) ?? 0) + 1);
+        for (const key of this.sharingKeys(index, equality)) sharingCounts.set(key, (sharingCounts.get(key) ?? 0) + 1);
       }
     }
-    return crowds;
+    return sharingCounts;
   }
 
-  private crowdKeys(index: number, equality: AnyEquality): string[] {
+  private sharingKeys(index: number, equality: AnyEquality): string[] {
     const value =
       'subject' in equality
         ? equality.subject.text

@@ -32,7 +32,7 @@ export function guardedTest(filter: LoweredFilter, leaf: Leaf, test: Test, parts
       return FAULTED;
     }
     if (!unpacks(filter) || packedCause(leaf, truth, packedOf) === undefined) return truth;
-    record.restsOnPacked = true;
+    record.dependsOnPacked = true;
     return UNKNOWN;
   };
 }

@@ -161,14 +161,14 @@ function spread(hash: number): number {
 
 /** A hash table of doubles. A NaN entry is a placeholder for a literal that a double can't represent. */
 export class NumberTable {
-  readonly hasOthers: boolean;
+  readonly hasWideLiterals: boolean;
   private readonly numbers: Float64Array;
   private readonly chains: Chains;
 
   constructor(numbers: readonly number[]) {
     this.numbers = Float64Array.from(numbers);
     this.chains = new Chains(numbers.length);
-    this.hasOthers = numbers.some(Number.isNaN);
+    this.hasWideLiterals = numbers.some(Number.isNaN);
     for (const [literalIndex, number] of numbers.entries()) {
       if (!Number.isNaN(number)) this.chains.add(hashOfNumber(number), literalIndex);
     }
@@ -194,7 +194,7 @@ export class NumberTable {
   /** Finds a 32-bit float by its exact value or its shortest decimal. UNKNOWN_VALUE if the table has both. */
   indexOfFloat(slots: Slots, index: number): number {
     SHORTEST.numbers[0] = slots.numbers[index]!;
-    if (this.hasOthers || !Number.isFinite(SHORTEST.numbers[0])) return UNKNOWN_VALUE;
+    if (this.hasWideLiterals || !Number.isFinite(SHORTEST.numbers[0])) return UNKNOWN_VALUE;
     shortenFloat(SHORTEST.numbers);
     const exact = this.findIndex(slots, index);
     const shortest = this.findIndex(SHORTEST, 0);
@@ -246,11 +246,11 @@ class IntegerTable implements LiteralTable {
         return this.table.indexOfFloat(slots, index);
       case SLOT_DOUBLE:
         // A double may equal a wide literal, and NaN can't be ordered at all.
-        if (this.table.hasOthers || !Number.isFinite(slots.numbers[index]!)) return UNKNOWN_VALUE;
+        if (this.table.hasWideLiterals || !Number.isFinite(slots.numbers[index]!)) return UNKNOWN_VALUE;
         break;
       case SLOT_INTEGER_WIDE:
       case SLOT_NEGATIVE_WIDE:
-        return this.table.hasOthers ? UNKNOWN_VALUE : ABSENT;
+        return this.table.hasWideLiterals ? UNKNOWN_VALUE : ABSENT;
       default:
         return ofOtherKind(slots.kinds[index]);
     }

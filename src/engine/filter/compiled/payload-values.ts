@@ -70,7 +70,7 @@ export class PayloadValues {
   private readonly tape: ValueTape;
   private readonly plain: PayloadWalker | undefined;
   /** The walk that holds the values, and the serial number of their record. */
-  private holder: Walk | null = null;
+  private currentWalk: Walk | null = null;
   private serial = 0;
 
   /** Leaves read `slots`. `plain` is the schemaless walker, such as JSON's, if the codec has one. */
@@ -90,12 +90,12 @@ export class PayloadValues {
 
   /** Where the values begin in the record's bytes, or −1 if a schema read them. The last read must have succeeded. */
   get plainStart(): number {
-    return this.holder!.schema === NO_SCHEMA ? this.holder!.start : -1;
+    return this.currentWalk!.schema === NO_SCHEMA ? this.currentWalk!.start : -1;
   }
 
   /** The parts that couldn't be unpacked, such as a Protobuf `Any`. The last read must have succeeded. */
   get packed(): PackedParts | undefined {
-    return this.holder!.walker.packed;
+    return this.currentWalk!.walker.packed;
   }
 
   /** Returns the result of `walk` on these bytes of the current record. It walks only if it has to. */
@@ -103,7 +103,7 @@ export class PayloadValues {
     const { record } = this;
     if (walk.serial === record.serial && walk.start === start && walk.end === end) {
       if (walk.reason !== NO_REASON) return walk.reason;
-      const isHeld = walk.schema === NO_SCHEMA ? this.holdsPlain(start) : walk === this.holder;
+      const isHeld = walk.schema === NO_SCHEMA ? this.holdsPlain(start) : walk === this.currentWalk;
       if (isHeld && this.serial === record.serial) return NO_REASON;
     }
     if (this.serial === record.serial) this.forget();
@@ -118,13 +118,13 @@ export class PayloadValues {
     const { slots } = this;
     const index = slots.base + slot;
     const kind = slots.kinds[index]! & SLOT_PLAIN;
-    if (kind === SLOT_ARRAY || kind === SLOT_OBJECT) this.holder!.walker.writeTape(tape, this.record.bytes, slot);
+    if (kind === SLOT_ARRAY || kind === SLOT_OBJECT) this.currentWalk!.walker.writeTape(tape, this.record.bytes, slot);
     else if (slots.kinds[index] !== SLOT_MISSING) tape.addScalar(slots, index);
   }
 
   private holdsPlain(start: number): boolean {
-    const { holder } = this;
-    return this.serial === this.record.serial && holder!.schema === NO_SCHEMA && holder!.start === start;
+    const { currentWalk } = this;
+    return this.serial === this.record.serial && currentWalk!.schema === NO_SCHEMA && currentWalk!.start === start;
   }
 
   private forget(): void {
@@ -141,8 +141,8 @@ export class PayloadValues {
     if (reason !== NO_REASON) return reason;
     if (schema !== NO_SCHEMA && walker.packed !== undefined) record.needsGuards = true;
     this.serial = record.serial;
-    if (walk !== this.holder) {
-      this.holder = walk;
+    if (walk !== this.currentWalk) {
+      this.currentWalk = walk;
       this.texts.walker = walker;
     }
     if (walker.slots !== slots) {

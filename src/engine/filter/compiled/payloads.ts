@@ -22,7 +22,7 @@ import {
   type LoweredFilter,
   mayBeCompressed,
   readsLeniently,
-  readsNames,
+  readsSchemaReference,
   readsTyped,
   sourcesOf,
 } from '../ir.js';
@@ -74,7 +74,12 @@ export function payloadKey(filter: LoweredFilter): string {
   const known = payloadKeys.get(filter);
   if (known !== undefined) return known;
   const { codec, schemaRefs, readerSchema, payloadBytesMax, depthMax, heedsHeaders } = filter;
-  const rules = [heedsHeaders, readsLeniently(filter), readsTyped(filter), readsNames(filter) && filter.findsSchemas];
+  const rules = [
+    heedsHeaders,
+    readsLeniently(filter),
+    readsTyped(filter),
+    readsSchemaReference(filter) && filter.findsSchemas,
+  ];
   const key = [
     codec,
     payloadBytesMax,
@@ -104,22 +109,22 @@ export function payloadSources<Schema extends FamilySchema>(
     const slots = new Map(paths.map((path, slot) => [pathKey(path), slot]));
     const isAlone = readers.length === filters.filter((filter) => plainCodecOf(filter) === codec).length;
     const plain = needsSchema(codec) ? null : plainReadings(codec, readers, paths, isAlone, setting);
-    const views = groupBy(readers, (reader) => {
+    const readerGroups = groupBy(readers, (reader) => {
       const { maxPayloadBytes, maxDepth, isTyped } = limitsFor(reader, deps.limits);
       return `${maxPayloadBytes} ${maxDepth} ${isTyped} ${reader.readerSchema} ${JSON.stringify(reader.entryLists)}`;
     });
-    for (const view of views.values()) {
-      const limits = limitsFor(view[0]!, deps.limits);
-      const walks = new SchemaWalks(view, paths, limits, deps, finder);
+    for (const readerGroup of readerGroups.values()) {
+      const limits = limitsFor(readerGroup[0]!, deps.limits);
+      const walks = new SchemaWalks(readerGroup, paths, limits, deps, finder);
       // Groups can see different values, but their walkers share the kernel's slots. So each group keeps a copy.
-      const shared = views.size === 1 && !hasAuto ? walks.first?.slots : undefined;
+      const shared = readerGroups.size === 1 && !hasAuto ? walks.first?.slots : undefined;
       const values = plain?.values ?? new PayloadValues(record, deps.tape, shared ?? new Slots(paths.length));
-      for (const reader of view) {
+      for (const reader of readerGroup) {
         const key = payloadKey(reader);
         if (payloads.has(key)) continue;
         const readJson = plain?.readingOf(reader) ?? null;
         const parts = { record, finder, headers, isKey: false, values, walks, readJson };
-        const named = readsNames(reader)
+        const named = readsSchemaReference(reader)
           ? new SchemaReading(reader, { ...parts, names: deps.makeNameReader(reader, finder) })
           : null;
         /** The serial number of the last record whose payload was compressed. */

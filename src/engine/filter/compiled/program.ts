@@ -69,7 +69,7 @@ import { type Payload, payloadKey, payloadSources } from './payloads.js';
 import { EqualityIndex } from './equality-index.js';
 import type { ProgramValueSources } from './value-reader.js';
 import { FAULTED, type LogEntry, ProgramRecord, SlotSource } from './record.js';
-import { rowImage } from './row-image.js';
+import { buildRowImage } from './row-image.js';
 import { NOT_JUDGED, RowSelector } from './row-selector.js';
 import { ProgramPrefilters } from './prefilter/program-prefilters.js';
 import type { PassPrefilter } from './prefilter/prefilter.js';
@@ -247,7 +247,7 @@ export function compileProgram<Schema extends FamilySchema>(
   const indexed = filters.slice(0, selectable);
   const createIndex = (members: Iterable<number>) =>
     new EqualityIndex(parts, headers, indexed, rejectsByHeaders, isIndexed, members);
-  const image = isIndexed ? rowImage(indexed, payloadOf, deps.limits) : null;
+  const image = isIndexed ? buildRowImage(indexed, payloadOf, deps.limits) : null;
   return new FilterProgram(
     record,
     [...payloads.values()].map(({ source }) => source),
@@ -360,7 +360,7 @@ class RunnableFilter {
   toGuardedOutcome(truth: TestResult, record: ProgramRecord): Outcome {
     const passesMismatch = record.mismatch && verdictOf(this.mismatchOutcome) === FAULT;
     const isOpen = truth === UNKNOWN ? !passesMismatch : truth === FAULTED && record.fault === MALFORMED;
-    return isOpen && record.restsOnPacked ? this.toFaultOutcome(PACKED) : this.toOutcome(truth, record);
+    return isOpen && record.dependsOnPacked ? this.toFaultOutcome(PACKED) : this.toOutcome(truth, record);
   }
 
   /** Bad data is always a fault; the caller applies `fault_policy`. A record in another codec gets `foreign_policy`. */
@@ -549,25 +549,27 @@ class FilterProgram implements InspectableProgram {
     const truth: TestResult = record.needsGuards ? FAULTED : filter.test();
     if (record.needsGuards) return this.evaluateGuarded(i);
     const result = filter.toOutcome(truth, record);
-    return this.isExcused(i, result) ? outcome(REJECTED, reasonOf(result)) : result;
+    return this.isIgnorableFault(i, result) ? outcome(REJECTED, reasonOf(result)) : result;
   }
 
   private evaluateGuarded(i: number): Outcome {
     const filter = this.filterAt(i);
     const { record } = this;
-    record.mismatch = record.restsOnPacked = false;
+    record.mismatch = record.dependsOnPacked = false;
     const stored = filter.toGuardedOutcome(filter.guarded(), record);
     const isCompressed = filter.payload?.isCompressed() === true;
     const unpacked = isCompressed ? this.unpacked?.evaluate(i) : undefined;
     if (unpacked !== undefined) return unpacked;
-    if (!this.isExcused(i, stored)) return stored;
+    if (!this.isIgnorableFault(i, stored)) return stored;
     // A text that is missing from compressed bytes may still be in the payload. So report the record as packed, and not
     // as a malformed record that can't match.
     return outcome(REJECTED, isCompressed ? PACKED : reasonOf(stored));
   }
 
-  private isExcused(i: number, result: Outcome): boolean {
+  private isIgnorableFault(i: number, result: Outcome): boolean {
     if (verdictOf(result) !== FAULT) return false;
-    return this.prefilters.excuses(i, reasonOf(result)) || this.filterAt(i).lacksTenant?.(reasonOf(result)) === true;
+    return (
+      this.prefilters.mayIgnoreFault(i, reasonOf(result)) || this.filterAt(i).lacksTenant?.(reasonOf(result)) === true
+    );
   }
 }

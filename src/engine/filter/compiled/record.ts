@@ -43,7 +43,7 @@ export class ProgramRecord {
   /** Set by a leaf that saw a type it can't compare. It stays set until the next filter is evaluated. */
   mismatch = false;
   /** Like `mismatch`, for a leaf that is unknown because a value, such as a Protobuf `Any`, couldn't be unpacked. */
-  restsOnPacked = false;
+  dependsOnPacked = false;
   /** The work of expressions since a caller set it to 0. It stops at `FILTER_WORK_MAX`, so it stays a small integer. */
   work = 0;
   /** Why the last test or `SlotSource.load` failed. */

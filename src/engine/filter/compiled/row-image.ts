@@ -60,7 +60,7 @@ export interface RowImage {
 }
 
 /** Only JSON is walked in rows. `json` and `auto` share its walker. Returns null if no filter would gain. */
-export function rowImage(
+export function buildRowImage(
   filters: readonly LoweredFilter[],
   payloadOf: (filter: LoweredFilter) => Payload,
   limits: EvaluationLimits,

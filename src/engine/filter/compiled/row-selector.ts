@@ -95,14 +95,14 @@ export class RowSelector {
   }
 
   /**
-   * Call it after `select` has found no candidate. Skips the following rows that have no candidate either, at most `most`,
+   * Call it after `select` has found no candidate. Skips the following rows that have no candidate either, at most `rowsMax`,
    * and returns their number. It may stop early, even at 0.
    */
-  skipAlike(most: number): number {
+  skipAlike(rowsMax: number): number {
     const { judge, active, record } = this;
     if (this.others !== null || this.serial !== record.serial) return 0;
     const { rowAnswers } = judge;
-    let rejected = Math.min(most, judge.judgedAhead);
+    let rejected = Math.min(rowsMax, judge.judgedAhead);
     for (let filterGroup = 0; filterGroup < active.length; filterGroup++) {
       const next = filterGroup * GROUP_WORDS + this.row + 1;
       const filters = active[filterGroup]!;

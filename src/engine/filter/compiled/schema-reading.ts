@@ -245,7 +245,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
   private readBehindPrefix(start: number, end: number): Reason {
     const { names, record, finder, readJson } = this.parts;
     const schema = names.resolve(record.bytes);
-    if (names.isPacked && this.misfitsReader(names.schemaOf(names.name))) return UNKNOWN_SCHEMA;
+    if (names.isPacked && this.isIncompatibleWithReader(names.schemaOf(names.name))) return UNKNOWN_SCHEMA;
     if (schema !== UNKNOWN_SCHEMA || hasRegistryFor(names.name, finder.options))
       return this.readWith(schema, names.datumStart, end);
     // Without a registry, the apparent prefix may be data, or may name a JSON Schema, which isn't needed for reading.
@@ -262,7 +262,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
    * True if the reader schema can't read this writer schema. A compressed record is checked too, so that it gets the
    * same fault as an uncompressed one. If it counted as `malformed`, the policy `drop` would lose it.
    */
-  private misfitsReader(schema: Schema | null | Reason): boolean {
+  private isIncompatibleWithReader(schema: Schema | null | Reason): boolean {
     return typeof schema !== 'number' && schema !== null && this.parts.walks.of(schema) === null;
   }
 

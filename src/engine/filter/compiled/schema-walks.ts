@@ -32,8 +32,8 @@ export class SchemaWalks<Schema extends FamilySchema> {
   readonly reader: Schema | undefined;
   private readonly listed = new Map<Schema, Walk>();
   /** Weak, so that a program keeps no schema alive that its worker has forgotten. */
-  private met = new WeakMap<Schema, Walk | null>();
-  private metCount = 0;
+  private discovered = new WeakMap<Schema, Walk | null>();
+  private discoveredCount = 0;
 
   constructor(
     filters: readonly LoweredFilter[],
@@ -61,7 +61,7 @@ export class SchemaWalks<Schema extends FamilySchema> {
       }
     }
     for (const [family, schemas] of byFamily) {
-      const seen = Array.from(schemas, (writer) => this.asSeen(writer));
+      const seen = Array.from(schemas, (writer) => this.resolveForReader(writer));
       const walker = makers.makeSchemaWalker(family, paths, limits, seen, this.reads);
       for (const [index, schema] of [...schemas].entries()) this.listed.set(schema, walkBy(walker, index));
       this.first ??= walker;
@@ -70,21 +70,21 @@ export class SchemaWalks<Schema extends FamilySchema> {
 
   /** Returns null if the reader schema can't read this writer's records. */
   of(writer: Schema): Walk | null {
-    let walk = this.listed.get(writer) ?? this.met.get(writer);
+    let walk = this.listed.get(writer) ?? this.discovered.get(writer);
     if (walk !== undefined) return walk;
-    if (this.metCount++ === SCHEMA_WALKERS_MAX) {
-      this.met = new WeakMap();
-      this.metCount = 1;
+    if (this.discoveredCount++ === SCHEMA_WALKERS_MAX) {
+      this.discovered = new WeakMap();
+      this.discoveredCount = 1;
     }
     const { makers, paths, limits } = this;
-    const seen = unlessRefused(() => [this.asSeen(writer)]);
+    const seen = unlessRefused(() => [this.resolveForReader(writer)]);
     // A schema's tables may be too large for the WebAssembly kernel. The portable TypeScript walker needs none.
     const walker =
       seen &&
       (unlessRefused(() => makers.makeSchemaWalker(writer.family, paths, limits, seen, this.reads)) ??
         makers.portable.makeSchemaWalker(writer.family, paths, limits, seen));
     walk = walker && walkBy(walker, 0);
-    this.met.set(writer, walk);
+    this.discovered.set(writer, walk);
     return walk;
   }
 
@@ -93,7 +93,7 @@ export class SchemaWalks<Schema extends FamilySchema> {
     return (this.knownReads ??= this.filters.flatMap(({ root }) => payloadReadsOf(root)));
   }
 
-  private asSeen(writer: Schema): Schema {
+  private resolveForReader(writer: Schema): Schema {
     return this.reader === undefined ? writer : this.makers.resolveSchema(writer, this.reader);
   }
 }

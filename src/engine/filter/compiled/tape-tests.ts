@@ -30,13 +30,13 @@ import {
 import { comparisonOf, containsTest } from './compare-tests.js';
 import type { ProgramDeps } from './deps.js';
 import { Operand } from './expression/operand.js';
-import { runOn } from './expression/term-run.js';
+import { termRunFor } from './expression/term-run.js';
 import { hasName, innerCell } from './expression/typed-operands.js';
 import type { Test, TypedReader } from './leaf-tests.js';
 import { valuesKey } from './payload-values.js';
 import type { Payload } from './payloads.js';
 import { FAULTED, type ProgramRecord, type SlotSource, type Texts } from './record.js';
-import { type CellTest, elementAt, lastUnder, type MemberKey, memberKey, NOWHERE } from './values.js';
+import { type CellTest, elementAt, findLastMember, type MemberKey, memberKey, NOWHERE } from './values.js';
 
 /** Equals no epoch of a tape, so it marks a cached cell as not yet set. */
 const NO_EPOCH = -1;
@@ -151,7 +151,7 @@ export class TapeTests {
   headerReader(filter: LoweredFilter, { slots }: SlotSource, slot: number): TypedReader | undefined {
     if (!readsTypedHeaders(filter)) return undefined;
     let out: Operand | undefined;
-    return () => runOn(this.tape).taped.scalar(slots, slots.base + slot, (out ??= new Operand()));
+    return () => termRunFor(this.tape).taped.scalar(slots, slots.base + slot, (out ??= new Operand()));
   }
 
   private sharedReader(filter: LoweredFilter, source: ValueSource): TypedReader {
@@ -162,7 +162,7 @@ export class TapeTests {
     const { slots, texts, record } = payload.source;
     const slot = payload.slots.get(pathKey(source.path))!;
     const value = this.taped.get(key) ?? new TapedValue(record, this.tape, () => payload.values.writeTape(slot));
-    const run = runOn(this.tape);
+    const run = termRunFor(this.tape);
     const out = new Operand();
     const term = (): Operand =>
       (slots.kinds[slots.base + slot]! & SLOT_PLAIN) < SLOT_ARRAY
@@ -305,13 +305,13 @@ function unwrappedCell(tape: ValueTape, texts: Texts, cell: number): number {
  * shared members is cached.
  */
 function memberOf(tape: ValueTape, texts: Texts, object: number, step: PreparedStep): number {
-  const found = lastUnder(tape, texts, tape.firstMember(object), tape.past[object]!, step.key);
+  const found = findLastMember(tape, texts, tape.firstMember(object), tape.past[object]!, step.key);
   const shared = tape.sharedOf(object);
   if (found !== NOWHERE || shared < 0) return found;
   if (step.sharedObject !== shared || step.sharedEpoch !== tape.epoch) {
     step.sharedObject = shared;
     step.sharedEpoch = tape.epoch;
-    step.sharedMember = lastUnder(tape, texts, shared + 1, tape.past[shared]!, step.key);
+    step.sharedMember = findLastMember(tape, texts, shared + 1, tape.past[shared]!, step.key);
   }
   return step.sharedMember;
 }

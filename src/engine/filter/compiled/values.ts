@@ -124,7 +124,7 @@ export function memberKey(key: string): MemberKey {
 }
 
 /** Returns the cell of the last member with this key in the cells `[first, end)`, or NOWHERE. */
-export function lastUnder(tape: ValueTape, texts: Texts, first: number, end: number, key: MemberKey): number {
+export function findLastMember(tape: ValueTape, texts: Texts, first: number, end: number, key: MemberKey): number {
   const { past, wideObjects } = tape;
   const wide = wideObjects.size === 0 ? undefined : wideObjects.get(first);
   if (wide !== undefined && ++wide.searches > SEARCHES_MAX) {
@@ -179,14 +179,14 @@ function sparseIndexOf(tape: ValueTape, array: number): readonly number[] {
   const { past, wideArrays } = tape;
   const kept = wideArrays.get(array);
   if (kept !== undefined) return kept;
-  const waymarks: number[] = [];
+  const sparseIndex: number[] = [];
   const end = past[array]!;
   let index = 0;
   for (let element = array + 1; element < end; element = past[element]!) {
-    if (index++ % WIDE_MEMBERS === 0) waymarks.push(element);
+    if (index++ % WIDE_MEMBERS === 0) sparseIndex.push(element);
   }
-  wideArrays.set(array, waymarks);
-  return waymarks;
+  wideArrays.set(array, sparseIndex);
+  return sparseIndex;
 }
 
 function viewOf(bytes: Uint8Array): Buffer {

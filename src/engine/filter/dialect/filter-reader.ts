@@ -13,7 +13,7 @@ import type { ProblemExtras } from '../../../core/text-place.js';
 import type { FilterWarning } from './compiled-filter.js';
 
 /** A part of a filter: its JSON value, and its pointer relative to the filter document. */
-export interface Spot {
+export interface JsonLocation {
   readonly json: JsonNode;
   readonly pointer: string;
 }
@@ -21,7 +21,7 @@ export interface Spot {
 /** A member of an object: its name, and its value with the pointer to it. */
 export interface ObjectEntry {
   readonly key: JsonString;
-  readonly spot: Spot;
+  readonly spot: JsonLocation;
 }
 
 /** Characters of a user's text shown in a refusal. */
@@ -40,28 +40,28 @@ export class FilterReader {
   }
 
   /** Refuses the filter because of the value at `spot`: pointer, byte position and caret are filled in. */
-  refuse(spot: Spot, detail: string, more: ProblemExtras = {}, code: ErrorCode = 'invalid_request'): never {
+  refuse(spot: JsonLocation, detail: string, more: ProblemExtras = {}, code: ErrorCode = 'invalid_request'): never {
     this.document.refuseAt(spot.json.start, code, detail, { field: spot.pointer, ...more });
   }
 
   /** Refuses the filter because of one character of a string: `index` counts UTF-16 units of its value. */
-  refuseInside(spot: Spot, index: number, detail: string, more: ProblemExtras = {}): never {
+  refuseInside(spot: JsonLocation, index: number, detail: string, more: ProblemExtras = {}): never {
     const at = spot.json.kind === 'string' ? this.document.indexInString(spot.json, index) : spot.json.start;
     this.document.refuseAt(at, 'invalid_request', detail, { field: spot.pointer, ...more });
   }
 
   /** Reads an object and reports members that are not in `known`. `what` names the object in messages. */
-  members(spot: Spot, what: string, known: readonly string[]): Members {
-    const found = new Map<string, Spot>();
+  members(spot: JsonLocation, what: string, known: readonly string[]): Members {
+    const found = new Map<string, JsonLocation>();
     for (const { key, spot: member } of this.entries(spot, what)) {
       found.set(key.value, member);
-      if (!known.includes(key.value)) this.meetUnknown(key, member.pointer, what, known);
+      if (!known.includes(key.value)) this.reportUnknown(key, member.pointer, what, known);
     }
     return new Members(this, spot, what, found);
   }
 
   /** Yields the members of an object in written order, checking each as it goes. Any name is allowed. */
-  *entries(spot: Spot, what: string): Generator<ObjectEntry, void> {
+  *entries(spot: JsonLocation, what: string): Generator<ObjectEntry, void> {
     const { json } = spot;
     if (json.kind !== 'object') this.refuse(spot, `Expected ${what} to be an object, not ${nameOfKind(json)}.`);
     if (json.members.length === 0) return;
@@ -91,13 +91,13 @@ export class FilterReader {
     return [...this.warnings, { pointer: '', reason: 'more_unknown_members', hint }];
   }
 
-  private meetUnknown(key: JsonString, pointer: string, what: string, known: readonly string[]): void {
+  private reportUnknown(key: JsonString, pointer: string, what: string, known: readonly string[]): void {
     const hint = `Known members of ${what}: ${known.join(', ')}.`;
     this.ignore({ json: key, pointer }, `Unknown member \`${shown(key.value)}\`. ${hint}`, hint);
   }
 
   /** Warns of a member that has no effect, or refuses it under `strict`. */
-  ignore(spot: Spot, refusal: string, hint: string): void {
+  ignore(spot: JsonLocation, refusal: string, hint: string): void {
     const { pointer } = spot;
     if (this.strict) this.refuse(spot, refusal);
     if (this.warnings.length < FILTER_WARNINGS_MAX) this.warnings.push({ pointer, reason: 'unknown_member', hint });
@@ -108,22 +108,22 @@ export class FilterReader {
 /** The members of one object, with typed access by name. */
 export class Members {
   private readonly reader: FilterReader;
-  private readonly spot: Spot;
+  private readonly spot: JsonLocation;
   private readonly what: string;
-  private readonly found: ReadonlyMap<string, Spot>;
+  private readonly found: ReadonlyMap<string, JsonLocation>;
 
-  constructor(reader: FilterReader, spot: Spot, what: string, found: ReadonlyMap<string, Spot>) {
+  constructor(reader: FilterReader, spot: JsonLocation, what: string, found: ReadonlyMap<string, JsonLocation>) {
     this.reader = reader;
     this.spot = spot;
     this.what = what;
     this.found = found;
   }
 
-  optional(name: string): Spot | undefined {
+  optional(name: string): JsonLocation | undefined {
     return this.found.get(name);
   }
 
-  required(name: string, advice: string = ''): Spot {
+  required(name: string, advice: string = ''): JsonLocation {
     const member = this.found.get(name);
     if (member !== undefined) return member;
     const spot = { json: this.spot.json, pointer: `${this.spot.pointer}/${name}` };
@@ -131,7 +131,7 @@ export class Members {
   }
 
   /** Returns a required member that must be text that UTF-8 can encode. */
-  text(name: string): { readonly value: string; readonly spot: Spot } {
+  text(name: string): { readonly value: string; readonly spot: JsonLocation } {
     const spot = this.required(name);
     return { value: textAt(this.reader, spot, `\`${name}\``), spot };
   }
@@ -149,7 +149,7 @@ export class Members {
 }
 
 /** Returns the string at `spot`. Refuses other types and unpaired surrogates; `what` names the value in the message. */
-export function textAt(reader: FilterReader, spot: Spot, what: string): string {
+export function textAt(reader: FilterReader, spot: JsonLocation, what: string): string {
   const { json } = spot;
   if (json.kind !== 'string') return reader.refuse(spot, `Expected ${what} to be text, not ${nameOfKind(json)}.`);
   if (json.isUnpaired) {
@@ -161,7 +161,12 @@ export function textAt(reader: FilterReader, spot: Spot, what: string): string {
   return json.value;
 }
 
-function wordAt<Word extends string>(reader: FilterReader, spot: Spot, what: string, words: readonly Word[]): Word {
+function wordAt<Word extends string>(
+  reader: FilterReader,
+  spot: JsonLocation,
+  what: string,
+  words: readonly Word[],
+): Word {
   const text = textAt(reader, spot, what);
   const word = words.find((candidate) => candidate === text);
   if (word !== undefined) return word;

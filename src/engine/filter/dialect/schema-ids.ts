@@ -22,7 +22,7 @@ export interface NamedSchema {
 }
 
 /** Returns the schemas in `ids` that belong to the filter's codec, and warnings about the other ids. */
-export function schemasOfIds(
+export function resolveSchemaIds(
   ids: readonly number[],
   codec: CodecName,
   known: KnownSchemas,

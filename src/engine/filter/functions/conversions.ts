@@ -18,7 +18,7 @@ import {
   TEXT,
   textFor,
   TIME,
-  written,
+  macroParameter,
 } from './parameters.js';
 import { FIELD_TYPES } from './value-types.js';
 
@@ -132,7 +132,7 @@ export const CONVERSIONS: readonly CelFunction[] = [
     description: 'the value, without the check of its type',
     example: { call: 'dyn(count)', payload: '{"count":12}', gives: '12' },
     isMacro: true,
-    overloads: [{ takes: [written('value')], gives: FIELD_TYPES }],
+    overloads: [{ takes: [macroParameter('value')], gives: FIELD_TYPES }],
   },
 ];
 

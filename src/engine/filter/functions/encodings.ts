@@ -10,7 +10,7 @@ import { Fault, MALFORMED } from '../../../core/record/verdict.js';
 import { unitsOf } from '../term-decimals.js';
 import type { Call } from './call.js';
 import { type CelFunction, type ContainedValue, type Overload, overload } from './declaration.js';
-import { AS_BYTES, PLAIN_TEXT, TEXT_IN_BYTES, textFor, written } from './parameters.js';
+import { AS_BYTES, PLAIN_TEXT, TEXT_IN_BYTES, textFor, macroParameter } from './parameters.js';
 import { FIELD_TYPES, TYPED_FIELD_TYPES } from './value-types.js';
 
 const BASE64_TEXT = textFor(fromBase64, 'It takes letters, digits, + and /, and may end in =');
@@ -79,7 +79,7 @@ export const ENCODINGS: readonly CelFunction[] = [
     example: { call: 'decoded(record.key)', key: '"A1"', gives: '"A1"' },
     completion: 'record.key',
     isMacro: true,
-    overloads: [{ takes: [written('record.key')], gives: TYPED_FIELD_TYPES }],
+    overloads: [{ takes: [macroParameter('record.key')], gives: TYPED_FIELD_TYPES }],
   },
 ];
 

@@ -1,9 +1,9 @@
 /** CEL's macros that loop over the elements of a list or the keys of an object, such as `exists` and `map`. */
 import type { CelFunction, Signature } from './declaration.js';
-import { written } from './parameters.js';
+import { macroParameter } from './parameters.js';
 
-const HEAD = [written('list | object', ['a list or an object']), written('name')];
-const LOOP: Signature = { takes: [...HEAD, written('condition')], gives: ['a condition'] };
+const HEAD = [macroParameter('list | object', ['a list or an object']), macroParameter('name')];
+const LOOP: Signature = { takes: [...HEAD, macroParameter('condition')], gives: ['a condition'] };
 const ITEMS = '{"items":[{"qty":1},{"qty":2}]}';
 
 export const LIST_FUNCTIONS: readonly CelFunction[] = [
@@ -51,8 +51,8 @@ export const LIST_FUNCTIONS: readonly CelFunction[] = [
     completion: 'x, |',
     isMacro: true,
     overloads: [
-      { takes: [...HEAD, written('value')], gives: ['a list or an object'] },
-      { takes: [...LOOP.takes, written('value')], gives: ['a list or an object'] },
+      { takes: [...HEAD, macroParameter('value')], gives: ['a list or an object'] },
+      { takes: [...LOOP.takes, macroParameter('value')], gives: ['a list or an object'] },
     ],
   },
 ];

@@ -1,9 +1,9 @@
 /** The methods of an optional field, such as `user.?name`. `../dialect/cel/optionals.ts` rewrites their calls. */
 import type { CelFunction } from './declaration.js';
-import { written } from './parameters.js';
+import { macroParameter } from './parameters.js';
 import { FIELD_TYPES } from './value-types.js';
 
-const OPTIONAL = written('optional');
+const OPTIONAL = macroParameter('optional');
 
 export const OPTIONAL_METHODS: readonly CelFunction[] = [
   {
@@ -12,7 +12,7 @@ export const OPTIONAL_METHODS: readonly CelFunction[] = [
     description: 'the value of an optional field, or this default if the field is missing',
     example: { call: 'user.?name.orValue("")', payload: '{"user":{}}', gives: '""' },
     isMacro: true,
-    overloads: [{ takes: [OPTIONAL, written('default')], gives: FIELD_TYPES }],
+    overloads: [{ takes: [OPTIONAL, macroParameter('default')], gives: FIELD_TYPES }],
   },
   {
     name: 'hasValue',

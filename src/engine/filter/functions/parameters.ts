@@ -123,6 +123,6 @@ export function textFor(parse: (text: string) => unknown, says: string): Paramet
 }
 
 /** A parameter of a macro. Its argument is not evaluated. */
-export function written(name: string, types: Types = []): Parameter<never> {
+export function macroParameter(name: string, types: Types = []): Parameter<never> {
   return { name, types, read: () => undefined };
 }

@@ -1,6 +1,6 @@
 /** The CEL functions `has`, `search` and `size`. */
 import { type CelFunction, overload } from './declaration.js';
-import { BYTES, ENTRY_COUNT, oneOf, PLAIN_TEXT, written } from './parameters.js';
+import { BYTES, ENTRY_COUNT, oneOf, PLAIN_TEXT, macroParameter } from './parameters.js';
 
 export const RECORD_FUNCTIONS: readonly CelFunction[] = [
   {
@@ -9,7 +9,7 @@ export const RECORD_FUNCTIONS: readonly CelFunction[] = [
     description: 'whether the field is there',
     example: { call: 'has(order.refund)', payload: '{"order":{"refund":null}}', gives: 'true' },
     isMacro: true,
-    overloads: [{ takes: [written('field')], gives: ['a condition'] }],
+    overloads: [{ takes: [macroParameter('field')], gives: ['a condition'] }],
   },
   {
     name: 'search',
@@ -19,8 +19,8 @@ export const RECORD_FUNCTIONS: readonly CelFunction[] = [
     completion: '"|"',
     isMacro: true,
     overloads: [
-      { takes: [written('"text"')], gives: ['a condition'] },
-      { takes: [written('"text"'), oneOf('i')], gives: ['a condition'] },
+      { takes: [macroParameter('"text"')], gives: ['a condition'] },
+      { takes: [macroParameter('"text"'), oneOf('i')], gives: ['a condition'] },
     ],
   },
   {

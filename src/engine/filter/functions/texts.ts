@@ -1,7 +1,7 @@
 /** The CEL functions that test a string, such as `contains` and `matches`, and `lowerAscii`. */
 import { literalMatcher, TEXT_YES } from '../text/text.js';
 import { type CelFunction, overload } from './declaration.js';
-import { TEXT, written } from './parameters.js';
+import { TEXT, macroParameter } from './parameters.js';
 
 export const TEXT_FUNCTIONS: readonly CelFunction[] = [
   {
@@ -40,7 +40,7 @@ export const TEXT_FUNCTIONS: readonly CelFunction[] = [
     completion: 'r"|"',
     // A literal pattern is compiled with the filter.
     isMacro: true,
-    overloads: [{ takes: [TEXT, written('pattern', ['a string'])], gives: ['a condition'] }],
+    overloads: [{ takes: [TEXT, macroParameter('pattern', ['a string'])], gives: ['a condition'] }],
   },
   {
     name: 'lowerAscii',

@@ -167,10 +167,11 @@ export class DatumReader {
   }
 
   #asJsonOnly(hasSchemas: boolean): Datum {
-    const behind = this.#jsonBehindPrefix();
-    const json = { ...this.#asJson(behind ?? this.#bytes), name: this.#nameOfJson() };
+    const afterPrefix = this.#jsonBehindPrefix();
+    const json = { ...this.#asJson(afterPrefix ?? this.#bytes), name: this.#nameOfJson() };
     const { decoded, name } = json;
-    if (decoded.ok || name === undefined || firstToken(behind ?? this.#bytes, this.#rules.codec) === '{') return json;
+    if (decoded.ok || name === undefined || firstToken(afterPrefix ?? this.#bytes, this.#rules.codec) === '{')
+      return json;
     const remedies = [
       ...(this.#rules.codec === 'json' ? ['use the codec auto'] : []),
       ...(hasSchemas ? [] : ['give a schema registry or a schema folder']),
@@ -208,9 +209,13 @@ export class DatumReader {
     if (!isUnknown || findsSchemas !== true || hasRegistryFor(prefix.name ?? NO_ID, this.#finder.options))
       return prefixed;
     // Without a registry, the prefix may be a coincidence, or hold the id of a JSON Schema. So try without the schema.
-    const behind = codec === 'auto' && schemaRefs.length === 0 ? this.#jsonBehindPrefix() : undefined;
+    const afterPrefix = codec === 'auto' && schemaRefs.length === 0 ? this.#jsonBehindPrefix() : undefined;
     const isListed = prefix.name !== undefined && prefix.name === schemaRefs[0];
-    const other = behind ? { ...this.#asJson(behind), name: prefix.name } : isListed ? prefixed : this.#asBare();
+    const other = afterPrefix
+      ? { ...this.#asJson(afterPrefix), name: prefix.name }
+      : isListed
+        ? prefixed
+        : this.#asBare();
     return other.decoded.ok ? other : prefixed;
   }
 
@@ -233,7 +238,7 @@ export class DatumReader {
       return failure(UNKNOWN_SCHEMA, detail);
     }
     const found = this.#find(name, naming.location, naming.kind);
-    return { name, ...('decoded' in found ? found : this.#behind(naming, name, found)) };
+    return { name, ...('decoded' in found ? found : this.#afterPrefix(naming, name, found)) };
   }
 
   #fingerprinted(wanted: Uint8Array): number | undefined {
@@ -278,7 +283,7 @@ export class DatumReader {
   }
 
   /** Decodes what follows the schema id: for Protobuf, the message indexes or message name, and then the data. */
-  #behind(
+  #afterPrefix(
     { form, rest, location: referenceLocation }: Naming,
     name: SchemaName,
     found: FoundSchema<SchemaDecoder>,

@@ -19,7 +19,7 @@ export function stepInto(value: Value | undefined, steps: readonly Step[]): Valu
 }
 
 /** Tests deep equality: arrays in order, objects by key, numbers by the language's rule. */
-export function isWhole(value: Value | Uint8Array | undefined, literal: Literal, numbers: NumberRule): boolean {
+export function isDeepEqual(value: Value | Uint8Array | undefined, literal: Literal, numbers: NumberRule): boolean {
   switch (literal.kind) {
     case 'null':
       return value === null;
@@ -28,7 +28,7 @@ export function isWhole(value: Value | Uint8Array | undefined, literal: Literal,
       return (
         Array.isArray(value) &&
         value.length === items.length &&
-        items.every((item, i) => isWhole(value[i], item, numbers))
+        items.every((item, i) => isDeepEqual(value[i], item, numbers))
       );
     }
     case 'object': {
@@ -36,7 +36,7 @@ export function isWhole(value: Value | Uint8Array | undefined, literal: Literal,
       return (
         value instanceof Map &&
         value.size === members.size &&
-        [...members].every(([key, member]) => isWhole(value.get(key), member, numbers))
+        [...members].every(([key, member]) => isDeepEqual(value.get(key), member, numbers))
       );
     }
     case 'integer':

@@ -53,7 +53,7 @@ import { byName, comparedAs, isAtom, isNamed } from '../typed-values.js';
 import type { RegexEngine } from '../text/regex.js';
 import { compileText, TEXT_TOO_LARGE, TEXT_YES } from '../text/text.js';
 import type { TextMatcher } from '../text/text.js';
-import { isSameNumber, isWhole, someElement } from './evaluate-element.js';
+import { isSameNumber, isDeepEqual, someElement } from './evaluate-element.js';
 
 /** The value that a leaf tests: a decoded value, the bytes of a header that isn't UTF-8, or undefined if missing. */
 export type Subject = Value | Uint8Array | undefined;
@@ -167,7 +167,7 @@ function judgeOne(leaf: CompareLeaf, subject: Value | Uint8Array, literal: Liter
     case PAIR_ELEMENTS:
       return decided((subject as Value[]).some((element) => isEqual(leaf, element, literal)));
     case PAIR_WHOLE:
-      return decided(isWhole(subject, literal, leaf.numbers) !== (leaf.op === 'ne'));
+      return decided(isDeepEqual(subject, literal, leaf.numbers) !== (leaf.op === 'ne'));
     case PAIR_COMPARED:
       return undecided(compare(leaf, subject, literal));
   }

@@ -81,20 +81,23 @@ export function searchRecord(
   };
 
   const { datum } = reading;
-  let doubt = datum?.decoded.ok === false ? datum.decoded.reason : undefined;
-  if (doubt === SCHEMA_PENDING || doubt === TOO_LARGE) throw new Fault(doubt);
-  if (doubt === MALFORMED && datum!.lacksSchemas !== true) doubt = undefined;
+  let faultReason = datum?.decoded.ok === false ? datum.decoded.reason : undefined;
+  if (faultReason === SCHEMA_PENDING || faultReason === TOO_LARGE) throw new Fault(faultReason);
+  if (faultReason === MALFORMED && datum!.lacksSchemas !== true) faultReason = undefined;
   if (reading.headerValues.some(isInHeader) || (datum && isInDatum(datum, payload!, reading.mayBeJson))) return true;
   if (key) {
     spend(key.length);
     const isNamed = reading.keyNamesSchema;
     const decoded = isNamed || key[0] === '{'.charCodeAt(0) ? reading.keyDatum!.decoded : undefined;
     if (decoded?.ok === false && isNamed && reading.isKeyFault && !mayBeBinaryId(decoded.reason, key, 0, key.length))
-      doubt = decoded.reason;
-    const held = (decoded && reading.keyDatum!.unpacked) ?? key;
-    if (doubt !== SCHEMA_PENDING && (decoded?.ok === true ? isInDatum(reading.keyDatum!, key, true) : hasInBytes(held)))
+      faultReason = decoded.reason;
+    const keyBytes = (decoded && reading.keyDatum!.unpacked) ?? key;
+    if (
+      faultReason !== SCHEMA_PENDING &&
+      (decoded?.ok === true ? isInDatum(reading.keyDatum!, key, true) : hasInBytes(keyBytes))
+    )
       return true;
   }
-  if (doubt !== undefined) throw new Fault(doubt);
+  if (faultReason !== undefined) throw new Fault(faultReason);
   return isInCompressed(sought, compressed, reading.unpack, Math.min(input.workMax, reading.maxPayloadBytes));
 }

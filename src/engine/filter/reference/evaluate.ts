@@ -107,8 +107,8 @@ export class Evaluator {
     values.packedCause = undefined;
     const truth = this.#truthOf(this.filter.root, values, visit);
     const passesMismatch = values.mismatched && this.filter.mismatchPolicy === 'pass';
-    const isOpen = isUnjudged(truth) ? truth.unjudged === MALFORMED : truth === UNKNOWN && !passesMismatch;
-    if (isOpen && values.packedCause !== undefined) return this.#outcomeOf(PACKED);
+    const isUndecided = isUnjudged(truth) ? truth.unjudged === MALFORMED : truth === UNKNOWN && !passesMismatch;
+    if (isUndecided && values.packedCause !== undefined) return this.#outcomeOf(PACKED);
     if (isUnjudged(truth)) return this.#outcomeOf(truth.unjudged);
     if (truth === UNKNOWN && values.mismatched) return this.#outcomeOf(TYPE_MISMATCH);
     return outcome(truth === MATCH ? SELECTED : REJECTED, NO_REASON);

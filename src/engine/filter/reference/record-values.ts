@@ -38,7 +38,7 @@ import {
   limitsFor,
   mayBeCompressed,
   packedKeyFault,
-  readsNames,
+  readsSchemaReference,
   readsPayload,
   readsTypedHeaders,
   unpacks,
@@ -363,7 +363,7 @@ export class RecordValues {
   /** Checks the content type, then the size, then the schema. The decoder makes the remaining checks. */
   #lookIntoPayload(payload: Uint8Array): Datum {
     if (this.#isForeign()) return { decoded: { ok: false, reason: FOREIGN_CODEC } };
-    if (readsNames(this.filter)) return this.#readerOf(payload, this.filter, this.#limits).read();
+    if (readsSchemaReference(this.filter)) return this.#readerOf(payload, this.filter, this.#limits).read();
     return { decoded: this.#decoders.plain(payload, this.#limits), bytes: payload };
   }
 

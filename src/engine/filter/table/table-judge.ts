@@ -126,10 +126,10 @@ function debeziumJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
   }));
   family.sinceMicros = Math.min(family.sinceMicros, filter.table?.sinceMicros ?? 0);
 
-  const ofUpdate = (): Outcome => {
+  const judgeUpdate = (): Outcome => {
     const plainWas = oldRow();
     const plainIs = newRow();
-    if (!isDecided(plainWas) || !isDecided(plainIs)) return ofUndecided(plainWas, plainIs);
+    if (!isDecided(plainWas) || !isDecided(plainIs)) return judgeUndecidedUpdate(plainWas, plainIs);
     const was = before.judge(plainWas, before.hasDoubt() && isSparse() ? after : undefined);
     const is = after.judge(plainIs);
     // If the old row may not have matched, send a create. That is right either way, and doesn't reveal the old row.
@@ -141,21 +141,21 @@ function debeziumJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
   };
 
   /** As in any view, a malformed record that can't match is counted and rejected, instead of being a fault. */
-  const ofUnread = (failure: Outcome): Outcome => {
-    const excused = outcome(REJECTED, reasonOf(failure));
-    return newRow() === excused && oldRow() === excused ? excused : failure;
+  const judgeUnreadable = (failure: Outcome): Outcome => {
+    const rejection = outcome(REJECTED, reasonOf(failure));
+    return newRow() === rejection && oldRow() === rejection ? rejection : failure;
   };
 
   const judge = (marks: number): Outcome => {
     const kind = kindOf(marks);
-    if (kind === 'update') return ofUpdate();
+    if (kind === 'update') return judgeUpdate();
     if (kind === 'create') return after.judge(newRow());
     if (kind === 'delete') return before.judge(oldRow());
     if (kind === 'truncate') return table();
     if (kind === 'tombstone' || kind === 'message') return NO;
     const ofScope = scope();
     if (ofScope !== YES) return ofScope;
-    if (kind !== 'withoutOldRow') return ofUnread(kind);
+    if (kind !== 'withoutOldRow') return judgeUnreadable(kind);
     return table() === NO ? NO : outcome(FAULT, NO_OLD_ROW);
   };
   const columnsInDoubt = (marks: number): Path[] => [
@@ -166,7 +166,7 @@ function debeziumJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
 }
 
 /** The outcome of an update if the filter couldn't evaluate its old row (`was`) or its new row (`is`). */
-function ofUndecided(was: Outcome, is: Outcome): Outcome {
+function judgeUndecidedUpdate(was: Outcome, is: Outcome): Outcome {
   if (verdictOf(was) === FAULT) return was;
   if (verdictOf(is) === FAULT) return is;
   if (was !== YES && is !== YES) return is === NO ? was : is;

@@ -22,14 +22,14 @@ export function isInCompressed(
   const share = Math.ceil(bytesMax / fields.length);
   let failed: string | undefined;
   for (const field of fields) {
-    const held = unpack?.(field, share);
-    if (held instanceof Uint8Array) {
-      if (sought.isInBytes(held)) return true;
+    const content = unpack?.(field, share);
+    if (content instanceof Uint8Array) {
+      if (sought.isInBytes(content)) return true;
       continue;
     }
     const name = compressionOf(field, 0, field.length)!;
     // One in 16,384 hashes begins like zlib. So a zlib failure only counts if the output exceeded the size limit.
-    if (name !== 'zlib' || held?.cause === 'compressed') failed ??= name;
+    if (name !== 'zlib' || content?.cause === 'compressed') failed ??= name;
   }
   return failed !== undefined && `a field of bytes has ${failed} that can't be decompressed`;
 }

@@ -30,7 +30,7 @@ export class OverwrittenMembers {
   }
 
   /** Records the oneof member at position `start`. Returns true if a later hidden member is known to overwrite it. */
-  meet(oneof: Oneof, scope: number, start: number, isHidden: boolean): boolean {
+  recordMember(oneof: Oneof, scope: number, start: number, isHidden: boolean): boolean {
     const starts = this.hiddenStarts.get(oneof);
     if (start < (starts?.get(scope) ?? 0)) return true;
     if (!isHidden) {

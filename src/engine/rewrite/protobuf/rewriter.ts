@@ -67,7 +67,7 @@ class ProtobufRewriter implements ValueRewriter {
         continue;
       }
       const isHidden = field.action === 'hide';
-      const isOverwritten = field.oneof !== null && overwritten.meet(field.oneof, scope, start, isHidden);
+      const isOverwritten = field.oneof !== null && overwritten.recordMember(field.oneof, scope, start, isHidden);
       if (isHidden || isOverwritten) this.remove(start, tag, depth);
       else if (field.entries !== null) this.entry(field.entries, start, depth + 1);
       else this.value(field, tag, scope, depth);

@@ -6,8 +6,8 @@
  * the block and gives that record's *stamp*, its identity for a continuation. If no stamp is needed, it goes straight
  * to the next candidate, and doesn't decompress a batch without candidates.
  */
-import { type BlockRows, firstRow } from './block.js';
-import { ANY_FILTER, nextRow, rowsInARow, type RowSet } from './block-pruner.js';
+import { type BlockRows, findFirstRow } from './block.js';
+import { ANY_FILTER, nextRow, countAdjacentRows, type RowSet } from './block-pruner.js';
 import { CANDIDATES_NEAR_BYTES, CANDIDATES_READ_BYTES_MAX } from './limits.js';
 import { MARK_RULED_OUT } from '../../../core/record/record-marks.js';
 import { startMark } from '../../source/cursor-place.js';
@@ -38,11 +38,12 @@ export class BlockJumps {
     this.candidates = candidates;
     this.filters = filters;
     this.cursor = cursor;
-    this.visibleEnd = firstRow(count, (row) => offsets[row]! > cursor.options.lastOffset);
+    this.visibleEnd = findFirstRow(count, (row) => offsets[row]! > cursor.options.lastOffset);
     const { nextPosition, reachedOffset } = cursor;
-    this.row = firstRow(
+    this.row = findFirstRow(
       count,
-      (row) => positions[row]! >= nextPosition && offsets[row]! > reachedOffset && offsets[row]! >= cursor.shownFrom,
+      (row) =>
+        positions[row]! >= nextPosition && offsets[row]! > reachedOffset && offsets[row]! >= cursor.firstReturnedOffset,
     );
   }
 
@@ -60,7 +61,7 @@ export class BlockJumps {
   rejectedEnd(needsStamp: boolean): number {
     const { row, visibleEnd, cursor } = this;
     const end = this.mayJump() ? Math.min(nextRow(this.candidates, row, visibleEnd), visibleEnd) : row;
-    cursor.rows.most = Math.max(1, rowsInARow(this.candidates, end));
+    cursor.rows.most = Math.max(1, countAdjacentRows(this.candidates, end));
     const landing = this.landsOnCandidate(end, needsStamp) ? end : Math.max(row, end - 1);
     const position = this.rows.positions[landing]!;
     if (position + LINE_END_BYTES >= this.readEnd) this.readEnd = this.clusterEnd(landing);
@@ -70,14 +71,14 @@ export class BlockJumps {
 
   /** True if a jump past the rows before `end` should read the row `end` instead of the last of them. */
   landsOnCandidate(end: number, needsStamp: boolean): boolean {
-    return !needsStamp && !this.cursor.unpacks && end < this.visibleEnd && rowsInARow(this.candidates, end) > 0;
+    return !needsStamp && !this.cursor.unpacks && end < this.visibleEnd && countAdjacentRows(this.candidates, end) > 0;
   }
 
   /** Returns the end of the rows from `row` on that are below `offset`. */
   endBelow(offset: number): number {
     this.cursor.readAheadBytes = CANDIDATES_NEAR_BYTES;
     if (!this.mayJump()) return this.row;
-    return firstRow(this.visibleEnd, (row) => this.rows.offsets[row]! >= offset);
+    return findFirstRow(this.visibleEnd, (row) => this.rows.offsets[row]! >= offset);
   }
 
   /** Moves past the rows before `end`. Returns false, and restores the cursor, if the block doesn't match the file. */
@@ -89,7 +90,7 @@ export class BlockJumps {
       cursor.unpacks &&
       !needsStamp &&
       rows.positions[nextRow(this.candidates, end, rows.count)] !== rows.positions[last];
-    if (staysPacked ? this.passPacked(last) : this.landOn(last)) return true;
+    if (staysPacked ? this.skipCompressedBatch(last) : this.landOn(last)) return true;
     cursor.seek(from);
     return false;
   }
@@ -128,7 +129,7 @@ export class BlockJumps {
       left = 1;
     }
     while (left > 0) {
-      cursor.rows.most = left + rowsInARow(this.candidates, row + 1);
+      cursor.rows.most = left + countAdjacentRows(this.candidates, row + 1);
       const ahead = Math.min(cursor.rowsAhead, left);
       if (ahead > 0) cursor.takeRows(ahead);
       else if (cursor.next() !== CURSOR_FRAME) return false;
@@ -139,7 +140,7 @@ export class BlockJumps {
   }
 
   /** Moves the cursor past `row` without decompressing its batch; only the batch header is checked. */
-  private passPacked(row: number): boolean {
+  private skipCompressedBatch(row: number): boolean {
     const { cursor, rows, to } = this;
     to.position = rows.positions[row]!;
     to.ordinal = 1;

@@ -47,7 +47,7 @@ export function nextRow(rows: RowSet, row: number, count: number): number {
 }
 
 /** Returns how many adjacent rows from `row` on are in the set. It doesn't look beyond the row's word. */
-export function rowsInARow(rows: RowSet, row: number): number {
+export function countAdjacentRows(rows: RowSet, row: number): number {
   const others = row >> 5 < rows.length ? ~(rows[row >> 5]! >>> (row & 31)) : 1;
   return others === 0 ? 32 : 31 - Math.clz32(others & -others);
 }
@@ -102,11 +102,11 @@ interface ConditionResults extends Truths {
   /** The rows for which the record itself has to be evaluated. */
   readonly open: RowSet;
   readonly tested: RowSet;
-  /** The class of each dictionary code, or `UNASKED` if it wasn't evaluated yet. Allocated on first use. */
+  /** The class of each dictionary code, or `NOT_EVALUATED` if it wasn't evaluated yet. Allocated on first use. */
   classes?: Uint8Array;
 }
 
-const UNASKED = 255;
+const NOT_EVALUATED = 255;
 const SETS_AT_ONCE = 32;
 
 class BlockPruner {
@@ -220,8 +220,8 @@ class BlockPruner {
         const position = 31 - Math.clz32(bits);
         const bit = 1 << position;
         const code = codes[word * 32 + position]!;
-        const classes = (answers.classes ??= unasked(column));
-        if (classes[code] === UNASKED) classes[code] = this.classifyValue(condition, column, code);
+        const classes = (answers.classes ??= initialClasses(column));
+        if (classes[code] === NOT_EVALUATED) classes[code] = this.classifyValue(condition, column, code);
         const found = classes[code] ?? FAULTED;
         if (found === NO_MATCH) no[word]! |= bit;
         else if (found === MATCH) yes[word]! |= bit;
@@ -289,6 +289,6 @@ function flipped(set: RowSet, rows: Int32Array): RowSet {
   return set;
 }
 
-function unasked({ starts }: LoadedColumn): Uint8Array {
-  return new Uint8Array(starts.length - 1).fill(UNASKED).fill(FAULTED, 0, CODE_NOT_KEPT + 1);
+function initialClasses({ starts }: LoadedColumn): Uint8Array {
+  return new Uint8Array(starts.length - 1).fill(NOT_EVALUATED).fill(FAULTED, 0, CODE_NOT_KEPT + 1);
 }

@@ -10,7 +10,7 @@
  */
 import { BLOCK_ROWS_MAX } from './limits.js';
 import { decodeMsgpack, encodeMsgpack } from '../../../api/msgpack.js';
-import { isWhole, type PackedIntegers, unpackIntegers } from './packed-integers.js';
+import { isWellFormed, type PackedIntegers, unpackIntegers } from './packed-integers.js';
 
 /** Part of every cache key. Increase it when this format changes, or when a reader or codec decodes differently. */
 export const BLOCK_FORMAT = 3;
@@ -69,11 +69,11 @@ export function decodeBlock(bytes: Uint8Array): Block | undefined {
 function hasWholeParts({ offsetSteps, positionSteps, frameLengths, columns }: Block): boolean {
   const rows = frameLengths.count;
   const has = (packed: PackedIntegers, count: number): boolean =>
-    packed.count === count && isWhole(packed, BLOCK_ROWS_MAX);
+    packed.count === count && isWellFormed(packed, BLOCK_ROWS_MAX);
   return (
     has(frameLengths, rows) &&
     [offsetSteps, positionSteps].every((steps) => has(steps, Math.max(0, rows - 1))) &&
-    columns.every(({ codes, valueLengths }) => has(codes, rows) && isWhole(valueLengths, rows + 2))
+    columns.every(({ codes, valueLengths }) => has(codes, rows) && isWellFormed(valueLengths, rows + 2))
   );
 }
 
@@ -105,7 +105,7 @@ function sums(first: number, packed: PackedIntegers): Float64Array {
 }
 
 /** Binary search: returns the first of `count` rows for which `isReached` is true, or `count`. */
-export function firstRow(count: number, isReached: (row: number) => boolean): number {
+export function findFirstRow(count: number, isReached: (row: number) => boolean): number {
   let low = 0;
   let high = count;
   while (low < high) {

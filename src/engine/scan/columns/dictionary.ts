@@ -70,11 +70,11 @@ export class Dictionary {
     this.starts.push(used);
     this.lengths.push(length);
     this.cells[cell] = code;
-    if (code * 2 > this.cells.length) this.spread();
+    if (code * 2 > this.cells.length) this.rehash();
     return code;
   }
 
-  private spread(): void {
+  private rehash(): void {
     this.cells = new Int32Array(this.cells.length * 4);
     for (let code = CODE_NOT_KEPT + 1; code < this.size; code++) {
       const cell = this.findCell(this.bytes, this.starts.values[code]!, this.lengths.values[code]!);

@@ -42,7 +42,7 @@ export function unpackIntegers({ count, least, bits, bytes }: PackedIntegers): I
 }
 
 /** True if `packed` has at most `countMax` values, and the bytes for them. */
-export function isWhole({ count, bits, bytes }: PackedIntegers, countMax: number): boolean {
+export function isWellFormed({ count, bits, bytes }: PackedIntegers, countMax: number): boolean {
   return count >= 0 && count <= countMax && bits >= 0 && bits <= 32 && bytes.length === packedBytes(count, bits);
 }
 

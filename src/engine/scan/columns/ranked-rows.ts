@@ -8,7 +8,7 @@
 import { SLOT_DOUBLE, SLOT_INTEGER, SLOT_STRING } from '../../../core/record/slots.js';
 import { needsTape } from '../../filter/compiled/tape-tests.js';
 import type { Leaf } from '../../filter/ir.js';
-import { CODE_NOT_KEPT, firstRow } from './block.js';
+import { CODE_NOT_KEPT, findFirstRow } from './block.js';
 import { CachedValueWalker } from './value-bytes.js';
 
 /** A number, or UTF-8 with one character for each byte, so that `<` orders texts as the engine does. */
@@ -101,7 +101,7 @@ export class RankedRows {
 
   private rankOf(kind: number, value: Border): number {
     const borders = typeof value === 'string' ? this.scale.texts : this.scale.numbers;
-    const below = firstRow(borders.length, (at) => borders[at]! >= value);
+    const below = findFirstRow(borders.length, (at) => borders[at]! >= value);
     return kind * this.ranksPerKind + 2 * below + Number(borders[below] === value);
   }
 }

@@ -34,7 +34,7 @@ export class SliceColumns {
 export class SegmentBlocks {
   /** Set while the cursor is in a block that has the filters' columns. */
   jumps: BlockJumps | null = null;
-  /** `follow` and `met` have nothing to do while the cursor is before this position. */
+  /** `follow` and `noteRecordRead` have nothing to do while the cursor is before this position. */
   idleUntil = 0;
   readonly report: ColumnReport;
   private readonly columns: SliceColumns;
@@ -76,7 +76,7 @@ export class SegmentBlocks {
   }
 
   /** Call it for each record that the cursor reads. Returns the only filter that may select it, or ANY_FILTER. */
-  met(): number {
+  noteRecordRead(): number {
     if (this.jumps?.fitsFrame() === false) this.distrust();
     return this.jumps?.filterOfLast ?? ANY_FILTER;
   }

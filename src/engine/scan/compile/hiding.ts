@@ -45,7 +45,7 @@ export class Hiding {
   constructor(
     limits: EvaluationLimits,
     kernel: Kernel | undefined,
-    secrets: HashSecrets = { ofTrials: randomBytes(HASH_SECRET_BYTES_MIN) },
+    secrets: HashSecrets = { forPreviews: randomBytes(HASH_SECRET_BYTES_MIN) },
   ) {
     this.limits = limits;
     this.kernel = kernel;
@@ -94,7 +94,7 @@ export class Hiding {
   /** Returns undefined if the filter has no field lists. Call `check` first. */
   rewriterOf(filter: FilterTextSpec, lowered: LoweredFilter, finder: SeenSchemas): RecordRewriter | undefined {
     if (!hidesFields(filter)) return undefined;
-    const { ofViews, ofTrials } = this.secrets;
+    const { ofViews, forPreviews: ofTrials } = this.secrets;
     const hasher = new Hasher(filter.isOfView === true && hashes(filter) ? ofViews! : ofTrials, filter.hashContext);
     return new RecordRewriter({
       rules: this.listsOf(filter).rules,

@@ -8,7 +8,7 @@ import { needsSchema } from '../../../core/codecs.js';
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import { OPTION_FIELD, type FilterOptions, type FilterWarning } from '../../filter/dialect/compiled-filter.js';
 import type { KnownSchemas } from '../../filter/dialect/known-schemas.js';
-import { schemasOfIds } from '../../filter/dialect/schema-ids.js';
+import { resolveSchemaIds } from '../../filter/dialect/schema-ids.js';
 import { schemaIdsOf } from '../../filter/ir.js';
 import type { SeenSchemas } from './schema-cache.js';
 
@@ -30,7 +30,7 @@ export function checkOptionSchemas(options: FilterOptions, known: Schemas): read
     refuse('invalid_request', `Schema ${json} is a JSON Schema. ${remedy}.`, { field: fieldOf(json), given: json });
   }
   const ids = [...new Set(schemaIdsOf(options))].filter((id) => !isJson(id));
-  const { warnings } = schemasOfIds(ids, codec, known, {
+  const { warnings } = resolveSchemaIds(ids, codec, known, {
     refuse: (index, detail, more) => refuse('invalid_request', detail, { ...more, field: fieldOf(ids[index]!) }),
     pointerOf: () => '',
   });

@@ -1,7 +1,7 @@
 /** Caches the record decoder of a counting scan. Creating one compiles the filter, too slow to do for every slice. */
 import type { Program } from '../../filter/compiled/program.js';
 import type { CompiledScan, ScanCompiler } from '../compile/compile.js';
-import { decoderOfMatches, type RecordDecoder } from '../describe/record-decoder.js';
+import { createMatchDecoder, type RecordDecoder } from '../describe/record-decoder.js';
 
 /**
  * Keyed by the compiled program, which scans with the same filter and schemas share. The references are weak because a
@@ -12,7 +12,7 @@ const decoders = new WeakMap<Program, WeakRef<RecordDecoder>>();
 export function decoderOfScan(compiler: ScanCompiler, { program, spec }: CompiledScan): RecordDecoder {
   const known = decoders.get(program)?.deref();
   if (known !== undefined) return known;
-  const decoder = decoderOfMatches(compiler, spec.filters[0]!, spec.schemas);
+  const decoder = createMatchDecoder(compiler, spec.filters[0]!, spec.schemas);
   decoders.set(program, new WeakRef(decoder));
   return decoder;
 }

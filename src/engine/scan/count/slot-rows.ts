@@ -104,7 +104,7 @@ export class SlotRows {
     if (payload.read() !== NO_REASON || record.needsGuards) return null;
     writer.length = 0;
     for (let at = 0; at < fields.length; at++) {
-      if (!this.saysAll(fields[at]!)) return null;
+      if (!this.determinesPrintedValue(fields[at]!)) return null;
       writer.append(fields[at]!.value, 'whole');
       if (writer.length > COLUMN_VALUE_BYTES_MAX) return null;
     }
@@ -113,7 +113,7 @@ export class SlotRows {
     return row === undefined ? this.learn(code) : row;
   }
 
-  private saysAll({ value, parents, typeUrls }: FieldSlots): boolean {
+  private determinesPrintedValue({ value, parents, typeUrls }: FieldSlots): boolean {
     for (let at = 0; at < parents.length; at++) if (!isPrintedAsSeen(parents[at]!)) return false;
     const { kind } = value;
     const plain = kind & SLOT_PLAIN;

@@ -185,7 +185,7 @@ export class RecordDecoder {
 }
 
 /** Creates a decoder with the filter's codec, or a default one if there is no filter or it reads only headers. */
-export function decoderOfMatches(
+export function createMatchDecoder(
   compiler: ScanCompiler,
   filter: FilterTextSpec,
   schemas: readonly SchemaSpec[],

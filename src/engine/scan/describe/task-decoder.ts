@@ -3,7 +3,7 @@ import { domainDigest } from '../../../core/digest.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import type { ScanCompiler } from '../compile/compile.js';
 import type { DescribeTask } from '../task.js';
-import { decoderOfMatches, type RecordDecoder } from './record-decoder.js';
+import { createMatchDecoder, type RecordDecoder } from './record-decoder.js';
 
 /** As many as there are scans at once in the whole service by default. */
 const DECODERS_MAX = 64;
@@ -19,7 +19,7 @@ export function decoderOfTask(
   if (!caches.has(compiler)) caches.set(compiler, new RecentlyUsed(DECODERS_MAX, Infinity));
   const decoders = caches.get(compiler)!;
   const key = domainDigest('winnow.decoder', `${compiler.schemaCache.seenBy(schemas).key}\n${JSON.stringify(filter)}`);
-  const decoder = decoders.get(key)?.deref() ?? decoderOfMatches(compiler, filter, schemas);
+  const decoder = decoders.get(key)?.deref() ?? createMatchDecoder(compiler, filter, schemas);
   decoders.set(key, new WeakRef(decoder), 0);
   return decoder;
 }

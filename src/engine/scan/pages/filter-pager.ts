@@ -289,8 +289,8 @@ export class FilterPager {
 
   /** Stops before a record without counting it. A continuation will stop at the same record again. */
   private stopAt(frame: Frame, frameLocation: FrameLocation, ending: Ending): void {
-    this.table.goOnAt(this.index, frame.offset);
-    this.table.hintAt(this.index, frameLocation.segment, frameLocation.position);
+    this.table.setNextOffset(this.index, frame.offset);
+    this.table.setHint(this.index, frameLocation.segment, frameLocation.position);
     this.close(ending, frame.offset);
     this.leave(ending);
   }
@@ -300,9 +300,9 @@ export class FilterPager {
     const { table, index, context } = this;
     const frameBytes = frame.frameEnd - frame.frameStart;
     table.classify(index, column, 1, frameBytes, frame.offset);
-    table.hintAt(index, frameLocation.segment, frameLocation.position);
+    table.setHint(index, frameLocation.segment, frameLocation.position);
     const timestamp = frame.timestampHigh * 2 ** 32 + frame.timestampLow;
-    table.stampAt(index, frame.offset, frameLocation.position, frameLocation.fingerprint, timestamp);
+    table.setStamp(index, frame.offset, frameLocation.position, frameLocation.fingerprint, timestamp);
     context.counters.bytesExamined += frameBytes;
   }
 

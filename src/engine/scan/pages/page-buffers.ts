@@ -11,7 +11,7 @@ import { PAGE_HEAD_BYTES, PAGE_TAIL_BYTES, SHARED_PAGE_BYTES_MIN } from '../../.
 import { isShared, type PageMemory } from '../../../core/page-memory.js';
 
 /** A page that has deferred copying some of its records out of the read buffer. `catchUp` does that copy. */
-interface LatePage {
+interface DeferredPage {
   catchUp(): void;
 }
 
@@ -19,7 +19,7 @@ export class PageBuffers {
   private readonly shared: PageMemory | undefined;
   private holder: number | undefined;
   private reusableBuffer: Uint8Array | null = null;
-  private readonly late: LatePage[] = [];
+  private readonly deferredPages: DeferredPage[] = [];
 
   constructor(shared?: PageMemory) {
     this.shared = shared;
@@ -33,16 +33,16 @@ export class PageBuffers {
   /** Ends a slice. Deferred copies are dropped: if the slice failed, their buffers may soon belong to another scan. */
   end(): void {
     this.holder = undefined;
-    this.late.length = 0;
+    this.deferredPages.length = 0;
   }
 
-  noteLate(page: LatePage): void {
-    this.late.push(page);
+  noteDeferred(page: DeferredPage): void {
+    this.deferredPages.push(page);
   }
 
   /** Lets all pages copy their records. Must be called before the read buffer changes. */
   catchUp(): void {
-    while (this.late.length > 0) this.late.pop()!.catchUp();
+    while (this.deferredPages.length > 0) this.deferredPages.pop()!.catchUp();
   }
 
   /** Takes a used buffer for at least `wanted` bytes of records, if there is one. */

@@ -223,7 +223,7 @@ export class OpenPage {
   private append(source: Uint8Array, start: number, end: number): void {
     if (source !== this.source || start !== this.spanEnd) {
       this.copySpan();
-      if (this.source === null) this.buffers.noteLate(this);
+      if (this.source === null) this.buffers.noteDeferred(this);
       this.source = source;
     }
     this.spanEnd = end;

@@ -45,7 +45,7 @@ export function planPartition({ store, folder, layout, segments, log }: ListedPa
     );
   }
   const format = checkSegmentFormat(layout === 'kafka' ? 'kafka' : 'iggy', '/store');
-  const isBrokers = layout !== 'winnow';
+  const isBrokerLayout = layout !== 'winnow';
   return segments.map(({ baseOffset, length, identity, isSealed, endsBefore, followsOffset, startsAt, aborted }) => ({
     format,
     place: { store, path: `${folder}/${fileNameOf(baseOffset)}` },
@@ -53,8 +53,8 @@ export function planPartition({ store, folder, layout, segments, log }: ListedPa
     ...(endsBefore === undefined ? {} : { endsBefore }),
     isListed: true,
     sealed: isSealed,
-    verifyChecksums: isBrokers,
-    ...(isBrokers ? { listed: { length, identity }, firstOffset: baseOffset } : {}),
+    verifyChecksums: isBrokerLayout,
+    ...(isBrokerLayout ? { listed: { length, identity }, firstOffset: baseOffset } : {}),
     ...(layout === 'iggy' ? { isGapless: true } : {}),
     ...(followsOffset === undefined ? {} : { followsOffset }),
     ...(startsAt === undefined ? {} : { startsAt }),

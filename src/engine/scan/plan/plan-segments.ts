@@ -65,7 +65,7 @@ function planSegment(input: SegmentInput, field: string, inline: Uint8Array[]): 
     ...(format === undefined ? {} : { format }),
     place,
     ...(list && list.bytes.length > 0 && list.firstTime === 0 && { lacksTimes: true }),
-    ...(list && doubtOfTime(list.firstTime, field)),
+    ...(list && warnOfTimeUnit(list.firstTime, field)),
     ...(list && list.doubted.length > 0 && { doubted: list.doubted }),
     // Only NDJSON lines are numbered from a base. Frames in other formats carry their own offsets.
     baseOffset: input.base_offset === undefined ? 0 : parseRequestOffset(input.base_offset, `${field}/base_offset`),
@@ -79,7 +79,7 @@ function planSegment(input: SegmentInput, field: string, inline: Uint8Array[]): 
 }
 
 /** Warns if a timestamp looks like a date since 2001 in seconds, milliseconds or nanoseconds, not in microseconds. */
-function doubtOfTime(time: number, field: string): Pick<SegmentSpec, 'warning'> {
+function warnOfTimeUnit(time: number, field: string): Pick<SegmentSpec, 'warning'> {
   if ((time < 1e9 || time >= 1e13) && time < 1e18) return {};
   const hint =
     `The first \`timestamp\` in ${field} is ${time}, which lies ${time < 1e13 ? 'in 1970' : 'after the year 30000'}. ` +

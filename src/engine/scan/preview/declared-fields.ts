@@ -21,7 +21,7 @@ const UNSEEN_DEPTH_MAX = 3;
 const TYPE_NAMES: Partial<Record<ShapeType, string>> = { integer: 'int', array: 'list', object: 'map' };
 
 /** For each logical type (`Meaning`): the plain type that stores it, and the type name to report instead. */
-const MEANT_TYPES: Partial<Record<Meaning['kind'], readonly [ShapeType, string]>> = {
+const LOGICAL_TYPES: Partial<Record<Meaning['kind'], readonly [ShapeType, string]>> = {
   decimal: ['array', 'decimal'],
   time: ['integer', 'timestamp'],
   span: ['integer', 'duration'],
@@ -74,7 +74,7 @@ export function declare(counts: Counts, declared: Declarations, owner: string, d
 /** Adds one schema's types and enum values to those of the others. Returns its types. */
 function merge(declared: Declarations, field: DeclaredField, shape: PathShape & { kind: 'value' }): string[] {
   const { meanings = [], symbols } = shape;
-  const meant = new Map(meanings.map(({ kind }) => MEANT_TYPES[kind]).filter((one) => one !== undefined));
+  const meant = new Map(meanings.map(({ kind }) => LOGICAL_TYPES[kind]).filter((one) => one !== undefined));
   if (symbols !== undefined) meant.set('string', 'enum');
   const types = Array.from(shape.types, (type) => meant.get(type) ?? TYPE_NAMES[type] ?? type);
   field.schema_types = [...new Set([...field.schema_types, ...types])];

@@ -44,7 +44,7 @@ interface FieldsFound extends Counts {
 }
 
 /** The schemas seen in one slice, each with the root that it describes: the payload or the decoded key. */
-type MetSchemas = Map<string, readonly [owner: string, describe: DescribePath]>;
+type SliceSchemas = Map<string, readonly [owner: string, describe: DescribePath]>;
 
 /** Runs one slice. Never throws. */
 export function fieldsSlice(runner: SliceRunner, task: FieldsTask): WorkerReply<ExplainReply<Uint8Array, FieldsReply>> {
@@ -59,8 +59,8 @@ export function fieldsSlice(runner: SliceRunner, task: FieldsTask): WorkerReply<
         askedAt: new Map(),
         declared: { fields: new Map(), textLength: 0 },
       };
-  const met: MetSchemas = new Map();
-  const settled = (): FieldsFound => {
+  const met: SliceSchemas = new Map();
+  const addDeclarations = (): FieldsFound => {
     for (const [name, [owner, describe]] of met) {
       if (found.askedAt.get(name) !== found.paths) declare(found, found.declared, owner, describe);
       found.askedAt.set(name, found.paths);
@@ -70,7 +70,7 @@ export function fieldsSlice(runner: SliceRunner, task: FieldsTask): WorkerReply<
   let compiled: CompiledScan;
   return explainSlice(runner, task.slice, {
     get found() {
-      return serialize(settled());
+      return serialize(addDeclarations());
     },
     entry: (entry) => entry,
     program(scan) {
@@ -80,7 +80,7 @@ export function fieldsSlice(runner: SliceRunner, task: FieldsTask): WorkerReply<
     },
     answer: (state) => ({
       ...progressMembers(compiled.spec, state),
-      ...withDeclarations(settled(), found.declared),
+      ...withDeclarations(addDeclarations(), found.declared),
       undecoded: Object.values(found.undecoded),
       records_with_more: found.withMore,
     }),
@@ -93,13 +93,13 @@ class FieldsProgram extends ExplainingProgram {
   /** Identifies the schema registry. A sample taken from the command line can span several registries. */
   private readonly origin: string;
   private readonly found: FieldsFound;
-  private readonly met: MetSchemas;
+  private readonly met: SliceSchemas;
 
   constructor(
     filter: LoweredFilter,
     schemas: CompiledScan['schemas'],
     found: FieldsFound,
-    met: MetSchemas,
+    met: SliceSchemas,
     limits: EvaluationLimits,
   ) {
     super(limits);

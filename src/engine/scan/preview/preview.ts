@@ -228,12 +228,12 @@ class PreviewProgram extends ExplainingProgram {
   private keep(kind: number, outcome: Outcome): void {
     const ahead = this.records.slice(0, kind + 1).reduce((sum, { length }) => sum + length, 0);
     if (ahead >= this.task.maxRecords) return;
-    this.records[kind]!.push(this.shown(outcome));
+    this.records[kind]!.push(this.toPreviewRecord(outcome));
     const kept = this.records.reduce((sum, { length }) => sum + length, 0);
     if (kept > this.task.maxRecords) this.records.findLast(({ length }) => length > 0)!.pop();
   }
 
-  private shown(outcome: Outcome): PreviewRecord {
+  private toPreviewRecord(outcome: Outcome): PreviewRecord {
     const { offset, timestampHigh, timestampLow } = this.cursor.frame;
     const { payload } = this.record;
     return {

@@ -1,7 +1,7 @@
 /** Counts a preview's matches by tenant, so that one sample can serve the checks of all tenants' views. */
 import { plainOf, unwrapped } from '../../codec/value.js';
 import { Fault } from '../../../core/record/verdict.js';
-import { Specimen } from '../../filter/advice/hints.js';
+import { SampledRecord } from '../../filter/advice/hints.js';
 import { EXPRESSIONS } from '../../filter/dialect/dialects.js';
 import type { RecordValues } from '../../filter/reference/record-values.js';
 import { isNumber } from '../../filter/term-values.js';
@@ -31,7 +31,7 @@ export class TenantCounter {
   /** Returns the values of the record's tenant field. An enum yields both its name and its number. */
   private tenantsOf(reading: RecordValues): string[] {
     try {
-      return new Specimen(reading, this.regex, false)
+      return new SampledRecord(reading, this.regex, false)
         .valuesOf(this.field)
         .flatMap((value) => [byName(value), plainOf(unwrapped(value))])
         .filter((value) => isNumber(value) || (typeof value === 'string' && value.length <= TENANT_LENGTH_MAX))

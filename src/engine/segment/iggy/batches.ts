@@ -41,7 +41,7 @@ import {
   type ReaderOptions,
 } from '../frame.js';
 import { readU53, ViewOfBytes } from '../little-endian.js';
-import { followsOn, judgeBroken, judgeChanged, type RecordFinder } from './crash.js';
+import { followsOn, judgeBroken, judgeChecksumMismatch, type RecordFinder } from './crash.js';
 import { FrameCopier } from './frame-copier.js';
 import { checksOf } from './frames.js';
 import { isTime } from './layout.js';
@@ -189,7 +189,7 @@ class IggyBatchReader implements CountableReader, RecordFinder {
     const isAtSeam = this.#checks === CHECK_SEAMS && !followsOn(this, view, at, end, batch);
     // A batch that was cut anywhere has lost its last frame.
     const mayBeCut = isAtSeam && !this.#matches(view, bytes, this.#lastFrame, this.#lastFrame + 8, batch.next);
-    const status = mayBeCut ? judgeChanged(this, view, at, end, left, batch) : FRAME_OK;
+    const status = mayBeCut ? judgeChecksumMismatch(this, view, at, end, left, batch) : FRAME_OK;
     if (status === FRAME_OK && this.#onWrongChecksum && this.#findFault(view, bytes, at, at + size, true) !== '') {
       this.#onWrongChecksum();
       this.#onWrongChecksum = undefined;

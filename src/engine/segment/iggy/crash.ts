@@ -75,7 +75,7 @@ interface RecordLocation {
 /** Results of `findNext` other than a position: no record, a later offset than expected, a partial last record. */
 const NOTHING = 0;
 const DAMAGE = -1;
-const BEGUN = -2;
+const PARTIAL_LAST = -2;
 
 /** True if the record at `at` is followed, before `end`, by the header of the next offset, written right after it. */
 export function followsOn(
@@ -95,7 +95,7 @@ export function followsOn(
  * Judges a record that parses but fails its checksum, when verification wasn't requested. Returns FRAME_CORRUPT if
  * another record's header begins inside it, which means that a crash cut it short. Otherwise returns FRAME_OK.
  */
-export function judgeChanged(
+export function judgeChecksumMismatch(
   finder: RecordFinder,
   view: DataView,
   at: number,
@@ -143,9 +143,9 @@ export function judgeBroken(
     location.needed = Math.min(searched, Math.max(SEARCHED_BYTES_FIRST, 2 * (end - at)));
     return FRAME_NEEDS_BYTES;
   }
-  const isTorn = location.fault === 'torn' || (next === BEGUN && finder.sizeAt(view, at) > 0);
+  const isTorn = location.fault === 'torn' || (next === PARTIAL_LAST && finder.sizeAt(view, at) > 0);
   if (isGapless !== true) return isTorn ? FRAME_TORN : FRAME_CORRUPT;
-  if (left > searched || (next !== BEGUN && !isLast(finder, view, bytes, at, seenEnd))) return FRAME_CORRUPT;
+  if (left > searched || (next !== PARTIAL_LAST && !isLast(finder, view, bytes, at, seenEnd))) return FRAME_CORRUPT;
   return sealed ? skip(location, at, seenEnd) : FRAME_TORN;
 }
 
@@ -181,7 +181,7 @@ function findNext(
     if (size === 0) continue;
     const offset = finder.offsetAt(view, at);
     const wanted = expectedOffset < 0 ? finder.offsetAt(view, broken) : expectedOffset;
-    if (at + size >= segmentEnd && offset === wanted) found = BEGUN;
+    if (at + size >= segmentEnd && offset === wanted) found = PARTIAL_LAST;
     if (at + size > end) continue;
     if (finder.isWhole(view, bytes, at, at + size)) {
       // A fragment shorter than a header was never a record, and its offset field may be missing.

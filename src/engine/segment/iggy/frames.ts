@@ -36,7 +36,7 @@ import {
 } from '../frame.js';
 import { readU53, readU64, ViewOfBytes } from '../little-endian.js';
 import { isTime } from './layout.js';
-import { followsOn, judgeBroken, judgeChanged, type RecordFinder } from './crash.js';
+import { followsOn, judgeBroken, judgeChecksumMismatch, type RecordFinder } from './crash.js';
 
 /** Bytes of a frame header; before server 0.7 it had no reserved field. */
 export const IGGY_HEADER_BYTES = 64;
@@ -121,7 +121,7 @@ export class FrameRules implements RecordFinder {
     const isAtSeam = this.checks === CHECK_SEAMS && isSet && !followsOn(this, view, at, end, frame);
     const isCompared = isAtSeam || (isSet && this.#onWrongChecksum !== undefined);
     if (!isCompared || this.isWhole(view, bytes, at, frame.next)) return FRAME_OK;
-    const status = isAtSeam ? judgeChanged(this, view, at, end, left, frame) : FRAME_OK;
+    const status = isAtSeam ? judgeChecksumMismatch(this, view, at, end, left, frame) : FRAME_OK;
     if (status === FRAME_OK) {
       this.#onWrongChecksum?.();
       this.#onWrongChecksum = undefined;

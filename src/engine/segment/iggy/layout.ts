@@ -66,12 +66,12 @@ const LAYOUTS: readonly IggyLayout[] = ['batches', 'frames', 'early_frames'];
  */
 export function recogniseIggy({ bytes: sample, length }: SegmentHead): IggyLayout | null {
   const view = viewOf(sample);
-  const { layout, evidence } = strongest(view, sample, 0, length);
+  const { layout, evidence } = findLikeliestLayout(view, sample, 0, length);
   if (evidence >= LIKELY) return layout;
   // The first record is damaged, or a crash left a part of one: look for a whole one after it.
   for (let at = 1; at < sample.length; at += 1) {
     if (!hasTimeNear(view, at)) continue;
-    const behind = strongest(view, sample, at, length - at);
+    const behind = findLikeliestLayout(view, sample, at, length - at);
     if (behind.evidence === CERTAIN) return behind.layout;
   }
   // A header of nothing but zeros would read as an empty record. It is no evidence: a rotated text log has one too.
@@ -91,8 +91,8 @@ export interface IggyPolledLayout {
  */
 export function recogniseIggyPolled({ bytes: sample, length }: SegmentHead): IggyPolledLayout {
   const view = viewOf(sample);
-  const short = strongest(view, sample, PREFIX_BYTES, length - PREFIX_BYTES);
-  const long = strongest(view, sample, LONG_PREFIX_BYTES, length - LONG_PREFIX_BYTES);
+  const short = findLikeliestLayout(view, sample, PREFIX_BYTES, length - PREFIX_BYTES);
+  const long = findLikeliestLayout(view, sample, LONG_PREFIX_BYTES, length - LONG_PREFIX_BYTES);
   const isEmptyLong = length === LONG_PREFIX_BYTES && view.getUint32(12, true) === 0;
   if (isEmptyLong || long.evidence > short.evidence) return { prefixBytes: LONG_PREFIX_BYTES, layout: 'batches' };
   return { prefixBytes: PREFIX_BYTES, layout: short.evidence === NONE ? 'frames' : short.layout };
@@ -117,19 +117,19 @@ export function isIggyPolled({ bytes, length }: SegmentHead): boolean {
     const rest = bytes.subarray(bytes.findIndex((byte) => byte !== 0));
     return view.getUint32(12, true) === 0 && !(rest.at(-1) === 0x0a && isText({ bytes: rest, length }));
   }
-  const long = strongest(view, bytes, LONG_PREFIX_BYTES, length - LONG_PREFIX_BYTES);
+  const long = findLikeliestLayout(view, bytes, LONG_PREFIX_BYTES, length - LONG_PREFIX_BYTES);
   const behind = Math.max(
-    strongest(view, bytes, PREFIX_BYTES, length - PREFIX_BYTES).evidence,
+    findLikeliestLayout(view, bytes, PREFIX_BYTES, length - PREFIX_BYTES).evidence,
     long.layout === 'batches' ? long.evidence : NONE,
   );
   // A crash may have left a fragment exactly as long as a prefix. Such a fragment has no count, or no plausible offset.
   if (behind === CERTAIN && (view.getUint32(12, true) === 0 || view.getUint32(8, true) >= OFFSET_HIGH_MAX))
     return false;
-  return behind >= LIKELY && behind > strongest(view, bytes, 0, length).evidence;
+  return behind >= LIKELY && behind > findLikeliestLayout(view, bytes, 0, length).evidence;
 }
 
 /** Returns the most likely layout of a record at `at`. The segment has `left` bytes from there on. */
-function strongest(
+function findLikeliestLayout(
   view: DataView,
   bytes: Uint8Array,
   at: number,

@@ -21,7 +21,7 @@ type Unpack = (
   isIntact: boolean,
 ) => FrameFault;
 
-const UNPACK: readonly Unpack[] = [show, unpackGzip, unpackSnappy, unpackFrames, unpackZstd];
+const UNPACK: readonly Unpack[] = [useUncompressed, unpackGzip, unpackSnappy, unpackLz4Frames, unpackZstd];
 
 /**
  * Unpacks `bytes[start, end)`, compressed by codec number `codec`, to `bytesMax` bytes at most. Returns why it can't,
@@ -55,7 +55,13 @@ export function decompressionPaths(): Record<'gzip' | 'zstd', 'direct' | 'fallba
 }
 
 /** The codec "none": the records are read in place, without a copy. */
-function show(bytes: Uint8Array, start: number, end: number, _bytesMax: number, unpacked: UnpackedBytes): FrameFault {
+function useUncompressed(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  _bytesMax: number,
+  unpacked: UnpackedBytes,
+): FrameFault {
   unpacked.show(bytes, start, end);
   return '';
 }
@@ -63,7 +69,7 @@ function show(bytes: Uint8Array, start: number, end: number, _bytesMax: number, 
 /** LZ4's maximum compression ratio: each extra byte of a match length adds 255 bytes. */
 const LZ4_RATIO_MAX = 255;
 
-function unpackFrames(
+function unpackLz4Frames(
   bytes: Uint8Array,
   start: number,
   end: number,

@@ -148,14 +148,14 @@ export class FilteredBatches {
     const at = this.#batchAt;
     if (at === NO_BATCH) return;
     const attributes = attributesOf(this.#fetched, this.#fetchedAt);
-    const packed = this.#packed(attributes & CODEC_BITS, storedBytes);
+    const compressRecords = this.#compressRecords(attributes & CODEC_BITS, storedBytes);
     this.#batchAt = NO_BATCH;
-    if (packed !== undefined) {
-      this.#bytes.set(packed.bytes, at + RECORDS_AT);
-      this.length = at + RECORDS_AT + packed.bytes.length;
+    if (compressRecords !== undefined) {
+      this.#bytes.set(compressRecords.bytes, at + RECORDS_AT);
+      this.length = at + RECORDS_AT + compressRecords.bytes.length;
     }
     this.#view.setInt32(at + LEADER_EPOCH_AT, leaderEpochOf(this.#fetched, this.#fetchedAt));
-    this.#view.setInt16(at + BATCH_ATTRIBUTES_AT, (attributes & LOG_APPEND_TIME_BIT) | (packed?.codec ?? 0));
+    this.#view.setInt16(at + BATCH_ATTRIBUTES_AT, (attributes & LOG_APPEND_TIME_BIT) | (compressRecords?.codec ?? 0));
     seal(this.#bytes, this.#view, at, this.length);
   }
 
@@ -173,7 +173,7 @@ export class FilteredBatches {
   }
 
   /** Returns the records of the open batch, if they are to be compressed. `codec` is the stored one. */
-  #packed(codec: number, storedBytes: number): Packed | undefined {
+  #compressRecords(codec: number, storedBytes: number): Packed | undefined {
     const plainBytes = this.packableBytes;
     if (plainBytes === 0) return undefined;
     const isKept = this.#compression === 'keep';
@@ -226,7 +226,7 @@ export class FilteredBatches {
 /** One record. Its key is version 0 and type 1 (COMMIT); its value is version 0 and coordinator epoch 0. */
 const COMMIT_RECORD = Uint8Array.of(32, 0, 0, 0, 8, 0, 0, 0, 1, 12, 0, 0, 0, 0, 0, 0, 0);
 /** Brokers count producer ids up from 0. */
-const NOBODY = Number.MAX_SAFE_INTEGER;
+const UNUSED_PRODUCER_ID = Number.MAX_SAFE_INTEGER;
 
 export const PROGRESS_BATCH_BYTES = RECORDS_AT + COMMIT_RECORD.length;
 
@@ -243,7 +243,7 @@ export function progressBatch(marker: Marker, offset: number, leaderEpoch: numbe
   view.setInt16(BATCH_ATTRIBUTES_AT, TRANSACTIONAL_BIT | CONTROL_BIT);
   writeLong(view, BASE_TIMESTAMP_AT, timestamp);
   writeLong(view, MAX_TIMESTAMP_AT, timestamp);
-  writeLong(view, PRODUCER_ID_AT, NOBODY);
+  writeLong(view, PRODUCER_ID_AT, UNUSED_PRODUCER_ID);
   // A marker has no base sequence.
   view.setInt32(PRODUCER_EPOCH_AT + 2, -1);
   if (marker === 'commit') {

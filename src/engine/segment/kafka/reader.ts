@@ -190,12 +190,12 @@ class KafkaReader implements BatchReader {
   /** Checks for the faults that a half-written batch can have: a wrong length or checksum. */
   #checkBytes(bytes: Uint8Array, view: DataView, { start, next, isVerified }: Batch): FrameFault {
     if (next - start < (this.#magic === 2 ? RECORDS_AT : MESSAGE_BYTES_MIN)) return 'length';
-    if (isVerified || !this.#checks(view, start)) return '';
+    if (isVerified || !this.#mustVerifyChecksum(view, start)) return '';
     return this.#fitsChecksum(bytes, view, start, next) ? '' : 'checksum';
   }
 
   /** True if the checksum of the batch at `start` must be verified. */
-  #checks(view: DataView, start: number): boolean {
+  #mustVerifyChecksum(view: DataView, start: number): boolean {
     const crcAt = start + (this.#magic === 2 ? BATCH_CRC_AT : MESSAGE_CRC_AT);
     return this.#checksChecksums && !(this.#mayLackChecksums && view.getInt32(crcAt) === 0);
   }
@@ -281,7 +281,7 @@ class KafkaReader implements BatchReader {
       const start = this.#magic === 2 ? batch.start + RECORDS_AT : batch.start;
       const view = this.#views.of(bytes);
       const isIntact =
-        this.#checks(view, batch.start) ||
+        this.#mustVerifyChecksum(view, batch.start) ||
         (gainsFromChecksum(this.#codec) && this.#fitsChecksum(bytes, view, batch.start, batch.next));
       const fault = unpackRecords(this.#codec, bytes, start, batch.next, this.#batchBytesMax, unpacked, isIntact);
       if (fault !== '') return fault;

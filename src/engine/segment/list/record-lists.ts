@@ -73,11 +73,11 @@ export class RecordLists {
       try {
         const record = usual ?? parseRecord(given);
         if (given !== undefined) unencoded.note(given as Members);
-        this.#follow(record.offset);
+        this.#checkOrder(record.offset);
         firstTime ||= Number(record.timestamp);
         checkSize(writer.write(record));
       } catch (thrown) {
-        throw below(`${field}/${index}`, thrown);
+        throw prefixRefusalField(`${field}/${index}`, thrown);
       }
     }
     return Object.assign([], { bytes: writer.frames, firstTime, doubted: unencoded.doubted });
@@ -90,7 +90,7 @@ export class RecordLists {
     refuse('too_large', detail, { field, limit: LISTED_RECORDS_MAX, given: this.#count });
   }
 
-  #follow(offset: number): void {
+  #checkOrder(offset: number): void {
     if (offset <= this.#lastOffset) {
       const detail = `Offset ${offset} follows offset ${this.#lastOffset}. List the records in rising order, each offset once.`;
       refuse('invalid_request', detail, { field: '/offset', given: offset });
@@ -131,7 +131,7 @@ function checkSize(bytes: number): void {
 }
 
 /** Prefixes a refusal's `field` with the record's JSON pointer. PERF: so the pointer is built only on failure. */
-function below(record: string, thrown: unknown): unknown {
+function prefixRefusalField(record: string, thrown: unknown): unknown {
   if (!(thrown instanceof Refusal)) return thrown;
   const field = record + (thrown.problem.field ?? '');
   return new Refusal({ ...thrown.problem, field, detail: `${field}: ${thrown.problem.detail}` });

@@ -23,18 +23,18 @@ export function nameInStore(realRoot: string, real: string): string {
   return relative(realRoot, real).replaceAll(sep, '/').replace(VOLUME_FOLDERS, '').replace(/\/$/, '');
 }
 
-/** Throws `forbidden` unless the resolved path `reached` is the requested path `requestedPath`, or is covered by the grants. */
+/** Throws `forbidden` unless the resolved path `resolvedPath` is the requested path `requestedPath`, or is covered by the grants. */
 export function checkLink(
   grants: StoreGrants,
   store: string,
   requestedPath: string,
-  reached: string,
+  resolvedPath: string,
   field: string,
 ): void {
   if (
     grants === undefined ||
-    reached === requestedPath.replace(VOLUME_FOLDERS, '') ||
-    isGranted(grants, store, reached)
+    resolvedPath === requestedPath.replace(VOLUME_FOLDERS, '') ||
+    isGranted(grants, store, resolvedPath)
   )
     return;
   refuse(

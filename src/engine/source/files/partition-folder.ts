@@ -68,7 +68,7 @@ export function listPartitionFolder(
   const layout = attempt(field, () => detectLayout(store, partition));
   const folder = folderOf(store, layout, partition);
   const path = partitionPath(store, layout, folder, field);
-  checkReached(store, layout, partition, path, field);
+  checkLinkTarget(store, layout, partition, path, field);
   const names = namesIn(path, field);
   const opened = new FileFolder(path, `partition ${folder}`, field);
   const found = segmentsIn(path, names, field);
@@ -77,7 +77,7 @@ export function listPartitionFolder(
   if (segments.length === 0) return { seen, partition: { ...listed, segments: [] } };
   const files = { folder: opened, names, segments };
   if (layout !== 'kafka') {
-    const sought = [...(wanted.stamps ?? []), ...mayBeLast(segments, wanted.before ?? [])];
+    const sought = [...(wanted.stamps ?? []), ...findPossibleLastRecords(segments, wanted.before ?? [])];
     const search = searchStamps({ ...files, isGapless: layout === 'iggy' }, cursor, sought, seen.stamps, isOver);
     if (search.done < sought.length) return { seen: { stamps: search } };
     const { stamps, end } = search;
@@ -117,7 +117,7 @@ function segmentsIn(path: string, names: readonly string[], field: string): Segm
 const SEARCHED_FILE_BYTES_MAX = 2 ** 31;
 
 /** Returns the offsets that may be the log's last record, to be stamped: those in the last file that isn't empty. */
-function mayBeLast(segments: readonly SegmentFile[], offsets: readonly number[]): WantedStamp[] {
+function findPossibleLastRecords(segments: readonly SegmentFile[], offsets: readonly number[]): WantedStamp[] {
   const last = segments.findLast(({ length }) => length > 0);
   if (last === undefined || last.length > SEARCHED_FILE_BYTES_MAX) return [];
   return offsets.filter((offset) => offset >= last.baseOffset).map((offset) => ({ offset }));
@@ -178,7 +178,7 @@ export function listTopicFolder(store: OpenStore, topic: TopicName, field: strin
       .map((name) => Number(name.slice(prefix.length)))
       .filter((id) => id <= 0xffff_ffff);
     if (ids.length === 0) continue;
-    checkTopicReached(store, layout, { ...topic, ids }, field);
+    checkTopicLinkTarget(store, layout, { ...topic, ids }, field);
     return ids.toSorted((a, b) => a - b);
   }
   return [];
@@ -221,7 +221,7 @@ export function listStoreFolder(store: OpenStore, field: string): FoundTopic[] {
   return foldersIn(streams)
     .flatMap((stream) => foldersIn(join(streams, stream, topics)).map((topic) => ({ stream, topic })))
     .map((name) => ({ ...name, ids: listTopicFolder({ ...store, layout, grants: undefined }, name, field) }))
-    .filter((found) => found.ids.length > 0 && isAllowed(() => checkTopicReached(store, layout, found, field)));
+    .filter((found) => found.ids.length > 0 && isAllowed(() => checkTopicLinkTarget(store, layout, found, field)));
 }
 
 function namesUnder(store: OpenStore, folder: string, field: string): string[] {
@@ -260,17 +260,28 @@ function folderOf({ name, stream = name }: OpenStore, layout: StoreLayout, parti
   }
 }
 
-/** Like {@link checkReached}, for the folder that names a topic's partitions. */
-function checkTopicReached(store: OpenStore, layout: StoreLayout, { ids, ...topic }: FoundTopic, field: string): void {
+/** Like {@link checkLinkTarget}, for the folder that names a topic's partitions. */
+function checkTopicLinkTarget(
+  store: OpenStore,
+  layout: StoreLayout,
+  { ids, ...topic }: FoundTopic,
+  field: string,
+): void {
   if (store.grants === undefined) return;
   const pathOf = (partition: number): string => folderOf(store, layout, { ...topic, partition });
   const real = realFolder(store, dirname(pathOf(0)), field);
   for (const partition of ids)
-    checkReached(store, layout, { ...topic, partition }, join(real, basename(pathOf(partition))), field);
+    checkLinkTarget(store, layout, { ...topic, partition }, join(real, basename(pathOf(partition))), field);
 }
 
 /** Throws `forbidden` if links have led from a partition to a folder `real` that the caller may not read. */
-function checkReached(store: OpenStore, layout: StoreLayout, wanted: PartitionName, real: string, field: string): void {
+function checkLinkTarget(
+  store: OpenStore,
+  layout: StoreLayout,
+  wanted: PartitionName,
+  real: string,
+  field: string,
+): void {
   const { name, stream = name, grants } = store;
   if (grants === undefined || real === join(store.folder, folderOf(store, layout, wanted))) return;
   // In every layout, grants call a partition `STREAM/TOPIC/PARTITION/`.

@@ -52,7 +52,7 @@ export function openUnder(
 export function folderUnder(root: string, path: string, field: string): string {
   const realRoot = realRootOf(root, field);
   const folder = attempt(field, () => realpathSync.native(join(realRoot, path)));
-  if (!isInside(folder, realRoot)) leaves(field);
+  if (!isInside(folder, realRoot)) refuseOutsideStore(field);
   return folder;
 }
 
@@ -74,7 +74,7 @@ const NO_LINKS = process.platform === 'darwin' ? 0x2000_0000 : constants.O_NOFOL
 
 /** Opens the file at `wanted`, a path without links, and makes sure that it is still the one it was checked to be. */
 function openReal(wanted: string, field: string, mayOpen: (real: string) => boolean): StoredSource {
-  if (!mayOpen(wanted)) leaves(field);
+  if (!mayOpen(wanted)) refuseOutsideStore(field);
   // Don't follow a link that was put there since the check, and don't block on a pipe.
   const flags = constants.O_RDONLY | NO_LINKS | constants.O_NONBLOCK;
   const descriptor = attempt(field, () => openSync(wanted, flags));
@@ -108,7 +108,7 @@ function checkOpened(
   // Check the path, then the inode: if a folder was swapped for a link and back, one of the two checks catches it.
   const path = attempt(field, () => realpathSync.native(wanted));
   const named = attempt(field, () => lstatSync(wanted, { bigint: true }));
-  if (!mayOpen(path) || !mayOpen(actual ?? path)) leaves(field);
+  if (!mayOpen(path) || !mayOpen(actual ?? path)) refuseOutsideStore(field);
   const isSame = path === wanted && named.dev === opened.dev && named.ino === opened.ino;
   if (!isSame) refuseAt(field, 'unavailable', 'The segment was replaced while it was being opened. Try again.');
 }
@@ -155,17 +155,17 @@ function fileIdOf({ dev, ino, birthtimeNs }: BigIntStats): string {
  * the last change instead, which moves with every append. `/proc` has no creation time, so a non-zero one reveals this.
  */
 function hasBirthTimes(): boolean {
-  knowsBirths ??= (lstatSync('/proc', { bigint: true, throwIfNoEntry: false })?.birthtimeNs ?? 0n) === 0n;
-  return knowsBirths;
+  supportsBirthTimes ??= (lstatSync('/proc', { bigint: true, throwIfNoEntry: false })?.birthtimeNs ?? 0n) === 0n;
+  return supportsBirthTimes;
 }
 
-let knowsBirths: boolean | undefined;
+let supportsBirthTimes: boolean | undefined;
 
 function isInside(path: string, root: string): boolean {
   return path.startsWith(root.endsWith(sep) ? root : root + sep);
 }
 
-function leaves(field: string): never {
+function refuseOutsideStore(field: string): never {
   refuseAt(
     field,
     'invalid_request',
@@ -189,7 +189,7 @@ export function attempt<T>(field: string, call: () => T): T {
       case 'ENOTDIR':
         return refuseAt(field, 'not_found', 'No such file. Check the path.');
       case 'ELOOP':
-        return leaves(field);
+        return refuseOutsideStore(field);
       case 'ENAMETOOLONG':
         return refuseAt(field, 'invalid_request', 'A name in the path is too long for the file system.');
       case 'EACCES':

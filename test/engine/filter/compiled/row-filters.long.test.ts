@@ -6,7 +6,7 @@ import {
   ROW_LITERALS_MAX,
 } from '../../../../src/engine/filter/compiled/row-limits.js';
 import { compileProgram } from '../../../../src/engine/filter/compiled/program.js';
-import { rowImage } from '../../../../src/engine/filter/compiled/row-image.js';
+import { buildRowImage } from '../../../../src/engine/filter/compiled/row-image.js';
 import type { Leaf, LoweredFilter } from '../../../../src/engine/filter/ir.js';
 import { StageClock } from '../../../../src/engine/scan/stage-clock.js';
 import { fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
@@ -125,7 +125,7 @@ describe('filters judged in batches', () => {
     const known = laser({ text: { field: 'a', kind: 'regex', pattern: '.' } });
     const unknown = { ...known, root: { ...known.root, node: 'new', kind: 'equals' } as unknown as Leaf };
     const payload = compileProgram([known], KERNEL_ENGINE.programInputs(DEFAULT_LIMITS)).places.payloadOf(known);
-    const wordsOf = (filter: LoweredFilter) => rowImage([filter, filter], () => payload, DEFAULT_LIMITS)!.words;
+    const wordsOf = (filter: LoweredFilter) => buildRowImage([filter, filter], () => payload, DEFAULT_LIMITS)!.words;
     expect(wordsOf(unknown)).toEqual(wordsOf(known));
   });
 

@@ -5,7 +5,7 @@ import { CONSOLE_FUNCTIONS_FILE, consoleFunctions, functionTable } from '../../.
 import { OFFERED_FUNCTIONS } from '../../../../src/console/cel/functions.js';
 import { ValueTape } from '../../../../src/core/record/value-tape.js';
 import { FAST_BODIES } from '../../../../src/engine/filter/compiled/expression/fast-bodies.js';
-import { obviousBody } from '../../../../src/engine/filter/compiled/expression/obvious-body.js';
+import { referenceBody } from '../../../../src/engine/filter/compiled/expression/obvious-body.js';
 import { ABSENT, LIST, Operand } from '../../../../src/engine/filter/compiled/expression/operand.js';
 import { TermRun } from '../../../../src/engine/filter/compiled/expression/term-run.js';
 import { type Call, createCall, applyCall } from '../../../../src/engine/filter/functions/call.js';
@@ -89,7 +89,7 @@ describe('a fast body', () => {
 
   it.each(CALLEES.filter(({ name }) => FAST_BODIES.has(name)))('of $name agrees with the obvious one', (callee) => {
     const run = new TermRun(new ValueTape());
-    const outcomeOf = (makeBody: typeof obviousBody, call: Call, values: readonly (Atom | null)[]): unknown => {
+    const outcomeOf = (makeBody: typeof referenceBody, call: Call, values: readonly (Atom | null)[]): unknown => {
       run.workLeft = 1_000_000;
       const result = makeBody(run, new Operand(), call)(...values.map((value) => new Operand().setConstant(value)));
       const size = result.kind < ABSENT ? result.entries : undefined;
@@ -97,7 +97,7 @@ describe('a fast body', () => {
     };
     const trials = [...trialsOf(callee)];
     expect(trials.map((trial) => outcomeOf(FAST_BODIES.get(callee.name)!, ...trial))).toEqual(
-      trials.map((trial) => outcomeOf(obviousBody, ...trial)),
+      trials.map((trial) => outcomeOf(referenceBody, ...trial)),
     );
   });
 });

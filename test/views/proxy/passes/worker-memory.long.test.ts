@@ -16,7 +16,7 @@ import { newRunner } from '../../../support/scan/scan-harness.js';
 afterEach(() => vi.restoreAllMocks());
 
 function newWorker() {
-  const runner = newRunner({ hashSecrets: { ofViews: Buffer.alloc(32, 1), ofTrials: Buffer.alloc(32, 2) } });
+  const runner = newRunner({ hashSecrets: { ofViews: Buffer.alloc(32, 1), forPreviews: Buffer.alloc(32, 2) } });
   const stage = new FilterStage({ pool: { run: async (task) => ({ ok: runFetchTask(runner, task) }) } });
   let revision = 0;
   const view = (more) => {

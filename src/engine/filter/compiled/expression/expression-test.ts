@@ -41,7 +41,7 @@ import {
   NO,
   NULL_VALUE,
   Operand,
-  refused,
+  operandError,
   TEXT,
   TIME,
   YES,
@@ -51,7 +51,7 @@ import { FAULTED, type ProgramRecord, type SlotSource } from '../record.js';
 import type { TapeTests } from '../tape-tests.js';
 import { headerMap } from './made-containers.js';
 import { RecordSearch, type SearchParts } from './record-search.js';
-import { runOn, type TermRun } from './term-run.js';
+import { termRunFor, type TermRun } from './term-run.js';
 import { type CompiledInput, TermCompiler } from './terms.js';
 
 /** The parts of a program that its leaves use. */
@@ -76,7 +76,7 @@ export function expressionTest(
   const { record, deps } = parts;
   const lone = loneSearchOf(leaf);
   if (lone !== undefined) return searchTest(filter, lone, parts);
-  const run = runOn(deps.tape);
+  const run = termRunFor(deps.tape);
   const payload = needsValidPayload(leaf) ? parts.payloadOf(filter).source : null;
   const loads = leaf.inputs.flatMap((input) => loadOf(filter, input, parts) ?? []);
   const searches = leaf.inputs.flatMap((input, at) =>
@@ -130,7 +130,7 @@ function searchTest(filter: LoweredFilter, input: SearchInput, parts: ProgramPar
 function truthOf(result: Operand, record: ProgramRecord): TestResult {
   if (result === NO) return NO_MATCH;
   if (result === YES) return MATCH;
-  const { kind } = refused(result);
+  const { kind } = operandError(result);
   if (kind === MISMATCH) record.mismatch = true;
   if (kind < FAULT_TOO_LARGE) return UNKNOWN;
   record.fault = kind === FAULT_TOO_LARGE ? TOO_LARGE : TOO_DEEP;
@@ -147,7 +147,7 @@ function loadOf(filter: LoweredFilter, input: TermInput, parts: ProgramParts): (
 
 function inputOf(filter: LoweredFilter, input: Exclude<TermInput, SearchInput>, parts: ProgramParts): CompiledInput {
   const out = new Operand();
-  const run = runOn(parts.deps.tape);
+  const run = termRunFor(parts.deps.tape);
   if (input.from === 'key') return keyInput(parts.keyOf(filter), input.keyPath, run, out);
   if (input.from === 'headers') return { value: headerMap(run, parts.record, parts.deps), isPresent: () => true };
   if (input.from === 'record') {

@@ -7,8 +7,8 @@
 import type { Call } from '../../functions/call.js';
 import { NEGATE, STRING_OF_ATOM } from '../../functions/conversions.js';
 import { IpNetwork, type IpNotation } from '../../functions/ip-network.js';
-import { jsonText } from './json-text.js';
-import { obviousBody } from './obvious-body.js';
+import { printJson } from './json-text.js';
+import { referenceBody } from './obvious-body.js';
 import {
   booleanOf,
   BYTES,
@@ -18,13 +18,13 @@ import {
   IS_MISMATCH,
   LIST,
   type Operand,
-  refused,
+  operandError,
   TEXT,
   TIME,
 } from './operand.js';
 import {
   bigEndian,
-  printed,
+  printScalar,
   textInBytes,
   timeOfCount,
   toDouble,
@@ -57,14 +57,14 @@ const TIME_FORMS: Readonly<Record<string, Conversion>> = {
 export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
   Object.entries<BodyMaker>({
     [NEGATE.name]: converter(negated),
-    [STRING_OF_ATOM.name]: converter(printed, TEXT),
+    [STRING_OF_ATOM.name]: converter(printScalar, TEXT),
     size: (_run, out) => (value) => sizeOf(value, out),
     int: converter(toInt),
     uint: converter(toUint),
     double: converter(toDouble),
     string(run, out, call) {
-      const ofAtom = converter(printed, TEXT)(run, out, call);
-      return (value) => (value.kind >= LIST && !value.typing?.meant ? jsonText(run, value, out) : ofAtom(value));
+      const ofAtom = converter(printScalar, TEXT)(run, out, call);
+      return (value) => (value.kind >= LIST && !value.typing?.meant ? printJson(run, value, out) : ofAtom(value));
     },
     timestamp(run, out, call) {
       const [form] = call.words;
@@ -74,16 +74,16 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
     json: (run, out, call) => (given) => {
       const value = asBytes(given);
       const text = value.kind === BYTES ? textInBytes(value, out) : value;
-      return text.kind === TEXT ? run.json(text, out, call.isLenientJson === true) : refused(text);
+      return text.kind === TEXT ? run.json(text, out, call.isLenientJson === true) : operandError(text);
     },
-    hex: (run, out) => (bytes) => (bytes.kind === BYTES ? run.arena.hex(bytes, out) : refused(bytes)),
-    bytes: () => (bytes) => (bytes.kind === BYTES ? bytes : refused(bytes)),
+    hex: (run, out) => (bytes) => (bytes.kind === BYTES ? run.arena.hex(bytes, out) : operandError(bytes)),
+    bytes: () => (bytes) => (bytes.kind === BYTES ? bytes : operandError(bytes)),
     bigEndian: (_run, out) => (bytes) => bigEndian(bytes, out),
     contains: textTest(hasPart),
     startsWith: textTest(hasPrefix),
     endsWith: textTest(hasSuffix),
     lowerAscii: converter(
-      (text, out, arena) => (text.kind === TEXT ? arena.lowerAscii(text, out) : refused(text)),
+      (text, out, arena) => (text.kind === TEXT ? arena.lowerAscii(text, out) : operandError(text)),
       TEXT,
     ),
     containsIP: rangeTest('address'),
@@ -91,7 +91,7 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
     isIP: notationTest('address'),
     isCIDR: notationTest('range'),
     ip(run, out, call) {
-      const [network, ofOtherValues] = [new IpNetwork(), obviousBody(run, out, call)];
+      const [network, ofOtherValues] = [new IpNetwork(), referenceBody(run, out, call)];
       return (value) => {
         // A valid IPv4 address has only one spelling, so it is canonical already.
         const isV4 = parseInto(network, 'address', value) && network.family === 4;
@@ -121,7 +121,7 @@ function textTest(test: (text: Operand, part: Operand) => boolean): BodyMaker {
   return () => (first, second) => {
     const text = byName(first);
     const part = byName(second);
-    return text.kind === TEXT && part.kind === TEXT ? booleanOf(test(text, part)) : refused(text, part);
+    return text.kind === TEXT && part.kind === TEXT ? booleanOf(test(text, part)) : operandError(text, part);
   };
 }
 
@@ -131,14 +131,15 @@ function rangeTest(notation: IpNotation): BodyMaker {
     return (first, second) =>
       parseInto(range, 'range', first) && parseInto(inner, notation, second)
         ? booleanOf(range.contains(inner))
-        : refused(first, second);
+        : operandError(first, second);
   };
 }
 
 function notationTest(notation: IpNotation): BodyMaker {
   return () => {
     const network = new IpNetwork();
-    return (value) => (byName(value).kind === TEXT ? booleanOf(parseInto(network, notation, value)) : refused(value));
+    return (value) =>
+      byName(value).kind === TEXT ? booleanOf(parseInto(network, notation, value)) : operandError(value);
   };
 }
 
@@ -148,7 +149,7 @@ function parseInto(network: IpNetwork, notation: IpNotation, value: Operand): bo
 }
 
 function sizeOf(of: Operand, out: Operand): Operand {
-  if (of.kind < TEXT) return refused(of);
+  if (of.kind < TEXT) return operandError(of);
   out.kind = INTEGER;
   out.number = of.kind === TEXT ? countCodePoints(of) : of.kind === BYTES ? of.end - of.start : of.entries;
   return out;

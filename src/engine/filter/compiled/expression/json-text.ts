@@ -2,7 +2,7 @@
 import { SLOT_STRING_ESCAPED } from '../../../../core/record/slots.js';
 import { BYTES, DOUBLE, FAULT_TOO_LARGE, IS_TOO_LARGE, LIST, NULL, OBJECT, Operand, TIME } from './operand.js';
 import type { TermCells } from './term-cells.js';
-import { printed, printWork, shownAs, shownText } from './term-conversions.js';
+import { printScalar, printWork, shownAs, shownText } from './term-conversions.js';
 import type { TermRun } from './term-run.js';
 import { TextArena } from './term-texts.js';
 
@@ -16,7 +16,7 @@ const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
 const json = new TextArena();
 const piece = new Operand();
 
-export function jsonText(run: TermRun, container: Operand, out: Operand): Operand {
+export function printJson(run: TermRun, container: Operand, out: Operand): Operand {
   const text = write(run, container, 0) ? run.arena.copy(json.bytes, 0, json.used, out) : IS_TOO_LARGE;
   json.clear();
   return text;
@@ -48,7 +48,7 @@ function writeEntries(run: TermRun, container: Operand, depth: number): boolean 
     const cell = fields?.[entryIndex] ?? cells.entry(container, entryIndex);
     if (entryIndex > 0) writeAscii(',');
     if (isObject) {
-      writeText(printed(cells.keyOf(cell, piece), piece, run.arena), true);
+      writeText(printScalar(cells.keyOf(cell, piece), piece, run.arena), true);
       writeAscii(':');
     }
     if (!write(run, cells.value(cell, run.scratchOperand(depth)), depth + 1)) return false;

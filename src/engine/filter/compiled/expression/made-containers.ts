@@ -33,11 +33,11 @@ export function finish(run: TermRun, cell: number, kind: number, out: Operand): 
 
 /** Stores a value in an entry's cell, and charges its deep size as work. Returns false if the budget is used up. */
 export function put(run: TermRun, cell: number, value: Operand): boolean {
-  return run.spendOn(value, 0) && keep(run, cell, value);
+  return run.spendDeepSize(value, 0) && putBounded(run, cell, value);
 }
 
 /** Like `put`, for a value whose size is known to be bounded. */
-export function keep(run: TermRun, cell: number, value: Operand): boolean {
+export function putBounded(run: TermRun, cell: number, value: Operand): boolean {
   if (!run.spend(HOLD_WORK)) return false;
   fill(run, cell, value);
   return true;
@@ -77,7 +77,7 @@ function copyOf(value: Operand, copy?: Operand): Operand {
   if (value.kind <= BOOLEAN) return value;
   const { typing } = value;
   const made = Object.assign(copy ?? new Operand(), value);
-  made.twin = null;
+  made.typedCopy = null;
   if (value.kind === DECIMAL && !isSafe(value)) made.bytes = Uint8Array.from(value.bytes);
   if (typing === null) return made;
   made.typing = new Typing(copyOf(typing.plain), typing.meaning);

@@ -46,7 +46,7 @@ export function readInteger(bytes: Uint8Array, start: number, end: number, out: 
   }
   out.number = sign * high * WORD;
   out.rest = sign * low;
-  return isInRange(out.settleInteger());
+  return isInRange(out.normalizeInteger());
 }
 
 /** True if the integer is in −2^63 … 2^64−1. */

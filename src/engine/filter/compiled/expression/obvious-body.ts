@@ -24,7 +24,7 @@ import { booleanOf, IS_ABSENT, IS_MISMATCH, IS_TOO_DEEP, IS_TOO_LARGE, LIST, NUL
 import type { Body, TermRun } from './term-run.js';
 import { asBytes } from './typed-operands.js';
 
-export function obviousBody(run: TermRun, out: Operand, call: Call): Body {
+export function referenceBody(run: TermRun, out: Operand, call: Call): Body {
   const readers = call.overloads[0]!.takes.map((_, at) => readerOf(run, parametersAt(call.overloads, at)));
   return (...args) => {
     try {
@@ -55,7 +55,7 @@ function readerOf(run: TermRun, parameters: readonly Parameter[]): (argument: Op
 function canPayForCopy(run: TermRun, container: Operand): boolean {
   const { workLeft } = run;
   run.workLeft = Math.floor(workLeft / COPY_WORK_FACTOR);
-  const canPay = run.spendOn(container, 0);
+  const canPay = run.spendDeepSize(container, 0);
   run.workLeft = canPay ? workLeft : -1;
   return canPay;
 }

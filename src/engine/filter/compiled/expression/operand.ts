@@ -59,7 +59,7 @@ export class Operand {
   /** Set for a value with a logical type, such as an enum. The other members hold the raw value, such as its number. */
   typing: Typing | null = null;
   /** The operand that is used instead if the value has a logical type. So an operand is always typed, or never. */
-  twin: Operand | null = null;
+  typedCopy: Operand | null = null;
 
   constructor(kind: number = NULL) {
     this.kind = kind;
@@ -79,7 +79,7 @@ export class Operand {
   }
 
   /** Makes it the integer `number + rest`, for any two whole doubles of which `number` is the larger or both are small. */
-  settleInteger(): this {
+  normalizeInteger(): this {
     const { number, rest } = this;
     this.kind = INTEGER;
     this.number = number + rest + 0;
@@ -88,7 +88,7 @@ export class Operand {
   }
 
   /** Makes it a time or duration, and moves the whole seconds of `rest` to `number`. */
-  settleNanos(kind: number): this {
+  normalizeNanos(kind: number): this {
     const seconds = Math.floor(this.rest / NANOS_PER_SECOND);
     this.kind = kind;
     this.number += seconds;
@@ -117,7 +117,7 @@ export class Operand {
     if (typeof value === 'object' && value !== null) {
       this.number = Number(value.nanos / BigInt(NANOS_PER_SECOND));
       this.rest = Number(value.nanos % BigInt(NANOS_PER_SECOND));
-      return this.settleNanos(value.kind === 'time' ? TIME : DURATION);
+      return this.normalizeNanos(value.kind === 'time' ? TIME : DURATION);
     }
     this.number = Number(value);
     this.rest = typeof value === 'bigint' ? Number(value - BigInt(this.number)) : 0;
@@ -194,7 +194,7 @@ export function booleanOf(holds: boolean): Operand {
 }
 
 /** The error for operands of the wrong type: absent for a null, else a mismatch. An error in `first` is kept. */
-export function refused(first: Operand, second: Operand = first): Operand {
+export function operandError(first: Operand, second: Operand = first): Operand {
   if (first.kind >= ABSENT) return first;
   return first.kind === NULL || second.kind === NULL ? IS_ABSENT : IS_MISMATCH;
 }

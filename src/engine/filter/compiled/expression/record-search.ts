@@ -22,8 +22,8 @@ import type { Payload } from '../payloads.js';
 import { FAULTED, type ProgramRecord } from '../record.js';
 import { BYTES, FAULT_TOO_LARGE, INTEGER, LIST, NO, Operand, TEXT, YES } from './operand.js';
 import { TapeSieve } from './tape-sieve.js';
-import { printed, printWork, shownAs, shownText } from './term-conversions.js';
-import { type CompiledTerm, runOn, type TermRun } from './term-run.js';
+import { printScalar, printWork, shownAs, shownText } from './term-conversions.js';
+import { type CompiledTerm, termRunFor, type TermRun } from './term-run.js';
 import { asBytes } from './typed-operands.js';
 
 const SPACE = 0x20;
@@ -68,9 +68,9 @@ export class RecordSearch {
   private readonly inKey: CompiledTerm;
   private readonly out = new Operand();
   /** Why a part of this record couldn't be read, so that "not found" would be a guess. */
-  private doubt: Reason = NO_REASON;
+  private unreadReason: Reason = NO_REASON;
   private workLeft = 0;
-  private sifts = true;
+  private usesSieve = true;
   /** Copies of this record's `bytes` fields that hold compressed data. */
   private compressed: Uint8Array[] | null = null;
 
@@ -87,11 +87,11 @@ export class RecordSearch {
     this.payload = parts.payloadOf(filter);
     this.mayBeJson = filter.codec === 'auto' || filter.codec === 'json';
     this.key = parts.keyOf(filter);
-    this.run = runOn(parts.deps.tape);
+    this.run = termRunFor(parts.deps.tape);
     const sieve = new TapeSieve(this.sought, this.run, (value) => this.isInValue(value, 0));
     this.inPayload = () => {
       const { workLeft } = this.run;
-      if (this.sifts && !sieve.mayHold(payloadCell(false)) && this.compressed === null) return NO;
+      if (this.usesSieve && !sieve.mayContain(payloadCell(false)) && this.compressed === null) return NO;
       this.run.workLeft = workLeft;
       this.compressed = null;
       return this.isInValue(payload(), 0) ? YES : NO;
@@ -101,29 +101,29 @@ export class RecordSearch {
 
   /** The whole header block must be valid. */
   test(): TestResult {
-    this.sifts = true;
+    this.usesSieve = true;
     this.workLeft = 0;
     const result = this.testOnce();
     if (this.workLeft >= 0) return result;
     // The quick pre-check (`TapeSieve`) may charge more work than the exact search, so retry without it.
-    this.sifts = false;
+    this.usesSieve = false;
     return this.testOnce();
   }
 
   private testOnce(): TestResult {
     const { record } = this;
     const { source } = this.payload;
-    this.doubt = NO_REASON;
+    this.unreadReason = NO_REASON;
     this.compressed = null;
     if (!source.isReady && !source.load()) {
       if (record.fault === SCHEMA_PENDING || record.fault === TOO_LARGE) return FAULTED;
-      if (record.fault !== MALFORMED || this.payload.named?.lacksSchemas() === true) this.doubt = record.fault;
+      if (record.fault !== MALFORMED || this.payload.named?.lacksSchemas() === true) this.unreadReason = record.fault;
     }
     this.workLeft = this.workMax;
     const keyStart = this.keyStart();
     const isFound = this.isInHeaders(keyStart) || this.isInPayload() || (this.workLeft >= 0 && this.isInKey(keyStart));
     record.work = Math.min(record.work + this.workMax - this.workLeft, FILTER_WORK_MAX);
-    record.fault = this.workLeft < 0 ? TOO_LARGE : isFound ? NO_REASON : this.doubt;
+    record.fault = this.workLeft < 0 ? TOO_LARGE : isFound ? NO_REASON : this.unreadReason;
     if (record.fault !== NO_REASON) return FAULTED;
     return isFound ? MATCH : this.compressed === null ? NO_MATCH : this.testCompressed(this.compressed);
   }
@@ -133,7 +133,7 @@ export class RecordSearch {
     const bytesMax = Math.min(this.workMax, deps.limits.maxPayloadBytes);
     const result = isInCompressed(this.sought, fields, deps.unpackPayload, bytesMax);
     if (typeof result === 'boolean') return result ? MATCH : NO_MATCH;
-    record.needsGuards = record.restsOnPacked = true;
+    record.needsGuards = record.dependsOnPacked = true;
     return UNKNOWN;
   }
 
@@ -159,8 +159,8 @@ export class RecordSearch {
     const { isNumber, typing } = run.taped.scalar(slots, 0, out);
     if (!isNumber) return false;
     // Replies print all digits of a 32-bit float, so search both that form and its shortest decimal.
-    if (this.isInText(printed(out, out, run.arena), 0)) return true;
-    return typing !== null && this.isInText(printed(typing.meant!, out, run.arena), 0);
+    if (this.isInText(printScalar(out, out, run.arena), 0)) return true;
+    return typing !== null && this.isInText(printScalar(typing.meant!, out, run.arena), 0);
   };
 
   private isInPayload(): boolean {
@@ -191,7 +191,7 @@ export class RecordSearch {
       const { plainStart } = key.values;
       return plainStart < 0 ? this.isOnTape(this.inKey) : this.isInJson(key.unpacked ?? bytes, plainStart, key.end);
     }
-    if (isNamed && fault !== NO_REASON && !mayBeBinaryId(fault, bytes, start, end)) this.doubt = fault;
+    if (isNamed && fault !== NO_REASON && !mayBeBinaryId(fault, bytes, start, end)) this.unreadReason = fault;
     if (fault === SCHEMA_PENDING) return false;
     return isNamed && key.unpacked ? this.sought.isInBytes(key.unpacked) : this.sought.isInBytes(bytes, start, end);
   }
@@ -241,7 +241,8 @@ export class RecordSearch {
     if (value.kind === TEXT) return this.isInText(value, used);
     if (value.kind < LIST) {
       if (!sought.mayBeInNumber || !run.spend(printWork(value))) return false;
-      if (meaning?.searchesRawInteger === true && this.isInText(printed(typed, this.out, run.arena), used)) return true;
+      if (meaning?.searchesRawInteger === true && this.isInText(printScalar(typed, this.out, run.arena), used))
+        return true;
       return this.isInText(shownText(typed, value, this.out, run.arena), used);
     }
     const { kind, bytes, start, end } = asBytes(value);

@@ -40,7 +40,7 @@ export class TapeSieve {
     this.shortBelow = sought.digitsMin === 0 ? 0 : 10 ** (sought.digitsMin - 1);
   }
 
-  mayHold(cell: number): boolean {
+  mayContain(cell: number): boolean {
     const { run, sought } = this;
     const { tape, texts } = run.taped;
     const { slots } = tape;
@@ -77,7 +77,7 @@ export class TapeSieve {
       if (kinds[cell] === SLOT_STRING) {
         work += CELL_WORK + ends[cell]! - starts[cell]!;
         if (work > run.workLeft || sought.isIn(bytes, starts[cell], ends[cell])) return true;
-      } else if (this.mayHold(cell)) return true;
+      } else if (this.mayContain(cell)) return true;
     }
     return !run.spend(work);
   }

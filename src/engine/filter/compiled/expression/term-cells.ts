@@ -64,7 +64,7 @@ import {
 } from './operand.js';
 import type { Texts } from '../record.js';
 import type { TextArena } from './term-texts.js';
-import { innerCell, typedTwin } from './typed-operands.js';
+import { innerCell, withMeaning } from './typed-operands.js';
 import { NOWHERE } from '../values.js';
 
 /** The kind of a cell or key whose value is `held[starts]`. SLOT_TYPED is added if the value has a logical type. */
@@ -132,7 +132,7 @@ export class TermCells {
     const kind = slots.kinds[index]!;
     if (kind < SLOT_TYPED) return this.plainScalar(kind, slots, index, out);
     if (kind === SLOT_UNSET) return IS_UNSET;
-    return typedTwin(this.plainScalar(kind & SLOT_PLAIN, slots, index, out), this.meaningAt(slots, index));
+    return withMeaning(this.plainScalar(kind & SLOT_PLAIN, slots, index, out), this.meaningAt(slots, index));
   }
 
   private meaningAt(slots: Slots, index: number): Meaning {
@@ -159,7 +159,7 @@ export class TermCells {
       case SLOT_NEGATIVE_WIDE:
         out.number = (slots.high[index]! - (kind === SLOT_NEGATIVE_WIDE ? 2 ** 32 : 0)) * 2 ** 32;
         out.rest = slots.low[index]!;
-        return out.settleInteger();
+        return out.normalizeInteger();
       default:
         return this.text(kind, slots.starts[index]!, slots.ends[index]!, out);
     }
@@ -179,7 +179,7 @@ export class TermCells {
     out.isEmbedded = this.texts === null;
     out.entries = this.pool[index + ENTRIES]!;
     if (kind < SLOT_TYPED) return out;
-    const twin = typedTwin(out, this.meaningAt(slots, cell));
+    const twin = withMeaning(out, this.meaningAt(slots, cell));
     this.readContainer(cell, twin.typing!);
     return twin;
   }
@@ -204,7 +204,7 @@ export class TermCells {
       meantOut.number = this.value(this.member(cell, SECONDS), innerOut).number;
       meantOut.rest = this.value(this.member(cell, NANOS), innerOut).number;
       if (Math.abs(meantOut.number) > MESSAGE_SECONDS_MAX) return;
-      typing.meant = meantOut.settleNanos(meaning.kind === 'Timestamp' ? TIME : DURATION);
+      typing.meant = meantOut.normalizeNanos(meaning.kind === 'Timestamp' ? TIME : DURATION);
     }
   }
 

@@ -24,7 +24,7 @@ import {
   NANOS_PER_SECOND,
   NULL,
   Operand,
-  refused,
+  operandError,
   TEXT,
   TIME,
 } from './operand.js';
@@ -48,7 +48,7 @@ export function shownAs(value: Operand): Operand {
 /** Prints the result of `shownAs` for `value`, as `shownText` in `typed-values.ts` does. */
 export function shownText(value: Operand, shown: Operand, out: Operand, arena: TextArena): Operand {
   const isClock = shown.kind === DURATION && value.typing?.meaning.kind === 'clock';
-  return isClock ? out.setConstant(clockText((atomOf(shown) as Nanos).nanos)) : printed(shown, out, arena);
+  return isClock ? out.setConstant(clockText((atomOf(shown) as Nanos).nanos)) : printScalar(shown, out, arena);
 }
 
 /** Returns the text in bytes, which must be UTF-8. */
@@ -78,41 +78,41 @@ export function toDouble(value: Operand, out: Operand): Operand {
   if (value.kind === TEXT) return textToDouble(value, out);
   if (value.kind === DECIMAL) return nearestDouble(value, out);
   out.number = value.number;
-  return value.isNumber ? asDouble(out) : refused(value);
+  return value.isNumber ? asDouble(out) : operandError(value);
 }
 
 /** Prints a value as `string` does. It takes no list or object. */
-export function printed(value: Operand, out: Operand, arena: TextArena): Operand {
+export function printScalar(value: Operand, out: Operand, arena: TextArena): Operand {
   if (value.kind === TEXT) return value;
   if (value.kind === BOOLEAN) return BOOLEAN_TEXTS[value.number]!;
   if (value.isNumber && isSafe(value) && value.number % 1 === 0) return printInteger(value, out, arena);
   if (value.kind === BYTES) return textInBytes(value, out);
-  if (value.kind === NULL || value.kind > BYTES) return refused(value);
+  if (value.kind === NULL || value.kind > BYTES) return operandError(value);
   return out.setConstant(atomText(atomOf(value) as Exclude<Atom, Uint8Array>));
 }
 
 export function toTime(value: Operand, out: Operand): Operand {
   if (value.kind === TEXT) return readTime(value, out);
   if (value.kind === INTEGER) return wholePart(value, out) === out ? checkedNanos(TIME, out) : IS_MISMATCH;
-  return value.kind === TIME ? value : refused(value);
+  return value.kind === TIME ? value : operandError(value);
 }
 
 /** A text without a zone is in UTC. */
 export function toUtcTime(value: Operand, out: Operand): Operand {
   if (value.kind === TEXT) return readTime(value, out, true);
-  return value.kind === TIME ? value : refused(value);
+  return value.kind === TIME ? value : operandError(value);
 }
 
 export function toDuration(value: Operand, out: Operand): Operand {
   if (value.kind === TEXT) return readDuration(value, out) ?? fromAtom(parseDuration(textOf(value)), out);
-  return value.kind === DURATION ? value : refused(value);
+  return value.kind === DURATION ? value : operandError(value);
 }
 
 export function bigEndian(value: Operand, out: Operand): Operand {
   const { kind, bytes, start } = value;
-  if (kind !== BYTES) return refused(value);
+  if (kind !== BYTES) return operandError(value);
   const end = value.end - start > 8 ? binaryIdEnd(bytes, start, value.end) : value.end;
-  if (end === start || end - start > 8) return refused(value);
+  if (end === start || end - start > 8) return operandError(value);
   // The last two bytes go to `rest`, so that both parts are exact as doubles.
   const split = Math.max(start + 1, end - 2);
   out.number = (bytes[start]! << 24) >> 24;
@@ -121,13 +121,13 @@ export function bigEndian(value: Operand, out: Operand): Operand {
     out.number = out.number * 256 + (at < split ? bytes[at]! : 0);
     if (at >= split) out.rest = out.rest * 256 + bytes[at]!;
   }
-  return out.settleInteger();
+  return out.normalizeInteger();
 }
 
 /** Converts a count since 1970 to a time. `perSecond` is the unit: 1000 for milliseconds. */
 export function timeOfCount(count: Operand, perSecond: number, out: Operand): Operand {
   if (count.kind === DECIMAL) return timeOfCount(nearestDouble(count, DOUBLE_OF_DECIMAL), perSecond, out);
-  if (!count.isNumber) return count.kind === TIME ? count : refused(count);
+  if (!count.isNumber) return count.kind === TIME ? count : operandError(count);
   if (!Number.isFinite(count.number)) return IS_MISMATCH;
   const unitNanos = NANOS_PER_SECOND / perSecond;
   const whole = Math.floor(count.number);
@@ -142,7 +142,7 @@ function toInteger(value: Operand, out: Operand): Operand {
   if (kind === INTEGER) return value;
   if (kind === DOUBLE) return wholePart(value, out);
   if (kind === DECIMAL) return wholePartOfDecimal(value, out);
-  if (kind !== TEXT) return refused(value);
+  if (kind !== TEXT) return operandError(value);
   if (readInteger(bytes, start, end, out)) return out;
   const first = bytes[start] === PLUS || bytes[start] === MINUS ? start + 1 : start;
   if (first >= end || digitsEnd(bytes, first, end) !== end) return IS_MISMATCH;
@@ -152,7 +152,7 @@ function toInteger(value: Operand, out: Operand): Operand {
 function wholePart({ number }: Operand, out: Operand): Operand {
   out.number = Math.trunc(number);
   out.rest = 0;
-  return isInRange(out) ? out.settleInteger() : IS_MISMATCH;
+  return isInRange(out) ? out.normalizeInteger() : IS_MISMATCH;
 }
 
 function wholePartOfDecimal(decimal: Operand, out: Operand): Operand {

@@ -17,14 +17,14 @@ import {
   IS_MISMATCH,
   isLongDecimal,
   Operand,
-  refused,
+  operandError,
   TENS,
   TEXT,
   TIME,
 } from './operand.js';
 import type { TextArena } from './term-texts.js';
 import { checkedNanos } from './time-text.js';
-import { calculatedAs, typedTwin } from './typed-operands.js';
+import { calculatedAs, withMeaning } from './typed-operands.js';
 
 const INTEGER_ZERO = new Operand(INTEGER);
 
@@ -37,7 +37,7 @@ export function arithmetic(op: Arithmetic, left: Operand, right: Operand, out: O
   const second = right.typing!.meaning;
   if (first.kind === 'timeText' || first.kind !== second.kind || first.scale !== second.scale)
     return plainArithmetic(op, left.typing!.meant!, right.typing!.meant!, out, arena);
-  return addIntegers(left, -1, right, out) === out ? typedTwin(out, SPANS[first.scale]!) : IS_MISMATCH;
+  return addIntegers(left, -1, right, out) === out ? withMeaning(out, SPANS[first.scale]!) : IS_MISMATCH;
 }
 
 function isTypedTime({ typing }: Operand): boolean {
@@ -63,7 +63,9 @@ function plainArithmetic(op: Arithmetic, left: Operand, right: Operand, out: Ope
     out.rest = left.rest + sign * right.rest;
     return checkedNanos(left.kind === right.kind ? DURATION : TIME, out);
   }
-  return sign > 0 && left.kind === TEXT && right.kind === TEXT ? arena.join(left, right, out) : refused(left, right);
+  return sign > 0 && left.kind === TEXT && right.kind === TEXT
+    ? arena.join(left, right, out)
+    : operandError(left, right);
 }
 
 const DOUBLES = [new Operand(), new Operand()] as const;
@@ -102,7 +104,7 @@ function addIntegers(left: Operand, sign: number, right: Operand, out: Operand):
   const kept = sum - left.number;
   out.number = sum;
   out.rest = left.number - (sum - kept) + (added - kept) + left.rest + sign * right.rest;
-  return isInRange(out.settleInteger()) ? out : IS_MISMATCH;
+  return isInRange(out.normalizeInteger()) ? out : IS_MISMATCH;
 }
 
 /** Multiplies, divides or takes the remainder. */
@@ -113,7 +115,7 @@ function scaleInteger(op: Arithmetic, left: Operand, right: Operand, out: Operan
   out.number = op === 'multiply' ? a * b : op === 'divide' ? a / b : a % b;
   out.rest = 0;
   if (!isSafe(left) || !isSafe(right) || !isSafe(out)) return fromAtom(calculate(op, atomOf(left), atomOf(right)), out);
-  return op === 'divide' && a % b !== 0 ? asDouble(out) : out.settleInteger();
+  return op === 'divide' && a % b !== 0 ? asDouble(out) : out.normalizeInteger();
 }
 
 /** Implements `-a`, for a value without a logical type. */
@@ -121,7 +123,7 @@ export function negated(value: Operand, out: Operand, arena: TextArena): Operand
   if (value.kind === INTEGER) return addIntegers(INTEGER_ZERO, -1, value, out);
   if (value.kind === DECIMAL) return withDecimal('subtract', INTEGER_ZERO, value, out, arena);
   out.number = -value.number;
-  return value.kind === DOUBLE ? asDouble(out) : refused(value);
+  return value.kind === DOUBLE ? asDouble(out) : operandError(value);
 }
 
 export function asDouble(out: Operand): Operand {

@@ -38,7 +38,7 @@ export type Body = (...args: Operand[]) => Operand;
 
 const runs = new WeakMap<ValueTape, TermRun>();
 
-export function runOn(tape: ValueTape): TermRun {
+export function termRunFor(tape: ValueTape): TermRun {
   if (!runs.has(tape)) runs.set(tape, new TermRun(tape));
   return runs.get(tape)!;
 }
@@ -137,7 +137,7 @@ export class TermRun {
 
   equals(left: Operand, right: Operand): boolean {
     const isDeep = left.kind >= LIST && left.kind === right.kind;
-    return (!isDeep || (this.spendOn(left, 0) && this.spendOn(right, 0))) && this.isEqual(left, right, 0);
+    return (!isDeep || (this.spendDeepSize(left, 0) && this.spendDeepSize(right, 0))) && this.isEqual(left, right, 0);
   }
 
   /** Returns the cell of an object's member, or NOWHERE. An enum is sought by its name, and then by its number. */
@@ -169,7 +169,7 @@ export class TermRun {
   }
 
   /** Spends the size of a value and of all keys and values in it. */
-  spendOn(value: Operand, depth: number): boolean {
+  spendDeepSize(value: Operand, depth: number): boolean {
     if (!this.spend(sizeWork(value))) return false;
     if (value.kind < LIST) return true;
     const cells = this.cellsOf(value);
@@ -177,7 +177,7 @@ export class TermRun {
     for (let entryIndex = 0; entryIndex < value.entries; entryIndex++) {
       const cell = cells.entry(value, entryIndex);
       if (value.kind === OBJECT) this.spend(sizeWork(cells.keyOf(cell, this.scratchOperand(depth))));
-      if (!this.spendOn(cells.value(cell, this.scratchOperand(depth)), depth + 1)) return false;
+      if (!this.spendDeepSize(cells.value(cell, this.scratchOperand(depth)), depth + 1)) return false;
       this.arena.used = used;
     }
     return true;

@@ -74,22 +74,22 @@ export function hasSuffix({ bytes, start, end }: Operand, part: Operand): boolea
 }
 
 /** The reusable failure table of the Knuth–Morris–Pratt search. A longer substring allocates its own. */
-const SHORTER = new Int32Array(4096);
+const FAILURE_TABLE = new Int32Array(4096);
 
 /** Searches in linear time like `LiteralSearch`, but for a part that may differ in every call. */
 export function hasPart(text: Operand, { bytes, start, end }: Operand): boolean {
   const length = end - start;
   if (length > text.end - text.start) return false;
-  const shorter = length < SHORTER.length ? SHORTER : new Int32Array(length + 1);
+  const failure = length < FAILURE_TABLE.length ? FAILURE_TABLE : new Int32Array(length + 1);
   for (let at = 1, matched = 0; at < length; at++) {
-    while (matched > 0 && bytes[start + at] !== bytes[start + matched]) matched = shorter[matched]!;
+    while (matched > 0 && bytes[start + at] !== bytes[start + matched]) matched = failure[matched]!;
     if (bytes[start + at] === bytes[start + matched]) matched += 1;
-    shorter[at + 1] = matched;
+    failure[at + 1] = matched;
   }
   let matched = 0;
   for (let at = text.start; at < text.end && matched < length; at++) {
     const byte = text.bytes[at];
-    while (matched > 0 && byte !== bytes[start + matched]) matched = shorter[matched]!;
+    while (matched > 0 && byte !== bytes[start + matched]) matched = failure[matched]!;
     if (byte === bytes[start + matched]) matched += 1;
   }
   return matched === length;

@@ -21,8 +21,8 @@ import { callWork, patternWork } from '../../term-work.js';
 import type { Term, TermOf } from '../../term.js';
 import { FAST_BODIES } from './fast-bodies.js';
 import { declaredOrder } from './json-text.js';
-import { finish, joined, keep, nextCell, put, putKey } from './made-containers.js';
-import { obviousBody } from './obvious-body.js';
+import { finish, joined, putBounded, nextCell, put, putKey } from './made-containers.js';
+import { referenceBody } from './obvious-body.js';
 import {
   ABSENT,
   areAlike,
@@ -41,7 +41,7 @@ import {
   OBJECT,
   Operand,
   orderOf,
-  refused,
+  operandError,
   TEXT,
   YES,
 } from './operand.js';
@@ -127,7 +127,7 @@ export class TermCompiler {
       case 'matches_computed':
         return this.binary(term.of, term.pattern, (text, pattern) => matchesComputed(run, this.regex, text, pattern));
       case 'not':
-        return this.unary(term.of, (of) => (of.kind === BOOLEAN ? booleanOf(of === NO) : refused(of)));
+        return this.unary(term.of, (of) => (of.kind === BOOLEAN ? booleanOf(of === NO) : operandError(of)));
       case 'and':
       case 'or':
         return this.junction(term.operands, booleanOf(term.term === 'or'));
@@ -164,7 +164,7 @@ export class TermCompiler {
   private call(term: TermOf<'call'>, out: Operand): CompiledTerm {
     const { run } = this;
     const { args } = term;
-    const body = (FAST_BODIES.get(term.callee.name) ?? obviousBody)(run, out, term);
+    const body = (FAST_BODIES.get(term.callee.name) ?? referenceBody)(run, out, term);
     if (args.length === 1) return this.unary(args[0]!, body);
     if (args.length === 2) return this.binary(args[0]!, args[1]!, body);
     const terms = args.map((arg) => this.compile(arg));
@@ -203,7 +203,7 @@ export class TermCompiler {
         const cell = nextCell(run);
         const given = run.counted(terms[at]!());
         const key = given.kind === LIST ? byName(given) : (given.typing?.plain ?? given);
-        if (key.kind !== TEXT && key.kind !== INTEGER && key.kind !== BOOLEAN) return refused(key);
+        if (key.kind !== TEXT && key.kind !== INTEGER && key.kind !== BOOLEAN) return operandError(key);
         putKey(run, cell, key);
         const value = run.counted(terms[at + 1]!());
         if (value.kind >= ABSENT) return value;
@@ -241,10 +241,10 @@ export class TermCompiler {
     const term = this.compile(of);
     return this.unary(item, (value) => {
       const holder = holderOf(run.countedWrapped(term()), value);
-      if (holder.kind < LIST || holder.kind >= ABSENT) return refused(holder);
+      if (holder.kind < LIST || holder.kind >= ABSENT) return operandError(holder);
       if (holder.kind === LIST) return booleanOf(run.contains(holder, value));
       const key = byName(value);
-      return key.kind === NULL || key.kind >= LIST ? refused(key) : booleanOf(run.contains(holder, value));
+      return key.kind === NULL || key.kind >= LIST ? operandError(key) : booleanOf(run.contains(holder, value));
     });
   }
 
@@ -269,7 +269,7 @@ export class TermCompiler {
     const bytesMax = this.regex.subjectBytesMax ?? subjectBytesMaxOf(pattern);
     return this.unary(of, (text) => {
       const { kind, bytes, start, end } = byName(text);
-      if (kind !== TEXT) return refused(text);
+      if (kind !== TEXT) return operandError(text);
       if (end - start > bytesMax || !run.spend(patternWork(end - start, bytesMax) | 0)) return IS_TOO_LARGE;
       return booleanOf(regex.search(bytes, start, end));
     });
@@ -294,7 +294,7 @@ export class TermCompiler {
     const yes = this.compile(ifTrue);
     const no = this.compile(ifFalse);
     return this.unary(condition, (holds) =>
-      holds.kind === BOOLEAN ? run.countedWrapped(holds === YES ? yes() : no()) : refused(holds),
+      holds.kind === BOOLEAN ? run.countedWrapped(holds === YES ? yes() : no()) : operandError(holds),
     );
   }
 
@@ -306,7 +306,7 @@ export class TermCompiler {
     const decisive = isCounting ? null : booleanOf(quantifier === 'exists');
     const stopsAt = isCounting ? MISMATCH : FAULT_TOO_LARGE;
     return this.unary(of, (container) => {
-      if (container.kind < LIST) return refused(container);
+      if (container.kind < LIST) return operandError(container);
       loop.range = container;
       let result = booleanOf(decisive === NO);
       let count = 0;
@@ -326,7 +326,7 @@ export class TermCompiler {
     const element = this.variables[level]!;
     const body = this.compile(where);
     return this.unary(of, (container) => {
-      if (container.kind < LIST) return refused(container);
+      if (container.kind < LIST) return operandError(container);
       const order = declaredOrder(run.cellsOf(container), container);
       // The decoder didn't keep the order of the members. Fault, so that the caller evaluates the original record.
       if (order === 'lost') return IS_TOO_LARGE;
@@ -340,7 +340,7 @@ export class TermCompiler {
         const cell = nextCell(run);
         const value = run.counted(collector === 'filter' ? element() : body());
         if (value.kind >= ABSENT) return value;
-        if (!(collector === 'filter' ? keep : put)(run, cell, value)) return IS_TOO_LARGE;
+        if (!(collector === 'filter' ? putBounded : put)(run, cell, value)) return IS_TOO_LARGE;
       }
       return finish(run, list, LIST, out);
     });
@@ -366,13 +366,13 @@ function conditionOf(run: TermRun, term: CompiledTerm): Operand {
   const { count } = run.embedded.tape;
   const result = run.counted(term());
   run.embedded.truncate(count);
-  return result.kind === BOOLEAN ? result : refused(result);
+  return result.kind === BOOLEAN ? result : operandError(result);
 }
 
 /** Allocates. */
 function matchesComputed(run: TermRun, regex: RegexEngine, subject: Operand, written: Operand): Operand {
   const [text, pattern] = [byName(subject), byName(written)];
-  if (text.kind !== TEXT || pattern.kind !== TEXT) return refused(text, pattern);
+  if (text.kind !== TEXT || pattern.kind !== TEXT) return operandError(text, pattern);
   try {
     run.patterns ??= new ComputedPatterns(regex, run.spendOrThrow);
     const isFound = run.patterns.search(pattern.toConstant() as string, text.bytes.subarray(text.start, text.end));
@@ -390,7 +390,7 @@ function relationOf(run: TermRun, relation: Relation): Binary {
   return (first, second) => {
     const left = comparedAs(first, second);
     const right = comparedAs(second, first);
-    if (!areAlike(left, right) || left.kind === NULL || left.kind >= LIST) return refused(left, right);
+    if (!areAlike(left, right) || left.kind === NULL || left.kind >= LIST) return operandError(left, right);
     return booleanOf(truthOfOrder(op, orderOf(left, right)) === MATCH);
   };
 }

@@ -22,7 +22,7 @@ const DURATION_RANGE = RANGES.duration.map((nanos) => new Operand().setConstant(
 
 /** Normalizes `out` as a time or duration. Returns a mismatch if it is out of range. */
 export function checkedNanos(kind: number, out: Operand): Operand {
-  return isBeyondRange(out.settleNanos(kind)) ? IS_MISMATCH : out;
+  return isBeyondRange(out.normalizeNanos(kind)) ? IS_MISMATCH : out;
 }
 
 /** True for a time or duration outside CEL's range. */
@@ -98,7 +98,7 @@ export function readDuration({ bytes, start, end }: Operand, out: Operand): Oper
   const sign = bytes[start] === MINUS ? -1 : 1;
   let at = sign < 0 || bytes[start] === PLUS ? start + 1 : start;
   out.number = out.rest = 0;
-  if (at === end - 1 && bytes[at] === ZERO) return out.settleNanos(DURATION);
+  if (at === end - 1 && bytes[at] === ZERO) return out.normalizeNanos(DURATION);
   do {
     const point = digitsEnd(bytes, at, end);
     const unit = point < end && bytes[point] === POINT ? digitsEnd(bytes, point + 1, end) : point;
@@ -114,7 +114,7 @@ export function readDuration({ bytes, start, end }: Operand, out: Operand): Oper
       out.number += sign * whole * UNIT_SECONDS[letter]!;
       out.rest += sign * fraction * UNIT_SECONDS[letter]!;
     } else return IS_MISMATCH;
-    out.settleNanos(DURATION);
+    out.normalizeNanos(DURATION);
     at = unit + (perSecond > 0 ? 2 : 1);
   } while (at < end);
   return checkedNanos(DURATION, out);

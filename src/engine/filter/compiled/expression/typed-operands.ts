@@ -52,20 +52,20 @@ export function hasName(meaning: Meaning, bytes: Uint8Array, start: number, end:
 }
 
 /** Returns a typed copy of `plain`. A scalar gets its logical value here; for a container, the caller sets it. */
-export function typedTwin(plain: Operand, meaning: Meaning): Operand {
-  const twin = (plain.twin ??= new Operand());
-  const typing = (twin.typing ??= new Typing(plain, meaning));
-  twin.kind = plain.kind;
-  twin.number = plain.number;
-  twin.rest = plain.rest;
-  twin.cell = plain.cell;
-  twin.isEmbedded = plain.isEmbedded;
-  twin.entries = plain.entries;
+export function withMeaning(plain: Operand, meaning: Meaning): Operand {
+  const typed = (plain.typedCopy ??= new Operand());
+  const typing = (typed.typing ??= new Typing(plain, meaning));
+  typed.kind = plain.kind;
+  typed.number = plain.number;
+  typed.rest = plain.rest;
+  typed.cell = plain.cell;
+  typed.isEmbedded = plain.isEmbedded;
+  typed.entries = plain.entries;
   typing.meaning = meaning;
   typing.inner = null;
-  if (plain.kind === TEXT) twin.setBytes(TEXT, plain.bytes, plain.start, plain.end);
+  if (plain.kind === TEXT) typed.setBytes(TEXT, plain.bytes, plain.start, plain.end);
   typing.meant = meantOfScalar(plain, meaning, typing.meantOut);
-  return twin;
+  return typed;
 }
 
 const FLOAT = new Float64Array(1);
@@ -94,7 +94,7 @@ function nanosOfCount({ number, rest }: Operand, { kind, scale }: Meaning, out: 
   out.kind = kind === 'time' ? TIME : DURATION;
   out.number = scale === 0 ? number * DAY_SECONDS : Math.round((number - units) / perSecond);
   out.rest = (units + rest) * (NANOS_PER_SECOND / perSecond);
-  if (Math.abs(out.number) <= EXACT_SECONDS_MAX) return out.settleNanos(out.kind);
+  if (Math.abs(out.number) <= EXACT_SECONDS_MAX) return out.normalizeNanos(out.kind);
   // Such a time is only ever compared. The count itself lies beyond all other times, and orders exactly.
   out.number = number;
   out.rest = rest;

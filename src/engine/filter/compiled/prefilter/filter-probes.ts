@@ -125,7 +125,7 @@ export class FilterProbes {
    * True if a fault on the current record is to be ignored, because a prefilter could have skipped the record. This
    * keeps the result the same whether or not a prefilter ran, and whichever clauses it chose.
    */
-  excuses(fault: Reason): boolean {
+  mayIgnoreFault(fault: Reason): boolean {
     const { bytes, payloadStart, payloadEnd, headersStart, headersEnd } = this.record;
     if (payloadEnd - payloadStart > this.payloadBytesMax) return false;
     const format = this.format();

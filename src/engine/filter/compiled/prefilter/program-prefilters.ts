@@ -63,9 +63,9 @@ export class ProgramPrefilters {
    * True if `fault`, such as malformed JSON, is to be ignored for the current record: the filter has `validate:
    * "candidates"`, and the record lacks bytes that every match needs, so a prefilter could have skipped it.
    */
-  excuses(filter: number, fault: Reason): boolean {
+  mayIgnoreFault(filter: number, fault: Reason): boolean {
     if (this.filters[filter]!.validate !== 'candidates' || !isDataFault(fault) || fault === SCHEMA_PENDING)
       return false;
-    return this.probesOf(filter)?.excuses(fault) === true;
+    return this.probesOf(filter)?.mayIgnoreFault(fault) === true;
   }
 }

@@ -32,7 +32,7 @@ const COMPARABLE: Readonly<Record<string, readonly ShapeType[]>> = {
 };
 
 /** The extra type that each logical type can be compared with. For example, an enum also compares with a string. */
-const MEANT: Partial<Record<Meaning['kind'], ShapeType>> = {
+const LOGICAL_TYPES: Partial<Record<Meaning['kind'], ShapeType>> = {
   decimal: 'double',
   Decimal: 'double',
   enum: 'string',
@@ -279,7 +279,7 @@ class SchemaCheck {
   }
 
   private mayBe(path: Path, types: readonly ShapeType[]): boolean {
-    if (this.meaningsAt(path).some(({ kind }) => types.some((type) => type === MEANT[kind]))) return true;
+    if (this.meaningsAt(path).some(({ kind }) => types.some((type) => type === LOGICAL_TYPES[kind]))) return true;
     return this.shapesAt(path).some((shape) =>
       shape.kind === 'value' ? types.some((type) => shape.types.has(type)) : shape.kind === 'open',
     );

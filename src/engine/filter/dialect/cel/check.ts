@@ -99,12 +99,12 @@ class Check {
   }
 
   /** Returns the node's types, of which at least one is wanted. */
-  expect(node: CelNode, wanted: Types, user: string): Types {
+  expect(node: CelNode, wanted: Types, operationName: string): Types {
     const types = this.typesOf(node);
     if (types.some((type) => wanted.includes(type))) return types;
     const example = wanted === CONDITION ? ' such as `mode == "safe"`' : '';
     const hint = isBytes(node) && wanted.includes('a string') ? ' Read their text with `string(…)`.' : '';
-    const detail = `${user} needs ${wanted.join(', ')}${example}, but this is ${nameOf(types)}.${hint}`;
+    const detail = `${operationName} needs ${wanted.join(', ')}${example}, but this is ${nameOf(types)}.${hint}`;
     return this.refuseAt(node.start, detail);
   }
 
@@ -174,8 +174,8 @@ class Check {
   }
 
   /** `record.key` is typed as a text, but it is allowed here too, as in `record.key.id`. */
-  private expectContainer(node: CelNode, user: string): void {
-    this.expect(node, isRecordKey(node) ? TEXT : CONTAINER, user);
+  private expectContainer(node: CelNode, operationName: string): void {
+    this.expect(node, isRecordKey(node) ? TEXT : CONTAINER, operationName);
   }
 
   private member(of: CelNode, key: CelNode): Types {
@@ -206,7 +206,7 @@ class Check {
   private call(node: NodeOf<'call'>): Types {
     const { name, args } = node;
     const [first, second, third] = args as [CelNode, CelNode, CelNode];
-    const user = `\`${name}\``;
+    const operationName = `\`${name}\``;
     this.typeNames(equatedBy(node));
     this.ipComparison(node);
     if (name in RELATIONS) return this.comparison(node, this.compared(first), this.compared(second));
@@ -215,7 +215,7 @@ class Check {
       case '&&':
       case '||':
       case '!':
-        for (const arg of args) this.expect(arg, CONDITION, user);
+        for (const arg of args) this.expect(arg, CONDITION, operationName);
         return CONDITION;
       case '?:':
         this.expect(first, CONDITION, '`?`');
@@ -281,13 +281,15 @@ class Check {
 
   private arithmetic(node: NodeOf<'call'>, left: Types, right: Types): Types {
     const rule = (a: Atom, b: Atom): Atom | undefined => calculate(ARITHMETIC[node.name]!, a, b);
-    if (node.joins !== true) return this.tried(node, left, right, rule);
+    if (node.joins !== true) return this.inferResultTypes(node, left, right, rule);
     // When joined with bytes, a text is taken as bytes.
     if (isBytes(node))
-      return this.tried(node, asText(left), asText(right), rule).map((type) => (type === 'a string' ? 'bytes' : type));
+      return this.inferResultTypes(node, asText(left), asText(right), rule).map((type) =>
+        type === 'a string' ? 'bytes' : type,
+      );
     const areMaps = node.args.some((arg) => shapeOf(arg) === 'map');
     const joined = JOINED.filter((type) => !areMaps && left.includes(type) && right.includes(type));
-    return this.tried(node, left, right, rule, joined);
+    return this.inferResultTypes(node, left, right, rule, joined);
   }
 
   /** Checks a call against the overloads of its function, and returns what those that fit it give. */
@@ -354,12 +356,12 @@ class Check {
   /** Values of different types are simply unequal. But a time against a text or a plain field is always a mistake. */
   private relation(node: NodeOf<'call'>, left: Types, right: Types): Types {
     if (/^[<>]/.test(node.name) || isTemporal(left) || isTemporal(right))
-      this.tried(node, asText(left), asText(right), orderAtoms);
+      this.inferResultTypes(node, asText(left), asText(right), orderAtoms);
     return CONDITION;
   }
 
   /** Returns the types that an operator's rule gives for samples of these types, and `more`. Refuses if there are none. */
-  private tried(
+  private inferResultTypes(
     node: NodeOf<'call'>,
     left: Types,
     right: Types,

@@ -12,7 +12,7 @@ import { compileLaser } from '../laser/compile.js';
 import { netText } from '../net/build.js';
 import { compileNet } from '../net/compile.js';
 import { compileCel } from './compile.js';
-import { writtenIn } from './convert-from-cel.js';
+import { translateTo } from './convert-from-cel.js';
 import { expressionOf } from './convert-to-cel.js';
 import { III_TARGET } from './convert-to-iii.js';
 import { LASER_TARGET } from './convert-to-laser.js';
@@ -24,14 +24,14 @@ const HEADERS_NOTE = '`net` ignores headers, while CEL rejects a record whose `a
 
 /** The conversions from an expression, by the name of the other language. */
 export const FROM_CEL: Readonly<Record<string, ConvertFilter>> = {
-  laser: fromCel(compileLaser, (text) => laserText({ expr: writtenIn(LASER_TARGET, text), codec: 'json' }), [
+  laser: fromCel(compileLaser, (text) => laserText({ expr: translateTo(LASER_TARGET, text), codec: 'json' }), [
     'The filter names the codec `json` and the fault policy `stop`. Change them there if you need others.',
   ]),
-  net: fromCel(compileNet, (text) => netText(writtenIn(NET_TARGET, text)), [
+  net: fromCel(compileNet, (text) => netText(translateTo(NET_TARGET, text)), [
     'Run it with `fault_policy: stop` to keep the default of CEL.',
     HEADERS_NOTE,
   ]),
-  iii: fromCel(compileIii, (text) => JSON.stringify(writtenIn(III_TARGET, text)), [
+  iii: fromCel(compileIii, (text) => JSON.stringify(translateTo(III_TARGET, text)), [
     'Run it with `document: input`, which is --document input on the command line.',
   ]),
 };

@@ -51,7 +51,7 @@ export interface TargetDialect<Written> {
 const ONE_FIELD = 'Only tests of one field or header against literals can be converted.';
 
 /** Writes a valid expression in the target's language, or refuses its first part that has no exact form there. */
-export function writtenIn<Written>(target: TargetDialect<Written>, text: string): Written {
+export function translateTo<Written>(target: TargetDialect<Written>, text: string): Written {
   const refuseAt = refuseIn(text);
   return new Translation(target, refuseAt).condition(parseCel(text, refuseAt), true);
 }

@@ -46,17 +46,19 @@ const METHODS = { prefix: 'startsWith', suffix: 'endsWith', contains: 'contains'
 
 /** Returns the expression, or refuses the first test that has no exact form. */
 export function expressionOf(root: Predicate): string {
-  return partText(written(root, true, 0));
+  return partText(translateNode(root, true, 0));
 }
 
 /** Returns CEL that is true exactly if the node matches (`wanted`) or gives no match. `level` counts outer `some`s. */
-function written(node: Predicate, wanted: boolean, level: number): CelPart {
+function translateNode(node: Predicate, wanted: boolean, level: number): CelPart {
   switch (node.node) {
     case 'all':
     case 'any':
-      return ((node.node === 'all') === wanted ? and : or)(...node.children.map((one) => written(one, wanted, level)));
+      return ((node.node === 'all') === wanted ? and : or)(
+        ...node.children.map((one) => translateNode(one, wanted, level)),
+      );
     case 'not':
-      return written(node.child, !wanted, level);
+      return translateNode(node.child, !wanted, level);
     case 'constant':
       return String(node.truth === (wanted ? MATCH : NO_MATCH));
     case 'expression':
@@ -137,7 +139,7 @@ function stepped(leaf: Leaf, start: ValueAddress, steps: readonly Step[]): reado
 /** Converts `some`. It needs a test for a list, because CEL's `exists` and `all` also loop over an object's keys. */
 function elements({ where }: SomeLeaf, value: string, wanted: boolean, level: number): CelPart {
   if (where === null) return wanted ? hasElements(value) : or(`size(${value}) == 0`, isOtherThan('list', value));
-  const test = `${variable(level + 1)}, ${partText(written(where, wanted, level + 1))}`;
+  const test = `${variable(level + 1)}, ${partText(translateNode(where, wanted, level + 1))}`;
   return wanted
     ? and(`${value}.exists(${test})`, hasElements(value))
     : or(`${value}.all(${test})`, isOtherThan('list', value));

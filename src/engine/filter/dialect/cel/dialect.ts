@@ -12,7 +12,7 @@ import { fieldText, literalText } from './canonical.js';
 import { CEL_OPTIONS, compileCel } from './compile.js';
 import { FROM_CEL } from './conversions.js';
 import { fieldOf, nestedFieldOf } from './field-paths.js';
-import { withoutHabits } from './hints/habits.js';
+import { rewriteForeignSyntax } from './hints/habits.js';
 import { PAYLOAD_NAMES } from './hints/other-names.js';
 import { suspectsOf } from './hints/suspects.js';
 import { TENANCY } from './tenancy.js';
@@ -39,6 +39,6 @@ export const cel: Dialect = {
 
 function meantField(text: string): { root: string; path: Path } | undefined {
   const [first, ...rest] = text.split('.');
-  const meant = withoutHabits(PAYLOAD_NAMES.has(first) ? ['record.value', ...rest].join('.') : text);
+  const meant = rewriteForeignSyntax(PAYLOAD_NAMES.has(first) ? ['record.value', ...rest].join('.') : text);
   return meant === undefined ? undefined : fieldOf(meant);
 }

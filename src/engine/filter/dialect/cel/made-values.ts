@@ -42,9 +42,9 @@ export function isMade(node: CelNode): boolean {
 }
 
 /** Marks a `+`, and each `+` nested in it, as allowed to join lists and bytes. Any other node stays as it is. */
-export function joining(node: CelNode): CelNode {
+export function markAsJoin(node: CelNode): CelNode {
   if (node.kind !== 'call' || node.name !== '+' || node.joins === true) return node;
-  return { ...node, joins: true, args: node.args.map(joining) };
+  return { ...node, joins: true, args: node.args.map(markAsJoin) };
 }
 
 /** The arguments that a call passes on, alone or joined. */

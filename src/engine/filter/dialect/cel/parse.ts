@@ -17,7 +17,7 @@ import { TYPE_NAMES } from '../../functions/type-names.js';
 import { INT_MIN, UINT_MAX } from '../../term-values.js';
 import { shown } from '../filter-reader.js';
 import { insteadOf } from './hints/other-functions.js';
-import { isBytes, isMade, joining } from './made-values.js';
+import { isBytes, isMade, markAsJoin } from './made-values.js';
 import { type Optional, OptionalRewriter } from './optionals.js';
 import { type Token, tokensOf } from './tokens.js';
 import {
@@ -169,14 +169,14 @@ class TreeBuilder {
     if (name === '[]') {
       return this.step(call.args[0]!, index, depth, (of) => {
         const key = this.node(call.args[1]!, depth + 1);
-        return { kind: 'member', of: joining(of), key, ...this.textSpan(index, [of, key]) };
+        return { kind: 'member', of: markAsJoin(of), key, ...this.textSpan(index, [of, key]) };
       });
     }
     const operands = name === '&&' || name === '||' ? chainOf(call) : call.args;
     const args = operands.map((operand) => this.node(operand, depth + 1));
     const textSpan = this.textSpan(index, args);
     const node: CelNode = { kind: 'call', name, args: operandsOf(name, args), ...textSpan };
-    return name === '+' && args.some(isMade) ? joining(node) : node;
+    return name === '+' && args.some(isMade) ? markAsJoin(node) : node;
   }
 
   private call({ target, args: given }: Part<'callExpr'>, first: number, depth: number): CelNode | Optional {
@@ -208,7 +208,7 @@ class TreeBuilder {
     if (quantifier === undefined) {
       const all = [...args, ...given.map((arg) => this.node(arg, below))].map((arg, at) => {
         const types = parametersAt(declared.overloads, at).flatMap((parameter) => parameter.types);
-        return types.length > 0 && types.every((type) => type === 'a list or an object') ? joining(arg) : arg;
+        return types.length > 0 && types.every((type) => type === 'a list or an object') ? markAsJoin(arg) : arg;
       });
       return { kind: 'call', name, args: all, isMethod, ...textSpan };
     }
@@ -256,7 +256,7 @@ class TreeBuilder {
     const level = this.variables.push({ name: variable, isMade: isMade(of) }) - 1;
     const where = this.node(body, depth);
     this.variables.pop();
-    return { kind: 'loop', quantifier, variable, level, of: joining(of), where, ...textSpan };
+    return { kind: 'loop', quantifier, variable, level, of: markAsJoin(of), where, ...textSpan };
   }
 
   /**
@@ -295,11 +295,11 @@ function operandsOf(name: string, args: readonly CelNode[]): readonly CelNode[] 
   const [left, right] = args as [CelNode, CelNode];
   if (name === 'in') {
     const isOfTypes = isTypeCall(left) && right.kind === 'list';
-    return [left, isOfTypes ? { ...right, items: right.items.map(asTypeName) } : joining(right)];
+    return [left, isOfTypes ? { ...right, items: right.items.map(asTypeName) } : markAsJoin(right)];
   }
   if (name !== '==' && name !== '!=') return args;
   if (args.some(isTypeCall)) return args.map(asTypeName);
-  return args.some((arg) => isMade(arg) && !isBytes(arg)) ? args.map(joining) : args;
+  return args.some((arg) => isMade(arg) && !isBytes(arg)) ? args.map(markAsJoin) : args;
 }
 
 /** Turns a name such as `int` or `list` into a type. Unless it is compared with `type(…)`, such a name is a field. */

@@ -14,7 +14,7 @@ import { canonicalText } from './canonical.js';
 import { type Elements, pathIn } from './check-schemas.js';
 import { FIX_LENGTH_MAX } from './hints/habits.js';
 import { type CelNode, childrenOf, equatedBy, type NodeOf, textOf, unfiltered } from './tree.js';
-import { absenceOf, type CelWarning, isNamed, ROWS, soughtFields } from './warn.js';
+import { absenceOf, type CelWarning, isNamed, DEBEZIUM_ROW_FIELDS, soughtFields } from './warn.js';
 
 const DATE_AND_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:[.,]\d+)?)?(Z|[+-]\d\d:?\d\d)?$/i;
 
@@ -115,7 +115,7 @@ function nullHint(
   if (test.kind !== 'call' || test.name === '!=') return undefined;
   if (!equatedBy(test).some((other) => other.kind === 'literal' && other.value === null)) return undefined;
   // Debezium writes both rows and all of their columns, even those that are null.
-  if (levelsOf(field).some(({ key }) => ROWS.includes(textOf(key)))) return undefined;
+  if (levelsOf(field).some(({ key }) => DEBEZIUM_ROW_FIELDS.includes(textOf(key)))) return undefined;
   if (shapes.length > 0 && shapes.every((shape) => shape.kind !== 'closed-missing' && shape.isNeverMissing))
     return undefined;
   const write = (node: CelNode): string => canonicalText(node, variables);

@@ -36,7 +36,7 @@ import {
  */
 const CONTRADICTION_ITEMS_MAX = 256;
 
-export const ROWS: readonly unknown[] = [DEBEZIUM.row, DEBEZIUM.oldRow];
+export const DEBEZIUM_ROW_FIELDS: readonly unknown[] = [DEBEZIUM.row, DEBEZIUM.oldRow];
 
 /** A warning at a UTF-16 index of the text. */
 export interface CelWarning {
@@ -88,7 +88,7 @@ export function isNamed(node: CelNode): node is NodeOf<'member'> {
 export function absenceOf(field: CelNode, write: (node: CelNode) => string = quoted): string {
   const tests: string[] = [];
   for (let at = field; isNamed(at); at = at.of) {
-    const isRow = at !== field && ROWS.includes(textOf(at.key));
+    const isRow = at !== field && DEBEZIUM_ROW_FIELDS.includes(textOf(at.key));
     if (isRow) return `${write(at)} != null && ${tests.length > 1 ? `(${tests.join(' || ')})` : tests[0]}`;
     tests.unshift(`!has(${write(at)})`);
   }
@@ -218,7 +218,7 @@ class MistakeWalk {
   private nestedHas(field: NodeOf<'member'>, isNegated: boolean, followsNot: boolean): void {
     const { of } = field;
     if (!isNamed(of) || this.sought.has(canonicalText(of)) || (!isNegated && of.of.kind !== 'member')) return;
-    if (ROWS.includes(textOf(of.key)) && this.isNullTested(of)) return;
+    if (DEBEZIUM_ROW_FIELDS.includes(textOf(of.key)) && this.isNullTested(of)) return;
     const advice = followsNot
       ? `Write \`(${absenceOf(field)})\` in place of \`!has(${quoted(field)})\`.`
       : `Write \`has(${quoted(of)}) && has(${quoted(field)})\`.`;

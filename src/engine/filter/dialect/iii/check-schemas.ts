@@ -11,7 +11,7 @@ import { readJson } from '../../../../core/json/exact-json.js';
 import type { JsonNode } from '../../../../core/json/json-node.js';
 import { SCHEMA_BYTES_MAX } from '../../../../core/limits/limits.js';
 import { OPTION_FIELD, type FilterOptions, type FilterWarning } from '../compiled-filter.js';
-import { type FilterReader, nameOfKind, shown, type Spot } from '../filter-reader.js';
+import { type FilterReader, nameOfKind, shown, type JsonLocation } from '../filter-reader.js';
 import { nearKey } from '../nearest-word.js';
 import { ANY_ELEMENT, JsonSchema, type SchemaLookup } from './json-schema.js';
 import { segmentRange } from './parse-path.js';
@@ -104,7 +104,7 @@ class SchemaCheck {
   }
 
   /** The schema at the end of a path. */
-  private path(key: Spot, path: IiiPath, { schema, schemaNode }: Described): Described | undefined {
+  private path(key: JsonLocation, path: IiiPath, { schema, schemaNode }: Described): Described | undefined {
     const found = schema.follow(schemaNode, path.steps);
     if (found.kind === 'declared') return { schema, schemaNode: found.schema };
     // The root is the first segment.
@@ -124,7 +124,7 @@ class SchemaCheck {
   }
 
   /** The schema of the elements that an `$any` looks at. */
-  private element(any: Spot, { schema, schemaNode }: Described): Described | undefined {
+  private element(any: JsonLocation, { schema, schemaNode }: Described): Described | undefined {
     const found = schema.follow(schemaNode, [ANY_ELEMENT]);
     if (found.kind === 'declared') return { schema, schemaNode: found.schema };
     if (found.kind === 'impossible') {
@@ -136,7 +136,7 @@ class SchemaCheck {
   }
 
   private warn(
-    { pointer }: Spot,
+    { pointer }: JsonLocation,
     found: Exclude<SchemaLookup, { readonly kind: 'declared' | 'impossible' }>,
     lacking: string,
     undeclared: string,

@@ -14,7 +14,7 @@ import { compactText, iiiDigest, normalForm } from './canonical.js';
 import { checkSchemas, readRootSchemas, type RootSchemas } from './check-schemas.js';
 import { lowerIii } from './lower.js';
 import { parseIii } from './parse.js';
-import { beyondLanguage, refuseExcess, warnOfExcess } from './portable.js';
+import { findExceededLimits, refuseExcess, warnOfExcess } from './portable.js';
 import { validateIii } from './validate.js';
 import { warnIii, warnOfSmallerPayloads } from './warn.js';
 
@@ -59,7 +59,7 @@ function compileText(
   const isNormal = source === normal.text;
   if (sourceBytes > III_LIMITS.source_bytes_max && !isNormal) refuseLongSource(reader, sourceBytes);
   const { portable = false } = filterOptions;
-  const excesses = portable || seeksMistakes ? beyondLanguage(filter, isNormal ? null : sourceBytes) : [];
+  const excesses = portable || seeksMistakes ? findExceededLimits(filter, isNormal ? null : sourceBytes) : [];
   if (portable && excesses[0] !== undefined) refuseExcess(reader, excesses[0]);
   const ofSchemas = checkSchemas(reader, filter, schemas);
   const digest = iiiDigest(normal.text);

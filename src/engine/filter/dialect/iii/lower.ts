@@ -101,8 +101,8 @@ class Lowering {
       case 'not': {
         const child = this.filter(clause.filter, around);
         // Cancel double negations on elements, because `ELEMENT_WORK_MAX` only budgets for the leaves.
-        const isIdle = around.from === 'element' && child.node === 'not';
-        return [isIdle ? child.child : { node: 'not', child }];
+        const isDoubleNegation = around.from === 'element' && child.node === 'not';
+        return [isDoubleNegation ? child.child : { node: 'not', child }];
       }
       case 'path': {
         const source = this.sourceOf(clause.path);

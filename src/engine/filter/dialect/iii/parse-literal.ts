@@ -7,11 +7,11 @@
  */
 import { III_LIMITS } from '../../../../core/limits/limits.js';
 import type { JsonNumber } from '../../../../core/json/json-node.js';
-import { type FilterReader, shown, type Spot, textAt } from '../filter-reader.js';
+import { type FilterReader, shown, type JsonLocation, textAt } from '../filter-reader.js';
 import type { Literal } from '../../ir.js';
 
 /** Reads the literal at `spot`. Refuses repeated members, and values that no payload could equal. */
-export function readLiteral(reader: FilterReader, spot: Spot, depth = 0): Literal {
+export function readLiteral(reader: FilterReader, spot: JsonLocation, depth = 0): Literal {
   const { json } = spot;
   switch (json.kind) {
     case 'null':
@@ -40,7 +40,7 @@ export function readLiteral(reader: FilterReader, spot: Spot, depth = 0): Litera
   }
 }
 
-function deeper(reader: FilterReader, spot: Spot, depth: number): number {
+function deeper(reader: FilterReader, spot: JsonLocation, depth: number): number {
   const limit = III_LIMITS.literal_depth_max;
   const given = depth + 1;
   if (given > limit) {
@@ -49,7 +49,7 @@ function deeper(reader: FilterReader, spot: Spot, depth: number): number {
   return given;
 }
 
-function readNumber(reader: FilterReader, spot: Spot, json: JsonNumber): Literal {
+function readNumber(reader: FilterReader, spot: JsonLocation, json: JsonNumber): Literal {
   const digits = reader.document.sourceOf(json);
   const value = Number(digits);
   if (Math.abs(value) > III_LIMITS.number_max) {

@@ -6,13 +6,13 @@
  * anywhere else. Every other segment after the root is a plain key, even `@` or `$eq`.
  */
 import { III_LIMITS, PATH_INDEX_MAX } from '../../../../core/limits/limits.js';
-import { type FilterReader, shown, type Spot, textAt } from '../filter-reader.js';
+import { type FilterReader, shown, type JsonLocation, textAt } from '../filter-reader.js';
 import type { Step } from '../../ir.js';
 import { nearestWord } from '../nearest-word.js';
 import { ELEMENT, type IiiPath, type IiiRoot, ROOTS } from './tree.js';
 
 /** Parses a key of a filter as a path. `inElement` is true inside `$any`. */
-export function readPath(reader: FilterReader, key: Spot, inElement: boolean): IiiPath {
+export function readPath(reader: FilterReader, key: JsonLocation, inElement: boolean): IiiPath {
   const text = textAt(reader, key, 'A path');
   const [first, ...rest] = splitPath(reader, key, text);
   const limit = III_LIMITS.path_segments_max;
@@ -27,7 +27,7 @@ export function readPath(reader: FilterReader, key: Spot, inElement: boolean): I
 }
 
 /** Splits a path into one or more unescaped segments. Refuses empty segments. */
-function splitPath(reader: FilterReader, key: Spot, text: string): string[] {
+function splitPath(reader: FilterReader, key: JsonLocation, text: string): string[] {
   const segments: string[] = [];
   let segment = '';
   for (let at = 0; at <= text.length; at += 1) {
@@ -75,7 +75,7 @@ function stepOf(segment: string): Step {
   return { key: segment, index: index > PATH_INDEX_MAX ? -1 : index };
 }
 
-function refuseRoot(reader: FilterReader, key: Spot, root: string, inElement: boolean): never {
+function refuseRoot(reader: FilterReader, key: JsonLocation, root: string, inElement: boolean): never {
   if (inElement) {
     return reader.refuse(key, `Inside \`$any\` a path must start with \`@\` (the element), not \`${shown(root)}\`.`);
   }

@@ -11,7 +11,7 @@
  * The JSON reader's depth limit bounds the recursion.
  */
 import { III_LIMITS } from '../../../../core/limits/limits.js';
-import { type ObjectEntry, type FilterReader, nameOfKind, shown, type Spot, textAt } from '../filter-reader.js';
+import { type ObjectEntry, type FilterReader, nameOfKind, shown, type JsonLocation, textAt } from '../filter-reader.js';
 import type { Literal } from '../../ir.js';
 import { nearestWord } from '../nearest-word.js';
 import { readLiteral } from './parse-literal.js';
@@ -38,14 +38,14 @@ class Parser {
   }
 
   /** `inElement` is true inside `$any`, where paths start at the element. */
-  filter(spot: Spot, inElement: boolean): ParsedIiiFilter {
+  filter(spot: JsonLocation, inElement: boolean): ParsedIiiFilter {
     const clauses: IiiClause[] = [];
     this.collect(spot, inElement, clauses);
     return { spot, clauses };
   }
 
   /** Appends the clauses of a filter, flattening `$and`. */
-  private collect(filter: Spot, inElement: boolean, clauses: IiiClause[]): void {
+  private collect(filter: JsonLocation, inElement: boolean, clauses: IiiClause[]): void {
     for (const entry of this.reader.entries(filter, 'a filter')) {
       const { spot } = entry;
       const key = { json: entry.key, pointer: spot.pointer };
@@ -71,7 +71,7 @@ class Parser {
   }
 
   /** The members of `$and` or `$or`. */
-  private filters({ key, spot }: ObjectEntry): Spot[] {
+  private filters({ key, spot }: ObjectEntry): JsonLocation[] {
     const members = this.list(spot, key.value, 'filters');
     if (members.length === 0) {
       this.reader.refuse(spot, `\`${key.value}\` needs at least one filter.`, { limit: 1, given: 0 });
@@ -80,7 +80,7 @@ class Parser {
   }
 
   /** The operators of a path, or of an element; at least one. */
-  private operators(spot: Spot): IiiOperator[] {
+  private operators(spot: JsonLocation): IiiOperator[] {
     if (spot.json.kind !== 'object') {
       const detail = `Expected an object of operators, not ${nameOfKind(spot.json)}. To test equality, write \`{"$eq": …}\`.`;
       this.reader.refuse(spot, detail);
@@ -122,7 +122,7 @@ class Parser {
     }
   }
 
-  private items(spot: Spot, name: string): Literal[] {
+  private items(spot: JsonLocation, name: string): Literal[] {
     const items = this.list(spot, name, 'values');
     const limit = III_LIMITS.in_items_max;
     if (items.length > limit) {
@@ -132,7 +132,7 @@ class Parser {
     return items.map((item) => readLiteral(this.reader, item));
   }
 
-  private list(spot: Spot, name: string, what: string): Spot[] {
+  private list(spot: JsonLocation, name: string, what: string): JsonLocation[] {
     const { json, pointer } = spot;
     if (json.kind !== 'array') {
       return this.reader.refuse(spot, `\`${name}\` takes a list of ${what}, not ${nameOfKind(json)}.`);
@@ -141,7 +141,7 @@ class Parser {
   }
 
   /** Reads the operand of `$any`. The first key decides its form, and keys of the other form are refused. */
-  private elementCondition(spot: Spot): ElementCondition {
+  private elementCondition(spot: JsonLocation): ElementCondition {
     const first = spot.json.kind === 'object' ? spot.json.members[0]?.key.value : undefined;
     return OPERATORS.some((name) => name === first)
       ? { form: 'operators', operators: this.operators(spot) }

@@ -4,7 +4,7 @@
  */
 import type { JsonNode } from '../../../../core/json/json-node.js';
 import type { FilterWarning } from '../compiled-filter.js';
-import type { FilterReader, Spot } from '../filter-reader.js';
+import type { FilterReader, JsonLocation } from '../filter-reader.js';
 import type { ParsedIiiFilter, IiiOperator } from './tree.js';
 
 /** The limits that the language sets for every engine. Only those that are lower than `III_LIMITS` are here. */
@@ -37,12 +37,12 @@ const UNITS: Readonly<Record<LimitName, string>> = {
 /** An exceeded limit. `spot` locates the first part of the filter that exceeds it; `given` is the highest value. */
 export interface Excess {
   readonly name: LimitName;
-  readonly spot: Spot;
+  readonly spot: JsonLocation;
   readonly given: number;
 }
 
 /** Returns one entry for each exceeded limit. `sourceBytes` is null for a normal form, which may have any size. */
-export function beyondLanguage(filter: ParsedIiiFilter, sourceBytes: number | null): Excess[] {
+export function findExceededLimits(filter: ParsedIiiFilter, sourceBytes: number | null): Excess[] {
   const check = new PortabilityCheck();
   if (sourceBytes !== null) check.measure('sourceBytes', filter.spot, sourceBytes);
   check.filter(filter, 1);
@@ -68,7 +68,7 @@ class PortabilityCheck {
   readonly found = new Map<LimitName, Excess>();
   private operatorCount = 0;
 
-  measure(name: LimitName, spot: Spot, given: number): void {
+  measure(name: LimitName, spot: JsonLocation, given: number): void {
     const before = this.found.get(name);
     if (given <= (before?.given ?? III_LANGUAGE_LIMITS[name])) return;
     this.found.set(name, { name, spot: before?.spot ?? spot, given });

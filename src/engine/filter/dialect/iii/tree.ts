@@ -3,10 +3,10 @@
  * docs/contract/iii-filter.md §3).
  *
  * There is no node for `$and`: its clauses are merged into the enclosing filter, as the limits and the canonical text
- * treat them. Literals use the types of `ir.ts`. A `Spot` is a node of the filter's JSON with its JSON Pointer; it
+ * treat them. Literals use the types of `ir.ts`. A `JsonLocation` is a node of the filter's JSON with its JSON Pointer; it
  * keeps the spelling of a literal for the canonical text.
  */
-import type { Spot } from '../filter-reader.js';
+import type { JsonLocation } from '../filter-reader.js';
 import type { Literal, Step } from '../../ir.js';
 
 /** Where a path may start in a document. */
@@ -45,7 +45,7 @@ export interface IiiPath {
 export type CompareName = Exclude<(typeof OPERATORS)[number], '$exists' | '$any'>;
 
 /** One condition on a value; `spot` is its operand. */
-export type IiiOperator = { readonly spot: Spot } & (
+export type IiiOperator = { readonly spot: JsonLocation } & (
   | { readonly name: CompareName; readonly literals: readonly Literal[] }
   | { readonly name: '$exists'; readonly wanted: boolean }
   | { readonly name: '$any'; readonly where: ElementCondition }
@@ -57,7 +57,7 @@ export type ElementCondition =
   | { readonly form: 'filter'; readonly filter: ParsedIiiFilter };
 
 /** One entry of a filter. `key` is its name, `spot` its value. */
-export type IiiClause = { readonly key: Spot; readonly spot: Spot } & (
+export type IiiClause = { readonly key: JsonLocation; readonly spot: JsonLocation } & (
   | { readonly node: 'path'; readonly path: IiiPath; readonly operators: readonly IiiOperator[] }
   | { readonly node: 'or'; readonly filters: readonly ParsedIiiFilter[] }
   | { readonly node: 'not'; readonly filter: ParsedIiiFilter }
@@ -65,6 +65,6 @@ export type IiiClause = { readonly key: Spot; readonly spot: Spot } & (
 
 /** A filter matches if all its clauses do, so an empty one matches everything. */
 export interface ParsedIiiFilter {
-  readonly spot: Spot;
+  readonly spot: JsonLocation;
   readonly clauses: readonly IiiClause[];
 }

@@ -5,7 +5,7 @@
  * `parse.ts` checks the limits on single parts, and `compile.ts` the limit on the text.
  */
 import { III_LIMITS } from '../../../../core/limits/limits.js';
-import type { FilterReader, Spot } from '../filter-reader.js';
+import type { FilterReader, JsonLocation } from '../filter-reader.js';
 import type { ParsedIiiFilter, IiiOperator } from './tree.js';
 
 /** Refuses the filter if it nests too deeply or has too many nodes. */
@@ -45,13 +45,13 @@ class Validation {
     }
   }
 
-  private enter(spot: Spot, given: number): void {
+  private enter(spot: JsonLocation, given: number): void {
     const limit = III_LIMITS.depth_max;
     if (given <= limit) return;
     this.reader.refuse(spot, `A filter may nest at most ${limit} levels; here it reaches ${given}.`, { limit, given });
   }
 
-  private count(spot: Spot): void {
+  private count(spot: JsonLocation): void {
     this.nodes += 1;
     const limit = III_LIMITS.nodes_max;
     if (this.nodes <= limit) return;

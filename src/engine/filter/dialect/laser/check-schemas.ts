@@ -14,9 +14,9 @@ import type { KnownSchemas } from '../known-schemas.js';
 import { kindsCompared, kindsMatched, matchesMissing, VALUE_KINDS } from '../../advice/leaf-overlap.js';
 import { nearKey } from '../nearest-word.js';
 import { pathText } from '../../paths.js';
-import { type NamedSchema, schemasOfIds } from '../schema-ids.js';
+import { type NamedSchema, resolveSchemaIds } from '../schema-ids.js';
 import { lowerLeaf, scalarOf } from './lower.js';
-import { type FilterReader, shown, type Spot } from '../filter-reader.js';
+import { type FilterReader, shown, type JsonLocation } from '../filter-reader.js';
 import type { LaserFilter, ParsedLaserNode, PathRef, ScalarLiteral } from './tree.js';
 
 /** The most ids that a warning lists. */
@@ -32,14 +32,15 @@ export function checkSchemas(
   known: KnownSchemas,
   warns: boolean,
 ): readonly FilterWarning[] {
-  const { schemas, warnings: ofIds } = schemasOfIds(filter.schemaRefs, filter.codec, known, {
+  const { schemas, warnings: idWarnings } = resolveSchemaIds(filter.schemaRefs, filter.codec, known, {
     refuse: (index, detail, more) => reader.refuse(itemOf(filter.schemaRefsSpot, index), detail, more),
     pointerOf: (index) => itemOf(filter.schemaRefsSpot, index).pointer,
   });
-  const warnings = [...ofIds];
+  const warnings = [...idWarnings];
   // An unknown schema might have any path, so paths can only be ruled out if all schemas are known.
-  const isWhole = filter.schemaRefs.every((id) => known.find(id) !== undefined);
-  if (schemas.length > 0) new SchemaCheck(reader, schemas, isWhole, warns ? warnings : undefined).visit(filter.expr);
+  const areAllSchemasKnown = filter.schemaRefs.every((id) => known.find(id) !== undefined);
+  if (schemas.length > 0)
+    new SchemaCheck(reader, schemas, areAllSchemasKnown, warns ? warnings : undefined).visit(filter.expr);
   return warns ? warnings : [];
 }
 
@@ -53,18 +54,18 @@ type PayloadNode = ParsedLaserNode & { readonly node: 'pred' | 'pred_as' | 'pres
 class SchemaCheck {
   private readonly reader: FilterReader;
   private readonly schemas: readonly NamedSchema[];
-  private readonly isWhole: boolean;
+  private readonly areAllSchemasKnown: boolean;
   private readonly warnings: FilterWarning[] | undefined;
 
   constructor(
     reader: FilterReader,
     schemas: readonly NamedSchema[],
-    isWhole: boolean,
+    areAllSchemasKnown: boolean,
     warnings: FilterWarning[] | undefined,
   ) {
     this.reader = reader;
     this.schemas = schemas;
-    this.isWhole = isWhole;
+    this.areAllSchemasKnown = areAllSchemasKnown;
     this.warnings = warnings;
   }
 
@@ -98,14 +99,14 @@ class SchemaCheck {
         kinds |= shape.kind === 'open' ? VALUE_KINDS.all : kindsOf(shape.types);
       }
     }
-    if (missing.length > 0) this.meetMissing(node, missing);
-    if (kinds !== 0 && this.isWhole) this.warnOfTypes(node, kinds);
+    if (missing.length > 0) this.reportMissingPath(node, missing);
+    if (kinds !== 0 && this.areAllSchemasKnown) this.warnOfTypes(node, kinds);
   }
 
-  private meetMissing(node: PayloadNode, missing: readonly Missing[]): void {
+  private reportMissingPath(node: PayloadNode, missing: readonly Missing[]): void {
     const { field } = node;
     const spot = pathSpotOf(node);
-    const isImpossible = this.isWhole && missing.length === this.schemas.length;
+    const isImpossible = this.areAllSchemasKnown && missing.length === this.schemas.length;
     // The schema that matches the longest prefix of the path gives the best suggestion.
     const best = missing.reduce((one, other) => (other.shape.step > one.shape.step ? other : one));
     const detail = missingDetail(field.path, best);
@@ -134,7 +135,7 @@ class SchemaCheck {
     }
   }
 
-  private warn({ pointer }: Spot, hint: string): void {
+  private warn({ pointer }: JsonLocation, hint: string): void {
     this.warnings?.push({ pointer, reason: 'type_never_compares', hint });
   }
 }
@@ -167,7 +168,7 @@ function stepStart({ path }: PathRef, step: number): number {
 }
 
 /** Locates a leaf's path in the filter's JSON. */
-function pathSpotOf(node: PayloadNode): Spot {
+function pathSpotOf(node: PayloadNode): JsonLocation {
   const steps = {
     present: ['present'],
     absent: ['absent'],
@@ -178,13 +179,13 @@ function pathSpotOf(node: PayloadNode): Spot {
   return steps.reduce(memberOf, node.spot);
 }
 
-function memberOf({ json, pointer }: Spot, name: string): Spot {
+function memberOf({ json, pointer }: JsonLocation, name: string): JsonLocation {
   const member = json.kind === 'object' ? json.members.find(({ key }) => key.value === name) : undefined;
   if (member === undefined) throw new Error(`a parsed node without its member ${name}`);
   return { json: member.value, pointer: `${pointer}/${name}` };
 }
 
-function itemOf({ json, pointer }: Spot, index: number): Spot {
+function itemOf({ json, pointer }: JsonLocation, index: number): JsonLocation {
   const item = json.kind === 'array' ? json.items[index] : undefined;
   if (item === undefined) throw new Error('a parsed list without its item');
   return { json: item, pointer: `${pointer}/${index}` };

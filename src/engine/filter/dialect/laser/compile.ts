@@ -54,12 +54,12 @@ export function compileLaser(text: string, options: CompileOptions): CompiledFil
     );
   }
   const warns = options.seeksMistakes === true;
-  const ofSchemas = options.schemas === undefined ? [] : checkSchemas(reader, filter, options.schemas, warns);
+  const schemaWarnings = options.schemas === undefined ? [] : checkSchemas(reader, filter, options.schemas, warns);
   checkRegexes(reader, filter.expr, options.regex);
   const digest = domainDigest(DIGEST_DOMAIN, canonical);
   const lowered = lowerLaser(filter, digest);
   const mistakes = warns ? warnLaser(filter, options.regex) : [];
-  const warnings = [...reader.finishedWarnings(), ...mistakes, ...ofSchemas];
+  const warnings = [...reader.finishedWarnings(), ...mistakes, ...schemaWarnings];
   const former = filter.schemaStream !== undefined && {
     formerDigest: domainDigest(DIGEST_DOMAIN, withoutSchemaStream(canonical)),
   };

@@ -17,7 +17,7 @@ import {
 import { isSchemaStream } from '../../../../core/schema-stream.js';
 import { parsePath } from '../../paths.js';
 import type { Coercion, CompareOp, FaultPolicy, RecordPolicy, TextKind, TimestampFormat } from '../../ir.js';
-import { nameOfKind, shown, textAt, type FilterReader, type Members, type Spot } from '../filter-reader.js';
+import { nameOfKind, shown, textAt, type FilterReader, type Members, type JsonLocation } from '../filter-reader.js';
 import { LASER_EVALUATOR_VERSION, LASER_VERSION } from './tree.js';
 import type {
   Comparison,
@@ -102,7 +102,7 @@ function readVersion(reader: FilterReader, members: Members, name: string, suppo
 }
 
 /** null and "" count as absent, because serializers write them for an unset value. */
-function readSchemaStream(reader: FilterReader, spot: Spot | undefined): string | undefined {
+function readSchemaStream(reader: FilterReader, spot: JsonLocation | undefined): string | undefined {
   if (spot === undefined || spot.json.kind === 'null') return undefined;
   const name = spot.json.kind === 'string' ? spot.json.value : undefined;
   if (name === '') return undefined;
@@ -112,7 +112,7 @@ function readSchemaStream(reader: FilterReader, spot: Spot | undefined): string 
   return undefined;
 }
 
-function readSchemaRefs(reader: FilterReader, spot: Spot): number[] {
+function readSchemaRefs(reader: FilterReader, spot: JsonLocation): number[] {
   const refs: number[] = [];
   for (const item of readList(reader, spot, '`schema_refs`')) {
     const { json } = item;
@@ -132,7 +132,7 @@ function readSchemaRefs(reader: FilterReader, spot: Spot): number[] {
   return refs;
 }
 
-function readNode(reader: FilterReader, spot: Spot): ParsedLaserNode {
+function readNode(reader: FilterReader, spot: JsonLocation): ParsedLaserNode {
   const { json } = spot;
   if (json.kind !== 'object') return reader.refuse(spot, `Expected a node to be an object, not ${nameOfKind(json)}.`);
   const [member] = json.members;
@@ -187,7 +187,7 @@ function readNode(reader: FilterReader, spot: Spot): ParsedLaserNode {
   }
 }
 
-function readPredicate(reader: FilterReader, spot: Spot): { field: PathRef; comparison: Comparison } {
+function readPredicate(reader: FilterReader, spot: JsonLocation): { field: PathRef; comparison: Comparison } {
   const members = reader.members(spot, '`pred`', ['field', 'op', 'value']);
   const field = readPath(reader, members.required('field'), '`field`');
   return { field, comparison: readComparison(reader, members) };
@@ -216,20 +216,20 @@ function readTextMatch(reader: FilterReader, members: Members): TextMatch {
   };
 }
 
-function readCoercion(reader: FilterReader, spot: Spot): Coercion {
+function readCoercion(reader: FilterReader, spot: JsonLocation): Coercion {
   const members = reader.members(spot, '`coerce`', kindIn(spot) === 'timestamp' ? ['kind', 'format'] : ['kind']);
   const kind = members.word('kind', ['number', 'timestamp']);
   return kind === 'number' ? { kind } : { kind, format: members.word('format', FORMATS) };
 }
 
-function readLiteral(reader: FilterReader, spot: Spot): LaserLiteral {
+function readLiteral(reader: FilterReader, spot: JsonLocation): LaserLiteral {
   if (kindIn(spot) !== 'list') return readScalar(reader, spot);
   const value = reader.members(spot, 'a literal', ['kind', 'value']).required('value');
   const items = readList(reader, value, 'the value of a `list` literal');
   return { kind: 'list', spot, items: items.map((item) => readScalar(reader, item)) };
 }
 
-function readScalar(reader: FilterReader, spot: Spot): ScalarLiteral {
+function readScalar(reader: FilterReader, spot: JsonLocation): ScalarLiteral {
   const members = reader.members(spot, 'a literal', kindIn(spot) === 'null' ? ['kind'] : ['kind', 'value']);
   const kind = members.word('kind', SCALAR_KINDS);
   if (kind === 'null') {
@@ -279,38 +279,38 @@ function readScalar(reader: FilterReader, spot: Spot): ScalarLiteral {
 }
 
 /** Peeks at an object's `kind`, which decides which other members it may have. */
-function kindIn(spot: Spot): string | undefined {
+function kindIn(spot: JsonLocation): string | undefined {
   if (spot.json.kind !== 'object') return undefined;
   const kind = spot.json.members.find(({ key }) => key.value === 'kind')?.value;
   return kind?.kind === 'string' ? kind.value : undefined;
 }
 
-function refuseType(reader: FilterReader, spot: Spot, kind: 'boolean' | 'int' | 'long' | 'double'): never {
+function refuseType(reader: FilterReader, spot: JsonLocation, kind: 'boolean' | 'int' | 'long' | 'double'): never {
   const wanted = { boolean: 'a boolean', int: 'an integer', long: 'an integer', double: 'a number' }[kind];
   const { json } = spot;
   const given = json.kind === 'number' ? shown(reader.document.sourceOf(json)) : nameOfKind(json);
   return reader.refuse(spot, `Expected the value of this \`${kind}\` literal to be ${wanted}, not ${given}.`);
 }
 
-function readPath(reader: FilterReader, spot: Spot, what: string): PathRef {
+function readPath(reader: FilterReader, spot: JsonLocation, what: string): PathRef {
   const text = textAt(reader, spot, what);
   return { text, path: parsePath(text, (index, detail, more) => reader.refuseInside(spot, index, detail, more)) };
 }
 
-function readHeaderKey(reader: FilterReader, spot: Spot): string {
+function readHeaderKey(reader: FilterReader, spot: JsonLocation): string {
   const key = textAt(reader, spot, 'a header key');
   if (key === '') reader.refuse(spot, 'A header key must not be empty.', { limit: 1, given: 0 });
   refuseLonger(reader, spot, 'A header key', key, FILTER_HEADER_KEY_BYTES_MAX);
   return key;
 }
 
-function refuseLonger(reader: FilterReader, spot: Spot, what: string, text: string, limit: number): void {
+function refuseLonger(reader: FilterReader, spot: JsonLocation, what: string, text: string, limit: number): void {
   const given = Buffer.byteLength(text);
   if (given > limit)
     reader.refuse(spot, `${what} may have at most ${limit} bytes; this one has ${given}.`, { limit, given });
 }
 
-function readList(reader: FilterReader, spot: Spot, what: string): Spot[] {
+function readList(reader: FilterReader, spot: JsonLocation, what: string): JsonLocation[] {
   const { json } = spot;
   if (json.kind !== 'array') return reader.refuse(spot, `Expected ${what} to be a list, not ${nameOfKind(json)}.`);
   return json.items.map((item, index) => ({ json: item, pointer: `${spot.pointer}/${index}` }));

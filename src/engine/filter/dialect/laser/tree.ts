@@ -6,7 +6,7 @@
  */
 import type { CodecName } from '../../../../core/codecs.js';
 import type { Path } from '../../../../core/record/path.js';
-import type { Spot } from '../filter-reader.js';
+import type { JsonLocation } from '../filter-reader.js';
 import type { Coercion, CompareOp, FaultPolicy, RecordPolicy, TextKind } from '../../ir.js';
 
 /** The versions of the document and of the evaluator that this dialect reads. */
@@ -14,7 +14,7 @@ export const LASER_VERSION = 1;
 export const LASER_EVALUATOR_VERSION = 1;
 
 /** A checked scalar literal: `int` fits 32 bits, `long` fits 64, a double is finite, and a string is valid Unicode. */
-export type ScalarLiteral = { readonly spot: Spot } & (
+export type ScalarLiteral = { readonly spot: JsonLocation } & (
   | { readonly kind: 'null' }
   | { readonly kind: 'boolean'; readonly value: boolean }
   | { readonly kind: 'int' | 'long'; readonly value: bigint }
@@ -24,7 +24,7 @@ export type ScalarLiteral = { readonly spot: Spot } & (
 
 export interface ListLiteral {
   readonly kind: 'list';
-  readonly spot: Spot;
+  readonly spot: JsonLocation;
   readonly items: readonly ScalarLiteral[];
 }
 
@@ -39,7 +39,7 @@ export interface PathRef {
 /** An operator and its literal, as `pred`, `pred_as` and `header` hold them. */
 export interface Comparison {
   readonly op: CompareOp;
-  readonly opSpot: Spot;
+  readonly opSpot: JsonLocation;
   readonly value: LaserLiteral;
 }
 
@@ -47,11 +47,11 @@ export interface Comparison {
 export interface TextMatch {
   readonly kind: TextKind;
   readonly pattern: string;
-  readonly patternSpot: Spot;
+  readonly patternSpot: JsonLocation;
   readonly caseInsensitive: boolean;
 }
 
-export type ParsedLaserNode = { readonly spot: Spot } & (
+export type ParsedLaserNode = { readonly spot: JsonLocation } & (
   | { readonly node: 'all' | 'any'; readonly children: readonly ParsedLaserNode[] }
   | { readonly node: 'not'; readonly child: ParsedLaserNode }
   | { readonly node: 'pred'; readonly field: PathRef; readonly comparison: Comparison }
@@ -73,14 +73,14 @@ export type LeafNode = Exclude<ParsedLaserNode, { readonly node: 'all' | 'any' |
 export interface LaserFilter {
   readonly expr: ParsedLaserNode;
   readonly codec: CodecName;
-  readonly codecSpot: Spot;
+  readonly codecSpot: JsonLocation;
   readonly faultPolicy: FaultPolicy;
   readonly foreignPolicy: RecordPolicy;
   readonly mismatchPolicy: RecordPolicy;
   /** Strictly ascending u32. */
   readonly schemaRefs: readonly number[];
   /** The location of `schema_refs`, or of the document if that member is omitted. */
-  readonly schemaRefsSpot: Spot;
+  readonly schemaRefsSpot: JsonLocation;
   /** The stream whose schema registry has the ids. */
   readonly schemaStream?: string;
 }

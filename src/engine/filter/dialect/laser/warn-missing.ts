@@ -27,15 +27,15 @@ export function sourceName({ source }: ValueLeaf): string {
 /** Returns the sources that a group settles for its children. `absent` in an `any` isn't enough: it misses null. */
 export function settledBy({ node, children }: Group): string[] {
   const settles = (leaf: ValueLeaf): boolean =>
-    node === 'any' ? matchesMissing(leaf) && matchesNull(leaf) : !matchesMissing(leaf) && !isOpenNe(leaf);
+    node === 'any' ? matchesMissing(leaf) && matchesNull(leaf) : !matchesMissing(leaf) && !isNeThatCanBeUnknown(leaf);
   return children.filter(isLeaf).map(lowerLeaf).filter(settles).map(sourceKey);
 }
 
 /** Returns the hint for a `not` or a `ne` that is unknown for a source which isn't settled. */
 export function missingHint(node: ParsedLaserNode, settled: ReadonlySet<string>): string | undefined {
   const test = node.node === 'not' ? node.child : node;
-  const leaf = openLeaf(test, settled, true);
-  if (leaf === undefined || (test === node && !isOpenNe(leaf))) return undefined;
+  const leaf = findLeafUnknownIfMissing(test, settled, true);
+  if (leaf === undefined || (test === node && !isNeThatCanBeUnknown(leaf))) return undefined;
   const effect =
     test === node
       ? '`ne` is unknown and does not select the record.'
@@ -55,19 +55,25 @@ function matchesNull(leaf: ValueLeaf): boolean {
   return (kindsMatched(leaf) & VALUE_KINDS.null) !== 0;
 }
 
-function isOpenNe(leaf: ValueLeaf): boolean {
+function isNeThatCanBeUnknown(leaf: ValueLeaf): boolean {
   return (leaf.node === 'compare' || leaf.node === 'coerce') && leaf.op === 'ne' && !isAlwaysDecided(leaf);
 }
 
 /** Returns the first leaf that is unknown if its field has no value, ignoring the sources in `settled`. */
-function openLeaf(node: ParsedLaserNode, settled: ReadonlySet<string>, isNegated: boolean): ValueLeaf | undefined {
+function findLeafUnknownIfMissing(
+  node: ParsedLaserNode,
+  settled: ReadonlySet<string>,
+  isNegated: boolean,
+): ValueLeaf | undefined {
   if (isLeaf(node)) {
     const leaf = lowerLeaf(node);
     return isAlwaysDecided(leaf) || settled.has(sourceKey(leaf)) ? undefined : leaf;
   }
-  if (node.node === 'not') return openLeaf(node.child, settled, !isNegated);
+  if (node.node === 'not') return findLeafUnknownIfMissing(node.child, settled, !isNegated);
   const below = new Set([...settled, ...decidedWhereMissing(node, isNegated)]);
-  return node.children.map((child) => openLeaf(child, below, isNegated)).find((leaf) => leaf !== undefined);
+  return node.children
+    .map((child) => findLeafUnknownIfMissing(child, below, isNegated))
+    .find((leaf) => leaf !== undefined);
 }
 
 /**

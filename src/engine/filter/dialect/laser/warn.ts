@@ -183,7 +183,7 @@ class WarningWalk {
 
   private visitLeaf(node: LeafNode, around: Surroundings): void {
     const { leaf, pointer } = locateLeaf(node);
-    if (leaf.source.from === 'header') this.meetKey(node, leaf.source.key);
+    if (leaf.source.from === 'header') this.warnOfKeyCase(node, leaf.source.key);
     this.warnOfNever(pointer, leaf, around);
     if (!around.isNegated) this.warnOfMissing(node, around);
     warnOfLeaf(node, this.regex, (warning) => this.warnings.push(warning));
@@ -217,7 +217,7 @@ class WarningWalk {
     }
   }
 
-  private meetKey(node: LeafNode, key: string): void {
+  private warnOfKeyCase(node: LeafNode, key: string): void {
     const known = this.keys.get(key.toLowerCase());
     if (known === undefined) this.keys.set(key.toLowerCase(), key);
     if (known === undefined || known === key) return;

@@ -9,7 +9,7 @@ import type { JsonDocument } from '../../../../core/json/exact-json.js';
 import type { JsonNode, JsonNumber, JsonObject } from '../../../../core/json/json-node.js';
 import { pointerToken } from '../../../../core/json/json-pointer.js';
 import { compareByCodePoint } from '../../../../core/text-order.js';
-import type { Spot } from '../filter-reader.js';
+import type { JsonLocation } from '../filter-reader.js';
 import type { Literal } from '../../ir.js';
 import type { IgnoredForm } from './tree.js';
 
@@ -17,7 +17,7 @@ const INTEGER_LEAST = -(2n ** 63n);
 const INTEGER_MOST = 2n ** 64n - 1n;
 
 /** Reads the literal at `spot`. Repeated keys are added to `ignoredForms`, since only the last value counts. */
-export function readLiteral(document: JsonDocument, spot: Spot, ignoredForms: IgnoredForm[]): Literal {
+export function readLiteral(document: JsonDocument, spot: JsonLocation, ignoredForms: IgnoredForm[]): Literal {
   const { json, pointer } = spot;
   switch (json.kind) {
     case 'null':

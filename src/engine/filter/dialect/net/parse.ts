@@ -11,7 +11,7 @@
 import type { JsonDocument } from '../../../../core/json/exact-json.js';
 import type { JsonObject } from '../../../../core/json/json-node.js';
 import { pointerToken } from '../../../../core/json/json-pointer.js';
-import { nameOfKind, shown, type FilterReader, type Spot } from '../filter-reader.js';
+import { nameOfKind, shown, type FilterReader, type JsonLocation } from '../filter-reader.js';
 import { nearestWord } from '../nearest-word.js';
 import { isReadable, readLiteral } from './literal.js';
 import type { Misfit, NetForm, NetNode, IgnoredForm } from './tree.js';
@@ -46,7 +46,7 @@ export function refuseIgnored(reader: FilterReader, node: NetNode): void {
   if (node.node === 'and' || node.node === 'or') for (const child of node.children) refuseIgnored(reader, child);
 }
 
-function refuseUnreadable(reader: FilterReader, spot: Spot): void {
+function refuseUnreadable(reader: FilterReader, spot: JsonLocation): void {
   const { json, pointer } = spot;
   switch (json.kind) {
     case 'string':
@@ -78,7 +78,7 @@ function refuseUnreadable(reader: FilterReader, spot: Spot): void {
   }
 }
 
-function readFilter(document: JsonDocument, spot: Spot): NetNode | Misfit {
+function readFilter(document: JsonDocument, spot: JsonLocation): NetNode | Misfit {
   const { json } = spot;
   if (json.kind !== 'object')
     return { at: spot, detail: `Expected a filter to be an object, not ${nameOfKind(json)}.` };
@@ -92,7 +92,7 @@ function readFilter(document: JsonDocument, spot: Spot): NetNode | Misfit {
     misfits.set(form, body);
   }
   const [highest] = misfits.values();
-  return highest ?? nothingBegun(spot, keys);
+  return highest ?? noFormMisfit(spot, keys);
 }
 
 function isMisfit(read: NetNode | NetForm | Misfit): read is Misfit {
@@ -101,8 +101,8 @@ function isMisfit(read: NetNode | NetForm | Misfit): read is Misfit {
 
 /** The last occurrence of a key in an object, with its value. */
 interface GivenKey {
-  readonly key: Spot;
-  readonly value: Spot;
+  readonly key: JsonLocation;
+  readonly value: JsonLocation;
   readonly isRepeated: boolean;
 }
 
@@ -126,7 +126,7 @@ function givenKeys({ members }: JsonObject, pointer: string): GivenKeys {
 function readForm(
   document: JsonDocument,
   form: Form,
-  spot: Spot,
+  spot: JsonLocation,
   keys: GivenKeys,
   ignoredForms: IgnoredForm[],
 ): NetForm | Misfit {
@@ -146,7 +146,7 @@ function readForm(
   }
 }
 
-function readGroup(document: JsonDocument, form: '$and' | '$or', spot: Spot): NetForm | Misfit {
+function readGroup(document: JsonDocument, form: '$and' | '$or', spot: JsonLocation): NetForm | Misfit {
   const { json, pointer } = spot;
   if (json.kind !== 'array') {
     return { at: spot, detail: `Expected the filters of \`${form}\` to be a list, not ${nameOfKind(json)}.` };
@@ -161,7 +161,7 @@ function readGroup(document: JsonDocument, form: '$and' | '$or', spot: Spot): Ne
 }
 
 /** The value of `$eq`: an object of `path` and `value`, or a list of exactly these two. */
-function readWrapped(document: JsonDocument, spot: Spot, ignoredForms: IgnoredForm[]): NetForm | Misfit {
+function readWrapped(document: JsonDocument, spot: JsonLocation, ignoredForms: IgnoredForm[]): NetForm | Misfit {
   const { json, pointer } = spot;
   if (json.kind === 'object') {
     const keys = givenKeys(json, pointer);
@@ -192,7 +192,7 @@ function readWrapped(document: JsonDocument, spot: Spot, ignoredForms: IgnoredFo
 
 function readEquality(
   document: JsonDocument,
-  spot: Spot,
+  spot: JsonLocation,
   keys: GivenKeys,
   isWrapped: boolean,
   ignoredForms: IgnoredForm[],
@@ -210,7 +210,7 @@ function readEquality(
   return { node: 'eq', isWrapped, path: json.value, pathSpot: path.value, value: literal, valueSpot: value.value };
 }
 
-function missing({ json, pointer }: Spot, name: string): Misfit {
+function missing({ json, pointer }: JsonLocation, name: string): Misfit {
   return {
     at: { json, pointer: `${pointer}/${name}` },
     detail: `The required member \`${name}\` of an equality is missing.`,
@@ -221,7 +221,7 @@ function givenTwice({ key }: GivenKey, name: string): Misfit {
   return { at: key, detail: `The member \`${name}\` is given twice. Keep only one.` };
 }
 
-function nothingBegun(spot: Spot, keys: GivenKeys): Misfit {
+function noFormMisfit(spot: JsonLocation, keys: GivenKeys): Misfit {
   const [first] = keys;
   if (first === undefined) return { at: spot, detail: `${WHAT_FITS}; this one is empty.` };
   const [name, { key }] = first;

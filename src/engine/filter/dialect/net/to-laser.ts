@@ -29,7 +29,7 @@ import { readNet } from './compile.js';
 import { stepsOf } from './lower.js';
 import type { NetNode } from './tree.js';
 import { warnOfIgnored } from './warn.js';
-import type { FilterReader, Spot } from '../filter-reader.js';
+import type { FilterReader, JsonLocation } from '../filter-reader.js';
 import type { Literal } from '../../ir.js';
 import { pathText } from '../../paths.js';
 import type { RegexEngine } from '../../text/regex.js';
@@ -67,9 +67,9 @@ export function netToLaser(text: string, { netCompat }: Pick<FilterOptions, 'net
 
 /** The parts of the `net` filter that a `laser` node came from: the filter object, its path and its value. */
 interface Origin {
-  readonly filter: Spot;
-  readonly path: Spot;
-  readonly value: Spot;
+  readonly filter: JsonLocation;
+  readonly path: JsonLocation;
+  readonly value: JsonLocation;
 }
 
 type Equality = NetNode & { readonly node: 'eq' };
@@ -120,7 +120,7 @@ class Conversion {
     }
   }
 
-  private refuseOverLimit(spot: Spot, detail: string, limit: string | number, given: string | number): never {
+  private refuseOverLimit(spot: JsonLocation, detail: string, limit: string | number, given: string | number): never {
     return this.reader.refuse(spot, `The converted filter exceeds a limit of \`laser\`. ${detail}`, { limit, given });
   }
 
@@ -255,7 +255,7 @@ class Conversion {
   }
 
   /** Maps the `tokens` of a pointer into the `laser` expression back to a part of the `net` filter. */
-  private spotOf(root: LaserNode, tokens: readonly string[]): Spot {
+  private spotOf(root: LaserNode, tokens: readonly string[]): JsonLocation {
     let node = root;
     let at = 0;
     while (at < tokens.length && (node.node === 'all' || node.node === 'any')) {
@@ -278,12 +278,12 @@ function isInteger64(value: bigint): boolean {
 
 /** Builds a group, or returns its only child. Flattens groups of the same kind, since `laser` allows only 8 levels. */
 function groupOf(kind: 'all' | 'any', nodes: readonly LaserNode[]): LaserNode {
-  const [deciding, idle] = kind === 'all' ? [NO_RECORD, EVERY_RECORD] : [EVERY_RECORD, NO_RECORD];
+  const [deciding, neutral] = kind === 'all' ? [NO_RECORD, EVERY_RECORD] : [EVERY_RECORD, NO_RECORD];
   if (nodes.includes(deciding)) return deciding;
   const children = nodes
-    .filter((node) => node !== idle)
+    .filter((node) => node !== neutral)
     .flatMap((node) => (node.node === kind ? node.children : [node]));
   const [only] = children;
-  if (only === undefined) return idle;
+  if (only === undefined) return neutral;
   return children.length === 1 ? only : { node: kind, children };
 }

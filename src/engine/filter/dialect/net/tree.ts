@@ -5,13 +5,13 @@
  * it, `validate.ts` checks it, and `canonical.ts`, `lower.ts` and `warn.ts` read it.
  */
 import type { ProblemExtras } from '../../../../core/text-place.js';
-import type { Spot } from '../filter-reader.js';
+import type { JsonLocation } from '../filter-reader.js';
 import type { Literal } from '../../ir.js';
 import type { WarningReason } from '../../advice/warning-reasons.js';
 
 /** Why a filter object is not valid as one form (`$and`, `$eq`, …): the message and location for a refusal. */
 export interface Misfit {
-  readonly at: Spot;
+  readonly at: JsonLocation;
   readonly detail: string;
   readonly more?: ProblemExtras;
 }
@@ -19,7 +19,7 @@ export interface Misfit {
 /** A part that strict mode refuses and `net_compat` ignores (docs/contract/net-filter.md §1). */
 export interface IgnoredForm {
   readonly reason: WarningReason;
-  readonly at: Spot;
+  readonly at: JsonLocation;
   /** What is wrong and what is used instead. The wording has to suit both a warning and a refusal. */
   readonly hint: string;
   /** The error inside the part, if there is one. Strict mode reports it instead of the hint. */
@@ -35,14 +35,14 @@ export type NetForm =
       /** Written as `$eq`, not as the shorthand. */
       readonly isWrapped: boolean;
       readonly path: string;
-      readonly pathSpot: Spot;
+      readonly pathSpot: JsonLocation;
       /** Object members are sorted by the UTF-8 bytes of their keys. */
       readonly value: Literal;
-      readonly valueSpot: Spot;
+      readonly valueSpot: JsonLocation;
     };
 
 export type NetNode = NetForm & {
-  readonly spot: Spot;
+  readonly spot: JsonLocation;
   /** What was ignored in this object and its literal. Nested filters have their own lists. */
   readonly ignoredForms: readonly IgnoredForm[];
 };

@@ -55,7 +55,7 @@ export interface BatchLocation {
 }
 
 /** Calls `use` with a walk that starts at `location`, and closes the walk's file afterwards. */
-export function walking<T>(files: WalkedFiles, location: BatchLocation, use: (walk: BatchWalk) => T): T {
+export function withBatchWalk<T>(files: WalkedFiles, location: BatchLocation, use: (walk: BatchWalk) => T): T {
   const walk = new BatchWalk(files, location);
   try {
     return use(walk);

@@ -105,12 +105,12 @@ function locateStart(
   if (isInTiers && (wanted.timestamp !== undefined || (offset ?? first) < first)) refuseBelowSegments(files, start);
   const candidates = offset === undefined ? [] : [locateBatchByOffset(files, offset)];
   if (wanted.isLast === true) {
-    const left = new AbortedBatches(aborted);
+    const abortedBatches = new AbortedBatches(aborted);
     const isVisible = (walk: BatchWalk): boolean =>
       walk.recordCount > 0 &&
       !walk.isControl &&
       walk.lastOffset >= start &&
-      !(walk.isTransactional && left.has(walk.producerId, walk.firstOffset));
+      !(walk.isTransactional && abortedBatches.has(walk.producerId, walk.firstOffset));
     const last = locateLastBatch(files, visibleEnd, isVisible, isOver);
     if (last === undefined && isInTiers) refuseBelowSegments(files, start);
     candidates.push(last ?? { segment: 0, position: 0 });

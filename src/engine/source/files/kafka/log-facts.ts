@@ -15,7 +15,7 @@ import {
 import type { FileFolder } from '../file-folder.js';
 import type { BatchMark, PartitionName } from '../listed-partition.js';
 import { fileNameOf } from '../segment-name.js';
-import { type KafkaFiles, walking } from './batch-walk.js';
+import { type KafkaFiles, withBatchWalk } from './batch-walk.js';
 import { locateBatchByMark, locateBatchByOffset } from './places.js';
 
 /** The largest Kafka checkpoint file: enough for 40,000 partitions with names of 90 characters. */
@@ -129,7 +129,7 @@ function startByEpochs(files: KafkaFiles): number {
  */
 function isCutAt(files: KafkaFiles, { epoch, startOffset }: LeaderEpoch): boolean {
   if (startOffset <= files.segments[0]!.baseOffset) return false;
-  return walking(files, locateBatchByOffset(files, startOffset - 1), (walk) => {
+  return withBatchWalk(files, locateBatchByOffset(files, startOffset - 1), (walk) => {
     let epochBelow = -1;
     while (walk.step() && walk.firstOffset < startOffset) epochBelow = walk.leaderEpoch;
     return epochBelow === epoch;
@@ -163,7 +163,7 @@ function readTail(
   const indexed = locateBatchByOffset(files, OFFSET_MAX);
   const isAhead = seen?.baseOffset === last.baseOffset && seen.position > indexed.position;
   const marked = isAhead ? locateBatchByMark(files, seen) : undefined;
-  return walking(files, marked ?? indexed, (walk) => {
+  return withBatchWalk(files, marked ?? indexed, (walk) => {
     let mark = marked && seen;
     let nextMark: BatchMark | undefined;
     let end = last.baseOffset;

@@ -10,7 +10,7 @@ import { refuse } from '../../../../core/error-codes.js';
 import { readOpenTransactions } from '../../../segment/kafka/side-files.js';
 import type { TransactionsSeen } from '../listed-partition.js';
 import { fileNameOf, offsetsNamed } from '../segment-name.js';
-import { type BatchLocation, type BatchWalk, type KafkaFiles, walking } from './batch-walk.js';
+import { type BatchLocation, type BatchWalk, type KafkaFiles, withBatchWalk } from './batch-walk.js';
 import { locateBatchByMark, locateBatchByOffset } from './places.js';
 
 /** The largest `.snapshot` file. It has 46 bytes for each producer of the last day, so this allows a million. */
@@ -48,7 +48,7 @@ export function findOpenTransactions(
   const known = seen?.mark === undefined || seen.nextOffset > end ? undefined : locateBatchByMark(files, seen.mark);
   const from = known === undefined ? snapshotBelow(files, end) : seen!;
   const open = new Map<bigint, Opening>(from.open.map(({ producerId, firstOffset }) => [producerId, { firstOffset }]));
-  return walking(files, known ?? locateBatchByOffset(files, from.nextOffset), (walk) => {
+  return withBatchWalk(files, known ?? locateBatchByOffset(files, from.nextOffset), (walk) => {
     let { mark, nextOffset, lastAborted } = from;
     const answer = (isDone: boolean) => {
       for (const { batchLocation } of open.values())
@@ -66,7 +66,7 @@ export function findOpenTransactions(
       if (mark === from.mark && walk.lastOffset < nextOffset) continue;
       if (walk.firstOffset < nextOffset || jumpsOver(files, walk, nextOffset, end)) refuseDamage(files, walk);
       if (walk.firstOffset >= end) return answer(true);
-      const ended = note(open, walk);
+      const ended = trackTransaction(open, walk);
       if (ended !== undefined && walk.isAbort)
         lastAborted = { firstOffset: ended.firstOffset, lastOffset: walk.lastOffset };
       // A damaged marker ends nothing, and its transaction would hold back all readers for ever.
@@ -85,7 +85,7 @@ export function findOpenTransactions(
 }
 
 /** Opens or ends the transaction of the batch. Returns the one that it ended. */
-function note(open: Map<bigint, Opening>, walk: BatchWalk): Opening | undefined {
+function trackTransaction(open: Map<bigint, Opening>, walk: BatchWalk): Opening | undefined {
   if (!walk.isTransactional) return undefined;
   const { producerId, firstOffset, segment, position } = walk;
   const opening = open.get(producerId);
@@ -112,7 +112,7 @@ function jumpsOver({ segments }: KafkaFiles, walk: BatchWalk, nextOffset: number
 
 /** A damaged header can seem to open a transaction, which no marker would ever end. */
 function checkOpening(files: KafkaFiles, batchLocation: BatchLocation): void {
-  if (!walking(files, batchLocation, (walk) => walk.step() && walk.hasRightChecksum()))
+  if (!withBatchWalk(files, batchLocation, (walk) => walk.step() && walk.hasRightChecksum()))
     refuseDamage(files, batchLocation);
 }
 

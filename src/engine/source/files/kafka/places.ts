@@ -12,7 +12,7 @@
 import { readLong } from '../../../segment/kafka/layout.js';
 import type { BatchMark } from '../listed-partition.js';
 import { fileNameOf } from '../segment-name.js';
-import { type BatchLocation, type BatchWalk, type KafkaFiles, segmentAt, walking } from './batch-walk.js';
+import { type BatchLocation, type BatchWalk, type KafkaFiles, segmentAt, withBatchWalk } from './batch-walk.js';
 
 const INDEX_ENTRY_BYTES = 8;
 const TIME_ENTRY_BYTES = 12;
@@ -26,7 +26,7 @@ export function locateBatchByOffset(files: KafkaFiles, offset: number): BatchLoc
     return relative > 0 && baseOffset + relative <= offset;
   });
   const batchLocation = { segment, position: Math.max(entry?.getInt32(4) ?? 0, 0) };
-  const isRight = walking(files, batchLocation, (walk) => {
+  const isRight = withBatchWalk(files, batchLocation, (walk) => {
     if (!walk.step() || walk.segment !== segment || walk.firstOffset > offset || !walk.hasRightChecksum()) return false;
     // No checksum covers the batch's offset. The entry or the next batch has to confirm it.
     const { lastOffset } = walk;
@@ -43,7 +43,7 @@ export function locateBatchByMark(
 ): BatchLocation | undefined {
   const batchLocation = { segment: segmentAt(files, baseOffset), position };
   if (files.segments[batchLocation.segment]!.baseOffset !== baseOffset) return undefined;
-  const isThere = walking(
+  const isThere = withBatchWalk(
     files,
     batchLocation,
     (walk) => walk.step() && walk.position === position && walk.checksum === checksum,
@@ -65,7 +65,7 @@ export function locateBatchByTime(
     (seen === undefined ? undefined : locateBatchByMark(files, seen)) ?? locateByTimeIndex(files, 0, timestamp);
   for (;;) {
     const from = batchLocation.segment;
-    const found = walking(files, batchLocation, (walk) => {
+    const found = withBatchWalk(files, batchLocation, (walk) => {
       while (walk.step()) {
         if (walk.maxTimestamp >= timestamp) return { segment: walk.segment, position: walk.position };
         // The next segment has an index of its own.
@@ -92,7 +92,7 @@ export function locateLastBatch(
   let below = end;
   while (below > files.segments[0]!.baseOffset && !isOver()) {
     const from = locateBatchByOffset(files, below - 1);
-    const found = walking(files, from, (walk) => {
+    const found = withBatchWalk(files, from, (walk) => {
       let visible: BatchLocation | undefined;
       let lowest = from.position === 0 ? files.segments[from.segment]!.baseOffset : below;
       while (walk.step() && walk.firstOffset < below) {
@@ -118,7 +118,7 @@ function locateByTimeIndex(files: KafkaFiles, segment: number, timestamp: number
   });
   if (entry === undefined) return beginning;
   const offset = baseOffset + entry.getInt32(8);
-  return walking(files, locateBatchByOffset(files, offset), (walk) => {
+  return withBatchWalk(files, locateBatchByOffset(files, offset), (walk) => {
     while (walk.step() && walk.lastOffset < offset);
     const isRight = walk.segment === segment && walk.firstOffset <= offset && walk.maxTimestamp === readLong(entry, 0);
     return isRight ? { segment, position: walk.position } : beginning;

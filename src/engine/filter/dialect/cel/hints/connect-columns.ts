@@ -11,13 +11,22 @@
 import { childOf, type Value } from '../../../../codec/value.js';
 import { meaningInConnect } from '../../../../../core/record/connect-meanings.js';
 import type { Meaning } from '../../../../../core/record/meaning.js';
-import type { Fix, Form, Specimen } from '../../../advice/hints.js';
+import type { Fix, StorageForm, SampledRecord } from '../../../advice/hints.js';
 import { unitsOf } from '../../../term-decimals.js';
 import { isNumber } from '../../../term-values.js';
 import type { TermValue } from '../../../typed-values.js';
 import { canonicalText } from '../canonical.js';
 import { type CelNode, isRoot, type NodeOf, textOf } from '../tree.js';
-import { comparedWith, type Edit, edited, likelyUnitOf, partsOf, type Site, typedLiteral, whole } from './fixes.js';
+import {
+  comparedWith,
+  type Edit,
+  edited,
+  likelyUnitOf,
+  partsOf,
+  type Site,
+  typedLiteral,
+  wholeConditionFix,
+} from './fixes.js';
 
 export interface Column {
   readonly meaning: Meaning;
@@ -34,7 +43,7 @@ interface Use {
   readonly others: readonly CelNode[];
 }
 
-type Reading = Omit<Form, 'test' | 'decides'> & { readonly fixes: Fix[] };
+type Reading = Omit<StorageForm, 'test' | 'decides'> & { readonly fixes: Fix[] };
 
 export const CONVERSION = /^(?:timestamp|duration|string|double|u?int|base64\.decode|bigEndian)$/;
 
@@ -48,7 +57,7 @@ const UNITS = { 0: ['', 'days'], 3: ['ms', 'milliseconds'], 6: ['us', 'microseco
 const [INTEGER_DIGITS, DOUBLE_DIGITS] = [18, 15];
 
 /** Returns undefined unless the field is in Connect's envelope, and has such a type there. */
-export function columnOf(record: Specimen, site: Site, field: CelNode): Column | undefined {
+export function columnOf(record: SampledRecord, site: Site, field: CelNode): Column | undefined {
   let { owner, path } = partsOf(field);
   while (owner.kind === 'variable') {
     const list = partsOf(site.loops[owner.level]!.of);
@@ -74,7 +83,12 @@ function schemaOfStep(schema: Value, step: string | number): Value | undefined {
 }
 
 /** Says how the site's condition fits its column. Returns undefined if the column's type doesn't matter to it. */
-export function checkColumnTest(record: Specimen, site: Site, column: Column, value: TermValue): Reading | undefined {
+export function checkColumnTest(
+  record: SampledRecord,
+  site: Site,
+  column: Column,
+  value: TermValue,
+): Reading | undefined {
   const calls: NodeOf<'call'>[] = [];
   let test: NodeOf<'call'> | undefined;
   for (const one of site.above.toReversed()) {
@@ -86,18 +100,18 @@ export function checkColumnTest(record: Specimen, site: Site, column: Column, va
   const field = canonicalText(site.node, site.variables);
   const use = { field, calls, operand, test, others: comparedWith(operand, test) };
   const { kind } = column.meaning;
-  if (kind === 'decimal' || kind === 'Decimal') return ofDecimal(site, use, column, value);
-  return (kind === 'timeText' ? ofTimeText : ofCount)(record, site, use, column.meaning);
+  if (kind === 'decimal' || kind === 'Decimal') return checkDecimal(site, use, column, value);
+  return (kind === 'timeText' ? checkTimeText : checkTimeCount)(record, site, use, column.meaning);
 }
 
 /** Returns the condition with a time or a duration on both sides, if each of the others is one. */
 function typedTest(site: Site, { operand, others }: Use, typed: string, kind: 'timestamp' | 'duration'): Fix[] {
   const edits = others.map((one): Edit => [one, typedLiteral(site, one, kind) ?? '']);
   const isTyped = edits.length > 0 && edits.every(([, text]) => text !== '');
-  return isTyped ? whole(edited(site, [operand, typed], ...edits)) : [];
+  return isTyped ? wholeConditionFix(edited(site, [operand, typed], ...edits)) : [];
 }
 
-function ofCount(record: Specimen, site: Site, use: Use, meaning: Meaning): Reading | undefined {
+function checkTimeCount(record: SampledRecord, site: Site, use: Use, meaning: Meaning): Reading | undefined {
   const { field, calls, operand, test, others } = use;
   const [unit, units] = UNITS[meaning.scale as keyof typeof UNITS];
   const isTime = meaning.kind === 'time';
@@ -109,40 +123,40 @@ function ofCount(record: Specimen, site: Site, use: Use, meaning: Meaning): Read
   const time = unit === '' ? `timestamp(${field} * 86400)` : `timestamp(${field}, "${unit}")`;
   const typed = isTime ? time : `duration(string(${field}) + "${unit}")`;
   const call = calls.find((one) => one.name === 'timestamp' || one.name === 'duration');
-  if (call?.name === 'duration') return wrong(isTime ? [] : whole(edited(site, [call, typed])));
+  if (call?.name === 'duration') return wrong(isTime ? [] : wholeConditionFix(edited(site, [call, typed])));
   if (call !== undefined) {
     // Two dates keep their order if both are read as seconds.
-    const isTwin = (one: CelNode): boolean =>
+    const isSameDateType = (one: CelNode): boolean =>
       one.kind === 'call' && one.name === 'timestamp' && columnOf(record, site, one.args[0]!)?.meaning === meaning;
     const given = call.args[1] && textOf(call.args[1]);
-    const isRight = given === unit || (unit === '' && others.some(isTwin));
-    return isRight ? right : wrong(whole(edited(site, [call, time])));
+    const isRight = given === unit || (unit === '' && others.some(isSameDateType));
+    return isRight ? right : wrong(wholeConditionFix(edited(site, [call, time])));
   }
-  if (test?.name.startsWith('get')) return wrong(whole(edited(site, [operand, typed])));
+  if (test?.name.startsWith('get')) return wrong(wholeConditionFix(edited(site, [operand, typed])));
   const seeksDate = test?.args.some((one) => /^\d{4}-/.test(textOf(one) ?? ''));
   if (isTime && test?.isMethod && test.args[0] === operand && (calls.length === 0 || seeksDate))
-    return wrong(whole(edited(site, [operand, `string(${time})`])));
+    return wrong(wholeConditionFix(edited(site, [operand, `string(${time})`])));
   // A count in another unit is a mistake too, as in `due > 1767225600000`.
   const counts = others.map((one) => (isTime && one.kind === 'literal' && isNumber(one.value) ? one.value : 0n));
   const countUnits = counts.map(likelyUnitOf);
   if (countUnits.includes(unit)) return right;
   if (counts.length > 0 && !countUnits.includes(undefined)) {
     const times = others.map((one, at): Edit => [one, `timestamp(${counts[at]}, "${countUnits[at]}")`]);
-    return wrong(whole(edited(site, [operand, time], ...times)));
+    return wrong(wholeConditionFix(edited(site, [operand, time], ...times)));
   }
   const fixes = typedTest(site, use, typed, isTime ? 'timestamp' : 'duration');
   return fixes.length > 0 ? wrong(fixes) : undefined;
 }
 
 /** Times as strings sort correctly only if zone and fraction agree, so this hints only if the record shows an error. */
-function ofTimeText(record: Specimen, site: Site, use: Use): Reading | undefined {
+function checkTimeText(record: SampledRecord, site: Site, use: Use): Reading | undefined {
   const fixes = use.calls.length > 0 ? [] : typedTest(site, use, `timestamp(${use.field})`, 'timestamp');
   if (fixes.length === 0) return undefined;
   const [given, meant] = [site.text, fixes[0]!.text].map((text) => site.valuesOf(record, text)[0]);
   return { name: 'a time in a text', fit: meant === undefined || given === meant ? 'right' : 'wrong', fixes };
 }
 
-function ofDecimal(site: Site, use: Use, { meaning, precision }: Column, value: TermValue): Reading | undefined {
+function checkDecimal(site: Site, use: Use, { meaning, precision }: Column, value: TermValue): Reading | undefined {
   const { field, calls, operand, test, others } = use;
   const isFixed = meaning.kind === 'decimal';
   const stored = isFixed ? value : childOf(value as Value, 'value');
@@ -173,7 +187,7 @@ function ofDecimal(site: Site, use: Use, { meaning, precision }: Column, value: 
     ...(precision <= digitsMax ? [] : [`no value has over ${digitsMax} digits, those after the point included`]),
   ];
   const verb = bounds.length === 0 ? 'write' : `as long as ${bounds.join(' and ')}, write`;
-  const fixes = hasNumbers && isExact ? whole(edited(site, [operand, number], ...edits), verb) : [];
+  const fixes = hasNumbers && isExact ? wholeConditionFix(edited(site, [operand, number], ...edits), verb) : [];
   return { name, remedy, fit: 'wrong', fixes };
 }
 

@@ -7,16 +7,16 @@ import { isUtf8 } from 'node:buffer';
 import { plainOf, unwrapped } from '../../../../codec/value.js';
 import { keyEncodingOf } from '../../../../../core/record/key-encoding.js';
 import { Fault } from '../../../../../core/record/verdict.js';
-import type { Fix, Specimen, Suspect, Symptom } from '../../../advice/hints.js';
+import type { Fix, SampledRecord, Suspect, Symptom } from '../../../advice/hints.js';
 import type { SearchInput } from '../../../term.js';
 import { SoughtText } from '../../../text/sought-text.js';
 import type { TermValue } from '../../../typed-values.js';
 import { fieldText, literalText } from '../canonical.js';
 import { type CelNode, isRecordKey, textOf } from '../tree.js';
-import { edited, type Site, whole } from './fixes.js';
+import { edited, type Site, wholeConditionFix } from './fixes.js';
 import { FIX_LENGTH_MAX } from './habits.js';
 
-type Sighting = ReturnType<Suspect['symptomIn']>;
+type Finding = ReturnType<Suspect['symptomIn']>;
 
 /** Returns the value of an expression such as `record.key`. Throws a `Fault` if it can't tell. */
 type Read = (text: string) => TermValue | undefined;
@@ -25,7 +25,7 @@ type Read = (text: string) => TermValue | undefined;
 type Part = readonly [field: string, value: TermValue];
 
 /** A test that finds the sought text in an encoded value. Unless `evidence` is `found`, it is a guess. */
-interface Hidden {
+interface EncodedMatch {
   readonly part: Part;
   readonly what: string;
   readonly test: string;
@@ -57,16 +57,22 @@ export function otherEncodingOf(key: string, { node, parent }: Site, literals: r
 }
 
 /** Fixes a test of `record.key` against texts. */
-export function* keyFixes(record: Specimen, site: Site, key: TermValue, literals: readonly CelNode[]): Generator<Fix> {
+export function* keyFixes(
+  record: SampledRecord,
+  site: Site,
+  key: TermValue,
+  literals: readonly CelNode[],
+): Generator<Fix> {
   if (!isRecordKey(site.node)) return;
-  const write = (field: string): Fix[] => whole(edited(site, [site.node, field]));
+  const write = (field: string): Fix[] => wholeConditionFix(edited(site, [site.node, field]));
   const bytes = bytesOf(key);
   const areIntegers = literals.every((one) => INTEGER.test(textOf(one) ?? ''));
   const decoded = unlessFault(() => site.valuesOf(record, 'decoded(record.key)')[0]);
   if (decoded === undefined) {
     if (integerIn(bytes) !== undefined && areIntegers) yield* write('string(bigEndian(record.key))');
     // Without its schema, this fix can't be tried.
-    else if (hasFrame(bytes)) yield* write('decoded(record.key)').map((fix) => ({ ...fix, condition: undefined }));
+    else if (hasRegistryPrefix(bytes))
+      yield* write('decoded(record.key)').map((fix) => ({ ...fix, condition: undefined }));
     return;
   }
   const isObject = plainOf(unwrapped(decoded)) instanceof Map;
@@ -86,7 +92,12 @@ export function* keyFixes(record: Specimen, site: Site, key: TermValue, literals
 }
 
 /** Looks at a record in which `search` has found nothing. `holds` tells whether a fix selects it. */
-export function ofSearch(record: Specimen, input: SearchInput, read: Read, holds: (test: string) => boolean): Sighting {
+export function diagnoseSearch(
+  record: SampledRecord,
+  input: SearchInput,
+  read: Read,
+  holds: (test: string) => boolean,
+): Finding {
   const [payload, key, headers] = ['payload', 'record.key', 'headers'].map((root) => unlessFault(() => read(root)));
   const line = payload === undefined || record.isText ? record.payload : null;
   const roots = Object.entries({ payload: line ? undefined : payload, 'record.key': key, headers });
@@ -95,9 +106,9 @@ export function ofSearch(record: Specimen, input: SearchInput, read: Read, holds
     .filter(([, value]) => typeof value === 'string' && value.startsWith('{'))
     .slice(0, CELLS_MAX)
     .flatMap(([field]) => [...partsIn(record, [`json(${field})`, unlessFault(() => read(`json(${field})`)) ?? null])]);
-  if (line && hiddenIn(['payload', line], input)?.evidence === 'found') return ofBinaryPayload(read);
+  if (line && findEncoded(['payload', line], input)?.evidence === 'found') return diagnoseBinaryPayload(read);
   const cells = line ? cellsIn(line) : [];
-  const findingOf = (hidden: readonly Hidden[], symptom: Symptom): Sighting => {
+  const findingOf = (hidden: readonly EncodedMatch[], symptom: Symptom): Finding => {
     const test = hidden.map((one) => one.test).join(' || ');
     const codec = cells.includes(hidden[0]!.part) && !record.isText ? ' with --codec text' : '';
     const others = input.texts.length > 1 ? ', and likewise for the other texts,' : '';
@@ -106,13 +117,13 @@ export function ofSearch(record: Specimen, input: SearchInput, read: Read, holds
     return { symptom, fixes: [{ text: test, advice, condition: isWhole ? test : undefined }] };
   };
   const hidden = [...cells, ...parts, ...inJson]
-    .flatMap((part) => hiddenIn(part, input) ?? [])
+    .flatMap((part) => findEncoded(part, input) ?? [])
     .filter(({ test }) => test.length <= FIX_LENGTH_MAX);
   const found = hidden.find(({ evidence }) => evidence === 'found');
   if (found) return findingOf([found], { stage: 1, start: 'a record has this text in another encoding' });
-  const lengthOf = ({ part: [, value] }: Hidden): number => bytesOf(value).length;
+  const lengthOf = ({ part: [, value] }: EncodedMatch): number => bytesOf(value).length;
   const longest = hidden.toSorted((a, b) => lengthOf(b) - lengthOf(a)).slice(0, GUESSED_FIELDS_MAX);
-  const isLikely = (one: Hidden): boolean =>
+  const isLikely = (one: EncodedMatch): boolean =>
     one.evidence === 'likely' &&
     (one.part[0] === 'record.key' || lengthOf(one) >= GUESSED_SHARE_MIN * (record.payload?.length ?? 0));
   if (!longest.some(isLikely)) return { symptom: { stage: -1 } };
@@ -120,7 +131,7 @@ export function ofSearch(record: Specimen, input: SearchInput, read: Read, holds
 }
 
 /** No expression reads the raw bytes of a payload, so the fix selects the record by its partition and offset. */
-function ofBinaryPayload(read: Read): Sighting {
+function diagnoseBinaryPayload(read: Read): Finding {
   const coordinates = ['record.partition', 'record.offset'].map((field) => [field, read(field)] as const);
   const test = coordinates
     .flatMap(([field, value]) => (value === undefined ? [] : `${field} == ${bytesOf(value).toString()}`))
@@ -133,7 +144,7 @@ function ofBinaryPayload(read: Read): Sighting {
 }
 
 /** Returns a test if the value has one of the texts in an encoding, or if others like it may. */
-function hiddenIn(part: Part, input: SearchInput): Hidden | undefined {
+function findEncoded(part: Part, input: SearchInput): EncodedMatch | undefined {
   const [field, value] = part;
   if (typeof value === 'string' && BASE64.test(value)) return inBase64(part, input);
   if (!(value instanceof Uint8Array) && !(typeof value === 'string' && value.startsWith('\0'))) return undefined;
@@ -153,18 +164,18 @@ function hiddenIn(part: Part, input: SearchInput): Hidden | undefined {
   return { part, what: `\`${field}\` is binary`, test: `hex(${field}).contains("${digits}")`, evidence: 'found' };
 }
 
-function inBase64(part: Part, input: SearchInput): Hidden | undefined {
+function inBase64(part: Part, input: SearchInput): EncodedMatch | undefined {
   const [field, value] = part;
   const bytes = Buffer.from(value as string, 'base64');
   const inner = bytes.toString();
-  const isText = isUtf8(bytes) && !hasFrame(bytes);
+  const isText = isUtf8(bytes) && !hasRegistryPrefix(bytes);
   const patternOf = (text: string): string => text.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&');
   const spellingOf = (text: string): string | undefined =>
     new RegExp(patternOf(text), input.ignoresCase ? 'iu' : 'u').exec(inner)?.[0];
   const own = SoughtText.of(input).isIn(bytes) ? input.texts.find(spellingOf) : undefined;
   // Ids and hex digits are valid base64 too, but don't decode to any of these.
   const isFound = own !== undefined && (isText || own.length >= UNLIKELY_LENGTH);
-  const isLikely = isText ? /^(?:\{"|\[\{).*[}\]]$/s.test(inner) : hasFrame(bytes);
+  const isLikely = isText ? /^(?:\{"|\[\{).*[}\]]$/s.test(inner) : hasRegistryPrefix(bytes);
   if (!isFound && !isLikely && !/^[ -~]+$/.test(inner)) return undefined;
   const text = own ?? input.texts[0]!;
   const ofText = input.ignoresCase
@@ -178,7 +189,7 @@ function inBase64(part: Part, input: SearchInput): Hidden | undefined {
 }
 
 /** Yields the scalar values in nested objects, each with its path. Lists are skipped. */
-function* partsIn(record: Specimen, [field, typed]: Part, depth = 0): Generator<Part> {
+function* partsIn(record: SampledRecord, [field, typed]: Part, depth = 0): Generator<Part> {
   const value = plainOf(unwrapped(typed));
   if (!(value instanceof Map)) {
     if (value !== null && value !== undefined && !Array.isArray(value)) yield [field, value];
@@ -207,7 +218,7 @@ function integerIn(bytes: Buffer): string | undefined {
 }
 
 /** True if the bytes begin like Confluent's prefix: a zero byte, then a schema id that is small but not 0. */
-function hasFrame(bytes: Buffer): boolean {
+function hasRegistryPrefix(bytes: Buffer): boolean {
   return bytes.length > 5 && bytes.readUInt16BE() === 0 && bytes.readUInt32BE(1) > 0;
 }
 

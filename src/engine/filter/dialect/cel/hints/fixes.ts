@@ -7,7 +7,7 @@ import { EMBEDDED_JSON_DEPTH_MAX } from '../../../../../core/limits/expression-l
 import { type Compression, compressionOf, isCompressedField } from '../../../../../core/record/compression.js';
 import type { Path } from '../../../../../core/record/path.js';
 import { uuidBytes } from '../../../../../core/record/uuid.js';
-import type { Fix, Specimen } from '../../../advice/hints.js';
+import type { Fix, SampledRecord } from '../../../advice/hints.js';
 import { createCall, parametersAt, applyCall } from '../../../functions/call.js';
 import { TIME } from '../../../functions/parameters.js';
 import { calleeNamed, textTestOf } from '../../../functions/table.js';
@@ -38,7 +38,7 @@ export interface Site {
   /** The nodes around it, the outermost first. */
   readonly above: readonly CelNode[];
   /** False if the filter's other conditions already decide this record. */
-  readonly decides: (record: Specimen) => boolean;
+  readonly decides: (record: SampledRecord) => boolean;
   /** The innermost condition around the node, and the variables of the loops around it. */
   readonly condition: CelNode;
   readonly variables: readonly string[];
@@ -47,14 +47,14 @@ export interface Site {
   /** True if the filter asks anywhere whether this field, or one inside it, is there or null. */
   readonly isGuarded: (owner: CelNode, path: Path) => boolean;
   /** Evaluates a node inside the same loops, or a text that needs no loop, such as `payload`. One value per element. */
-  readonly valuesOf: (record: Specimen, node: CelNode | string) => TermValue[];
+  readonly valuesOf: (record: SampledRecord, node: CelNode | string) => TermValue[];
 }
 
 /**
  * A step in the search for a missing field: a value, the CEL text that names it (`field`), and the path that is left to
  * find in it. `loops` are the openings of the loops around it, such as `items.exists(x, `.
  */
-interface Spot {
+interface SearchState {
   readonly value: TermValue | undefined;
   readonly field: string;
   readonly rest: Path;
@@ -73,18 +73,20 @@ const DAYS_MAX = 84_006n;
 const MONGO_WRAPPER = /^\$(?:oid|date|number(?:Int|Long|Double|Decimal))$/;
 
 /** Looks for a missing field: under a similar name, deeper, in lists, in JSON strings, and in headers or the key. */
-export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: Path): Generator<Fix> {
+export function* nameFixes(record: SampledRecord, site: Site, owner: CelNode, path: Path): Generator<Fix> {
   const { text, node, parent, valuesOf, variables } = site;
   const top = canonicalText(owner, variables);
   const written = text.slice(node.start, node.end);
-  const own = (field: string, rest: Path, from = field): Spot[] =>
+  const own = (field: string, rest: Path, from = field): SearchState[] =>
     (field === 'headers' ? [record.headers] : valuesOf(record, from)).map((value) => ({ value, field, rest }));
   const [first, ...others] = path;
   const constant = /^(?:(nil|none|null|undefined)|true|false)$/i.exec(written);
   if (constant !== null && top === 'payload' && parent?.kind === 'call' && /^[=!]=$/.test(parent.name))
     yield* constantFixes(site, parent, constant[1] === undefined ? written.toLowerCase() : 'null');
   const queue =
-    owner.kind === 'root' ? [] : valuesOf(record, owner).map((value): Spot => ({ value, field: top, rest: path }));
+    owner.kind === 'root'
+      ? []
+      : valuesOf(record, owner).map((value): SearchState => ({ value, field: top, rest: path }));
   // A field that a built-in name shadows comes first: `headers.host` may be `payload.headers.host`.
   if (owner.kind === 'root' && text.slice(owner.start, owner.end) === top)
     queue.push(...own('payload', [top, ...path]));
@@ -98,9 +100,9 @@ export function* nameFixes(record: Specimen, site: Site, owner: CelNode, path: P
     const keys = own('record.key', others, others.length > 0 ? 'decoded(record.key)' : 'record.key');
     queue.push(...keys.filter(({ value }) => value !== null), ...(top === 'record' ? own('payload', path) : []));
   }
-  for (const spot of queue) {
-    const { value, field, rest, loops = [] } = spot;
-    if (rest.length > 0) queue.push(...spotsIn(spot, site, record));
+  for (const candidate of queue) {
+    const { value, field, rest, loops = [] } = candidate;
+    if (rest.length > 0) queue.push(...expandSearch(candidate, site, record));
     else if (value !== undefined && loops.length > 0) yield* inList(site, field, loops);
     else if (value !== undefined) {
       const isOfHiddenField = field.startsWith(`payload.${top}`);
@@ -128,11 +130,11 @@ function constantFixes(site: Site, test: NodeOf<'call'>, constant: string): Fix[
   const other = test.args.find((one) => one !== site.node)!;
   const { owner, path } = partsOf(other);
   if (constant !== 'null' || test.name !== '==' || path.length === 0 || path.some((step) => typeof step === 'number'))
-    return whole(edited(site, [site.node, constant]));
+    return wholeConditionFix(edited(site, [site.node, constant]));
   const top = canonicalText(owner, site.variables);
   const fields = path.map((_, at) => fieldText(path.slice(0, at + 1), top, site.variables));
   const tests = [...fields.map((field) => `!has(${field})`), `${fields.at(-1)} == null`];
-  return whole(edited(site, [test, `(${tests.join(' || ')})`]));
+  return wholeConditionFix(edited(site, [test, `(${tests.join(' || ')})`]));
 }
 
 /**
@@ -162,7 +164,7 @@ export function entryFixes(site: Site, { variable, level, of, where }: NodeOf<'l
     return part === undefined ? childrenOf(node).flatMap(editsIn) : [[node, part]];
   };
   const edits = editsIn(where);
-  return edits.length === 0 ? [] : whole(edited(site, ...edits));
+  return edits.length === 0 ? [] : wholeConditionFix(edited(site, ...edits));
 }
 
 /** Any letter is one edit away from any other, so a name of one letter has no misspelling. */
@@ -170,34 +172,34 @@ export function nearName(name: string, keys: readonly string[]): string | undefi
   return nearestWord(name, name.length === 1 ? keys.filter((key) => key.length > 1) : keys);
 }
 
-function spotsIn(spot: Spot, site: Site, record: Specimen): Spot[] {
-  const { field, rest, loops = [] } = spot;
-  const typed = unwrapped(spot.value);
+function expandSearch(candidate: SearchState, site: Site, record: SampledRecord): SearchState[] {
+  const { field, rest, loops = [] } = candidate;
+  const typed = unwrapped(candidate.value);
   const value = plainOf(typed);
   const [step] = rest;
   const spend = (keys: number): boolean => record.keysLeft >= keys && (record.keysLeft -= keys) >= 0;
   const mayBeJson = (one: unknown): one is string => typeof one === 'string' && /^\s*[{[]/.test(one);
   const text = typed instanceof Typed && typeof step === 'string' ? (textInBytes(typed) ?? value) : value;
   if (mayBeJson(text) && spend(text.length / JSON_PER_KEY))
-    return [{ ...spot, value: jsonIn(text), field: `json(${field})` }];
+    return [{ ...candidate, value: jsonIn(text), field: `json(${field})` }];
   if (Array.isArray(value) && typeof step === 'number')
-    return [{ ...spot, value: value[step], field: fieldText([step], field), rest: rest.slice(1) }];
+    return [{ ...candidate, value: value[step], field: fieldText([step], field), rest: rest.slice(1) }];
   if (Array.isArray(value) && site.text.length <= FIX_LENGTH_MAX && spend(value.length)) {
     const variable = freeName(site, loops.length);
     const inner = [...loops, `${field}.exists(${variable}, `];
-    return value.map((element) => ({ ...spot, value: element, field: variable, loops: inner }));
+    return value.map((element) => ({ ...candidate, value: element, field: variable, loops: inner }));
   }
   if (!(value instanceof Map) || !spend(value.size)) return [];
   // `amount` is no fix for `amount-1`.
   const keys = [...value.keys()].filter((key) => key.includes('-') || !String(step).includes('-'));
-  const near = spot.isDeeper === true ? undefined : nearName(String(step), keys);
+  const near = candidate.isDeeper === true ? undefined : nearName(String(step), keys);
   // One key may hold several steps, as "log.level" does.
-  const names = rest.map((_, at) => loosely(rest.slice(0, at + 1).join('')));
-  const alike: Spot[] = [];
-  const deeper: Spot[] = [];
+  const names = rest.map((_, at) => normalizeName(rest.slice(0, at + 1).join('')));
+  const alike: SearchState[] = [];
+  const deeper: SearchState[] = [];
   for (const [key, child] of value) {
-    const taken = names.indexOf(loosely(key)) + 1 || Number(key === near);
-    const inner = (): Spot => ({ ...spot, value: child, field: fieldText([key], field, site.variables) });
+    const taken = names.indexOf(normalizeName(key)) + 1 || Number(key === near);
+    const inner = (): SearchState => ({ ...candidate, value: child, field: fieldText([key], field, site.variables) });
     if (taken > 0) alike.push({ ...inner(), rest: rest.slice(taken) });
     if (typeof child === 'object' || mayBeJson(child)) deeper.push({ ...inner(), isDeeper: true });
   }
@@ -239,7 +241,7 @@ export function numberConversion({ text }: Site, value: string, literals: readon
 
 /** Fixes a field whose value is of another kind than the `wanted` one. `field` is how that value is written. */
 export function* kindFixes(
-  record: Specimen,
+  record: SampledRecord,
   site: Site,
   typed: TermValue,
   wanted: string,
@@ -249,7 +251,7 @@ export function* kindFixes(
   const { node, parent } = site;
   const [literal = node] = literals;
   const quoted = (parent?.kind === 'call' && parent.name in RELATIONS && textOf(literal)) || '';
-  const write = (...edits: Edit[]): Fix[] => whole(edited(site, ...edits));
+  const write = (...edits: Edit[]): Fix[] => wholeConditionFix(edited(site, ...edits));
   const value = meantOf(typed) ?? typed;
   const [key, member] = value instanceof Map && value.size === 1 ? [...value][0]! : [];
   const isCompared = comparedWith(node, parent).length > 0;
@@ -271,7 +273,7 @@ export function* kindFixes(
     const variable = freeName(site, 0);
     yield* inList(site, variable, [`${field}.exists(${variable}, `]);
   } else if (wanted === 'a time') {
-    for (const form of timeForms(field, value)) yield* whole(edited(site, [node, form]), verbFor(form));
+    for (const form of timeForms(field, value)) yield* wholeConditionFix(edited(site, [node, form]), verbFor(form));
   } else if (typeof value === 'string') {
     const to = numberConversion(site, value, literals);
     if (wanted === 'a number' && convert(to, value) !== undefined) yield* write([node, `${to}(${field})`]);
@@ -295,7 +297,9 @@ export function* kindFixes(
 
 function timeFixes(site: Site, field: string, value: TermValue | undefined, literals: readonly CelNode[]): Fix[] {
   const times = literals.map((one): Edit => [one, typedLiteral(site, one, 'timestamp')!]);
-  return timeForms(field, value).flatMap((form) => whole(edited(site, [site.node, form], ...times), verbFor(form)));
+  return timeForms(field, value).flatMap((form) =>
+    wholeConditionFix(edited(site, [site.node, form], ...times), verbFor(form)),
+  );
 }
 
 /** Fixes the texts that are compared with a `CHAR(n)`, if this value is one of them with spaces after it. */
@@ -303,7 +307,7 @@ export function paddingFixes(site: Site, value: string, literals: readonly CelNo
   const width = [...value].length;
   const padded = literals.map((one) => textOf(one)! + ' '.repeat(Math.max(0, width - [...textOf(one)!].length)));
   if (!padded.includes(value)) return [];
-  return whole(edited(site, ...literals.map((one, at): Edit => [one, literalText(padded[at]!)])));
+  return wholeConditionFix(edited(site, ...literals.map((one, at): Edit => [one, literalText(padded[at]!)])));
 }
 
 /** Returns what a relation, or `in` with a list, compares the operand with. */
@@ -333,7 +337,7 @@ export function areTimes(site: Site, nodes: readonly CelNode[]): boolean {
 
 /** Fixes a text that differs from the literal only in letter case. With `isPart`, it has to contain the literal. */
 export function* caseFixes(
-  record: Specimen,
+  record: SampledRecord,
   site: Site,
   values: string[],
   literal: CelNode,
@@ -345,8 +349,9 @@ export function* caseFixes(
   const lowered: Edit = [site.node, `${canonicalText(site.node, site.variables)}.lowerAscii()`];
   for (const value of values) {
     if (isPart ? !value.toLowerCase().includes(lower) : value.toLowerCase() !== lower) continue;
-    if (!isPart && record.mayQuote) yield* whole(edited(site, [literal, JSON.stringify(value)]));
-    else if (lowerAscii(value).includes(asked)) yield* whole(edited(site, lowered, [literal, JSON.stringify(asked)]));
+    if (!isPart && record.mayQuote) yield* wholeConditionFix(edited(site, [literal, JSON.stringify(value)]));
+    else if (lowerAscii(value).includes(asked))
+      yield* wholeConditionFix(edited(site, lowered, [literal, JSON.stringify(asked)]));
   }
 }
 
@@ -434,11 +439,14 @@ export function isLikelyTime(value: TermValue | undefined): boolean {
 /** Puts the node's condition into loops, in which the node is `field`. `a != 1` means that no element is 1. */
 function inList(site: Site, field: string, loops: readonly string[]): Fix[] {
   const { start, end } = site.condition;
-  const isDenial = site.condition.kind === 'call' && site.condition.name === '!=';
-  const openings = isDenial ? loops.map((one) => one.replace(/exists(?=\(\w+, $)/, 'all')) : loops;
+  const isNotEqual = site.condition.kind === 'call' && site.condition.name === '!=';
+  const openings = isNotEqual ? loops.map((one) => one.replace(/exists(?=\(\w+, $)/, 'all')) : loops;
   const opening: Edit = [{ start, end: start }, openings.join('')];
   const condition = edited(site, opening, [site.node, field], [{ start: end, end }, ')'.repeat(loops.length)]);
-  return whole(condition, 'to look into the list (a match delivers the whole record, with its other elements), write');
+  return wholeConditionFix(
+    condition,
+    'to look into the list (a match delivers the whole record, with its other elements), write',
+  );
 }
 
 export type Edit = readonly [Pick<TextSpan, 'start' | 'end'>, string];
@@ -448,7 +456,7 @@ export function edited({ text }: Site, ...edits: Edit[]): string {
   return inOrder.reduceRight((rest, [{ start, end }, part]) => rest.slice(0, start) + part + rest.slice(end), text);
 }
 
-export function whole(condition: string, verb = 'write'): Fix[] {
+export function wholeConditionFix(condition: string, verb = 'write'): Fix[] {
   return fix(condition, `${verb} \`${condition}\``, condition);
 }
 
@@ -475,7 +483,7 @@ export function freeName({ text }: Site, depth: number): string {
 }
 
 /** A name without letter case and punctuation, so that `userId` is like `user_id`. */
-function loosely(name: string): string {
+function normalizeName(name: string): string {
   return name.replaceAll(/[\s._@$-]/g, '').toLowerCase();
 }
 

@@ -27,7 +27,7 @@ export const FIX_LENGTH_MAX = 300;
 /** A header's name with dots, as in `headers.error.class`. The name of a method is no part of it. */
 const DOTTED_HEADER = /(?<![\w.])(?:record\.headers?|headers)\.(\w+(?:-\w+)*(?:\.\w+(?:-\w+)*\b(?!\s*\())+)/g;
 
-type Habit = readonly [RegExp, string];
+type Rewrite = readonly [RegExp, string];
 
 /** The start of a Redpanda Console script (`return`), or of a query in the Kafka tool yozefu (`from begin`). */
 const OPENING = /^\s*(?:return|from\s+begin(?:ning)?(?:\s+where)?)\b(?=\s*[\w("]|\s*!(?!=))(?!\s+in\b)/;
@@ -36,7 +36,7 @@ const OPENING = /^\s*(?:return|from\s+begin(?:ning)?(?:\s+where)?)\b(?=\s*[\w("]
 const SCRIPT = /(?<![\w.])(?:return|const|let|var|if|function)\b(?!\s+in\b)\s*(?:[\w("]|!(?!=))/;
 
 /** After an OPENING, a plain name is a part of the record, and no field. */
-const VARIABLES: readonly Habit[] = [
+const VARIABLES: readonly Rewrite[] = [
   [OPENING, ''],
   [/(?<![\w.])value(?=\s+(?:contains|starts\s+with)\b)/g, 'string(payload)'],
   [/(?<![\w.])value\b/g, 'payload'],
@@ -51,7 +51,7 @@ const VARIABLES: readonly Habit[] = [
 ];
 
 /** Applied in order. String literals are masked as `"0"`, `"1"` and so on, including those that a rule writes. */
-const HABITS: readonly Habit[] = [
+const REWRITES: readonly Rewrite[] = [
   // JavaScript.
   [/([=!]=)=/g, '$1'],
   [/;\s*$/, ''],
@@ -155,7 +155,7 @@ export function withHabitsAdvice(detail: string, text: string, index: number, co
     return [mistake, ...translated].join(' ');
   }
   // Don't just rewrite SQL with `!=`: that operator selects a null in CEL, but not in SQL.
-  const meant = isShort && !(isSql && bare.includes('!=')) ? offer(withoutHabits(text)) : undefined;
+  const meant = isShort && !(isSql && bare.includes('!=')) ? offer(rewriteForeignSyntax(text)) : undefined;
   const isKibana = isShort && meant === undefined && looksLikeKibana(text);
   const names = NAMES.flatMap(([name, advice]) => (name.test(bare) ? advice : []));
   // For an unknown `record.x`, the checker advises a payload field. Drop that advice if `x` is another tool's name.
@@ -228,11 +228,11 @@ export function validTree(text: string, codec: CodecName): CelNode | undefined {
 }
 
 /** Rewrites other tools' syntax as CEL. Returns undefined if there is none. The result may still be invalid. */
-export function withoutHabits(text: string): string | undefined {
+export function rewriteForeignSyntax(text: string): string | undefined {
   const quoted: string[] = [];
   const mask = (one: string): string => (one.startsWith('//') ? '' : `"${quoted.push(one) - 1}"`);
   const masked = text.replaceAll(QUOTED, mask);
-  const habits = OPENING.test(masked) ? [...VARIABLES, ...HABITS] : HABITS;
+  const habits = OPENING.test(masked) ? [...VARIABLES, ...REWRITES] : REWRITES;
   const rewritten = habits.reduce(
     (rest, [habit, instead]) => rest.replace(habit, instead).replaceAll(/'[^']*'/g, mask),
     masked,

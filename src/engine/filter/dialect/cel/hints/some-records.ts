@@ -4,19 +4,30 @@
  */
 import { Typed } from '../../../../codec/value.js';
 import { MATCH, NO_MATCH } from '../../../../../core/record/truth.js';
-import type { Fix, Specimen, Suspect } from '../../../advice/hints.js';
+import type { Fix, SampledRecord, Suspect } from '../../../advice/hints.js';
 import type { TermValue } from '../../../typed-values.js';
 import { shown } from '../../filter-reader.js';
 import { canonicalText, literalText } from '../canonical.js';
 import { type CelNode, type NodeOf, RELATIONS, textOf } from '../tree.js';
 import { columnOf } from './connect-columns.js';
-import { convert, edited, fix, freeName, jsonIn, kindOf, numberConversion, type Site, useOf, whole } from './fixes.js';
+import {
+  convert,
+  edited,
+  fix,
+  freeName,
+  jsonIn,
+  kindOf,
+  numberConversion,
+  type Site,
+  useOf,
+  wholeConditionFix,
+} from './fixes.js';
 
-type Sighting = ReturnType<Suspect['symptomIn']>;
+type Finding = ReturnType<Suspect['symptomIn']>;
 
 /** A field is watched for a second type in this many records, so that a correct filter soon costs nothing. */
 const WATCHED_RECORDS_MAX = 100;
-const NOTHING: Sighting = { symptom: { stage: -1 } };
+const NOTHING: Finding = { symptom: { stage: -1 } };
 const TAKES_ADDRESS: ReadonlySet<string> = new Set(['containsIP', 'ip', 'isIP']);
 const TYPE_TESTS: Record<string, string> = {
   text: '== string',
@@ -34,13 +45,13 @@ export function advisorySuspects(suspect: Suspect, site: Site, expects: (kind: s
   const suspects: Suspect[] = [];
   const pattern = parent?.kind === 'call' ? patternTestOf(site, parent) : undefined;
   if (pattern !== undefined)
-    suspects.push({ ...advisory, symptomIn: (record) => ofPattern(record, site, suspect, pattern) });
+    suspects.push({ ...advisory, symptomIn: (record) => diagnosePattern(record, site, suspect, pattern) });
   if (useOf(site).kinds.length > 0 || (parent?.kind === 'call' && parent.name === 'json')) {
-    const symptomIn = (record: Specimen): Sighting => ofSecondType(record, site, suspect, expects);
+    const symptomIn = (record: SampledRecord): Finding => diagnoseSecondType(record, site, suspect, expects);
     suspects.push({ ...advisory, recordsMax: WATCHED_RECORDS_MAX, symptomIn });
   }
   if (parent?.kind === 'call' && TAKES_ADDRESS.has(parent.name) && parent.args.at(-1) === site.node) {
-    const symptomIn = (record: Specimen): Sighting => ofInvalidAddress(record, site);
+    const symptomIn = (record: SampledRecord): Finding => diagnoseInvalidAddress(record, site);
     suspects.push({ ...advisory, recordsMax: WATCHED_RECORDS_MAX, symptomIn });
   }
   return suspects;
@@ -61,7 +72,7 @@ const INVALID_ADDRESSES = [
   },
 ];
 
-function ofInvalidAddress(record: Specimen, site: Site): Sighting {
+function diagnoseInvalidAddress(record: SampledRecord, site: Site): Finding {
   const { node, text } = site;
   const texts = site.valuesOf(record, node).filter((value) => typeof value === 'string');
   const form = INVALID_ADDRESSES.find(({ pattern }) => texts.some((value) => pattern.test(value)));
@@ -75,7 +86,12 @@ function ofInvalidAddress(record: Specimen, site: Site): Sighting {
   };
 }
 
-function ofSecondType(record: Specimen, site: Site, suspect: Suspect, expects: (kind: string) => boolean): Sighting {
+function diagnoseSecondType(
+  record: SampledRecord,
+  site: Site,
+  suspect: Suspect,
+  expects: (kind: string) => boolean,
+): Finding {
   const { node, parent, text } = site;
   const operator = parent?.kind === 'call' ? parent.name : '';
   const field = text.slice(node.start, node.end);
@@ -83,7 +99,7 @@ function ofSecondType(record: Specimen, site: Site, suspect: Suspect, expects: (
   const isDenied = (operator === '!=') === (suspect.wanted === MATCH);
   // Skip null, and values with a schema's logical type, which compare with several types by design.
   const isPlain = (value: TermValue): boolean => value !== null && !(value instanceof Typed);
-  const seen = (what: string, end: string, fixes?: Fix[]): Sighting => {
+  const seen = (what: string, end: string, fixes?: Fix[]): Finding => {
     if (columnOf(record, site, node) !== undefined) return undefined;
     const decides = site.decides(record);
     const start = `\`${shown(canonicalText(node, site.variables))}\` ${what} in `;
@@ -92,7 +108,7 @@ function ofSecondType(record: Specimen, site: Site, suspect: Suspect, expects: (
     return { symptom: { ...symptom, isOfType: true, isAdvisory: true }, fixes: decides ? (fixes ?? []) : [] };
   };
   const offer = (replaced: CelNode, meant: string | undefined): Fix[] =>
-    meant === undefined ? [] : whole(edited(site, [replaced, meant]), 'for both types, write');
+    meant === undefined ? [] : wholeConditionFix(edited(site, [replaced, meant]), 'for both types, write');
   // A field may hold a list or an object for another reason, so only a changed result shows a mistake.
   const proven = (fixes: Fix[]): Fix[] => fixes.filter((one) => changesResult(record, site, suspect, one));
 
@@ -192,13 +208,20 @@ function patternTestOf({ text, node }: Site, { name, args }: NodeOf<'call'>): Pa
   return { fact: `${fact} a pattern`, test: not + test, mark: '*' };
 }
 
-function ofPattern(record: Specimen, site: Site, suspect: Suspect, { fact, test, mark }: PatternTest): Sighting {
+function diagnosePattern(
+  record: SampledRecord,
+  site: Site,
+  suspect: Suspect,
+  { fact, test, mark }: PatternTest,
+): Finding {
   const parent = site.parent as NodeOf<'call'>;
   const isUnequal = parent.name === '!=';
   const hasMark = (value: TermValue): boolean => typeof value === 'string' && value.includes(mark!);
   if (site.valuesOf(record, parent).includes(!isUnequal)) return undefined;
   if (mark !== undefined && site.valuesOf(record, site.node).some(hasMark)) return undefined;
-  const fixes = whole(edited(site, [parent, test])).filter((one) => changesResult(record, site, suspect, one));
+  const fixes = wholeConditionFix(edited(site, [parent, test])).filter((one) =>
+    changesResult(record, site, suspect, one),
+  );
   if (fixes.length === 0 || !site.decides(record)) return NOTHING;
   // A match of `a == "x*"` shows that the text is meant, but a match of `a != "x*"` shows nothing.
   const isOfType = isUnequal === (suspect.wanted === MATCH);
@@ -206,7 +229,12 @@ function ofPattern(record: Specimen, site: Site, suspect: Suspect, { fact, test,
 }
 
 /** True if the fix selects this record and the written condition doesn't, or if it rejects one that was selected. */
-function changesResult(record: Specimen, { text }: Site, { compile, wanted }: Suspect, { condition }: Fix): boolean {
+function changesResult(
+  record: SampledRecord,
+  { text }: Site,
+  { compile, wanted }: Suspect,
+  { condition }: Fix,
+): boolean {
   const [written, fixed] = [text, condition].map((one) => {
     const filter = one === undefined ? undefined : compile(one);
     return filter && record.truthOf(filter);

@@ -9,9 +9,9 @@ import { MATCH, negate, NO_MATCH, type Truth } from '../../../../../core/record/
 import { refuseIn } from '../../../../../core/text-place.js';
 import {
   FIXES_MAX,
-  type Form,
+  type StorageForm,
   HINT_WORK_MAX,
-  type Specimen,
+  type SampledRecord,
   type Suspect,
   SUSPECTS_MAX,
 } from '../../../advice/hints.js';
@@ -34,7 +34,7 @@ import { parseTextList } from '../text-list.js';
 import { Patterns } from '../patterns.js';
 import { type CelNode, childrenOf, isRecordKey, isRoot, type NodeOf, textOf } from '../tree.js';
 import { columnOf, CONVERSION, NUMERIC_SETTINGS, checkColumnTest } from './connect-columns.js';
-import { keyFixes, ofSearch, otherEncodingOf } from './encodings.js';
+import { keyFixes, diagnoseSearch, otherEncodingOf } from './encodings.js';
 import {
   areTimes,
   caseFixes,
@@ -62,7 +62,7 @@ import {
 import { FIX_LENGTH_MAX, validTree } from './habits.js';
 import { advisorySuspects } from './some-records.js';
 
-type Sighting = ReturnType<Suspect['symptomIn']>;
+type Finding = ReturnType<Suspect['symptomIn']>;
 
 /** State that is collected across all conditions of a filter. */
 interface Gathered {
@@ -75,9 +75,9 @@ interface Gathered {
 
 /** A symptom of a higher stage is preferred. A missing field's stage is its depth, so these rank above all of those. */
 const [STAGE_NULL, STAGE_VALUE, STAGE_PADDED, STAGE_HIDING] = [100, 101, 102, 103];
-const NOTHING: Sighting = { symptom: { stage: -1 } };
+const NOTHING: Finding = { symptom: { stage: -1 } };
 /** Never reported, because it has no fix. It keeps the suspect under examination until a record has a value. */
-const NULL_IN_COLUMN: Sighting = { symptom: { stage: STAGE_NULL, needsFix: true, isOfType: true } };
+const NULL_IN_COLUMN: Finding = { symptom: { stage: STAGE_NULL, needsFix: true, isOfType: true } };
 const ANY_KIND = 'any';
 const KEYS_SHOWN = 8;
 /** The longest text of the other conditions, which are evaluated on each record to see whether a suspect matters. */
@@ -112,7 +112,7 @@ export function suspectsOf(filter: LoweredFilter, regex: RegexEngine): readonly 
           ? undefined
           : compiled(`(${text} ? 1 : 0) == 1`, filter, regex);
       });
-      const decides = (record: Specimen): boolean => !contextOf(0) || record.truthOf(contextOf(0)!) !== NO_MATCH;
+      const decides = (record: SampledRecord): boolean => !contextOf(0) || record.truthOf(contextOf(0)!) !== NO_MATCH;
       suspects.push(...searchSuspects(predicate, wanted, filter, regex));
       suspects.push(...suspectsIn(filter.spans!.get(predicate)!, wanted, filter, regex, gathered, decides));
     }
@@ -127,11 +127,11 @@ function searchSuspects(leaf: Predicate, wanted: Truth, filter: LoweredFilter, r
   if (input === undefined) return [];
   const compile = cached((condition: string) => compiled(condition, filter, regex));
   const lower = cached((text: string) => expressionLeaf(parsed(text), new Patterns(text, regex, refuseIn(text))));
-  const symptomIn = (record: Specimen): Sighting => {
+  const symptomIn = (record: SampledRecord): Finding => {
     const holds = (one: LoweredFilter | undefined): boolean => one !== undefined && record.truthOf(one) === MATCH;
     if (holds({ ...filter, root: leaf })) return undefined;
     const read = (text: string): TermValue | undefined => record.valuesOf(lower(text))[0];
-    return ofSearch(record, input, read, (test) => holds(compile(test)));
+    return diagnoseSearch(record, input, read, (test) => holds(compile(test)));
   };
   const plain = { isOptional: false, root: undefined, within: undefined, mayMisread: false };
   return [{ ...plain, span: filter.spans!.get(leaf)!, wanted, isSearch: true, symptomIn, compile }];
@@ -178,7 +178,13 @@ function suspectsIn(
     const isHyphenated = node.kind === 'call' && /^[\w.]+(?:-[\w.]+)+$/.test(text.slice(node.start, node.end));
     const isConversion = node.kind === 'call' && convertsOneValue(node);
     const isField = (isStep(node) || isRoot(node, 'payload')) && !(parent !== undefined && isStep(parent));
-    const symptomIn = isHyphenated ? ofSubtraction : isConversion ? ofConversion : isField ? ofField : undefined;
+    const symptomIn = isHyphenated
+      ? diagnoseSubtraction
+      : isConversion
+        ? diagnoseConversion
+        : isField
+          ? diagnoseField
+          : undefined;
     const suspect: Suspect | undefined = symptomIn && {
       span,
       wanted,
@@ -260,7 +266,7 @@ function convertsOneValue({ name, args: [first, ...others] }: NodeOf<'call'>): b
 }
 
 /** Checks whether a subtraction such as `request-id` was meant as one field name with a hyphen. */
-function ofSubtraction(record: Specimen, site: Site): Sighting {
+function diagnoseSubtraction(record: SampledRecord, site: Site): Finding {
   const { text, node, valuesOf } = site;
   let first = node;
   while (first.kind === 'call') first = first.args[0]!;
@@ -271,7 +277,7 @@ function ofSubtraction(record: Specimen, site: Site): Sighting {
   return { symptom: { stage: 0, start, needsFix: true }, fixes: nameFixes(record, site, owner, name) };
 }
 
-function ofConversion(record: Specimen, site: Site): Sighting {
+function diagnoseConversion(record: SampledRecord, site: Site): Finding {
   const { node, valuesOf, variables } = site;
   const call = node as NodeOf<'call'>;
   if (innerPayloadOf(record, site, call.args[0]!, call) !== undefined) return NOTHING;
@@ -312,7 +318,7 @@ function isNearEpoch(value: TermValue | undefined): boolean {
 }
 
 /** True if a time near 1970 may be intended: the count may be a time of day, or be compared with another such count. */
-function isEpochMeant(record: Specimen, { node, parent, valuesOf }: Site, count: TermValue): boolean {
+function isEpochMeant(record: SampledRecord, { node, parent, valuesOf }: Site, count: TermValue): boolean {
   if (parent?.kind !== 'call' || !isNumber(count) || likelyUnitOf(count) !== undefined) return false;
   const isRelative = parent.args.some((one) => one !== node && !valuesOf(record, one).some(isFarFromEpoch));
   return isRelative || /^get(?:Hours|Minutes|Seconds|Milliseconds)$/.test(parent.name);
@@ -323,7 +329,7 @@ function isFarFromEpoch(value: TermValue): boolean {
 }
 
 /** Without a schema, only its size tells the unit of a time. */
-function timeFormOf(value: TermValue): Form | undefined {
+function timeFormOf(value: TermValue): StorageForm | undefined {
   const [test] = timeForms('', value);
   return test === undefined ? undefined : { test, fit: 'wrong', decides: true };
 }
@@ -334,12 +340,12 @@ function isInBranch({ above }: Site): boolean {
 }
 
 /** Checks a field with a logical type in Kafka Connect's schema. Undefined if that type doesn't affect the test. */
-function ofColumn(record: Specimen, site: Site, value: TermValue, name: string): Sighting {
+function diagnoseColumn(record: SampledRecord, site: Site, value: TermValue, name: string): Finding {
   const column = isInBranch(site) ? undefined : columnOf(record, site, site.node);
   if (column === undefined) return undefined;
   const { fixes, ...reading } = checkColumnTest(record, site, column, value) ?? {};
   if (fixes === undefined) return value === null ? NULL_IN_COLUMN : undefined;
-  const form = { ...(reading as Form), test: fixes[0]?.text, decides: value !== null && site.decides(record) };
+  const form = { ...(reading as StorageForm), test: fixes[0]?.text, decides: value !== null && site.decides(record) };
   const symptom = {
     stage: STAGE_VALUE,
     kind: 'mismatch',
@@ -351,7 +357,7 @@ function ofColumn(record: Specimen, site: Site, value: TermValue, name: string):
 }
 
 /** SQL ignores the spaces that fill a `CHAR(n)`. Returns undefined unless the text may have some. */
-function ofPadding(record: Specimen, site: Site, value: TermValue, name: string): Sighting {
+function diagnosePadding(record: SampledRecord, site: Site, value: TermValue, name: string): Finding {
   const literals =
     site.parent?.kind === 'call' && /^[<>]/.test(site.parent.name) ? [] : comparedWith(site.node, site.parent);
   const texts = literals.map(textOf);
@@ -364,7 +370,12 @@ function ofPadding(record: Specimen, site: Site, value: TermValue, name: string)
 }
 
 /** Returns the field `payload` if the node is the whole payload and hides it. `string(payload)` has its text too. */
-function innerPayloadOf(record: Specimen, { valuesOf }: Site, node: CelNode, parent?: CelNode): TermValue | undefined {
+function innerPayloadOf(
+  record: SampledRecord,
+  { valuesOf }: Site,
+  node: CelNode,
+  parent?: CelNode,
+): TermValue | undefined {
   if (!isRoot(node, 'payload') || (parent?.kind === 'call' && parent.name === 'string')) return undefined;
   // `payload == null` is the test for a tombstone, also where other records have Connect's envelope.
   const isNullTest = parent?.kind === 'call' && ['==', '!='].includes(parent.name) && guardedBy(parent) !== undefined;
@@ -373,12 +384,12 @@ function innerPayloadOf(record: Specimen, { valuesOf }: Site, node: CelNode, par
 }
 
 /** True for the `payload` in `size(payload)`, if it is an object and the condition fails. */
-function countsFields(record: Specimen, { text, node, parent, valuesOf }: Site, wanted: Truth): boolean {
+function countsFields(record: SampledRecord, { text, node, parent, valuesOf }: Site, wanted: Truth): boolean {
   if (!isRoot(node, 'payload') || parent?.kind !== 'call' || parent.name !== 'size') return false;
   return plainOf(valuesOf(record, node)[0]) instanceof Map && valuesOf(record, text)[0] !== (wanted === MATCH);
 }
 
-function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
+function diagnoseField(record: SampledRecord, site: Site, wanted: Truth): Finding {
   const { node, valuesOf, variables, isGuarded } = site;
   const inner = innerPayloadOf(record, site, node, site.parent);
   if (inner !== undefined) {
@@ -395,7 +406,7 @@ function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
   if (isRoot(owner, 'record') && path[0] !== 'key')
     return { symptom: { stage: 0, start: `${name} doesn't read the payload`, needsFix: true }, fixes };
   const values = valuesOf(record, node).filter((one) => one !== null || !isRecordKey(node));
-  if (values.length > 0) return ofValues(record, values, site, name, wanted);
+  if (values.length > 0) return diagnoseValues(record, values, site, name, wanted);
   if (isRoot(owner, 'headers') || isRoot(owner, 'record')) {
     const what = isRoot(owner, 'headers') ? `the header \`${shown(String(path[0]))}\`` : name;
     return { symptom: { stage: 0, records: 'none', end: ` has ${what}`, isExpected: isGuarded(owner, path) }, fixes };
@@ -435,11 +446,11 @@ function ofField(record: Specimen, site: Site, wanted: Truth): Sighting {
 }
 
 /** Looks at a field that is there: its kind, and then its letter case. */
-function ofValues(record: Specimen, values: TermValue[], site: Site, name: string, wanted: Truth): Sighting {
+function diagnoseValues(record: SampledRecord, values: TermValue[], site: Site, name: string, wanted: Truth): Finding {
   const { kinds, literals } = useOf(site);
   const value = values.find((one) => one !== null) ?? null;
   const operator = site.parent?.kind === 'call' ? site.parent.name : '';
-  const ofType = ofColumn(record, site, value, name);
+  const ofType = diagnoseColumn(record, site, value, name);
   if (ofType !== undefined) return ofType;
   const compression = compressionIn(value);
   if (compression !== undefined && (operator === 'string' || kinds.includes('text'))) {
@@ -477,7 +488,7 @@ function ofValues(record: Specimen, values: TermValue[], site: Site, name: strin
     const symptom = { stage: STAGE_VALUE, start, records: 'all', end } as const;
     return { symptom, fixes: keyFixes(record, site, value, literals) };
   }
-  const padding = ofPadding(record, site, value, name);
+  const padding = diagnosePadding(record, site, value, name);
   if (padding !== undefined && padding !== NOTHING) return padding;
   const [literal] = literals;
   const text = literal && textOf(literal);
