@@ -198,7 +198,7 @@ function lastIndexOf(text: string, part: string, upTo?: bigint): bigint | undefi
 
 /** A negative count means all. The empty text occurs before each character, and at the end. */
 function replace(text: string, part: string, instead: string, count: bigint = -1n): string {
-  return piecesOf(text, part, count).join(instead);
+  return splitAtOccurrences(text, part, count).join(instead);
 }
 
 function replaceWork(text: string, part: string, instead: string, count: bigint = -1n): number {
@@ -209,8 +209,8 @@ function replaceWork(text: string, part: string, instead: string, count: bigint 
 function split(text: string, separator: string, count: bigint = -1n): string[] {
   if (count === 0n) return [];
   return separator === ''
-    ? piecesOf(text, '', count).filter((piece) => piece !== '')
-    : piecesOf(text, separator, count - 1n);
+    ? splitAtOccurrences(text, '', count).filter((piece) => piece !== '')
+    : splitAtOccurrences(text, separator, count - 1n);
 }
 
 function splitWork(text: string, separator: string, count: bigint = -1n): number {
@@ -223,7 +223,7 @@ function join(list: readonly Value[], separator: string = ''): string | undefine
 }
 
 /** Splits `text` at the first `count` occurrences of `part`. */
-function piecesOf(text: string, part: string, count: bigint): string[] {
+function splitAtOccurrences(text: string, part: string, count: bigint): string[] {
   const bytes = Buffer.from(text);
   const pieces: string[] = [];
   let from = 0;
