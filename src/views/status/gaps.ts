@@ -197,9 +197,9 @@ function widen(gap: Gap, by: Readonly<Gap>): Gap {
 }
 
 /** PERF: it runs for each partition of each reply, and `splice` would make an array. */
-function remove(gaps: Gap[], isGone: (gap: Gap) => boolean): void {
+function remove(gaps: Gap[], shouldRemove: (gap: Gap) => boolean): void {
   let kept = 0;
-  for (const gap of gaps) if (!isGone(gap)) gaps[kept++] = gap;
+  for (const gap of gaps) if (!shouldRemove(gap)) gaps[kept++] = gap;
   while (gaps.length > kept) gaps.pop();
 }
 

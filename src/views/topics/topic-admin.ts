@@ -83,7 +83,7 @@ export interface TopicSize {
 }
 
 /** True if the topic with this id no longer exists. A topic that the login can't see may still be there. */
-export function isGone({ error, id }: TopicOutline, storedId: string): boolean {
+export function isTopicDeleted({ error, id }: TopicOutline, storedId: string): boolean {
   return error ? error === KAFKA_ERRORS.unknownTopic : id !== storedId;
 }
 
@@ -144,7 +144,7 @@ export class TopicAdmin {
    */
   async topics(names: readonly string[], ids: readonly (string | undefined)[] = []): Promise<readonly TopicOutline[]> {
     const topics = [...(await this.#send(topicsNamed(names, METADATA_WITH_IDS)))];
-    const doubted = new Set(ids.flatMap((id, at) => (id !== undefined && isGone(topics[at]!, id) ? at : [])));
+    const doubted = new Set(ids.flatMap((id, at) => (id !== undefined && isTopicDeleted(topics[at]!, id) ? at : [])));
     if (doubted.size === 0) return topics;
     await this.#until(async () => {
       const indexes = [...doubted];
@@ -152,7 +152,7 @@ export class TopicAdmin {
       const { answers, isEveryone } = await this.#sendToEach(topicsNamed(asked, METADATA_WITH_IDS));
       for (const [index, at] of indexes.entries()) {
         const seen = answers.map((answer) => answer[index]!);
-        const deletedCount = seen.filter((topic) => isGone(topic, ids[at]!)).length;
+        const deletedCount = seen.filter((topic) => isTopicDeleted(topic, ids[at]!)).length;
         const isAgreed = deletedCount === 0 ? seen.length > 0 : deletedCount === seen.length && isEveryone;
         if (isAgreed && doubted.delete(at)) topics[at] = seen[0]!;
       }

@@ -5,7 +5,7 @@ import type { TopicOutline } from '../../connectors/kafka/client/requests.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
 import type { ViewProblem } from '../../api/views.js';
 import { declined, growAdvice, lockAdvice } from './empty-topic.js';
-import { isGone, type TopicAdmin, type TopicAnswer } from './topic-admin.js';
+import { isTopicDeleted, type TopicAdmin, type TopicAnswer } from './topic-admin.js';
 
 /** A view with the current metadata of its own empty placeholder topic (`own`) and of its source topic (`base`). */
 export interface Sighting {
@@ -23,7 +23,7 @@ export function* mismatchesOf(
   const { name, topic } = view;
   const [has, needs] = [own.leaders.length, base.leaders.length];
   const fate = ({ error }: TopicOutline): string => (error ? 'deleted' : 'deleted and created again');
-  if (isGone(base, view.base_id)) {
+  if (isTopicDeleted(base, view.base_id)) {
     const what = `The base ${topic} was ${fate(base)}, so the view ${name} delivers nothing.`;
     const remedy = anew(view, '--delete-topic');
     const detail = `${what} Its groups' offsets fit no other topic, and must go too. ${remedy.cli}`;
@@ -40,7 +40,7 @@ export function* mismatchesOf(
     const what = `The topic ${name} has ${has} partitions, but its base has ${needs}. Give the base as many.`;
     yield { code: 'topic_too_large', detail: `${what} ${growAdvice(admin, { name: topic, partitions: has })}` };
   }
-  if (isGone(own, view.topic_id)) {
+  if (isTopicDeleted(own, view.topic_id)) {
     const what = `The empty topic of the view ${name} was ${fate(own)}, and its groups' offsets are lost.`;
     const remedy = anew(view);
     yield { code: own.error ? 'topic_missing' : 'topic_replaced', detail: `${what} ${remedy.cli}`, remedy };

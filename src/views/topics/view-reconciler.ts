@@ -19,7 +19,7 @@ import type { ViewProblem } from '../../api/views.js';
 import type { FilterProblems } from './filter-problems.js';
 import type { PrivateProblems } from './private-problems.js';
 import { repeat } from './repeat.js';
-import { isGone, type TopicAdmin, type TopicSize } from './topic-admin.js';
+import { isTopicDeleted, type TopicAdmin, type TopicSize } from './topic-admin.js';
 import { lockProblem, mismatchesOf, recordsProblem, type Sighting } from './view-problems.js';
 
 /** Small beside the 5 minutes that Java's client takes to notice a new partition. */
@@ -122,7 +122,7 @@ export class ViewReconciler {
       const all = views.map((view, at) => ({ view, own: topics[2 * at]!, base: topics[2 * at + 1]! }));
       const refusals = await admin.grow(all.flatMap(growthOf));
       for (const { view, own } of all)
-        if (view.state === 'deleted' && isGone(own, view.topic_id)) await this.forget(view);
+        if (view.state === 'deleted' && isTopicDeleted(own, view.topic_id)) await this.forget(view);
       if (!isForStatus) this.#rounds += 1;
       const isDue = isForStatus || this.#rounds % ROUNDS_PER_LOCK_CHECK === 0;
       const owned = all.flatMap(({ view, own }) => (own.id === view.topic_id ? view : []));

@@ -31,7 +31,11 @@ const FORBIDDEN =
   'At its last try, the principal in kafka.broker lacked Read on this topic (with IAM, kafka-cluster:ReadData). ' +
   "Grant that if you haven't yet.";
 
-const GONE_ERRORS: readonly number[] = [KAFKA_ERRORS.none, KAFKA_ERRORS.unknownTopic, KAFKA_ERRORS.unknownTopicId];
+const TOPIC_MISSING_ERRORS: readonly number[] = [
+  KAFKA_ERRORS.none,
+  KAFKA_ERRORS.unknownTopic,
+  KAFKA_ERRORS.unknownTopicId,
+];
 
 export class Base {
   readonly topic: string;
@@ -40,7 +44,7 @@ export class Base {
   /** By partition and isolation. */
   readonly caches = new Map<string, FetchCache>();
   /** True if the last failure was that the broker lacks a topic with this id. */
-  isGone = false;
+  isTopicMissing = false;
   readonly #options: BaseOptions;
   /** The partitions that have shown a transaction. Each has a cache for each isolation level. */
   readonly #transactional = new Set<number>();
@@ -135,7 +139,7 @@ export class Base {
   failWith(error: number): void {
     if (error === KAFKA_ERRORS.topicForbidden) this.fallBack(FORBIDDEN, true);
     else this.fallBack(undefined, false);
-    this.isGone = GONE_ERRORS.includes(error);
+    this.isTopicMissing = TOPIC_MISSING_ERRORS.includes(error);
   }
 
   fail(thrown: unknown): void {
@@ -153,7 +157,7 @@ export class Base {
     const nowMs = this.#options.clock.nowMs();
     // Requests that fail together count once.
     if (nowMs < this.#retryAtMs) return;
-    this.isGone = false;
+    this.isTopicMissing = false;
     const isLasting = isFinal || this.#fallbackMs > FALLBACK_MS_MIN;
     this.#fallbackMs = isFinal ? FALLBACK_MS_MAX : Math.min(2 * this.#fallbackMs || FALLBACK_MS_MIN, FALLBACK_MS_MAX);
     this.#fallbackUntilMs = nowMs + this.#fallbackMs;

@@ -98,7 +98,7 @@ export class ViewLogs {
   standingOf(call: FetchCall, view: StoredView, noOtherWay: boolean): 'usable' | 'failing' | 'gone' {
     const base = this.#knownBase(call, view);
     if (base?.use(this.#options.clock.nowMs(), noOtherWay) !== false) return 'usable';
-    return base.isGone ? 'gone' : 'failing';
+    return base.isTopicMissing ? 'gone' : 'failing';
   }
 
   /** The broker doesn't say what its clients may read, so no reader can be let in. */

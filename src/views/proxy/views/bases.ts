@@ -75,7 +75,7 @@ function topicsToDescribe(view: StoredView): string[] {
 }
 
 function ordinaryBase(call: ViewCall, view: StoredView, base: Described | undefined): FoundBase {
-  return base?.id === view.base_id || base?.error === KAFKA_ERRORS.topicForbidden ? base : goneBase(call, view);
+  return base?.id === view.base_id || base?.error === KAFKA_ERRORS.topicForbidden ? base : missingBase(call, view);
 }
 
 function privateBase(call: ViewCall, view: StoredView, base: Described | undefined): FoundBase {
@@ -84,10 +84,10 @@ function privateBase(call: ViewCall, view: StoredView, base: Described | undefin
   // Winnow's own client failed, and has already reported that.
   if (base === undefined) return { error: TRY_AGAIN };
   if (base.error === KAFKA_ERRORS.topicForbidden) return forbiddenBase(call, view);
-  return base.error === KAFKA_ERRORS.none && base.id === view.base_id ? base : goneBase(call, view);
+  return base.error === KAFKA_ERRORS.none && base.id === view.base_id ? base : missingBase(call, view);
 }
 
-function goneBase(call: ViewCall, view: StoredView): FoundBase {
+function missingBase(call: ViewCall, view: StoredView): FoundBase {
   return waiting(
     call,
     view,

@@ -172,8 +172,8 @@ function checkSettled({ folder, names, segments }: KafkaFiles): void {
       field: '/store',
     });
   }
-  const gone = offsetsNamed(names, 'log').find((offset, at) => segments[at]?.baseOffset !== offset);
-  if (gone !== undefined) folder.refuseGone(fileNameOf(gone));
+  const deletedOffset = offsetsNamed(names, 'log').find((offset, at) => segments[at]?.baseOffset !== offset);
+  if (deletedOffset !== undefined) folder.refuseGone(fileNameOf(deletedOffset));
 }
 
 /** Refuses with `source_corrupt` if a segment after the one at index `from` is lost, and only its `.index` is left. */
