@@ -316,7 +316,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
     return {
       app,
       address,
-      linkAddress: tls?.certified(address) ?? address,
+      linkAddress: tls?.addressInCertificate(address) ?? address,
       kafkaAddress: kafka?.address(),
       renewKeys: (renewed) => access.replaceKeys(renewed),
       renewAccess: (readGiven) => access.reload(readGiven),

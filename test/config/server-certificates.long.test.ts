@@ -67,7 +67,8 @@ type Port = (paths: ServerTls, renewals: Renewals) => (socket: Socket) => void;
 const PORTS: Record<string, Port> = {
   http(paths, renewals) {
     const port = new TlsPort(paths, renewals, { info() {} });
-    return (socket) => port.greet(socket, 60_000, (secure) => secure.end(port.refusalOf(secure) ? 'out' : 'in'));
+    return (socket) =>
+      port.acceptConnection(socket, 60_000, (secure) => secure.end(port.refusalOf(secure) ? 'out' : 'in'));
   },
   kafka(tls, renewals) {
     const greet = createAcceptor({ tls, logins_file: '' } as never, () => undefined, { renewals, onNames() {} });

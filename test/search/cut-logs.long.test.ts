@@ -211,7 +211,8 @@ describe('a stored offset', () => {
     const sent = new SentIdentities();
     sent.note(spec as never, { filter: 0, end: { offset: 5, logIdentity: 'kafka=a/1@0-5' } } as never);
     const ack = { ...reader, group: { stream: 's', topic: 't', group: 'g' }, partition_id: 0, offset: 5 };
-    const stored = (log_identity: string) => sent.completed({ ...ack, mode: 'filtered', log_identity }).log_identity;
+    const stored = (log_identity: string) =>
+      sent.withLogIdentity({ ...ack, mode: 'filtered', log_identity }).log_identity;
     expect(['kafka=a', 'kafka=b', 'kafka=a/0@0-5'].map(stored)).toEqual(['kafka=a/1@0-5', 'kafka=b', 'kafka=a/0@0-5']);
   });
 

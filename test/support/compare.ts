@@ -1,7 +1,7 @@
 /** Makes the definitions that a catalog would save for views, and compares them. */
 import { schemaHash, type SchemaSource } from '../../src/engine/codec/schema-source.js';
 import type { Definition } from '../../src/server/catalog/catalog.js';
-import { inView } from '../../src/server/catalog/selection.js';
+import { withViewDefaults } from '../../src/server/catalog/selection.js';
 import type { Gain } from '../../src/api/view-gain.js';
 import { definitionOf } from '../../src/server/run/definition.js';
 import { compareDefinitions } from '../../src/views/tasks/compare/compare-definitions.js';
@@ -28,7 +28,7 @@ let usualRunner: SliceRunner | undefined;
 export function saved(wanted: Wanted | string, { compiler } = (usualRunner ??= viewRunner())): Definition {
   const members = typeof wanted === 'string' ? { filter_text: wanted } : wanted;
   const task = planDefine({ dialect: 'cel', filter_text: 'true', ...members });
-  return inView(definitionOf(task, defineFilter(compiler, task)));
+  return withViewDefaults(definitionOf(task, defineFilter(compiler, task)));
 }
 
 export function gainsOf(before: Definition | undefined, after: Definition, hasSchemas = false): Gain[] {

@@ -50,7 +50,7 @@ export class SearchAudit {
       if (problem === undefined || own.examined + own.matched > 0) this.#read(topic, own.matched);
       if (problem === undefined || this.#refused.has(topic)) continue;
       if (problem.code === 'forbidden') this.#refused.add(topic);
-      this.#audit.fails(problem.code, [this.#of(topic)]);
+      this.#audit.logRefusal(problem.code, [this.#of(topic)]);
     }
     // If a grant is revoked, the audit should name the topics that the patterns found. `follow` can find more.
     if (this.#counted.size > known)

@@ -23,7 +23,7 @@ import {
 } from '../../api/browse/search.js';
 import { Accept, CURL_ADVICE, NDJSON_TYPE, streamType } from '../../server/http/accept.js';
 import { SearchAudit } from './search-audit.js';
-import { cutWhenNotTaken, ReplyStream } from '../../server/http/reply-stream.js';
+import { closeIfUnread, ReplyStream } from '../../server/http/reply-stream.js';
 import { stackWithoutMessage } from '../../server/http/log.js';
 import { type RouteCall, route } from '../../server/http/route.js';
 import { SATELLITES } from '../../server/http/routes/openapi-examples.js';
@@ -75,7 +75,7 @@ export const SEARCH = route({
   handle: async ({ body, ...call }) => {
     const { reply, trace, runner, log, config } = call;
     const stream = new ReplyStream(reply.raw, NDJSON_TYPE);
-    const restart = cutWhenNotTaken(reply.raw, config.http.reply_timeout * STALLED_TIMEOUTS, () => trace.cut());
+    const restart = closeIfUnread(reply.raw, config.http.reply_timeout * STALLED_TIMEOUTS, () => trace.cut());
     try {
       for await (const text of new SearchReply(call, body).lines()) {
         stream.write(Buffer.from(text));

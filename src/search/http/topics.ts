@@ -16,7 +16,7 @@ import { SourceListSchema, TOPIC_QUERY, TopicListSchema, TopicQuerySchema } from
 import { checked } from '../../api/check.js';
 import { topicAccess } from '../../core/access/scan-access.js';
 import { type RouteCall, type Query, type RouteGroup, route } from '../../server/http/route.js';
-import { explainedByName } from '../../server/http/routes/filters.js';
+import { runSampleOnTopicOrView } from '../../server/http/routes/filters.js';
 import { findView, mayReadView, openView, viewsOn } from '../../server/http/routes/named-view.js';
 import { RANGE_READ, SEGMENTS } from '../../server/http/routes/openapi-examples.js';
 
@@ -100,7 +100,7 @@ export const TOPICS: RouteGroup = {
           records_with_more: 0,
         },
       },
-      handle: ({ body, ...call }) => explainedByName(call, ['fields', body]),
+      handle: ({ body, ...call }) => runSampleOnTopicOrView(call, ['fields', body]),
     }),
   ],
 };

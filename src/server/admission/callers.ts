@@ -17,15 +17,15 @@ import { FairSemaphore } from './fair-semaphore.js';
 export type CallerCount = 'scans' | 'requests' | 'slots';
 
 /** How long a refusal is remembered: twice the clients' longest retry backoff, so a retrying caller stays known. */
-const CROWDED_MS = 10_000;
+const REFUSAL_REMEMBERED_MS = 10_000;
 
 /** The default of `http.connections_max`. A caller that is forgotten is noted again at its next refusal. */
-const CROWDED_CALLERS_MAX = 4096;
+const REFUSED_CALLERS_MAX = 4096;
 
 export class Callers {
   readonly limit: number;
   readonly counts: Readonly<Record<CallerCount, FairSemaphore>>;
-  readonly #refusedAtMs = new RecentlyUsed<number>(CROWDED_CALLERS_MAX, Infinity);
+  readonly #refusedAtMs = new RecentlyUsed<number>(REFUSED_CALLERS_MAX, Infinity);
 
   constructor(limit: number) {
     const count = (queuePerShard: number): FairSemaphore =>
@@ -39,7 +39,7 @@ export class Callers {
   }
 
   /** True if a scan or search of this caller was refused a moment ago. */
-  isCrowded(callerId: string, nowMs: number): boolean {
-    return nowMs - (this.#refusedAtMs.get(callerId) ?? -Infinity) < CROWDED_MS;
+  wasRecentlyRefused(callerId: string, nowMs: number): boolean {
+    return nowMs - (this.#refusedAtMs.get(callerId) ?? -Infinity) < REFUSAL_REMEMBERED_MS;
   }
 }

@@ -171,7 +171,7 @@ async function writeBackup(sql: Sql, write: (text: string) => Promise<void>): Pr
   const hash = createHash('sha256');
   let count = 0;
   const writeLines = async (values: readonly unknown[]): Promise<void> => {
-    const text = values.map((value) => `${JSON.stringify(value, exactly)}\n`).join('');
+    const text = values.map((value) => `${JSON.stringify(value, bigintsAsStrings)}\n`).join('');
     hash.update(text);
     await write(text);
   };
@@ -188,7 +188,7 @@ async function writeBackup(sql: Sql, write: (text: string) => Promise<void>): Pr
 }
 
 /** Writes bigints as strings, so that they aren't rounded. Only a damaged catalog contains any. */
-function exactly(_key: string, value: unknown): unknown {
+function bigintsAsStrings(_key: string, value: unknown): unknown {
   return typeof value === 'bigint' ? String(value) : value;
 }
 

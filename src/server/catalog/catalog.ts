@@ -326,7 +326,7 @@ export type LogSource = ({ readonly store: string } | { readonly broker: string 
 };
 
 /** A record that a group's filter couldn't evaluate. Without `offset`, it is right after the stored offset. */
-export interface MetFault {
+export interface ObservedFault {
   readonly partition_id: number;
   readonly offset: number | undefined;
   readonly reason: string;
@@ -361,7 +361,7 @@ export interface NotedReader {
 export type ReadNote = NotedReader &
   (
     | { readonly place: LogSource | 'listener' }
-    | { readonly fault: MetFault }
+    | { readonly fault: ObservedFault }
     | { readonly passed: PartitionOffset }
     | { readonly unjudged: string }
   );

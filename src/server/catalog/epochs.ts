@@ -39,7 +39,7 @@ const SELECT_STANDING =
   'SELECT catalog_position, (SELECT home FROM catalog_home WHERE one = 1) AS home FROM catalog_state';
 
 /** Thrown to roll back a transaction that found another `home`, or a position below one that was seen before. */
-class Unsettled extends Error {}
+class EpochInDoubt extends Error {}
 
 /** Runs the catalog's transactions, each in a known schema and in an epoch that can be trusted. */
 export class EpochGuard {
@@ -66,13 +66,13 @@ export class EpochGuard {
     try {
       return await this.#attempt(kind, work);
     } catch (thrown) {
-      if (!(thrown instanceof Unsettled)) throw thrown;
+      if (!(thrown instanceof EpochInDoubt)) throw thrown;
     }
     await this.#settle();
     try {
       return await this.#attempt(kind, work);
     } catch (thrown) {
-      if (!(thrown instanceof Unsettled)) throw thrown;
+      if (!(thrown instanceof EpochInDoubt)) throw thrown;
       return refuse(
         'catalog_unavailable',
         'Different copies of the catalog answer in turn. Try again, and check that all connections reach the primary.',
@@ -123,7 +123,7 @@ export class EpochGuard {
         const [standing, worked] = await Promise.allSettled([this.#standing(sql), work(sql)]);
         if (standing.status === 'rejected') throw standing.reason;
         const { position, home, lastHome } = standing.value;
-        if (home !== lastHome || position < reached) throw new Unsettled();
+        if (home !== lastHome || position < reached) throw new EpochInDoubt();
         if (worked.status === 'rejected') throw worked.reason;
         return { position, value: worked.value };
       }),

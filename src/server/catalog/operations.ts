@@ -42,7 +42,7 @@ export async function findOutcome(sql: Sql, asked: OperationRequest): Promise<Op
     asked.operationId,
   );
   if (row === undefined) return undefined;
-  refuseOther(asked, { caller: textOf(row, 'caller'), content: textOf(row, 'content') });
+  refuseReusedId(asked, { caller: textOf(row, 'caller'), content: textOf(row, 'content') });
   return JSON.parse(textOf(row, 'outcome')) as OperationOutcome;
 }
 
@@ -90,7 +90,7 @@ export class OutcomeCache {
   find(asked: OperationRequest, epoch: number): OperationOutcome | undefined {
     const known = this.#outcomes?.get(asked.operationId);
     if (known === undefined || known.outcome.catalog_position < epoch) return undefined;
-    refuseOther(asked, known.asked);
+    refuseReusedId(asked, known.asked);
     return known.outcome;
   }
 
@@ -99,7 +99,7 @@ export class OutcomeCache {
   }
 }
 
-function refuseOther(asked: OperationRequest, first: Pick<OperationRequest, 'caller' | 'content'>): void {
+function refuseReusedId(asked: OperationRequest, first: Pick<OperationRequest, 'caller' | 'content'>): void {
   if (first.caller === asked.caller && first.content === asked.content) return;
   refuse('conflict', `The operation id ${asked.operationId} was already used for another operation. Use a new id.`, {
     field: '/operation_id',

@@ -38,7 +38,7 @@ export function passPolicyOf(options: Definition['options']): string | undefined
 }
 
 /** Returns the revision with the default of views, `validate: 'candidates'`, filled in. */
-export function inView<Saved extends Definition>(revision: Saved): Saved {
+export function withViewDefaults<Saved extends Definition>(revision: Saved): Saved {
   return { ...revision, beside: { validate: 'candidates', ...revision.beside } };
 }
 

@@ -38,7 +38,7 @@ export class BackgroundBuilds {
   private readonly deps: BackgroundBuildDeps;
   private queue = new BuildQueue();
   /** When scans last needed every worker. */
-  private crowdedAtMs = -Infinity;
+  private allBusyAtMs = -Infinity;
   /** From this time on, a build may queue for a turn: the builds so far are then within BUILD_SHARE. */
   private dueAtMs = -Infinity;
   /** Set from the moment that work is planned until it pauses. */
@@ -61,7 +61,7 @@ export class BackgroundBuilds {
     wanted: readonly WantedBlock[],
   ): void {
     const { turns, workers, clock, cache } = this.deps;
-    if (turns.used - turns.holdersOf(SHARD) + 1 >= workers) this.crowdedAtMs = clock.nowMs();
+    if (turns.used - turns.holdersOf(SHARD) + 1 >= workers) this.allBusyAtMs = clock.nowMs();
     for (const { segment, columnsKey, ...block } of wanted) {
       const task = { kind: 'block', scanKey, spec, packedFilters, segment, block, registry: scan.registry } as const;
       const build = { task, file: namedFileOf(scan, segment)!, compileMs: compileMsOf(scan) };
@@ -84,7 +84,7 @@ export class BackgroundBuilds {
     while (this.queue.size > 0) {
       const nowMs = this.deps.clock.nowMs();
       const isDue = nowMs >= this.dueAtMs;
-      const release = isDue || nowMs - this.crowdedAtMs >= BUILD_IDLE_MS ? await this.turn(isDue) : undefined;
+      const release = isDue || nowMs - this.allBusyAtMs >= BUILD_IDLE_MS ? await this.turn(isDue) : undefined;
       if (release === undefined) break;
       const build = this.queue.take(({ task, readBeforeAt }) => this.deps.cache.hasRoomFor(task.block, readBeforeAt));
       if (build === undefined) release();
@@ -118,25 +118,28 @@ export class BackgroundBuilds {
     wanted: readonly SchemaName[],
   ): Promise<WorkerReply<BlockReply> | undefined> {
     const { registries, clock, stopped } = this.deps;
-    const met = registries?.of(build.task.registry).fetched?.metIn(build.file.topic);
+    const topicSchemas = registries?.of(build.task.registry).fetched?.metIn(build.file.topic);
     try {
-      await met?.fetch(wanted, { deadlineAtMs: clock.nowMs() + BUILD_FETCH_MS_MAX, signals: [stopped] });
+      await topicSchemas?.fetch(wanted, { deadlineAtMs: clock.nowMs() + BUILD_FETCH_MS_MAX, signals: [stopped] });
     } catch (thrown) {
       if (thrown instanceof Refusal) return undefined;
       throw thrown;
     }
     const release = await this.turn(true);
-    return release && this.run(build, release, met);
+    return release && this.run(build, release, topicSchemas);
   }
 
   private async run(
     { task, compileMs }: QueuedBuild,
     releaseTurn: () => void,
-    met?: MetSchemas,
+    topicSchemas?: MetSchemas,
   ): Promise<WorkerReply<BlockReply>> {
     const { pool, metrics, clock, workers } = this.deps;
     const startMs = clock.nowMs();
-    const reply = await pool.run<BlockReply>({ ...task, answers: met?.answers }, compileMs + (met?.compileMs ?? 0));
+    const reply = await pool.run<BlockReply>(
+      { ...task, answers: topicSchemas?.answers },
+      compileMs + (topicSchemas?.compileMs ?? 0),
+    );
     releaseTurn();
     const tookMs = clock.nowMs() - startMs;
     this.dueAtMs = startMs + tookMs / (BUILD_SHARE * workers);

@@ -74,7 +74,7 @@ export async function buildApp(
     keepAliveTimeout: http.idle_timeout,
     http: connections.serverOptions,
     routerOptions: { maxParamLength: PATH_PART_LENGTH_MAX },
-    clientErrorHandler: (error, socket) => connections.refuseBroken(error, socket),
+    clientErrorHandler: (error, socket) => connections.refuseMalformed(error, socket),
     frameworkErrors: (error, request, reply) => {
       request.trace ??= traceOf(request as FastifyRequest, reply.raw);
       closeIfEarly(reply);
@@ -111,7 +111,7 @@ export async function buildApp(
     // Close the connection, so that the next request makes a new TLS handshake or goes to another replica.
     if (options.isDraining() || options.tls?.isStale(request.socket)) reply.raw.setHeader('connection', 'close');
     refuseUntrusted(request, options.tls);
-    refuseBroken(request);
+    refuseBadHeaders(request);
     refuseForeignPage(request.headers, options.config);
     // Refuse now, to avoid reading a body that no route will use.
     if (request.is404) refuseUnknown(routes, request, reply);
@@ -168,7 +168,7 @@ function refuseUntrusted(request: FastifyRequest, tls: AppOptions['tls']): void 
 }
 
 /** Checks the `Host` and `Expect` headers. Node could do this, but wouldn't answer with a problem document. */
-function refuseBroken({ raw, headers }: FastifyRequest): void {
+function refuseBadHeaders({ raw, headers }: FastifyRequest): void {
   if (raw.httpVersion === '1.1' && headers.host === undefined) {
     refuse('invalid_request', 'The Host header is missing. HTTP/1.1 requires it.');
   }

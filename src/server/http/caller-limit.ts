@@ -23,7 +23,7 @@ export interface CountedRoute extends RouteConfig {
 }
 
 /** Waits until the caller is within its limit, and counts the request. Throws `capacity_exhausted` otherwise. */
-export async function enterCaller(route: CountedRoute, request: FastifyRequest, limits: CallerLimits): Promise<void> {
+export async function admitCaller(route: CountedRoute, request: FastifyRequest, limits: CallerLimits): Promise<void> {
   const count = countOf(route, request);
   if (count === undefined) return;
   const { trace, socket } = request;

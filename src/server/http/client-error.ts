@@ -21,7 +21,7 @@ const REASONS: Readonly<Record<number, string>> = {
 const ENDED_EARLY = 'HPE_INVALID_EOF_STATE';
 
 /** A request whose reply is still open. */
-export interface RequestAtWork {
+export interface OpenRequest {
   readonly requestId: string;
   /** `sending` means that the status line has been sent, but the end of the reply hasn't. */
   readonly replyState: 'not_begun' | 'sending' | 'sent';
@@ -60,15 +60,15 @@ export function problemOfClientError(code: string | undefined, headersBytesMax: 
 /**
  * Writes the problem to the socket and closes it. Writes nothing if the client is gone or another reply is in progress.
  *
- * If the error belongs to none of the open requests in `atWork`, returns the problem and a new request id for logging.
+ * If the error belongs to none of the open requests in `openRequests`, returns the problem and a new request id for logging.
  */
 export function answerClientError(
   error: { readonly code?: string },
   socket: Socket,
-  atWork: Iterable<RequestAtWork>,
+  openRequests: Iterable<OpenRequest>,
   headersBytesMax: number,
 ): { readonly problem: Problem; readonly requestId: string } | undefined {
-  const requests = [...atWork];
+  const requests = [...openRequests];
   const isReplying = requests.some(({ replyState }) => replyState === 'sending');
   // After an error in TLS, a write would never end.
   const isLost = error.code === 'ECONNRESET' || error.code?.startsWith('ERR_SSL_');

@@ -34,7 +34,7 @@ export class Connections {
   private readonly clock: Clock;
   private readonly metrics: Metrics;
   private readonly log: Pick<Logger, 'info' | 'warn'>;
-  private readonly atWork = new WeakMap<Socket, Set<RequestTrace>>();
+  private readonly openRequests = new WeakMap<Socket, Set<RequestTrace>>();
   /** When a connection was opened, or its last reply ended. */
   private readonly idleSinceMs = new WeakMap<Socket, number>();
   private readonly open = new Set<Socket>();
@@ -73,17 +73,17 @@ export class Connections {
         this.noteDrop();
         return;
       }
-      const serve = (carrier: Socket): void => {
-        for (const read of readers) read.call(server, carrier);
+      const serve = (httpSocket: Socket): void => {
+        for (const read of readers) read.call(server, httpSocket);
         this.open.delete(socket);
-        this.track(carrier);
-        carrier.once('close', () => {
-          for (const trace of this.atWork.get(carrier) ?? []) trace.closeIfQueued();
+        this.track(httpSocket);
+        httpSocket.once('close', () => {
+          for (const trace of this.openRequests.get(httpSocket) ?? []) trace.closeIfQueued();
         });
       };
       if (tls === undefined) return serve(socket);
       this.track(socket);
-      tls.greet(socket, this.serverOptions.headersTimeout, serve);
+      tls.acceptConnection(socket, this.serverOptions.headersTimeout, serve);
     });
   }
 
@@ -95,7 +95,7 @@ export class Connections {
     const check = setInterval(() => {
       for (const socket of this.open) {
         const idleMs = this.clock.nowMs() - this.idleSinceMs.get(socket)!;
-        if (!this.atWork.get(socket)?.size && idleMs >= CLOSING_IDLE_MS) socket.destroy();
+        if (!this.openRequests.get(socket)?.size && idleMs >= CLOSING_IDLE_MS) socket.destroy();
       }
       if (this.open.size === 0) clearInterval(check);
     }, CLOSING_IDLE_MS).unref();
@@ -103,10 +103,10 @@ export class Connections {
 
   /** Tracks a request on its connection until its reply closes. */
   note({ socket }: IncomingMessage, trace: RequestTrace): void {
-    const atWork = this.atWork.get(socket) ?? new Set();
-    this.atWork.set(socket, atWork.add(trace));
+    const openRequests = this.openRequests.get(socket) ?? new Set();
+    this.openRequests.set(socket, openRequests.add(trace));
     trace.whenClosed(() => {
-      atWork.delete(trace);
+      openRequests.delete(trace);
       this.idleSinceMs.set(socket, this.clock.nowMs());
     });
   }
@@ -142,9 +142,9 @@ export class Connections {
   }
 
   /** Answers, counts and logs a request that Node couldn't parse or that timed out. */
-  refuseBroken(error: { readonly code?: string }, socket: Socket): void {
+  refuseMalformed(error: { readonly code?: string }, socket: Socket): void {
     const nowMs = this.clock.nowMs();
-    const refused = answerClientError(error, socket, this.atWork.get(socket) ?? [], this.config.headers_max);
+    const refused = answerClientError(error, socket, this.openRequests.get(socket) ?? [], this.config.headers_max);
     if (refused === undefined) return;
     const ms = nowMs - (this.idleSinceMs.get(socket) ?? nowMs);
     const { problem, requestId } = refused;

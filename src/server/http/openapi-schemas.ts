@@ -32,7 +32,7 @@ const FORMATS = new Map([
 ]);
 
 /** Converts a schema. One with an `$id` is added to `components.schemas` and referenced. Any other is inlined. */
-export function published(app: FastifyInstance, schema: Schema): Keywords {
+export function publishSchema(app: FastifyInstance, schema: Schema): Keywords {
   const { $id, ...rest } = schema as Keywords;
   if ($id === undefined) return convertInline(app, rest);
   if (app.getSchema($id) === undefined) app.addSchema({ $id, ...convertInline(app, rest) });
@@ -41,21 +41,22 @@ export function published(app: FastifyInstance, schema: Schema): Keywords {
 
 function convertInline(app: FastifyInstance, schema: Keywords): Keywords {
   const { description, anyOf, discriminator, properties, patternProperties } = schema;
-  const said = description === undefined ? {} : { description };
-  if ('x-published' in schema) return convertInline(app, { ...(schema['x-published'] as Keywords), ...said });
-  if (anyOf?.length === 2 && anyOf[1]!.type === 'null') return { ...orNull(published(app, anyOf[0]!)), ...said };
-  if (discriminator !== undefined) return { ...discriminated(app, anyOf!, discriminator.propertyName), ...said };
-  if ('const' in schema) return { ...constantOf(schema.const), ...said };
+  const described = description === undefined ? {} : { description };
+  if ('x-published' in schema) return convertInline(app, { ...(schema['x-published'] as Keywords), ...described });
+  if (anyOf?.length === 2 && anyOf[1]!.type === 'null')
+    return { ...orNull(publishSchema(app, anyOf[0]!)), ...described };
+  if (discriminator !== undefined) return { ...discriminated(app, anyOf!, discriminator.propertyName), ...described };
+  if ('const' in schema) return { ...constantOf(schema.const), ...described };
   const format = FORMATS.get([schema.type].flat()[0] ?? '');
   const result: Record<string, unknown> = { ...schema, ...(format && { format }) };
   for (const keyword of NESTING) {
     const inner = schema[keyword];
-    if (Array.isArray(inner)) result[keyword] = inner.map((one: Schema) => published(app, one));
-    else if (typeof inner === 'object') result[keyword] = published(app, inner as Schema);
+    if (Array.isArray(inner)) result[keyword] = inner.map((one: Schema) => publishSchema(app, one));
+    else if (typeof inner === 'object') result[keyword] = publishSchema(app, inner as Schema);
   }
   // A map is declared as one `patternProperties` entry that matches every name. Publish it as `additionalProperties`.
   const [value] = Object.values(patternProperties ?? {});
-  if (value !== undefined) return { type: 'object', additionalProperties: published(app, value), ...said };
+  if (value !== undefined) return { type: 'object', additionalProperties: publishSchema(app, value), ...described };
   return properties === undefined ? result : { ...result, properties: membersOf(app, schema) };
 }
 
@@ -67,7 +68,7 @@ function convertInline(app: FastifyInstance, schema: Keywords): Keywords {
 function membersOf(app: FastifyInstance, { properties = {}, required = [], additionalProperties }: Keywords) {
   return Object.fromEntries(
     Object.entries(properties).map(([name, schema]) => {
-      const plain = published(app, schema);
+      const plain = publishSchema(app, schema);
       if (additionalProperties !== false || required.includes(name)) return [name, plain];
       const member = plain.type === 'array' ? orNull(plain) : plain;
       return [name, Array.isArray(member.type) ? { ...member, 'x-omitempty': true } : member];
@@ -97,7 +98,7 @@ function discriminated(app: FastifyInstance, variants: readonly Keywords[], prop
     `#/components/schemas/${$id}`,
   ]);
   return {
-    oneOf: variants.map((one) => published(app, one)),
+    oneOf: variants.map((one) => publishSchema(app, one)),
     discriminator: { propertyName, mapping: Object.fromEntries(names) },
   };
 }

@@ -5,7 +5,7 @@ import type { Schema } from '../../api/check.js';
 import { ProblemSchema } from '../../api/problem.js';
 import { JSON_TYPE, LENIENT_TYPES, MSGPACK_TYPE, OBJECT_TYPES, PROBLEM_TYPE } from './accept.js';
 import { acceptedPermissions } from './auth/access.js';
-import { published } from './openapi-schemas.js';
+import { publishSchema } from './openapi-schemas.js';
 import type { RouteGroup, Route } from './route.js';
 import { BAD_REQUEST, PATH_EXAMPLES, UNAVAILABLE } from './routes/openapi-examples.js';
 
@@ -72,7 +72,7 @@ export function describeRoute(app: FastifyInstance, route: Route, tag: string, i
   const problem = (text: string, example: object): object => ({
     description: text,
     headers: { ...RETRY_HEADER, ...(isScan && REQUEST_ID_HEADER) },
-    content: { [PROBLEM_TYPE]: { schema: published(app, ProblemSchema), example } },
+    content: { [PROBLEM_TYPE]: { schema: publishSchema(app, ProblemSchema), example } },
   });
   return {
     operationId: id,
@@ -80,12 +80,12 @@ export function describeRoute(app: FastifyInstance, route: Route, tag: string, i
     summary,
     ...(description !== undefined && { description }),
     ...(isGuarded && { security: securityOf(route) }),
-    params: published(app, { type: 'object', required: Object.keys(params), properties: params }),
+    params: publishSchema(app, { type: 'object', required: Object.keys(params), properties: params }),
     headers: { type: 'object', properties: headers },
     ...(typeof query === 'object' && {
-      querystring: published(app, { type: 'object', properties: query, required: requiredOf(query) }),
+      querystring: publishSchema(app, { type: 'object', properties: query, required: requiredOf(query) }),
     }),
-    ...(body && { consumes: [JSON_TYPE, MSGPACK_TYPE], body: published(app, { ...body, examples }) }),
+    ...(body && { consumes: [JSON_TYPE, MSGPACK_TYPE], body: publishSchema(app, { ...body, examples }) }),
     response: {
       200: {
         description: route.reply.description,
@@ -125,11 +125,11 @@ function contentOf(app: FastifyInstance, { reply }: Route): object {
     return Object.fromEntries(
       Object.entries(reply.content).map(([type, { schema, isStream, ...examples }]) => [
         type,
-        { schema: published(app, isStream ? streamOf(type, schema) : schema), ...examples },
+        { schema: publishSchema(app, isStream ? streamOf(type, schema) : schema), ...examples },
       ]),
     );
   }
-  const schema = published(app, reply.schema);
+  const schema = publishSchema(app, reply.schema);
   const types = reply.isLenient ? LENIENT_TYPES : OBJECT_TYPES;
   return Object.fromEntries(
     types.map((type) => [type, type === JSON_TYPE ? { schema, example: reply.example } : { schema }]),

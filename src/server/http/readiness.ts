@@ -18,7 +18,7 @@ const ANSWER_AGE_MS_MAX = 1_000;
 const WAIT_MS_MAX = 500;
 
 /** A check that is pending for this long has failed, in ms. A distant broker with TLS and a login takes under 1 s. */
-const SILENCE_MS_MAX = 3_000;
+const CHECK_MS_MAX = 3_000;
 
 type BrokerSide = Pick<KafkaSide, 'cluster' | 'settings' | 'grace'>;
 
@@ -33,11 +33,12 @@ export function readinessOf(
   clock: Clock,
 ): ReadinessCheck {
   const checks: ReadinessCheck[] = [];
-  if (catalog !== undefined) checks.push(shared(clock, () => catalog.position().then(() => undefined, lastingFault)));
+  if (catalog !== undefined)
+    checks.push(cachedCheck(clock, () => catalog.position().then(() => undefined, lastingFault)));
   const grace = kafka?.grace;
   if (grace !== undefined) checks.push(async () => (grace.isOver ? grace.trouble : undefined));
   if (kafka?.settings.ready_needs_broker)
-    checks.push(shared(clock, () => brokerFault(kafka), "Broker kafka.broker doesn't answer."));
+    checks.push(cachedCheck(clock, () => brokerFault(kafka), "Broker kafka.broker doesn't answer."));
   return async () => {
     const faults = isRunning() ? await Promise.all(checks.map((check) => check())) : [];
     if (isRunning()) return faults.find((fault) => fault !== undefined);
@@ -45,9 +46,9 @@ export function readinessOf(
   };
 }
 
-/** Caches a check, and lets concurrent requests share one run of it. `silence` is the result if it doesn't answer. */
-function shared(clock: Clock, runCheck: ReadinessCheck, silence?: string): ReadinessCheck {
-  let last = { fault: silence, atMs: -Infinity };
+/** Caches a check, and lets concurrent requests share one run of it. `timeoutFault` is the result if it doesn't answer. */
+function cachedCheck(clock: Clock, runCheck: ReadinessCheck, timeoutFault?: string): ReadinessCheck {
+  let last = { fault: timeoutFault, atMs: -Infinity };
   let open: { readonly answered: Promise<void>; readonly sinceMs: number } | undefined;
   const renew = async (): Promise<void> => {
     last = { fault: await runCheck(), atMs: clock.nowMs() };
@@ -56,7 +57,7 @@ function shared(clock: Clock, runCheck: ReadinessCheck, silence?: string): Readi
   return async () => {
     if (clock.nowMs() - last.atMs >= ANSWER_AGE_MS_MAX) open ??= { answered: renew(), sinceMs: clock.nowMs() };
     if (open !== undefined) await Promise.race([open.answered, pause(WAIT_MS_MAX, undefined, { ref: false })]);
-    return open !== undefined && clock.nowMs() - open.sinceMs >= SILENCE_MS_MAX ? silence : last.fault;
+    return open !== undefined && clock.nowMs() - open.sinceMs >= CHECK_MS_MAX ? timeoutFault : last.fault;
   };
 }
 

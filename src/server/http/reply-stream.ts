@@ -14,7 +14,7 @@ import { beginFrame, encodeReplyFrame, endFrame, errorFrame, ProgressReport } fr
  * already released its slot, so nothing else limits how long the reply stays in memory. An unfinished reply is closed
  * only if it is blocked on the client. Returns a function that restarts the timeout.
  */
-export function cutWhenNotTaken(reply: ServerResponse, timeoutMs: number, onCut: () => void): () => void {
+export function closeIfUnread(reply: ServerResponse, timeoutMs: number, onCut: () => void): () => void {
   if (reply.closed) return () => undefined;
   const cut = setTimeout(() => {
     if (!reply.writableEnded && !reply.writableNeedDrain) return;

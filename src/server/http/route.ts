@@ -20,7 +20,7 @@ import { encodeMsgpack } from '../../api/msgpack.js';
 import { Accept, CBOR_TYPE, JSON_TYPE, lenientReplyType, objectReplyType, type ObjectType } from './accept.js';
 import type { AppOptions, GaugeRounds } from './app-options.js';
 import { acceptedPermissions } from './auth/access.js';
-import { type CountedRoute, enterCaller } from './caller-limit.js';
+import { type CountedRoute, admitCaller } from './caller-limit.js';
 import { groupOf } from './routes/catalog-request.js';
 import type { RequestTrace } from './trace.js';
 
@@ -145,7 +145,7 @@ export function routeOptions(declared: Route, { needsCatalog }: RouteGroup, deps
       if ('schema' in form && !isLenient) negotiateReplyType(request);
       if (isOfGroup) trace.permit(acceptedPermissions(access) as readonly Action[], groupOf(request));
       if (needsCatalog) deps.catalog();
-      await enterCaller(declared, request, deps.runner().callers);
+      await admitCaller(declared, request, deps.runner().callers);
       await declared.before?.({ ...deps, request, reply, trace });
     },
     handler: async (request, reply) => {

@@ -22,14 +22,14 @@ export function beginFrame({ requestId, budgets, filters }: ScanBegin): BeginFra
 /** Builds the progress frames of one scan. Each lists only the filters that changed since the previous frame. */
 export class ProgressReport {
   /** The match count and offset last reported for each filter, by its id. */
-  private readonly said = new Map<string, { matched: number; next: number | undefined }>();
+  private readonly lastReported = new Map<string, { matched: number; next: number | undefined }>();
 
   frame({ recordsScanned, bytesScanned, filters }: ScanStatus): ProgressFrame {
     const changed: ProgressFrame['filters'] = [];
     filters.forEach(({ id, totals: { matched }, reached_offset: next }) => {
-      const before = this.said.get(id);
+      const before = this.lastReported.get(id);
       if (before !== undefined && before.matched === matched && before.next === next) return;
-      this.said.set(id, { matched, next });
+      this.lastReported.set(id, { matched, next });
       changed.push({ id, matched, ...(next === undefined ? {} : { next_scan_offset: next }) });
     });
     return { frame: 'progress', records_scanned: recordsScanned, bytes_scanned: bytesScanned, filters: changed };

@@ -72,14 +72,14 @@ export class TlsPort {
   }
 
   /** Runs the TLS handshake, if any, then calls `onReady` with the socket for HTTP. Closes it after `timeoutMs`. */
-  greet(socket: Socket, timeoutMs: number, onReady: (carrier: Socket) => void): void {
+  acceptConnection(socket: Socket, timeoutMs: number, onReady: (httpSocket: Socket) => void): void {
     // A connection that has sent nothing isn't logged, because browsers and balancers open such connections in advance.
     let abort: (cause: string) => void = () => socket.destroy();
     const timer = setTimeout(() => abort(`it took longer than http.headers_timeout, ${timeoutMs} ms`), timeoutMs);
-    const pass = (carrier: Socket): void => {
+    const pass = (httpSocket: Socket): void => {
       clearTimeout(timer);
-      carrier.allowHalfOpen = true;
-      onReady(carrier);
+      httpSocket.allowHalfOpen = true;
+      onReady(httpSocket);
     };
     // Until the HTTP server has the socket, nothing else would close it when the client leaves.
     socket.allowHalfOpen = false;
@@ -96,7 +96,7 @@ export class TlsPort {
   }
 
   /** Replaces the IP address in a URL by the certificate's first DNS name, unless the certificate lists that IP. */
-  certified(address: string): string {
+  addressInCertificate(address: string): string {
     const certificate = new X509Certificate(this.#files.value.cert as Buffer);
     const name = /(?:^|, )DNS:([\w.-]+)(?:,|$)/.exec(certificate.subjectAltName ?? '')?.[1];
     const [, ip = ''] = /^https:\/\/\[?([\da-f.:]+?)\]?:\d+$/.exec(address) ?? [];

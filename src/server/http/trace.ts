@@ -26,7 +26,7 @@ import { statusOf } from '../../api/problem.js';
 import type { SchemaList } from '../../api/schema-list.js';
 import { type KnownViews, type PathNames, RequestAudit } from './audit/request-audit.js';
 import { type ListenerTopics, ownSchemasFinder } from './auth/own-schemas.js';
-import type { RequestAtWork } from './client-error.js';
+import type { OpenRequest } from './client-error.js';
 import type { Logger } from './log.js';
 import type { ScanSummary } from './scan-summary.js';
 
@@ -63,7 +63,7 @@ interface TraceDeps {
   readonly schemas: SchemaList;
 }
 
-export class RequestTrace implements RequestAtWork {
+export class RequestTrace implements OpenRequest {
   readonly requestId = randomUUID();
   readonly arrivedAtMs: number;
   /** The route's label. */
@@ -114,7 +114,7 @@ export class RequestTrace implements RequestAtWork {
   /** True if we abandoned the reply because the client didn't read it. `writableFinished` is unreliable then. */
   private isCut = false;
   /** The problem that was written directly to the socket, if any. */
-  private below: Problem | undefined;
+  private socketProblem: Problem | undefined;
 
   constructor(
     declared: { readonly id?: string; readonly label: string; readonly isPolled?: true },
@@ -146,11 +146,11 @@ export class RequestTrace implements RequestAtWork {
     this.whenClosed(() => {
       this.slot?.release();
       this.bodyBudget?.release();
-      this.audit.fails(this.outcome);
+      this.audit.logRefusal(this.outcome);
       const isWhole = reply.writableFinished && !this.isCut;
       if (!isWhole) disconnected.abort();
-      const outcome = isWhole ? this.outcome : (this.below?.code ?? 'client_gone');
-      const status = this.below === undefined ? reply.statusCode : statusOf(this.below);
+      const outcome = isWhole ? this.outcome : (this.socketProblem?.code ?? 'client_gone');
+      const status = this.socketProblem === undefined ? reply.statusCode : statusOf(this.socketProblem);
       const ms = clock.nowMs() - this.arrivedAtMs;
       metrics.recordRequest(route, outcome, ms);
       if (outcome === 'capacity_exhausted') metrics.recordShardRefusal(this.shard);
@@ -197,7 +197,7 @@ export class RequestTrace implements RequestAtWork {
   }
 
   answeredOnSocket(problem: Problem): void {
-    this.below = problem;
+    this.socketProblem = problem;
   }
 
   /** Calls `then` when the reply closes for any reason. */

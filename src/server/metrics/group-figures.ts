@@ -136,7 +136,9 @@ export class GroupFigures {
     if (isViewKey(group)) this.#addConditions(names, conditionsOf({ waiting: [wait], stuck: stall !== undefined }));
     else if (stall !== undefined) states.set(keyOf(names), 'stuck');
     if (stall === undefined) return;
-    const at = this.#worst.findIndex((one) => one.partition_id === wait.partition_id && areOfOne(one.labels, names));
+    const at = this.#worst.findIndex(
+      (one) => one.partition_id === wait.partition_id && haveSameNames(one.labels, names),
+    );
     if (this.#worst[at]?.stuck) return;
     const [before] = at < 0 ? [] : this.#worst.splice(at, 1);
     this.#addPartitions([{ ...before, partition_id: wait.partition_id, labels, stuck: true, last_fault: stall }]);
@@ -265,7 +267,7 @@ function keyOf({ stream, topic, view, group }: Labels): string {
 }
 
 /** Equivalent to comparing the `keyOf` of both, which is too slow for a search when thousands of views wait. */
-function areOfOne(a: Labels, b: Labels): boolean {
+function haveSameNames(a: Labels, b: Labels): boolean {
   return (
     a['view'] === b['view'] && a['group'] === b['group'] && a['topic'] === b['topic'] && a['stream'] === b['stream']
   );

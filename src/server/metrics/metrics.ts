@@ -347,12 +347,13 @@ export class Metrics {
   private add(name: MetricName, labels: Record<string, string>, amount: number): void {
     if (!(amount > 0)) return;
     const [row, growths] = [this.rows[name], this.growths.get(name)!];
-    const growth = growths.get(seriesKey(row, labels)) ?? growths.get(seriesKey(row, closed(name, row, labels)))!;
+    const growth =
+      growths.get(seriesKey(row, labels)) ?? growths.get(seriesKey(row, withKnownLabels(name, row, labels)))!;
     growth.amount += amount;
   }
 
   private observe(name: MetricName, labels: Record<string, string>, ms: number): void {
-    this.histograms.get(name)!.observe(closed(name, this.rows[name], labels), ms / 1000);
+    this.histograms.get(name)!.observe(withKnownLabels(name, this.rows[name], labels), ms / 1000);
   }
 
   private setLive(): void {
@@ -386,12 +387,12 @@ function seriesKey(row: MetricRow, labels: Record<string, string>): string {
 }
 
 /** Replaces label values that aren't in the table with `other`. Throws if the label has no such value. */
-function closed(name: MetricName, row: MetricRow, labels: Record<string, string>): Record<string, string> {
+function withKnownLabels(name: MetricName, row: MetricRow, labels: Record<string, string>): Record<string, string> {
   for (const [label, value] of Object.entries(labels)) {
     const set = row.labels[label]!;
     if (set.includes(value)) continue;
     if (!set.includes('other')) throw new Error(`metric ${name}: ${value} is not a value of ${label}`);
-    return closed(name, row, { ...labels, [label]: 'other' });
+    return withKnownLabels(name, row, { ...labels, [label]: 'other' });
   }
   return labels;
 }

@@ -17,7 +17,7 @@ const CERTIFICATES_PER_SETTING_MAX = 64;
 
 const SUBJECT_LENGTH_MAX = 256;
 
-interface Life {
+interface Validity {
   readonly labels: { readonly file: string; readonly kind: string; readonly subject: string };
   readonly startSeconds: number;
   readonly endSeconds: number;
@@ -31,10 +31,10 @@ export function renewalSeries(
 ): GaugeSeries {
   const rows = [...files].flatMap(([setting, ofSetting]) =>
     ofSetting
-      .flatMap((file) => livesIn(file, unixMs / 1000))
+      .flatMap((file) => readValidities(file, unixMs / 1000))
       .sort(byEnd)
       .slice(0, CERTIFICATES_PER_SETTING_MAX)
-      .map((life) => ({ ...life, labels: { setting, ...life.labels } })),
+      .map((validity) => ({ ...validity, labels: { setting, ...validity.labels } })),
   );
   return {
     certificate_start_seconds: rows.map(({ labels, startSeconds }) => [labels, startSeconds]),
@@ -43,8 +43,8 @@ export function renewalSeries(
   };
 }
 
-function livesIn({ path, isTrusted, certificates }: CertificateFile, nowSeconds: number): Life[] {
-  const all = certificates.map(({ subject = '', validFrom, validTo }, index): Life => ({
+function readValidities({ path, isTrusted, certificates }: CertificateFile, nowSeconds: number): Validity[] {
+  const all = certificates.map(({ subject = '', validFrom, validTo }, index): Validity => ({
     labels: {
       file: path,
       kind: isTrusted ? 'authority' : index === 0 ? 'own' : 'chain',
@@ -54,14 +54,16 @@ function livesIn({ path, isTrusted, certificates }: CertificateFile, nowSeconds:
     endSeconds: Date.parse(validTo) / 1000,
   }));
   // A renewed CA keeps its subject, and the file may have its old certificate too. Use the one that expires last.
-  const latest = new Map(all.sort(byEnd).map((life) => [`${life.labels.kind} ${life.labels.subject}`, life]));
-  const lives = [...latest.values()].sort(byEnd);
-  if (!isTrusted) return lives;
+  const latest = new Map(
+    all.sort(byEnd).map((validity) => [`${validity.labels.kind} ${validity.labels.subject}`, validity]),
+  );
+  const validities = [...latest.values()].sort(byEnd);
+  if (!isTrusted) return validities;
   // An old root that was left in the file does no harm while another one is valid.
-  const valid = lives.filter(({ endSeconds }) => endSeconds > nowSeconds);
-  return valid.length === 0 || valid.length > AUTHORITIES_MAX ? lives.slice(-1) : valid;
+  const valid = validities.filter(({ endSeconds }) => endSeconds > nowSeconds);
+  return valid.length === 0 || valid.length > AUTHORITIES_MAX ? validities.slice(-1) : valid;
 }
 
-function byEnd(one: Life, other: Life): number {
+function byEnd(one: Validity, other: Validity): number {
   return one.endSeconds - other.endSeconds;
 }

@@ -41,7 +41,7 @@ const OWN_SLICE_MS = { alone: 50, withWorkers: 8 } as const;
 const OVERRUN = { times: 8, fades: 0.8 } as const;
 
 /** With this many workers, the main thread only hands out tasks: running its own would keep the workers waiting. */
-const FEEDS_FROM_WORKERS = 4;
+const DISPATCH_ONLY_WORKERS_MIN = 4;
 
 export class CommandPool implements TaskPool {
   private readonly options: CommandPoolOptions;
@@ -64,35 +64,36 @@ export class CommandPool implements TaskPool {
   run<T>(...request: Job['request']): Promise<WorkerReply<T>> {
     return new Promise((resolve) => {
       this.jobs.push({ request, answer: (reply) => resolve(reply as WorkerReply<T>) });
-      this.handOut();
+      this.dispatch();
     });
   }
 
   async close(): Promise<void> {
     this.closing.abort();
-    this.handOut();
+    this.dispatch();
     await Promise.all(this.starts);
     await Promise.all(this.workers.map((worker) => worker.close()));
   }
 
-  private handOut(): void {
+  private dispatch(): void {
     const { jobs, idle } = this;
     const hasNoThread = this.isBroken && this.failedStarts === this.starts.length;
     if (hasNoThread || this.closing.signal.aborted)
       for (const job of jobs.splice(0)) job.answer({ problem: LOST_WORKER });
     while (jobs.length > 0 && idle.length > 0) void this.runOn(idle.pop()!, jobs.shift()!);
-    if (jobs.length === 0 || this.isTurnDue || this.isBroken || this.workers.length >= FEEDS_FROM_WORKERS) return;
+    if (jobs.length === 0 || this.isTurnDue || this.isBroken || this.workers.length >= DISPATCH_ONLY_WORKERS_MIN)
+      return;
     this.isTurnDue = true;
-    setImmediate(() => this.takeTurn());
+    setImmediate(() => this.runNextOnMainThread());
   }
 
   private async runOn(worker: TaskPool, job: Job): Promise<void> {
     job.answer(await worker.run(...job.request));
     this.idle.push(worker);
-    this.handOut();
+    this.dispatch();
   }
 
-  private takeTurn(): void {
+  private runNextOnMainThread(): void {
     this.isTurnDue = false;
     const job = this.jobs.shift();
     if (job === undefined) return;
@@ -109,7 +110,7 @@ export class CommandPool implements TaskPool {
       job.answer({ problem: LOST_WORKER });
       this.leaveToWorkers();
     }
-    this.handOut();
+    this.dispatch();
   }
 
   /** Stops using the main thread. Only its tasks measure the demand, so start all workers that may be needed now. */
@@ -159,11 +160,11 @@ export class CommandPool implements TaskPool {
       this.failedStarts += 1;
       if (!signal.aborted) this.options.onFault(thrown as Error);
     }
-    this.handOut();
+    this.dispatch();
   }
 }
 
 /** One processor is reserved for the main thread, unless that thread only hands out tasks. */
 function workersMax(threads: number, processors: number): number {
-  return Math.min(threads, processors >= FEEDS_FROM_WORKERS ? processors : processors - 1);
+  return Math.min(threads, processors >= DISPATCH_ONLY_WORKERS_MIN ? processors : processors - 1);
 }

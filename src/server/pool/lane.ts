@@ -6,7 +6,7 @@
  * thread 110 to 150 µs per slice. A message on a port costs 15.
  *
  * Invariants: a task is answered exactly once, with `null` if the thread was lost. When `ended` resolves, no task
- * waits for its answer. A killed thread may still run until `silent` resolves.
+ * waits for its answer. A killed thread may still run until `threadStopped` resolves.
  */
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
 import type { Piscina } from 'piscina';
@@ -30,13 +30,13 @@ export class Lane {
   /** Resolves with the thread's fault when the thread is gone. */
   readonly ended: Promise<Error>;
   /** Resolves when the thread can't run any more code. Its end of the port closes only then. */
-  readonly silent: Promise<void>;
+  readonly threadStopped: Promise<void>;
   private isGone = false;
   private cpuFile: string | undefined;
   private readonly port: MessagePort;
   private readonly killer = new AbortController();
   private readonly sentMemory = new SentMemory(() => this.askToCollect());
-  private announce: () => void = () => undefined;
+  private resolveReady: () => void = () => undefined;
   private settle: ((answer: Answer) => void) | undefined;
 
   /** Waits for a thread of `threads` and takes it for itself. */
@@ -44,10 +44,10 @@ export class Lane {
     const { port1, port2 } = new MessageChannel();
     this.port = port1;
     this.ready = new Promise((resolve) => {
-      this.announce = resolve;
+      this.resolveReady = resolve;
     });
     port1.on('message', (message: ThreadMessage) => this.receive(message));
-    this.silent = new Promise((resolve) => port1.once('close', () => resolve()));
+    this.threadStopped = new Promise((resolve) => port1.once('close', () => resolve()));
     const task: ThreadTask = { port: port2 };
     this.ended = threads.run(task, { transferList: [port2], signal: this.killer.signal }).then(
       () => this.end(new Error('a thread stopped serving')),
@@ -99,7 +99,7 @@ export class Lane {
     if ('ready' in message) {
       this.isReady = true;
       this.cpuFile = message.cpuFile;
-      this.announce();
+      this.resolveReady();
     } else if ('reply' in message) {
       this.answer(message);
     } else {

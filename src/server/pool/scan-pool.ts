@@ -166,7 +166,11 @@ export class ScanPool {
    * of them are empty afterwards. A lost worker may write to shared memory until the promise given to `onLost`
    * resolves.
    */
-  async run<T>(task: WorkerTask, compileMs = 0, onLost?: (silent: Promise<void>) => void): Promise<WorkerReply<T>> {
+  async run<T>(
+    task: WorkerTask,
+    compileMs = 0,
+    onLost?: (threadStopped: Promise<void>) => void,
+  ): Promise<WorkerReply<T>> {
     const taken = this.takeLane();
     // Don't await a free lane. The worker would sit idle while the main thread does other things.
     const lane = taken instanceof Promise ? await taken : taken;
@@ -178,7 +182,7 @@ export class ScanPool {
     const answer = await lane.run(task);
     timer.stop();
     this.running -= 1;
-    if (answer === null) onLost?.(lane.silent);
+    if (answer === null) onLost?.(lane.threadStopped);
     if (answer === null) return { problem: lane.isKilled ? stuckProblem(timer) : LOST_WORKER };
     this.release(lane);
     if ('reply' in answer && 'ok' in answer.reply) this.stringsEmptied += answer.reply.emptied ?? 0;

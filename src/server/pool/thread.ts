@@ -63,7 +63,7 @@ function serve(entry: RunTask, port: MessagePort): Promise<never> {
   port.on('message', (order: ThreadOrder) =>
     order === 'collect' ? startCollection() : void answer(entry, port, order),
   );
-  say(port, { ready: true, cpuFile: ownCpuFile() });
+  post(port, { ready: true, cpuFile: ownCpuFile() });
   return new Promise(() => undefined);
 }
 
@@ -75,13 +75,13 @@ async function answer(entry: RunTask, port: MessagePort, task: WorkerTask): Prom
     reply = await (isLargeBody ? collectingHeapGrowth(() => entry(task)) : entry(task));
   } catch (thrown) {
     if (isMemoryExhausted(thrown)) endThread();
-    else say(port, { thrown: asPlain(thrown) });
+    else post(port, { thrown: asPlain(thrown) });
     return;
   }
-  say(port, { reply }, replyBuffers(task, reply));
+  post(port, { reply }, replyBuffers(task, reply));
 }
 
-function say(port: MessagePort, message: ThreadMessage, buffers: ArrayBuffer[] = []): void {
+function post(port: MessagePort, message: ThreadMessage, buffers: ArrayBuffer[] = []): void {
   port.postMessage(message, buffers);
 }
 

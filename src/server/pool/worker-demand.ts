@@ -30,7 +30,7 @@ const PACE_MS_MIN = 120;
 const WARM_UP_MS = 600;
 
 /** One task on a command's main thread, and how that thread spent the time since the previous task. */
-export interface OwnTurn {
+export interface TaskTiming {
   readonly taskMs: number;
   readonly otherMs: number;
   readonly idleMs: number;
@@ -49,7 +49,7 @@ export class WorkerDemand {
   }
 
   /** Returns how many workers to add. */
-  after({ taskMs, otherMs, idleMs, waiting }: OwnTurn): number {
+  after({ taskMs, otherMs, idleMs, waiting }: TaskTiming): number {
     const { period, share: shareBefore } = this;
     const share = (this.share = this.outlook.shareRead?.() ?? 0);
     this.allTasksMs += taskMs;

@@ -11,7 +11,7 @@ import { acquire, refusePermit } from './acquire.js';
 import type { RunMetrics } from './run-metrics.js';
 
 /** Releases the permit. A second call does nothing. */
-export type Leave = () => void;
+export type ReleasePermit = () => void;
 
 /** A constant, because only the caller's own requests free its permits. The service's load doesn't predict when. */
 const RETRY_AFTER_S = 1;
@@ -39,7 +39,7 @@ export class CallerLimits {
     callerId: string | undefined,
     deadlineAtMs: number,
     signal: AbortSignal,
-  ): Promise<Leave | null> {
+  ): Promise<ReleasePermit | null> {
     const [callers, clock] = [this.#callers, this.#clock];
     if (callers === undefined || callerId === undefined) return () => undefined;
     const entry = await acquire(callers.counts[count], { shard: callerId, units: 1, deadlineAtMs }, clock, signal);
@@ -62,7 +62,7 @@ export class CallerLimits {
    * that long-poll in a loop would otherwise hold every permit, and an additional consumer could never read.
    */
   mayWait(callerId: string | undefined): boolean {
-    return callerId === undefined || this.#callers?.isCrowded(callerId, this.#clock.nowMs()) !== true;
+    return callerId === undefined || this.#callers?.wasRecentlyRefused(callerId, this.#clock.nowMs()) !== true;
   }
 
   /** Refuses the waiting requests and all later ones. */

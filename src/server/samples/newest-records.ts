@@ -129,15 +129,15 @@ export function tailsOf(
 export async function readNewest(sample: Sample<RangeRead>, tails: readonly Tail[]): Promise<void> {
   while (!sample.isOver && sample.recordsLeft > 0 && tails.some(({ unread }) => unread > 0)) {
     // Redistribute only when all shares are used, or a partition that ends in many aborted records would lose its own.
-    if (!tails.some(({ isWanting }) => isWanting)) share(sample.recordsLeft, tails);
+    if (!tails.some(({ isWanting }) => isWanting)) distributeBudget(sample.recordsLeft, tails);
     const wanting = tails.filter(({ isWanting }) => isWanting);
     const reads = await sample.read(wanting.map((tail) => tail.window()));
-    for (const [index, read] of reads.entries()) wanting[index]!.moveOn(read);
+    for (const [index, read] of reads.entries()) wanting[index]!.advance(read);
   }
   if (tails.some(({ unread }) => unread > 0)) sample.cut();
 }
 
-function share(records: number, tails: readonly Tail[]): void {
+function distributeBudget(records: number, tails: readonly Tail[]): void {
   let left = records;
   for (const [index, tail] of tails.toSorted((a, b) => a.unread - b.unread).entries()) {
     const wanted = Math.min(tail.unread, Math.ceil(left / (tails.length - index)));
@@ -183,7 +183,7 @@ export class Tail {
     return { place, origin, from: end - this.width, end, recordsMax: wanted };
   }
 
-  moveOn(read: PartRead): void {
+  advance(read: PartRead): void {
     if (read === 'too_many') this.isNarrowing = true;
     else if (read === 'failed' || read.stop !== 'end_of_visible') this.end = this.start;
     else {

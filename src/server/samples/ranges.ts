@@ -116,19 +116,19 @@ async function topicsToSuggest(
   return context.mayList?.() ? runner.logs.topics(name, {}, { ...context, signal }).catch(() => []) : [];
 }
 
-/** For a missing Kafka topic, returns the most similar existing name that isn't in `unfit`. */
+/** For a missing Kafka topic, returns the most similar existing name that isn't in `excluded`. */
 export async function similarTopic(
   runner: Runner,
   log: SearchedLog,
   context: RequestContext,
   signal: AbortSignal,
-  unfit: ReadonlySet<string>,
+  excluded: ReadonlySet<string>,
 ): Promise<string | undefined> {
   const { source, ...place } = log;
   const names = (await topicsToSuggest(runner, place, context, signal)).map(({ topic }) => topic);
   return nearestWord(
     source.topic,
-    names.filter((name) => name !== source.topic && !unfit.has(name)),
+    names.filter((name) => name !== source.topic && !excluded.has(name)),
   );
 }
 

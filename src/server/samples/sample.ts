@@ -181,8 +181,9 @@ export class Sample<Answer extends RangeRead> {
     const budgets = { max_examined, max_examined_bytes, deadline_ms: this.deadlineMs };
     const { next_scan_offset: _next, ...unordered } = last;
     // Only one partition that is read forwards has a next offset.
-    const goesOn = origins.size === 0 || (origins.size === 1 && lastPart !== undefined && lastPart.end === undefined);
-    const answer = { ...(goesOn ? last : unordered), budgets, examined, examined_bytes: this.bytes } as Answer;
+    const hasNextOffset =
+      origins.size === 0 || (origins.size === 1 && lastPart !== undefined && lastPart.end === undefined);
+    const answer = { ...(hasNextOffset ? last : unordered), budgets, examined, examined_bytes: this.bytes } as Answer;
     if (this.tornBytes > 0) Object.assign(answer, { torn_bytes: this.tornBytes });
     if (!isOver && cutBy !== undefined) Object.assign(answer, { stop: 'budget', budget: cutBy });
     if (origins.size === 0) return answer;

@@ -125,7 +125,7 @@ export class LagMeasurement {
     }));
     if (progress === undefined) return { stuck: false, partitions: [], ...readers };
     const faults = [...progress.faults].toSorted(([a], [b]) => a - b);
-    const partitions = faults.map(([partition_id, met]) => ({ partition_id, ...faultMembers(met) }));
+    const partitions = faults.map(([partition_id, faultState]) => ({ partition_id, ...faultMembers(faultState) }));
     return this.#completed(progress, { ...faultMembers(worstFault(progress)), partitions, ...readers });
   }
 
@@ -142,7 +142,7 @@ export class LagMeasurement {
   #completed<Status extends GroupStatus | ViewFigures>({ group }: Pick<Progress, 'group'>, status: Status): Status {
     const { tallies, fetches } = this.#options;
     const listener = fetches.ofGroup(group);
-    return { ...(tallies?.completed(status, group) ?? status), ...(listener && { listener }) };
+    return { ...(tallies?.withLocalFigures(status, group) ?? status), ...(listener && { listener }) };
   }
 
   #kafka(): KafkaLag {
@@ -167,25 +167,26 @@ export class LagMeasurement {
     const figuresOf = async (partition_id: number): Promise<Figures> => {
       const partition = { ...named, partition_id };
       const stored = progress.offsets.get(partition_id) ?? null;
-      const done = (stored?.offset ?? -1) + 1;
+      const resumeOffset = (stored?.offset ?? -1) + 1;
       const figures: Figures = {};
       try {
         checkAccess?.(partition, group);
         if (ranges.isScanned && clock.nowMs() > endsAtMs) refuseLate();
-        const { start, end, state: log } = await ranges.rangeOf(partition_id, done);
-        const left = { start: Math.max(start, done), end };
+        const { start, end, state: log } = await ranges.rangeOf(partition_id, resumeOffset);
+        const left = { start: Math.max(start, resumeOffset), end };
         figures.end_offset = end;
         figures.lag = Math.max(end - left.start, 0);
         if (log !== undefined && stored !== null) checkStoredOffset(log, stored, group, '');
         if (log !== undefined && left.start === end) return { ...figures, estimated_matches_left: 0 };
-        if (!isEstimating && (stored === null || (log !== undefined && done <= end))) return figures;
+        if (!isEstimating && (stored === null || (log !== undefined && resumeOffset <= end))) return figures;
         if (clock.nowMs() > endsAtMs) refuse('unavailable', 'The matches that are left were not estimated in time.');
         const filter = { group, resolved: entryOf(progress, stored) };
         return { ...figures, ...(await this.#sample(partition, filter, left)) };
       } catch (thrown) {
         const { problem } = problemFor(thrown);
         // Drop the lag if the stored offset is from a replaced log, or is beyond the end and couldn't be verified.
-        if (problem.code === 'source_changed' || done > (figures.end_offset ?? done)) delete figures.lag;
+        if (problem.code === 'source_changed' || resumeOffset > (figures.end_offset ?? resumeOffset))
+          delete figures.lag;
         return { ...figures, problem };
       }
     };
@@ -238,8 +239,8 @@ function worstFault({ faults }: Pick<Progress, 'faults'>): FaultState | undefine
   )[0];
 }
 
-function faultMembers(met: FaultState | undefined): Pick<GroupStatus, 'stuck' | 'last_fault'> {
-  return met === undefined ? { stuck: false } : { stuck: met.isStuck, last_fault: met.fault };
+function faultMembers(faultState: FaultState | undefined): Pick<GroupStatus, 'stuck' | 'last_fault'> {
+  return faultState === undefined ? { stuck: false } : { stuck: faultState.isStuck, last_fault: faultState.fault };
 }
 
 /** Replicas that share a catalog may listen for different clusters, or for none. */

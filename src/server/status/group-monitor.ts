@@ -86,11 +86,11 @@ export class GroupMonitor {
       if (policy === undefined || group === undefined) return;
       const key = `${source}${policy.group_id} ${policy.policy_generation} ${group}`;
       const reader = { group: { stream, topic, group }, generation, policy };
-      if (place !== undefined) this.#take(key, SOURCE_NOTE_REPEAT_MS, { place, ...reader });
+      if (place !== undefined) this.#enqueueNote(key, SOURCE_NOTE_REPEAT_MS, { place, ...reader });
       this.tallies.count(reader, counts);
       if (fault === undefined) return;
       const offset = fault.offset ?? (fault.offset_before === undefined ? undefined : fault.offset_before + 1);
-      this.takeFault({ ...reader, revision, fault: { ...fault, partition_id: partitionId, offset } });
+      this.reportFault({ ...reader, revision, fault: { ...fault, partition_id: partitionId, offset } });
     };
     // Damage at the very start of a scan causes a refusal instead of a page, so note it as a fault here.
     const onRefusal = ({ code: reason, segment, offset_before }: Problem): void => {
@@ -135,30 +135,30 @@ export class GroupMonitor {
         if (code !== 'source_changed' || group === undefined) return;
         const { stream, topic, generation = '' } = place.source;
         const fault = { partition_id: place.partition_id, offset: undefined, reason: code };
-        this.takeFault({ group: { stream, topic, group }, generation, policy: undefined, fault });
+        this.reportFault({ group: { stream, topic, group }, generation, policy: undefined, fault });
       });
     };
   }
 
   /** Takes note that a group reads through the Kafka listener. */
-  takeListenerRead(reader: NotedReader): void {
+  noteListenerRead(reader: NotedReader): void {
     // A view is always read through the listener, so that needs no note.
     if (isViewKey(reader.group)) return;
-    this.#take(keyOfReader(reader), SOURCE_NOTE_REPEAT_MS, { place: 'listener', ...reader });
+    this.#enqueueNote(keyOfReader(reader), SOURCE_NOTE_REPEAT_MS, { place: 'listener', ...reader });
   }
 
   /** Notes that a table view has left out rows that its filter couldn't evaluate. `unjudged` is the reason. */
-  takeUnjudged(reader: NotedReader, unjudged: string): void {
-    this.#take(keyOfReader(reader) + unjudged, SOURCE_NOTE_REPEAT_MS, { ...reader, unjudged });
+  noteUnevaluatedRows(reader: NotedReader, unjudged: string): void {
+    this.#enqueueNote(keyOfReader(reader) + unjudged, SOURCE_NOTE_REPEAT_MS, { ...reader, unjudged });
   }
 
   /** Takes note that a group has met a fault, or has passed one. */
-  takeFault(note: ReadNote): void {
+  reportFault(note: ReadNote): void {
     if ('fault' in note) this.tallies.noteFault(note.group, note.fault);
-    this.#take(JSON.stringify(note), FAULT_CHECK_MS, note);
+    this.#enqueueNote(JSON.stringify(note), FAULT_CHECK_MS, note);
   }
 
-  #take(key: string, repeatMs: number, note: ReadNote): void {
+  #enqueueNote(key: string, repeatMs: number, note: ReadNote): void {
     const nowMs = this.#options.clock.nowMs();
     if (nowMs < (this.#dueAtMs.get(key) ?? -Infinity) || this.#queue.length >= NOTES_KEPT) return;
     this.#dueAtMs.set(key, nowMs + repeatMs, 0);

@@ -4,7 +4,7 @@
  *
  * Invariant: counts belong to one policy generation of a group, so they restart when its filter changes.
  */
-import type { GroupKey, GroupObject, MetFault, NotedReader } from '../catalog/catalog.js';
+import type { GroupKey, GroupObject, ObservedFault, NotedReader } from '../catalog/catalog.js';
 import type { Clock } from '../../core/clock.js';
 import { LISTENER_GROUPS_KEPT } from '../../core/limits/fetch-limits.js';
 import {
@@ -96,7 +96,7 @@ export class GroupTallies {
   readonly #warn: Warn;
   readonly #tallies = new RecentlyUsed<Tally>(LISTENER_GROUPS_KEPT, Infinity);
   /** By partition of a group. */
-  readonly #faults = new RecentlyUsed<MetFault & NamedFault>(FAULT_FACTS_KEPT, Infinity);
+  readonly #faults = new RecentlyUsed<ObservedFault & NamedFault>(FAULT_FACTS_KEPT, Infinity);
 
   constructor(clock: Clock, warn: Warn) {
     this.waits = new ReaderWaits(clock);
@@ -128,7 +128,7 @@ export class GroupTallies {
     );
   }
 
-  noteFault(group: GroupKey, fault: MetFault & NamedFault): void {
+  noteFault(group: GroupKey, fault: ObservedFault & NamedFault): void {
     this.#faults.set(keyOf(group, fault.partition_id), fault, 0);
   }
 
@@ -147,7 +147,7 @@ export class GroupTallies {
   }
 
   /** Adds this replica's counts, waits and fault details to a status that was built from the catalog and the log. */
-  completed<Status extends GroupStatus | ViewFigures>(status: Status, group = status as GroupObject): Status {
+  withLocalFigures<Status extends GroupStatus | ViewFigures>(status: Status, group = status as GroupObject): Status {
     const explained = <One extends { last_fault?: GroupFault }>(one: One): One =>
       one.last_fault === undefined ? one : { ...one, last_fault: this.withFacts(group, one.last_fault) };
     const tally = this.#tallies.get(keyOf(group, group.identity.group_id, group.policy_generation)) ?? new Tally();

@@ -27,7 +27,7 @@ export class SentIdentities {
   }
 
   /** Fills in the log identity of the page with the acknowledged offset, if the client's is missing or a prefix. */
-  completed(acknowledgment: Acknowledgment): Acknowledgment {
+  withLogIdentity(acknowledgment: Acknowledgment): Acknowledgment {
     const pages = this.#pages.get(keyOf(acknowledgment.group, acknowledgment));
     const page = pages?.find(({ offset }) => offset >= acknowledgment.offset);
     const own = acknowledgment.log_identity;

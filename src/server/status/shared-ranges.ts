@@ -10,8 +10,8 @@ export interface GroupRanges {
   readonly ids: readonly number[];
   /** True if finding each partition's range takes scans. False for a broker, which reports all ranges at once. */
   readonly isScanned: boolean;
-  /** `done` is the group's next offset. `state`, if the log has one, is used to check the group's stored offset. */
-  rangeOf(partition: number, done: number): Promise<Range & { readonly state: LogState | undefined }>;
+  /** `resumeOffset` is the group's next offset. `state`, if the log has one, is used to check the group's stored offset. */
+  rangeOf(partition: number, resumeOffset: number): Promise<Range & { readonly state: LogState | undefined }>;
 }
 
 export class SharedRanges {
@@ -31,9 +31,9 @@ export class SharedRanges {
     const key = JSON.stringify(topic);
     let isOfOtherGroup = this.#topics.has(key);
     let measured = await getOrCreate(this.#topics, key, () => this.#measure(log, topic));
-    const rangeOf: GroupRanges['rangeOf'] = async (partition, done) => {
+    const rangeOf: GroupRanges['rangeOf'] = async (partition, resumeOffset) => {
       // The group may have read records that arrived after the range was found for another group.
-      if (isOfOtherGroup && done > (await measured.rangeOf(partition)).end) {
+      if (isOfOtherGroup && resumeOffset > (await measured.rangeOf(partition)).end) {
         isOfOtherGroup = false;
         this.#topics.delete(key);
         measured = await getOrCreate(this.#topics, key, () => this.#measure(log, topic));

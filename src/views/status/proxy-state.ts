@@ -38,6 +38,6 @@ export class ProxyState {
   countServed(reader: NotedReader, counts: ReadCounts): void {
     this.#groupMonitor.tallies.count(reader, counts);
     for (const reason of UNJUDGED_REASONS)
-      if (counts.leftOut?.[reason]) this.#groupMonitor.takeUnjudged(reader, reason);
+      if (counts.leftOut?.[reason]) this.#groupMonitor.noteUnevaluatedRows(reader, reason);
   }
 }

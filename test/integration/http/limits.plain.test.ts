@@ -7,7 +7,7 @@ import type { ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { cutWhenNotTaken } from '../../../src/server/http/reply-stream.js';
+import { closeIfUnread } from '../../../src/server/http/reply-stream.js';
 import {
   ask,
   eventually,
@@ -135,8 +135,8 @@ it('a finished reply that its client does not take is cut after the reply time, 
     }) as unknown as ServerResponse & { isCut: boolean };
   const [stuck, taken] = [reply(), reply()];
   const said: string[] = [];
-  cutWhenNotTaken(taken, 20, () => said.push('taken'));
-  cutWhenNotTaken(stuck, 20, () => said.push('stuck'));
+  closeIfUnread(taken, 20, () => said.push('taken'));
+  closeIfUnread(stuck, 20, () => said.push('stuck'));
   taken.emit('close');
   await eventually(() => stuck.isCut);
   expect(taken.isCut).toBe(false);

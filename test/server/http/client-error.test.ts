@@ -5,10 +5,10 @@
 import { PassThrough } from 'node:stream';
 import type { Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { answerClientError, type RequestAtWork } from '../../../src/server/http/client-error.js';
+import { answerClientError, type OpenRequest } from '../../../src/server/http/client-error.js';
 
 const answered: string[] = [];
-const atWork = (replyState: RequestAtWork['replyState'], requestId = 'r'): RequestAtWork => ({
+const atWork = (replyState: OpenRequest['replyState'], requestId = 'r'): OpenRequest => ({
   requestId,
   replyState,
   answeredOnSocket: ({ code }) => answered.push(`${requestId} ${code}`),
@@ -18,7 +18,7 @@ const NOT_BEGUN = atWork('not_begun');
 const SENT = atWork('sent');
 
 /** All that is written on a socket with these replies at work, and whether it was cut. */
-function said(replies: readonly RequestAtWork[]): { readonly text: string; readonly isCut: boolean } {
+function said(replies: readonly OpenRequest[]): { readonly text: string; readonly isCut: boolean } {
   const socket = new PassThrough();
   answerClientError({ code: 'HPE_INVALID_METHOD' }, socket as unknown as Socket, replies, 1024);
   return { text: String(socket.read() ?? ''), isCut: socket.destroyed };

@@ -1,9 +1,9 @@
 /** When a command asks for workers. */
 import { expect, it } from 'vitest';
-import { type OwnTurn, PATIENCE_MS, WorkerDemand } from '../../../src/server/pool/worker-demand.js';
+import { type TaskTiming, PATIENCE_MS, WorkerDemand } from '../../../src/server/pool/worker-demand.js';
 
 /** Plays `workMs` of tasks, and returns the first demand for workers. A known share is updated every 200 ms. */
-function firstDemand(workMs: number, knowsShare: boolean, turn: Partial<OwnTurn> = {}) {
+function firstDemand(workMs: number, knowsShare: boolean, turn: Partial<TaskTiming> = {}) {
   let atMs = 0;
   const shareRead = (): number => (atMs - (atMs % 200)) / workMs;
   const demand = new WorkerDemand(

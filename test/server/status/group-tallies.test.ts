@@ -16,7 +16,7 @@ it.each([
   const messages: string[] = [];
   const tallies = new GroupTallies(PROCESS_CLOCK, (_, message) => messages.push(message));
   tallies.count({ group: GROUP } as NotedReader, { examined: 1502, leftOut: { [reason]: 1500 } });
-  const status = tallies.completed({ ...GROUP, identity: {}, partitions: [] } as unknown as GroupStatus);
+  const status = tallies.withLocalFigures({ ...GROUP, identity: {}, partitions: [] } as unknown as GroupStatus);
   expect(status.left_out).toEqual({ [reason]: 1500 });
   expect(status.mostly_left_out).toBe(expected);
   expect(messages).toEqual([`${expected ? 'nearly all ' : ''}records of a group are left out`]);

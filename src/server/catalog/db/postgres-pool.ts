@@ -46,7 +46,7 @@ export class PostgresPool {
         const client = await pool.connect();
         this.#working = pool;
         if (warning !== undefined) this.#warn(warning);
-        return this.#sessions.get(client) ?? (await this.#meet(client));
+        return this.#sessions.get(client) ?? (await this.#inspectSession(client));
       } catch (thrown) {
         // Prefer to report the server's own error over a later failure that is only about TLS.
         if (!(failure instanceof pg.DatabaseError) || !mayDependOnTls(thrown)) failure = thrown;
@@ -60,7 +60,7 @@ export class PostgresPool {
     await Promise.all(this.#routes.map(({ pool }) => pool.end()));
   }
 
-  async #meet(client: pg.PoolClient): Promise<PostgresSession> {
+  async #inspectSession(client: pg.PoolClient): Promise<PostgresSession> {
     try {
       const { rows } = await client.query<{ pid: number; encoding: string }>(
         `SELECT pg_backend_pid() AS pid, current_setting('server_encoding') AS encoding`,

@@ -51,7 +51,7 @@ export async function bind(change: Change, asked: MutationOfKind<'bind'>): Promi
   const { binding } = row.group;
   if (binding?.filter_id === saved.filterId && binding.revision === saved.revision) return row.group;
   await refuseOtherSelection(change.sql, row, saved);
-  refuseHidden(await readFilter(change.sql, saved.filterId), row.group);
+  checkBindable(await readFilter(change.sql, saved.filterId), row.group);
   return setBinding(change, row, saved);
 }
 
@@ -91,7 +91,7 @@ export async function chooseFilter(
   const wanted =
     'definition' in use
       ? encodeDefinition({
-          ...(replace ? use.definition : asBound(use.definition, bound)),
+          ...(replace ? use.definition : keepBoundText(use.definition, bound)),
           beside: { ...kept, ...use.definition.beside },
         })
       : await readBindable(sql, use.filter_id, use.revision);
@@ -114,7 +114,7 @@ export async function chooseFilter(
   // If the group returns to an earlier definition whose revision is paused, `replace` saves a new revision instead.
   if (!('filterId' in wanted))
     return saveOwn(change, key, wanted, (saved) => fits(saved) && (saved.enabled || !replace));
-  refuseHidden(await readFilter(sql, wanted.filterId), key);
+  checkBindable(await readFilter(sql, wanted.filterId), key);
   return wanted;
 }
 
@@ -172,7 +172,7 @@ async function dropOwn(change: Change, row: GroupRow, own: FilterObject | undefi
  * If the definition only adds `schema_stream` to the bound filter's text, keeps the bound text and digest. The result's
  * `options` still hold the schema hashes of the new definition.
  */
-function asBound(definition: Definition, bound: Definition | undefined): Definition {
+function keepBoundText(definition: Definition, bound: Definition | undefined): Definition {
   const { dialect, filter_text } = definition;
   if (bound?.dialect !== dialect || bound.filter_text !== withoutSchemaStream(filter_text)) return definition;
   return bound.filter_text === filter_text
@@ -263,7 +263,7 @@ async function refuseOtherSelection(
   );
 }
 
-function refuseHidden(filter: FilterObject, { stream, topic, group }: GroupKey): void {
+function checkBindable(filter: FilterObject, { stream, topic, group }: GroupKey): void {
   refuseArchived(filter);
   const owner = ownerKey(filter);
   if (owner === undefined) return;
@@ -287,8 +287,8 @@ export async function setBinding(
 ): Promise<GroupObject> {
   const { digest } = to.definition;
   const before = ran?.selection === to.selection ? await boundRevision(change.sql, group) : undefined;
-  const isOfValidate = before !== undefined && before.beside['validate'] !== to.definition.beside['validate'];
-  const generation = isOfValidate ? group.policy_generation : change.nextGeneration(group.policy_generation);
+  const isValidateChange = before !== undefined && before.beside['validate'] !== to.definition.beside['validate'];
+  const generation = isValidateChange ? group.policy_generation : change.nextGeneration(group.policy_generation);
   const changedAt = change.make();
   await change.sql.run(
     'UPDATE group_identities SET filter_id = ?, revision = ?, digest = ?, bound_at_micros = ?, ran_selection = ?, ' +
@@ -304,7 +304,7 @@ export async function setBinding(
     identity,
   );
   // Clear the group's faults. Each names its revision, and would apply again if the group returned to that revision.
-  if (ran?.selection !== to.selection || isOfValidate)
+  if (ran?.selection !== to.selection || isValidateChange)
     await change.sql.run('UPDATE group_faults SET is_reset = 1 WHERE identity = ?', identity);
   return {
     ...group,

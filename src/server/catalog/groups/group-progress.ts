@@ -18,7 +18,7 @@ import type {
   GroupObject,
   GroupProgress,
   ListenerStops,
-  MetFault,
+  ObservedFault,
   Progress,
   ReadNote,
   PartitionOffset,
@@ -165,10 +165,10 @@ export class SqlGroupProgress implements GroupProgress {
       const { identity } = row;
       const [fault] = await sql.rows(SELECT_FAULT, identity, record.partition_id);
       const stuck = fault?.['is_stuck'] === 1 ? fault : undefined;
-      const isListened =
+      const readsThroughListener =
         isViewKey(key) ||
         (stuck === undefined ? (await readPlace(sql, identity)) === 'listener' : stuck['by_listener'] === 1);
-      if (!isListened) return undefined;
+      if (!readsThroughListener) return undefined;
       let isNew = !(await isSkipped(sql, identity, record));
       if (isNew) await saveSkip(sql, row, record, stuck && eventOf(stuck).fault);
       for (const other of others) {
@@ -272,11 +272,11 @@ function isCurrent({ generation, policy, revision }: ReadNote, group: GroupObjec
 async function openFault(
   sql: Sql,
   { identity, group }: GroupRow,
-  met: MetFault,
+  metFault: ObservedFault,
   at_micros: number,
 ): Promise<FaultEvent[]> {
-  const next = ((await readOffset(sql, group, met.partition_id))?.offset ?? -1) + 1;
-  const { partition_id, offset = next, reason, byListener = false } = met;
+  const next = ((await readOffset(sql, group, metFault.partition_id))?.offset ?? -1) + 1;
+  const { partition_id, offset = next, reason, byListener = false } = metFault;
   // Ignore a fault at a record that the group has already skipped or acknowledged: a client is only rereading it.
   if (byListener ? await isSkipped(sql, identity, { partition_id, offset }) : offset < next) return [];
   const [row] = await sql.rows(SELECT_FAULT, identity, partition_id);

@@ -23,7 +23,7 @@ import type {
 import {
   afterOffsetFetch,
   afterStart,
-  goesBack,
+  mustSendBack,
   hasSkipped,
   isResuming,
   createNotes,
@@ -99,7 +99,7 @@ export class SqlGroupStarts implements GroupStarts {
     return this.#change(openOf(client, topics), (table) => {
       const open = new Map(topics.map((topic) => [topic, table.openOf(client, topic)]));
       const found: MetNotes = { met: [], skipped: [], sentBack: [] };
-      for (const start of starts) meet(table, start, open.get(start.topic)!.get(start.partition) ?? [], found);
+      for (const start of starts) applyStart(table, start, open.get(start.topic)!.get(start.partition) ?? [], found);
       return found;
     });
   }
@@ -167,9 +167,9 @@ function openOf({ client }: NotedClient, topics: readonly string[]): WantedNotes
 }
 
 /** Applies a client's first Fetch of a partition to `notes`, the client's open notes for that partition. */
-function meet(table: NoteTable, start: Start, notes: readonly StartNote[], found: MetNotes): void {
+function applyStart(table: NoteTable, start: Start, notes: readonly StartNote[], found: MetNotes): void {
   const { nowMs } = table;
-  if (notes.length > 0 && notes.every((note) => goesBack(note, start, nowMs))) {
+  if (notes.length > 0 && notes.every((note) => mustSendBack(note, start, nowMs))) {
     for (const note of notes) table.put(sentBack(note, nowMs));
     found.sentBack.push(start);
     return;

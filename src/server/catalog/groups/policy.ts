@@ -11,7 +11,7 @@ import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Sql } from '../db/database.js';
 import { checkIdentity, refuseMissing } from './groups.js';
 import { groupRowOf, integerOf, revisionOf } from '../rows.js';
-import { inView } from '../selection.js';
+import { withViewDefaults } from '../selection.js';
 import { followedIn } from '../views/fault-views.js';
 import { checkFollowing } from '../views/following.js';
 
@@ -45,7 +45,7 @@ export async function readPolicy(sql: Sql, key: GroupKey, sourceGeneration: stri
   // A table view's result depends on when its filter was created. Use the first revision with this digest, so that a
   // change of options doesn't reset that time.
   const aged = { ...revision, created_at_micros: integerOf(row, 'since') };
-  if (followed === undefined) return { ...about, mode: 'filtered', revision: inView(aged) };
+  if (followed === undefined) return { ...about, mode: 'filtered', revision: withViewDefaults(aged) };
   await checkFollowing(sql, { stream: key.stream, name: key.topic }, followed);
   const other = await readPolicy(sql, viewKey(key.stream, followed), sourceGeneration);
   return {

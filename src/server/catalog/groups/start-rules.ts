@@ -166,7 +166,7 @@ export function hasSkipped(note: StartNote, { offset }: Start): boolean {
  * True if a group that switched from the source topic to the view has jumped past records that it hadn't read. Only now
  * does it get a resume offset: earlier, its ListOffsets could have come from a batch job that wants the real end.
  */
-export function goesBack(note: StartNote, { offset, jump }: Start, nowMs: number): boolean {
+export function mustSendBack(note: StartNote, { offset, jump }: Start, nowMs: number): boolean {
   const { state, unread, recovery, evidence, start = 0, end, untilMs } = note;
   if (unread === undefined || recovery !== 'reset' || nowMs >= untilMs) return false;
   if (offset < end || offset <= Math.max(unread.from, start)) return false;

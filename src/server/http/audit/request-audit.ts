@@ -70,7 +70,7 @@ export class RequestAudit {
   }
 
   /** Registers that the topic `name` is a view. Later audit lines about it name the view's source topic and filter. */
-  opens(broker: string, name: string, { origin }: RemoteView): void {
+  registerView(broker: string, name: string, { origin }: RemoteView): void {
     this.#views.set(viewKey(broker, name), origin);
   }
 
@@ -80,7 +80,7 @@ export class RequestAudit {
   }
 
   /** Logs the failure if `code` is `unauthenticated` or `forbidden`. Other failures appear only in the request log. */
-  fails(code: string, subjects: readonly Subject[] = this.#subjects): void {
+  logRefusal(code: string, subjects: readonly Subject[] = this.#subjects): void {
     const { audit, route } = this.#options;
     if (!REFUSALS.has(code) || !READING_ROUTES.has(route.id ?? '')) return;
     for (const subject of subjects) audit?.note(this.#readOf(clipped(subject), code), 0);
@@ -89,7 +89,8 @@ export class RequestAudit {
   #readOf(subject: Subject, outcome: string): Read {
     const { route, path } = this.#options;
     const { topic, broker, group = path.group, filter_digest } = subject;
-    const view = this.#views.get(viewKey(broker, topic)) ?? (outcome === 'ok' ? undefined : this.#unopened(subject));
+    const view =
+      this.#views.get(viewKey(broker, topic)) ?? (outcome === 'ok' ? undefined : this.#findCachedView(subject));
     const ofView = view && {
       topic: view.base,
       view: topic,
@@ -100,7 +101,7 @@ export class RequestAudit {
   }
 
   /** Finds a view in the cached topic list, for a request that was refused before the view was opened. */
-  #unopened({ broker, topic = '' }: Subject): RemoteView['origin'] | undefined {
+  #findCachedView({ broker, topic = '' }: Subject): RemoteView['origin'] | undefined {
     const view = this.#options.kafka?.lastTopics()?.viewNamed(topic);
     return view !== undefined && view.stream === broker ? { base: view.topic, filterDigest: undefined } : undefined;
   }

@@ -15,16 +15,16 @@ export class ScanAudit {
    * True if all filters share one audit line. A request may have a thousand filters and as many files, and must not
    * become a million lines. Nor does a sparse scan of records that the caller sent need a line for each filter.
    */
-  readonly #isJoint: boolean;
+  readonly #sharesOneLine: boolean;
 
   /** Create the audit before permissions are checked, so that a refusal is audited too. Keeps no reference to the body. */
   constructor(audit: RequestAudit, place: SourceRequest, filters: ScanQuery['filters'], isSparse = false) {
     this.#audit = audit;
     this.#sources = findRecordSources(place);
-    this.#isJoint =
+    this.#sharesOneLine =
       (this.#sources.length > 1 && filters.length > 1) || (isSparse && this.#sources.every(({ inline }) => inline));
-    this.#filters = this.#isJoint ? [] : filters.map(({ group }) => ({ group }));
-    const groups = this.#isJoint ? [undefined] : [...new Set(filters.map(({ group }) => group))];
+    this.#filters = this.#sharesOneLine ? [] : filters.map(({ group }) => ({ group }));
+    const groups = this.#sharesOneLine ? [undefined] : [...new Set(filters.map(({ group }) => group))];
     audit.setSubjects(this.#sources.flatMap((one) => groups.map((group) => ({ ...one, group }))));
   }
 
@@ -34,10 +34,10 @@ export class ScanAudit {
       if (begin !== undefined)
         this.#filters = this.#filters.map((one, at) => ({ ...one, filter_digest: digestOf(begin[at]?.policy) }));
       // A stream's progress frames reveal matches before any page is full, so audit every filter from the start.
-      const matches = new Map<number, number>(framed ? begin?.map((_, at) => [this.#isJoint ? 0 : at, 0]) : []);
+      const matches = new Map<number, number>(framed ? begin?.map((_, at) => [this.#sharesOneLine ? 0 : at, 0]) : []);
       if (begin?.length === 0) matches.set(0, 0);
       const add = (filter: number, count: number): void => {
-        const at = this.#isJoint ? 0 : filter;
+        const at = this.#sharesOneLine ? 0 : filter;
         matches.set(at, (matches.get(at) ?? 0) + count);
       };
       for (const { filter, delivered } of pages) add(filter, delivered);
@@ -51,12 +51,12 @@ export class ScanAudit {
 
   #note(filter: number, records: number, counted: number): void {
     for (const place of this.#sources)
-      this.#audit.note(this.#isJoint ? place : { ...place, ...this.#filters[filter] }, records, counted);
+      this.#audit.note(this.#sharesOneLine ? place : { ...place, ...this.#filters[filter] }, records, counted);
   }
 }
 
 /** Audits a page that reveals only the offsets of a group's matches. Returns that page. */
-export function notedOffsets<Page extends { readonly policy: PagePolicy; readonly offsets: readonly number[] }>(
+export function auditOffsetsPage<Page extends { readonly policy: PagePolicy; readonly offsets: readonly number[] }>(
   audit: RequestAudit,
   { place }: ScanQuery,
   page: Page,

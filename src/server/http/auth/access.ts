@@ -72,15 +72,15 @@ export class Guard {
   async admit(request: FastifyRequest, reply: FastifyReply): Promise<void> {
     const access = request.routeOptions.config.route?.access ?? 'admin';
     if (access === 'open' || !this.requiresAuth) return;
-    const shown = request.headers.authorization;
-    if (shown === undefined) {
+    const presented = request.headers.authorization;
+    if (presented === undefined) {
       reply.header('www-authenticate', REALM);
       refuse(
         'unauthenticated',
         'Authentication is required. Send an API key or token in the header "Authorization: Bearer KEY".',
       );
     }
-    const caller = await this.callerOf(BEARER_PATTERN.exec(shown)?.[1] ?? '').catch((thrown: unknown) => {
+    const caller = await this.callerOf(BEARER_PATTERN.exec(presented)?.[1] ?? '').catch((thrown: unknown) => {
       const { code, detail } = problemOf(thrown);
       if (code === 'unauthenticated') {
         reply.header('www-authenticate', `${REALM}, error="invalid_token"`);
@@ -91,23 +91,23 @@ export class Guard {
     request.trace.isCalledBy(caller, () => this.keys.current(caller));
     const accepted = acceptedPermissions(access);
     // Some providers issue tokens to anybody in the world, so a token without rights doesn't satisfy `known`.
-    const lack = request.routeOptions.config.route?.needsNoRights ? undefined : whyNoRights(caller);
-    if (lack === undefined && (access === 'known' || accepted.some((one) => has(caller, one)))) return;
+    const noRightsReason = request.routeOptions.config.route?.needsNoRights ? undefined : whyNoRights(caller);
+    if (noRightsReason === undefined && (access === 'known' || accepted.some((one) => has(caller, one)))) return;
     reply.header('www-authenticate', `${REALM}, error="insufficient_scope", scope="${accepted.join(' ')}"`);
-    const why = lack ?? `Your API key or token needs the scope ${accepted.join(' or ')}.`;
+    const why = noRightsReason ?? `Your API key or token needs the scope ${accepted.join(' or ')}.`;
     if (accepted.length === 0) refuse('forbidden', why);
     refuse('forbidden', `${why} ${askForRoute(accepted, request.params, request.trace.listenersBroker)}`);
   }
 
-  private async callerOf(shown: string): Promise<Caller> {
-    const holder = this.keys.findKey(shown);
+  private async callerOf(presented: string): Promise<Caller> {
+    const holder = this.keys.findKey(presented);
     if (holder !== undefined) return holder;
     const { provider } = this;
     const { tokens } = this.keys;
-    if (provider !== undefined && namesIssuer(shown, provider.settings.issuer)) {
-      return this.keys.withRights(await verifyProviderToken(shown, provider, this.clock, this.keys.clients));
+    if (provider !== undefined && namesIssuer(presented, provider.settings.issuer)) {
+      return this.keys.withRights(await verifyProviderToken(presented, provider, this.clock, this.keys.clients));
     }
-    if (tokens !== undefined && TOKEN_PATTERN.test(shown)) return tokens.callerOf(shown);
+    if (tokens !== undefined && TOKEN_PATTERN.test(presented)) return tokens.callerOf(presented);
     const hint =
       provider && ` A token of single sign-on must be a JWT whose claim iss is "${provider.settings.issuer}".`;
     return refuse('unauthenticated', `Unknown API key or token.${hint ?? ''}`);

@@ -49,8 +49,8 @@ export class KeyRing {
   }
 
   /** Returns the entry for a key, or `undefined` if the key is unknown. */
-  findKey(shown: string): ApiKey | undefined {
-    const sha256 = createHash('sha256').update(shown).digest();
+  findKey(presentedKey: string): ApiKey | undefined {
+    const sha256 = createHash('sha256').update(presentedKey).digest();
     let holder: ApiKey | undefined;
     // Don't stop at a match, so that the timing doesn't reveal which entry it was.
     for (const key of this.keys) if (timingSafeEqual(sha256, key.sha256)) holder = key;

@@ -37,18 +37,18 @@ const SUBJECT_OF_TOPIC = /-(?:key|value)$/;
 
 /** Returns a function that finds the caller's schemas in a registry. That function returns undefined for "all". */
 export function ownSchemasFinder(
-  whole: Grant,
+  fullGrant: Grant,
   kafka: ListenerTopics | undefined,
   folder: SchemaList,
 ): (registry: RegistryUsers) => Promise<OwnSchemas | undefined> {
   const limitOf = async (grant: Grant): Promise<OwnSchemas | undefined> =>
-    kafka !== undefined && partsOf(grant).every((part) => isNarrow(part, kafka.settings.stream))
+    kafka !== undefined && partsOf(grant).every((part) => coversOnlySomeTopics(part, kafka.settings.stream))
       ? ownSchemas(grant, kafka, folder)
       : undefined;
   return onceForEach(async (registry: RegistryUsers) => {
-    const grant = grantOnRegistry(whole, registry);
+    const grant = grantOnRegistry(fullGrant, registry);
     if (grant !== undefined) return limitOf(grant);
-    const { folderIds = folder.schemas.map(({ id }) => id), key = '' } = (await limitOf(whole)) ?? {};
+    const { folderIds = folder.schemas.map(({ id }) => id), key = '' } = (await limitOf(fullGrant)) ?? {};
     return { owns: () => false, folderIds, key: `closed ${key}` };
   });
 }
@@ -57,7 +57,7 @@ export function ownSchemasFinder(
  * True if the grants cover only some topics of the listener's cluster. A grant on a store doesn't qualify, since its
  * files can be of any topic, unless the grant comes from a role, which covers only the folders of the role's topics.
  */
-function isNarrow({ streams, brokers, stores, permissions, roles }: Grant, stream: string): boolean {
+function coversOnlySomeTopics({ streams, brokers, stores, permissions, roles }: Grant, stream: string): boolean {
   const isPart = ({ head, tail }: GrantPattern): boolean => matchesParts(head, stream) && !matchesAll(tail);
   return (
     (stores.length === 0 || roles !== undefined) &&
@@ -74,15 +74,17 @@ async function ownSchemas(grant: Grant, kafka: ListenerTopics, folder: SchemaLis
   const shared = views?.filter((view) => view.private && isNamed(view.name) && !isNamed(view.topic));
   const bases = new Set(shared?.map(({ topic }) => topic));
   // If the catalog has never answered, assume that any of the caller's topics may be a private view.
-  const isOutsider = shared === undefined || shared.length > 0;
+  const readsOnlyThroughView = shared === undefined || shared.length > 0;
   const isOwnTopic = (topic: string | undefined): boolean =>
     topic !== undefined && (bases.has(topic) || isNamed(topic));
   const owns = (subjects: readonly string[]): boolean =>
     subjects.some((subject) => isOwnTopic(TOPIC_IN_SUBJECT.exec(subject)?.[1])) ||
-    (!isOutsider && !subjects.some((subject) => SUBJECT_OF_TOPIC.test(subject)));
+    (!readsOnlyThroughView && !subjects.some((subject) => SUBJECT_OF_TOPIC.test(subject)));
   // Schemas in the local folder have no subjects, so use a schema's name as its subject.
-  const inFolder = folder.schemas.filter(({ name }) => !isOutsider || isOwnTopic(name) || owns(name ? [name] : []));
-  const key = domainDigest('winnow.own-schemas', JSON.stringify([grant, isOutsider, [...bases]]));
+  const inFolder = folder.schemas.filter(
+    ({ name }) => !readsOnlyThroughView || isOwnTopic(name) || owns(name ? [name] : []),
+  );
+  const key = domainDigest('winnow.own-schemas', JSON.stringify([grant, readsOnlyThroughView, [...bases]]));
   return { owns, folderIds: inFolder.map(({ id }) => id), key };
 }
 

@@ -99,9 +99,9 @@ export class RenewedAccess {
     const written =
       file === undefined
         ? (given.value('auth', name) ?? SETTINGS.auth[name].fallback)
-        : accepted(name, readSecretFile(file));
+        : valueOrRefuse(name, readSecretFile(file));
     if (name === 'groups' || name === 'clients') {
-      const table = accepted(name, SETTINGS.auth[name].read(written));
+      const table = valueOrRefuse(name, SETTINGS.auth[name].read(written));
       // An empty table grants nothing and needs no check. So removing single sign-on takes effect at once.
       if (table.size > 0) this.#checkUnchanged(given, ['oidc_issuer', 'oidc_audience', 'oidc_groups_claim']);
       if (name === 'groups') keys.replaceGroups(table);
@@ -112,7 +112,7 @@ export class RenewedAccess {
     let fault: string | undefined;
     if (file !== undefined) fault = await this.#follow(name, file);
     else if (name === 'keys') fault = this.#useKeyList(written);
-    else fault = await this.#useTokenKey(accepted(name, SETTINGS.auth.jwt_key.read(written, name)));
+    else fault = await this.#useTokenKey(valueOrRefuse(name, SETTINGS.auth.jwt_key.read(written, name)));
     if (file === undefined) renewals.remove(`auth.${name}`);
     if (name === 'jwt_key') log.info({}, 'keys of tokens replaced');
     else if (isGuarded(auth)) log.info({ keys: this.#apiKeys.length }, 'API keys replaced');
@@ -126,10 +126,10 @@ export class RenewedAccess {
   }
 
   async #follow(name: Secret, file: string): Promise<string | undefined> {
-    const use = async (content: Buffer, mayBeCut: boolean): Promise<string | undefined> =>
+    const use = async (content: Buffer, mayBeTruncated: boolean): Promise<string | undefined> =>
       name === 'keys'
-        ? this.#useKeysFile(content, file, mayBeCut)
-        : this.#useTokenKey(accepted(name, secretIn(content, file)), file);
+        ? this.#useKeysFile(content, file, mayBeTruncated)
+        : this.#useTokenKey(valueOrRefuse(name, secretIn(content, file)), file);
     const files: FollowedFiles<Buffer> = new FollowedFiles(
       (read) => read(`auth.${name}`, file),
       async (content) => {
@@ -149,7 +149,7 @@ export class RenewedAccess {
     return this.#useKeys(keys, faults, entries.join());
   }
 
-  #useKeysFile(content: Buffer, file: string, mayBeCut: boolean): string | undefined {
+  #useKeysFile(content: Buffer, file: string, mayBeTruncated: boolean): string | undefined {
     const text = content.toString();
     if (text.trim() === '')
       refuse(
@@ -159,7 +159,7 @@ export class RenewedAccess {
     const lines = keyLines(text);
     const last = lines.at(-1);
     // A half-written line could lack a key's denials. Only a last line without a newline can be half written.
-    if (mayBeCut) lines[lines.length - 1] = narrowedLastEntry(lines, this.#apiKeys);
+    if (mayBeTruncated) lines[lines.length - 1] = narrowedLastEntry(lines, this.#apiKeys);
     const { keys, faults } = usableApiKeys(lines, (index) => `line ${index + 1} of ${file}`);
     if (lines.at(-1) !== last) {
       const isInUse = usableApiKeys(lines.slice(-1), String).keys.length > 0;
@@ -201,6 +201,6 @@ function checkSecret(key: string): void {
     refuse('invalid_request', 'auth.jwt_key: a public key is no secret for HS256. A new algorithm needs a restart.');
 }
 
-function accepted<Value>(name: string, value: Value | SettingFault): Value {
+function valueOrRefuse<Value>(name: string, value: Value | SettingFault): Value {
   return isFault(value) ? refuse('invalid_request', `auth.${name}: ${value.fault}`) : value;
 }

@@ -108,7 +108,7 @@ export class TokenReader {
         );
         return callerIn(payload, clockToleranceMs);
       } catch (thrown) {
-        if (!isOtherKeys(thrown)) throw refusalOf(thrown);
+        if (!isWrongKey(thrown)) throw refusalOf(thrown);
       }
     }
     return refuse('unauthenticated', NOT_VALID);
@@ -118,7 +118,7 @@ export class TokenReader {
 const NOT_VALID = 'Invalid token. Check that it is signed with the key and algorithm that this service uses.';
 
 /** True if another key may still verify the token. */
-function isOtherKeys(thrown: unknown): boolean {
+function isWrongKey(thrown: unknown): boolean {
   return thrown instanceof errors.JWKSNoMatchingKey || thrown instanceof errors.JWSSignatureVerificationFailed;
 }
 

@@ -34,7 +34,7 @@ export interface WantedChange {
 }
 
 /** Returns the `headers` and the `reply` of a route that calls {@link applyChange}, with this example outcome. */
-export function change(
+export function describeChangeRoute(
   operation_id: string,
   catalog_position: number,
   result: object,
@@ -117,11 +117,11 @@ export function appliedOutcome(call: RouteCall, outcome: OperationOutcome): Oper
 
 /** The outcome of an operation of this caller, if there is one. */
 export async function firstOutcome(call: RouteCall, operationId: string): Promise<OperationOutcome | undefined> {
-  return ifThere(() => call.catalog().outcome(operationId, callerOf(call)));
+  return unlessNotFound(() => call.catalog().outcome(operationId, callerOf(call)));
 }
 
 /** Runs a catalog lookup and turns `not_found` into `undefined`. */
-export async function ifThere<T>(readCatalog: () => Promise<T>): Promise<T | undefined> {
+export async function unlessNotFound<T>(readCatalog: () => Promise<T>): Promise<T | undefined> {
   try {
     return await readCatalog();
   } catch (thrown) {

@@ -13,9 +13,9 @@ import type { RouteCall } from '../route.js';
 export function driftMembers(
   call: RouteCall,
   key: GroupKey,
-  user: Pick<StoredView, 'topic' | 'binding'>,
+  groupOrView: Pick<StoredView, 'topic' | 'binding'>,
 ): DriftMembers {
-  return call.kafka?.describeDrift(key, user, maySeeDrift(call, key, user.topic)) ?? {};
+  return call.kafka?.describeDrift(key, groupOrView, maySeeDrift(call, key, groupOrView.topic)) ?? {};
 }
 
 /** The details reveal the filter and the records that it rejects, so they need permission on both filter and topic. */

@@ -19,7 +19,7 @@ import { sampleAudit } from '../audit/sample-audit.js';
 import { type RouteCall, route, type RouteGroup } from '../route.js';
 import { type NamedView, namedView, type ViewCall } from './named-view.js';
 import * as example from './openapi-examples.js';
-import { validated, withoutSegments, withWarnings, withWarningsOfBoth } from './warnings.js';
+import { runValidation, withoutSegments, withWarnings, withWarningsOfBoth } from './warnings.js';
 
 /** Any of these allows validate and test, which only use data from the request. */
 const WRITES_FILTERS = ['scan', 'filter:read', 'filter:write'] as const;
@@ -119,7 +119,7 @@ export const FILTERS: RouteGroup = {
           warnings: [],
         },
       },
-      handle: ({ body, ...call }) => validated(call, body, body),
+      handle: ({ body, ...call }) => runValidation(call, body, body),
     }),
     route({
       id: 'testFilter',
@@ -156,7 +156,7 @@ export const FILTERS: RouteGroup = {
       reply: PREVIEW_REPLY,
       handle: ({ body, trace, runner, kafka }) => {
         const { source, ...filter } = withoutSegments(body);
-        const replying = explainedByName<PreviewReply>({ trace, runner, kafka }, ['preview', body]);
+        const replying = runSampleOnTopicOrView<PreviewReply>({ trace, runner, kafka }, ['preview', body]);
         return withWarnings({ trace, runner, kafka }, replying, filter, source);
       },
     }),
@@ -185,7 +185,7 @@ export const FILTERS: RouteGroup = {
       },
       handle: ({ body, trace, runner, kafka }) => {
         const filters = withoutSegments(body);
-        const replying = explainedByName<DiffReply>({ trace, runner, kafka }, ['diff', body]);
+        const replying = runSampleOnTopicOrView<DiffReply>({ trace, runner, kafka }, ['diff', body]);
         return withWarningsOfBoth({ trace, runner, kafka }, replying, filters);
       },
     }),
@@ -196,13 +196,13 @@ export const FILTERS: RouteGroup = {
  * Runs a preview or diff if the caller's grants cover `request`. The reply shows rejected records too, so the caller
  * must be allowed to read the topic with any filter.
  */
-export function explained<Answer extends RangeRead>(
+export function runSample<Answer extends RangeRead>(
   { trace, runner, onPart }: Pick<RouteCall, 'trace' | 'runner'> & Pick<SampleContext, 'onPart'>,
   sampleRequest: SampleRequest,
   request: RangeRequest = sampleRequest[1],
   view?: NamedView,
 ): Promise<Answer> {
-  const noted = sampleAudit(trace.audit, sampleRequest[1]);
+  const auditAnswer = sampleAudit(trace.audit, sampleRequest[1]);
   const { source, segments, partition_id } = granted(trace.caller, request);
   const partitions = partition_id === undefined ? undefined : [partition_id];
   const mayScan = source && segments === undefined && topicAccess(trace, { ...request, source, partitions });
@@ -218,18 +218,20 @@ export function explained<Answer extends RangeRead>(
     rights,
     ...(mayRead && { mayRead }),
   };
-  return explainRange<Answer>(runner(), sampleRequest, { ...requester, onPart }, disconnected, view?.log).then(noted);
+  return explainRange<Answer>(runner(), sampleRequest, { ...requester, onPart }, disconnected, view?.log).then(
+    auditAnswer,
+  );
 }
 
-/** Like {@link explained}, but the topic may be a view. */
-export function explainedByName<Answer extends RangeRead>(
+/** Like {@link runSample}, but the topic may be a view. */
+export function runSampleOnTopicOrView<Answer extends RangeRead>(
   call: ViewCall,
   sampleRequest: SampleRequest,
 ): Promise<Answer> {
   const [, request] = sampleRequest;
   const { source, broker, schemas } = request;
-  if (source === undefined || broker === undefined) return explained(call, sampleRequest);
+  if (source === undefined || broker === undefined) return runSample(call, sampleRequest);
   call.trace.audit.setSubjects(findRecordSources(request));
   topicAccess(call.trace, { source, broker });
-  return namedView(call, { source, broker, schemas }).then((view) => explained(call, sampleRequest, request, view));
+  return namedView(call, { source, broker, schemas }).then((view) => runSample(call, sampleRequest, request, view));
 }

@@ -35,19 +35,26 @@ import { warning } from '../../../api/findings.js';
 import { findRecordSources } from '../audit/places.js';
 import { missingTopicWarnings } from './missing-topic.js';
 import { route, type RouteCall, type GroupCall, type Query, type RouteGroup } from '../route.js';
-import { appliedOutcome, applyChange, change, firstOutcome, ifThere, type WantedChange } from './catalog-change.js';
+import {
+  appliedOutcome,
+  applyChange,
+  describeChangeRoute,
+  firstOutcome,
+  unlessNotFound,
+  type WantedChange,
+} from './catalog-change.js';
 import * as example from './catalog-examples.js';
 import { flagOf, GROUP, listQueryOf, numberOf, operationIdOf, topicOf } from './catalog-request.js';
 import { driftMembers } from './drift-members.js';
 import { READ_HEADERS, unlessCached } from './etag.js';
-import { explained, PREVIEW_REPLY, TEST_REPLY } from './filters.js';
+import { runSample, PREVIEW_REPLY, TEST_REPLY } from './filters.js';
 import { lagMeasurementOf, findLastLog } from './group-log.js';
 import { DELETIONS, RECORD, SATELLITES, SEGMENTS } from './openapi-examples.js';
 import { withMoreWarnings, withoutSegments, withWarnings } from './warnings.js';
 
 /** A group is visible to its consumers, its administrators and its broker. */
 const SEE_GROUP: readonly Action[] = ['source:read', 'filter:read', 'filter:admin', 'broker'];
-const STATE_GROUP: readonly Action[] = ['filter:admin', 'broker'];
+const MANAGE_GROUP: readonly Action[] = ['filter:admin', 'broker'];
 
 /** A group with its bound filter, or with its own filter if that was released. */
 interface GroupFilter {
@@ -138,14 +145,14 @@ export const GROUPS: RouteGroup = {
       method: 'PUT',
       url: GROUP,
       label: 'groups',
-      access: STATE_GROUP,
+      access: MANAGE_GROUP,
       summary: 'Create a group unless it exists',
       body: wire.CreateGroupRequestSchema,
       mayLackBody: true,
       examples: [{ operation_id: '1007' }],
-      ...change('1007', 2, groupExample(GROUP_EXAMPLE, 1, 1, 2), [STREAM_MISSING]),
+      ...describeChangeRoute('1007', 2, groupExample(GROUP_EXAMPLE, 1, 1, 2), [STREAM_MISSING]),
       handle: async ({ body: { operation_id, source_generation = '', group_id }, ...call }) => {
-        const outcome = await changeGroup(call, operation_id, group_id === undefined ? STATE_GROUP : ['broker'], {
+        const outcome = await changeGroup(call, operation_id, group_id === undefined ? MANAGE_GROUP : ['broker'], {
           kind: 'create_group',
           group: call.group,
           source_generation,
@@ -159,15 +166,15 @@ export const GROUPS: RouteGroup = {
       method: 'DELETE',
       url: GROUP,
       label: 'groups',
-      access: STATE_GROUP,
+      access: MANAGE_GROUP,
       summary: 'Delete a group, its offsets and its own filter',
       params: PAST_GROUP_EXAMPLE,
       body: wire.DeleteGroupRequestSchema,
       mayLackBody: true,
       examples: [{ operation_id: '1008' }],
-      ...change('1008', 13, groupExample(PAST_GROUP_EXAMPLE, 3, 1, 12)),
+      ...describeChangeRoute('1008', 13, groupExample(PAST_GROUP_EXAMPLE, 3, 1, 12)),
       handle: ({ body: { operation_id, ...expected }, ...call }) =>
-        changeGroup(call, operation_id, STATE_GROUP, { kind: 'delete_group', group: call.group, ...expected }),
+        changeGroup(call, operation_id, MANAGE_GROUP, { kind: 'delete_group', group: call.group, ...expected }),
     }),
     route({
       id: 'getGroupFilter',
@@ -204,12 +211,12 @@ export const GROUPS: RouteGroup = {
         { ...SATELLITES, operation_id: '1009' },
         { filter_id: 1, revision: 1, operation_id: '1010' },
       ],
-      ...change('1009', 3, BOUND_GROUP),
+      ...describeChangeRoute('1009', 3, BOUND_GROUP),
       handle: async ({ body: { operation_id, source_generation, ...wanted }, query, ...call }) => {
         const outcome = await changeGroup(call, operation_id, ['filter:admin'], () =>
           configurationOf(call, wanted, flagsOf(query, source_generation)),
         );
-        const entry = await ifThere(() => visibleEntry(call, wanted));
+        const entry = await unlessNotFound(() => visibleEntry(call, wanted));
         const reply = entry === undefined ? outcome : await withWarnings(call, outcome, entry, call.group);
         return flagOf('create', query.create) ? withMoreWarnings(reply, await missingTopicWarnings(call)) : reply;
       },
@@ -226,7 +233,7 @@ export const GROUPS: RouteGroup = {
       body: wire.RemoveGroupFilterRequestSchema,
       mayLackBody: true,
       examples: [{ operation_id: '1011' }],
-      ...change('1011', 10, groupExample(FREE_GROUP_EXAMPLE, 2, 3, 10)),
+      ...describeChangeRoute('1011', 10, groupExample(FREE_GROUP_EXAMPLE, 2, 3, 10)),
       handle: ({ body, query, ...call }) => {
         const isReleased = flagOf('release', query.release);
         const action = isReleased ? 'filter:admin' : 'filter:delete';
@@ -242,7 +249,7 @@ export const GROUPS: RouteGroup = {
       summary: "Add a revision to a group's filter",
       body: wire.ReviseGroupFilterRequestSchema,
       examples: [{ expected_revision: 1, ...DELETIONS, operation_id: '1012' }],
-      ...change('1012', 4, { ...example.SECOND_REVISION, filter_id: 2 }),
+      ...describeChangeRoute('1012', 4, { ...example.SECOND_REVISION, filter_id: 2 }),
       handle: async ({ body: { expected_revision, operation_id, ...entry }, ...call }) => {
         const { request, trace, runner, catalog, group } = call;
         const operationId = operationIdOf(request, operation_id);
@@ -306,7 +313,7 @@ async function previewGroup(call: GroupCall, body: PreviewRequest): Promise<Prev
   const request = { ...filter, ...place, ...body, source: { stream: group.stream, topic: group.topic } };
   // With `segments`, `filter:read` on the group is enough: the caller needs no grant on the group's stream.
   const range = segments === undefined ? request : body;
-  const replying = explained<PreviewReply>(call, ['preview', request], range);
+  const replying = runSample<PreviewReply>(call, ['preview', request], range);
   return withWarnings({ trace, runner }, replying, withoutSegments(request), group);
 }
 
@@ -331,7 +338,7 @@ async function listGroups(
   const membersOf = async (status: GroupStatus): Promise<Membership> =>
     status.offsets_in_kafka
       ? (await lags.kafkaMembers(status.stream, status.topic, [status.group]))[0]!
-      : { members: inOrder((await ifThere(() => catalog().members(status))) ?? []) };
+      : { members: inOrder((await unlessNotFound(() => catalog().members(status))) ?? []) };
   const groups: GroupStatus[] = [];
   let lastId: number | undefined;
   for await (const { group, identity } of progress.groups(before_id, query)) {
@@ -364,7 +371,7 @@ async function readRunningFilter(
   if (!progress?.revision || (caller !== undefined && !mayDo(caller, 'filter:read', progress.group))) return {};
   const { revision } = progress;
   // A filter that has just been deleted must not fail a whole list.
-  const filter = await ifThere(() => catalog().filter(revision.filter_id));
+  const filter = await unlessNotFound(() => catalog().filter(revision.filter_id));
   return { revision, ...(filter && ownerKey(filter) === undefined && { saved_filter: filter.name }) };
 }
 

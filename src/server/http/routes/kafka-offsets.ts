@@ -8,7 +8,7 @@ import { addressText } from '../../../config/broker-url.js';
 import { refuse } from '../../../core/error-codes.js';
 import { shellWord } from '../../../core/shell-word.js';
 import type { GroupCall } from '../route.js';
-import { ifThere } from './catalog-change.js';
+import { unlessNotFound } from './catalog-change.js';
 import { isInKafka } from './group-log.js';
 
 /** The last time that Kafka's tool can read: the end of the year 9999. */
@@ -29,7 +29,10 @@ export async function onlyInKafka(call: GroupCall): Promise<Progress | undefined
  */
 export async function refuseMoveOnView(call: GroupCall, partition: number, to: ResetTarget): Promise<void> {
   const { group, kafka, catalog } = call;
-  if (kafka?.settings.stream === group.stream && (await ifThere(() => catalog().view(group.stream, group.topic))))
+  if (
+    kafka?.settings.stream === group.stream &&
+    (await unlessNotFound(() => catalog().view(group.stream, group.topic)))
+  )
     refuseMove(call, partition, to, kafka.address());
 }
 

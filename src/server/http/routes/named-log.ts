@@ -29,10 +29,10 @@ export async function checkNamedLog(
   const kind = store === undefined ? 'broker' : 'store';
   const name = store ?? broker!;
   const isNamed = (logSource: object): boolean => Reflect.get(logSource, kind) === name;
-  const opens = (grant: Grant): boolean =>
+  const permitsLog = (grant: Grant): boolean =>
     mayDo({ grant }, 'offset:store', group) &&
     (store === undefined ? isBrokerGranted(grant, name, group) : isGranted(grant.stores, name, path));
-  if (partsOf(trace.caller.grant).some(opens)) return;
+  if (partsOf(trace.caller.grant).some(permitsLog)) return;
   if (isAllowed(() => topicAccess(trace, { source: group, [kind]: name }, group.group))) return;
   // The default log is allowed, since the request would use it even without naming it.
   if (isNamed(defaultLogOf(group.stream, config) ?? {})) return;

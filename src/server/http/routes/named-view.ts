@@ -44,7 +44,7 @@ export async function namedView(call: ViewCall, request: ViewRequest): Promise<N
   if (request.group !== undefined)
     refuse('invalid_request', "A view isn't read through a group. Send a filter instead.", { field: '/group' });
   const log = await openView(call, view);
-  call.trace.audit.opens(view.stream, view.name, log);
+  call.trace.audit.registerView(view.stream, view.name, log);
   return { log, mayRead: () => mayReadView(call, view) };
 }
 

@@ -16,9 +16,9 @@ import {
   LeaveRequestSchema,
 } from '../../../api/members.js';
 import { scanAccess } from '../../../core/access/scan-access.js';
-import { notedOffsets } from '../audit/scan-audit.js';
+import { auditOffsetsPage } from '../audit/scan-audit.js';
 import { route, type GroupCall, type RouteGroup } from '../route.js';
-import { applyChange, change, authorFields } from './catalog-change.js';
+import { applyChange, describeChangeRoute, authorFields } from './catalog-change.js';
 import { BINDING, FREE_GROUP_EXAMPLE, groupExample } from './catalog-examples.js';
 import { GROUP } from './catalog-request.js';
 import { logOf } from './group-log.js';
@@ -65,7 +65,7 @@ export const OFFSETS: RouteGroup = {
         { partition_id: 0, to: 'earliest', operation_id: '1013' },
         { partition_id: 0, to: { offset: 1 }, operation_id: '1014' },
       ],
-      ...change('1013', 11, { ...groupExample(FREE_GROUP_EXAMPLE, 2, 4, 11), reset: { partition_id: 0 } }),
+      ...describeChangeRoute('1013', 11, { ...groupExample(FREE_GROUP_EXAMPLE, 2, 4, 11), reset: { partition_id: 0 } }),
       handle: (call) => resetOffset(call, call.body),
     }),
     route({
@@ -84,7 +84,7 @@ export const OFFSETS: RouteGroup = {
       handle: async (call) => {
         const { group, catalog } = call;
         const { generation = '', ...page } = call.body;
-        const completed = call.groupMonitor!.sent.completed({ group, generation, ...page });
+        const completed = call.groupMonitor!.sent.withLogIdentity({ group, generation, ...page });
         // A log's identity shows that a consumer has read this page over HTTP.
         if (completed.log_identity !== undefined) return catalog().acknowledge(completed, permitOf(call));
         const isFirst = (await catalog().offset(group, page.partition_id)) === null;
@@ -164,7 +164,11 @@ export const OFFSETS: RouteGroup = {
             async (query) => {
               // The answer tells which record matches next, so the caller must be allowed to read the partition.
               scanAccess(trace, { ...query.place, filters: query.filters });
-              return notedOffsets(trace.audit, query, await runner().readPage({ query }, trace, trace.disconnected));
+              return auditOffsetsPage(
+                trace.audit,
+                query,
+                await runner().readPage({ query }, trace, trace.disconnected),
+              );
             },
             permitOf(call),
           );
@@ -194,9 +198,9 @@ async function resetOffset(
     await checkNamedLog(call, { ...named, partition_id });
     await refuseMoveOnView(call, partition_id, to);
     // A request that names a store or broker is meant for HTTP consumers, whose offsets are in the catalog.
-    const kafkas = (named.store ?? named.broker) === undefined ? await onlyInKafka(call) : undefined;
-    const isUnsticking = to === 'earliest' && kafkas?.faults.get(partition_id)?.isStuck === true;
-    if (kafkas !== undefined && !isUnsticking) refuseMove(call, partition_id, to);
+    const kafkaProgress = (named.store ?? named.broker) === undefined ? await onlyInKafka(call) : undefined;
+    const isUnsticking = to === 'earliest' && kafkaProgress?.faults.get(partition_id)?.isStuck === true;
+    if (kafkaProgress !== undefined && !isUnsticking) refuseMove(call, partition_id, to);
     if (to === 'earliest') return null;
     try {
       const log = logOf(await namedOrLast(call, named), group.stream, config);

@@ -16,8 +16,8 @@ import { route, type RouteCall, type RouteGroup } from '../route.js';
 import {
   applyChange,
   callerOf,
-  change,
-  ifThere,
+  describeChangeRoute,
+  unlessNotFound,
   visibleFilter,
   visibleOutcome,
   type WantedChange,
@@ -68,7 +68,7 @@ export const SAVED_FILTERS: RouteGroup = {
         { name: 'satellites', description: 'Changes of satellites', ...SATELLITES, operation_id: '1001' },
         ...OTHER_LANGUAGES.map((entry, at) => ({ name: entry.dialect, ...entry, operation_id: `${1101 + at}` })),
       ],
-      ...change('1001', 1, example.FILTER),
+      ...describeChangeRoute('1001', 1, example.FILTER),
       before: ({ trace }) => trace.permit(['filter:write'], undefined),
       handle: async ({ body: { name, description = '', operation_id, ...entry }, ...call }) => {
         const outcome = await applyChange(call, {
@@ -111,7 +111,11 @@ export const SAVED_FILTERS: RouteGroup = {
       summary: 'Describe or archive a filter',
       body: wire.ChangeFilterRequestSchema,
       examples: [{ description: 'Changes of satellites alone', operation_id: '1003' }],
-      ...change('1003', 5, { ...example.FILTER, description: 'Changes of satellites alone', changed_at: 5 }),
+      ...describeChangeRoute('1003', 5, {
+        ...example.FILTER,
+        description: 'Changes of satellites alone',
+        changed_at: 5,
+      }),
       handle: ({ body: { description, state, operation_id }, ...call }) => {
         if ((description === undefined) === (state === undefined)) {
           refuse(
@@ -140,7 +144,7 @@ export const SAVED_FILTERS: RouteGroup = {
       body: wire.OperationRequestSchema,
       mayLackBody: true,
       examples: [{ operation_id: '1006' }],
-      ...change('1006', 7, {
+      ...describeChangeRoute('1006', 7, {
         ...example.OWN_FILTER,
         state: 'dropped',
         revision: 2,
@@ -185,10 +189,10 @@ export const SAVED_FILTERS: RouteGroup = {
       summary: 'Add a revision (bound groups keep theirs)',
       body: wire.ReviseRequestSchema,
       examples: [{ expected_revision: 1, ...DELETIONS, operation_id: '1004' }],
-      ...change('1004', 6, example.SECOND_REVISION),
+      ...describeChangeRoute('1004', 6, example.SECOND_REVISION),
       handle: async ({ body: { expected_revision, operation_id, ...entry }, ...call }) => {
         const filter_id = numberOf(call.request, 'id');
-        const filter = await ifThere(() => call.catalog().filter(filter_id));
+        const filter = await unlessNotFound(() => call.catalog().filter(filter_id));
         const outcome = await changeFilter(call, operation_id, 'filter:write', async () => {
           const definition = await call
             .runner()
@@ -207,7 +211,7 @@ export const SAVED_FILTERS: RouteGroup = {
       summary: 'Pause or resume a revision',
       body: wire.RevisionStateRequestSchema,
       examples: [{ enabled: true, operation_id: '1005' }],
-      ...change('1005', 1, example.REVISION),
+      ...describeChangeRoute('1005', 1, example.REVISION),
       handle: ({ body: { enabled, operation_id }, ...call }) => {
         const [filter_id, revision] = [numberOf(call.request, 'id'), numberOf(call.request, 'revision')];
         const mutation = { kind: 'set_revision_enabled', filter_id, revision, enabled } as const;
@@ -221,7 +225,10 @@ export const SAVED_FILTERS: RouteGroup = {
       label: 'operations',
       access: 'known',
       summary: 'Get the outcome of one of your changes',
-      reply: { ...change('1001', 1, example.FILTER).reply, description: 'The outcome. It is kept forever.' },
+      reply: {
+        ...describeChangeRoute('1001', 1, example.FILTER).reply,
+        description: 'The outcome. It is kept forever.',
+      },
       handle: async (call) =>
         visibleOutcome(call, await call.catalog().outcome(operationOf(call.request), callerOf(call))),
     }),
@@ -236,7 +243,7 @@ async function changeFilter(
   mutation: WantedChange['mutation'],
 ): Promise<OperationOutcome> {
   const id = numberOf(call.request, 'id');
-  const filter = await ifThere(() => call.catalog().filter(id));
+  const filter = await unlessNotFound(() => call.catalog().filter(id));
   // Leave a missing filter to the mutation, so that a retry still gets its first outcome after a drop.
   if (filter !== undefined) permitUnnamed(call.trace.permit, [action], ownerKey(filter));
   return applyChange(call, { operationId, actions: [action], resource: filter && ownerKey(filter), mutation });

@@ -33,7 +33,7 @@ import {
 import { ScanAudit } from '../audit/scan-audit.js';
 import { permitUnnamed } from '../../../core/access/caller.js';
 import { scanAccess } from '../../../core/access/scan-access.js';
-import { cutWhenNotTaken, SinglePageSink, ScanStream } from '../reply-stream.js';
+import { closeIfUnread, SinglePageSink, ScanStream } from '../reply-stream.js';
 import { stackWithoutMessage } from '../log.js';
 import { route, type Route, type RouteCall, type RouteGroup } from '../route.js';
 import { dropUnset, queryOf, waitOf } from '../scan-query.js';
@@ -244,7 +244,7 @@ async function sendSinglePage(
   const sink = new SinglePageSink(reply.raw);
   trace.outcome = await runner().scan(prepared, sink, trace.disconnected, observers);
   if (sink.body === undefined) return void reply.hijack();
-  cutWhenNotTaken(reply.raw, config.http.reply_timeout, () => trace.cut());
+  closeIfUnread(reply.raw, config.http.reply_timeout, () => trace.cut());
   // Fastify doesn't recognize bytes in shared memory, and would encode them as a JSON object.
   reply.serializer((bytes) => bytes);
   reply.type(form.type).send(Buffer.from(sink.body.buffer, sink.body.byteOffset, sink.body.byteLength));
@@ -257,7 +257,7 @@ async function sendStream(
   try {
     const sink = new ScanStream(reply.raw, form, trace.requestId);
     trace.outcome = await runner().scan(prepared, sink, trace.disconnected, observers);
-    cutWhenNotTaken(reply.raw, config.http.reply_timeout, () => trace.cut());
+    closeIfUnread(reply.raw, config.http.reply_timeout, () => trace.cut());
   } catch (thrown) {
     if (!reply.raw.headersSent) throw thrown;
     // An internal error after the headers were sent. The missing last frame tells the client that the stream was cut.

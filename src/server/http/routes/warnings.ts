@@ -27,7 +27,7 @@ interface Source {
  * Validates a filter. Warnings name the fields of the topic's schema, so the schema is used only if the caller may read
  * the topic.
  */
-export async function validated(call: ViewCall, filter: Filter, source: Source): Promise<ValidateReply> {
+export async function runValidation(call: ViewCall, filter: Filter, source: Source): Promise<ValidateReply> {
   const { runner, trace } = call;
   const { stream = '', topic, group } = source;
   const request = { ...filter, ...(stream !== '' && { stream }) };
@@ -44,7 +44,7 @@ export async function validated(call: ViewCall, filter: Filter, source: Source):
 /** Returns undefined if there are no warnings. */
 async function warningsOf(call: ViewCall, filter: Filter, source: Source = {}): Promise<Warning[] | undefined> {
   try {
-    const { warnings } = await validated(call, filter, source);
+    const { warnings } = await runValidation(call, filter, source);
     return warnings.length === 0 ? undefined : warnings;
   } catch (thrown) {
     if (!(thrown instanceof Refusal)) throw thrown;

@@ -12,7 +12,7 @@ import { refuse } from '../../../core/error-codes.js';
 import type { Finding } from '../../../api/filter-request.js';
 import { isWaivable, withLevel, refusedFindings } from '../../../api/findings.js';
 import type { RouteCall } from '../../../server/http/route.js';
-import { ifThere } from '../../../server/http/routes/catalog-change.js';
+import { unlessNotFound } from '../../../server/http/routes/catalog-change.js';
 import { definitionIn } from '../../../server/http/routes/groups.js';
 import { listFindings } from './list-findings.js';
 import { checkNewView } from './name-findings.js';
@@ -32,7 +32,7 @@ const NO_MARK = '';
 export async function checkMaySave(call: RouteCall, request: ViewRequest, use: ViewUse): Promise<Clearance> {
   if (!call.config.views.strict) {
     // The catalog rejects a revision that doesn't exist, and that outcome is stored.
-    const definition = await ifThere(() => definitionIn(call, use.use));
+    const definition = await unlessNotFound(() => definitionIn(call, use.use));
     return { warnings: definition ? changeFindings(await compareChange(call, request, definition)) : [] };
   }
   const definition = await definitionIn(call, use.use);

@@ -12,7 +12,7 @@ import { unchecked } from '../../../api/findings.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { visibleEntry } from '../../../server/http/routes/groups.js';
 import type { WantedFilter } from '../routes/view-filter.js';
-import { validated } from '../../../server/http/routes/warnings.js';
+import { runValidation } from '../../../server/http/routes/warnings.js';
 import { checkRecords } from './record-findings.js';
 import { checkAsTenant } from './tenant-findings.js';
 import { type CheckedTopic, findLog } from '../../../server/http/routes/find-log.js';
@@ -67,7 +67,7 @@ export async function checkFilter(
       ],
     });
   if (filter !== undefined && readings.length === 0)
-    checks.push({ findings: findingsIn(await validated(call, filter, {})) });
+    checks.push({ findings: findingsIn(await runValidation(call, filter, {})) });
   for (const reading of readings) checks.push(await checkOn(call, filter, reading));
   const findings = checks.flatMap((one) => one.findings);
   // Only a view has `records`, and it reads one topic.
@@ -84,7 +84,7 @@ async function checkOn(
   const log = 'level' in found ? found : ((await viewFinding(call, found)) ?? found);
   if (filter === undefined) return { findings: 'level' in log ? [log] : [] };
   const request = { ...withoutLists(filter), ...('level' in found ? {} : found) };
-  const summary = await validated(call, request, { ...source, ...(group !== undefined && { group }) });
+  const summary = await runValidation(call, request, { ...source, ...(group !== undefined && { group }) });
   if ('level' in log) return { findings: [...findingsIn(summary), log] };
   const tableForm = tableFormOf(filter);
   const mayMissDeletes = tableForm ? tableForm === 'debezium' : summary.reads_payload || summary.reads_headers;

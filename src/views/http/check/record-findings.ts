@@ -24,7 +24,7 @@ import { mistake, note, unchecked } from '../../../api/findings.js';
 import type { PreviewReply } from '../../../api/preview.js';
 import type { Trial } from '../../../api/trial.js';
 import type { RouteCall } from '../../../server/http/route.js';
-import { explained } from '../../../server/http/routes/filters.js';
+import { runSample } from '../../../server/http/routes/filters.js';
 import { PartitionCounts } from './idle-partitions.js';
 import { whySampleIncomplete, RECORDS_MIN, whyTrialIncomplete } from './sample-gap.js';
 import type { FoundLog } from '../../../server/http/routes/find-log.js';
@@ -61,11 +61,11 @@ export async function checkRecords(
   const preview = async (tried: Filter): Promise<PreviewReply & { counts: PartitionCounts }> => {
     const counts = new PartitionCounts();
     const request = { ...withoutLists(tried), ...log, ...sample, max_records: 0 };
-    return { ...(await explained<PreviewReply>({ ...call, onPart: counts.add }, ['preview', request])), counts };
+    return { ...(await runSample<PreviewReply>({ ...call, onPart: counts.add }, ['preview', request])), counts };
   };
   const tryOn = async (range: CheckSample | undefined): Promise<Trial> => {
     const request = { ...filter, ...log, ...range, ...(await schemasFor(call, filter, log)), isPrivate };
-    return explained(call, [(input) => planTrial(request, input), request]);
+    return runSample(call, [(input) => planTrial(request, input), request]);
   };
   try {
     // Preview twice: only `stop` reports a fault's cause, and only `drop` counts all faults.
@@ -112,7 +112,7 @@ export async function checkRecords(
     return { findings, records: trial!.records, ...(filter.hash?.length && { has_random_secret: true }) };
   } catch (thrown) {
     const { code, detail } = asRefusal(thrown).problem;
-    call.trace.audit.fails(code);
+    call.trace.audit.logRefusal(code);
     return {
       findings: [
         notChecked(code === 'forbidden' ? `That needs these grants: ${grantsToSearch(log).join(' ')}` : detail),

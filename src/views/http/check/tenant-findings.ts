@@ -20,7 +20,7 @@ import { note } from '../../../api/findings.js';
 import type { PreviewReply } from '../../../api/preview.js';
 import { TENANT_LENGTH_MAX, type TenantMatches } from '../../../api/tenant-sample.js';
 import type { RouteCall } from '../../../server/http/route.js';
-import { explained } from '../../../server/http/routes/filters.js';
+import { runSample } from '../../../server/http/routes/filters.js';
 import { PartitionCounts } from './idle-partitions.js';
 import { whySampleIncomplete } from './sample-gap.js';
 import { namesSample, oncePerSample } from './shared-sample.js';
@@ -88,7 +88,7 @@ async function sampledTenants(
   return oncePerSample(call, request, async () => {
     const partitions = new PartitionCounts();
     const counting = { ...call, onPart: partitions.add };
-    const reply = await explained<PreviewReply & { tenants: TenantMatches }>(counting, ['preview', request]);
+    const reply = await runSample<PreviewReply & { tenants: TenantMatches }>(counting, ['preview', request]);
     const { root } = reply.funnel;
     return {
       matches: reply.tenants,

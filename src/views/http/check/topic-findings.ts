@@ -9,7 +9,7 @@ import { Cluster } from '../../../connectors/kafka/client/cluster.js';
 import type { Finding } from '../../../api/filter-request.js';
 import { mistake, unchecked } from '../../../api/findings.js';
 import type { RouteCall } from '../../../server/http/route.js';
-import { ifThere } from '../../../server/http/routes/catalog-change.js';
+import { unlessNotFound } from '../../../server/http/routes/catalog-change.js';
 import type { FoundLog } from '../../../server/http/routes/find-log.js';
 
 interface CheckedView {
@@ -22,7 +22,7 @@ export async function viewFinding(call: RouteCall, log: FoundLog): Promise<Findi
   if (!('broker' in log)) return undefined;
   const { remote } = call.runner().logs.broker(log.broker);
   const { stream, topic } = log.source;
-  const isListed = (await ifThere(() => call.catalog().view(stream, topic))) !== undefined;
+  const isListed = (await unlessNotFound(() => call.catalog().view(stream, topic))) !== undefined;
   // Ignore a broker failure here: the check of the records reports it.
   const isView = isListed || (await remote.isViewTopic?.(topic, false, call.trace.disconnected).catch(asRefusal));
   if (isView !== true) return undefined;

@@ -22,7 +22,7 @@ import { checkFilter } from '../check/filter-findings.js';
 import { compareChange, type PlannedView } from '../check/view-change.js';
 import { checkViewChange, readingOf } from '../check/view-findings.js';
 import { type RouteCall, type RouteGroup, route } from '../../../server/http/route.js';
-import { ifThere } from '../../../server/http/routes/catalog-change.js';
+import { unlessNotFound } from '../../../server/http/routes/catalog-change.js';
 import { definitionIn, resolveFilterUse } from '../../../server/http/routes/groups.js';
 import { SATELLITES } from '../../../server/http/routes/openapi-examples.js';
 import { viewToFollow, viewUseOf, type WantedFilter, withTableForm, withText } from './view-filter.js';
@@ -126,7 +126,7 @@ async function checkOfView(call: RouteCall, name: string, request: CheckRequest)
   const view = await namedIn(call, name, request);
   if (given === undefined || written === undefined)
     return { ...(await checkFilter(call, undefined, [readingOf(view)])), ...(await aboutRegistry(call, view)) };
-  const stored = await ifThere(() => call.catalog().view(view.stream, name));
+  const stored = await unlessNotFound(() => call.catalog().view(view.stream, name));
   const wanted = await withTableForm(call, written, isReplacing ? stored : undefined);
   const { use } = await viewUseOf(call, wanted, view.private, conditionFor(call, stored, request));
   const definition = await definitionIn(call, use);

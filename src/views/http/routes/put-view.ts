@@ -26,7 +26,7 @@ import { baseGroupNotes } from '../check/base-groups.js';
 import { checkNames } from '../check/name-findings.js';
 import { checkMaySave, clearanceOfRetry } from '../check/clearance.js';
 import type { RouteCall } from '../../../server/http/route.js';
-import { appliedOutcome, firstOutcome, ifThere } from '../../../server/http/routes/catalog-change.js';
+import { appliedOutcome, firstOutcome, unlessNotFound } from '../../../server/http/routes/catalog-change.js';
 import { operationIdOf } from '../../../server/http/routes/catalog-request.js';
 import { definitionIn, visibleEntry } from '../../../server/http/routes/groups.js';
 import { checkGuarded, checkSwitchable, permitPublishing } from './private-views.js';
@@ -69,7 +69,7 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
   const wanted = await withTableForm(call, written, isReplacing ? stored : undefined);
   const chosen = await viewUseOf(call, wanted, isPrivate, conditionFor(call, stored, body));
   // Refuse a missing revision here for a tenant's view: if it were saved meanwhile, it would be bound unchecked.
-  const definition = first ? undefined : await ifThere(() => definitionIn(call, chosen.use));
+  const definition = first ? undefined : await unlessNotFound(() => definitionIn(call, chosen.use));
   if (!first && !definition && (stored?.tenant ?? tenant_condition))
     refuse('not_found', 'There is no such revision. Check both numbers.');
   const tenant = definition ? await tenantAfter(call, stored, body, definition) : stored?.tenant;
@@ -102,7 +102,7 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
     return changeView(call, operationId, ADMIN, mutation, { ...guards, snapshot });
   };
   const outcome = await (living ? save(living) : createView(call, topic, use, save));
-  const entry = faults_of === undefined ? await ifThere(() => visibleEntry(call, wanted)) : undefined;
+  const entry = faults_of === undefined ? await unlessNotFound(() => visibleEntry(call, wanted)) : undefined;
   const ofGroups = living || faults_of !== undefined ? [] : await baseGroupNotes(call, view.name, topic);
   const reply = withMoreWarnings(outcome, [...clearance.warnings, ...ofGroups]);
   const source = viewKey(view.stream, topic);

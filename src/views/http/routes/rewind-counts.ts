@@ -16,7 +16,7 @@ import type { DiffReply, PreviewEntry, RangeRead } from '../../../api/preview.js
 import type { HistoryEntry } from '../../../api/view-history.js';
 import type { RewindCounts } from '../../../api/view-rewind.js';
 import type { RouteCall } from '../../../server/http/route.js';
-import { explained } from '../../../server/http/routes/filters.js';
+import { runSample } from '../../../server/http/routes/filters.js';
 
 /** The time limit for all groups of a request. The last diff may overrun it, and clients wait for 30 s. */
 export const COUNTING_MS_MAX = 15_000;
@@ -46,7 +46,7 @@ export async function countRewind(
         }
       } catch (thrown) {
         const { code, detail } = asRefusal(thrown).problem;
-        call.trace.audit.fails(code);
+        call.trace.audit.logRefusal(code);
         cause ??= detail;
         counts.uncounted += range.end - start;
       }
@@ -70,7 +70,7 @@ async function compare(
   const request = { a: filterOf(entry), b: filterOf(present), ...offsetRange, max_examined: PREVIEW_EXAMINED_MAX };
   let next = start;
   const onPart = (_origin: unknown, part: RangeRead): void => void (next = part.next_scan_offset ?? start);
-  const diff = await explained<DiffReply>({ ...call, onPart }, ['diff', request]);
+  const diff = await runSample<DiffReply>({ ...call, onPart }, ['diff', request]);
   // Compaction leaves offsets without records.
   if (diff.stop === 'end_of_visible' && diff.sample?.held_back === undefined)
     next = Math.min(end, start + diff.budgets.max_examined);

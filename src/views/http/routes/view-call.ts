@@ -12,7 +12,7 @@ import { refuse } from '../../../core/error-codes.js';
 import { viewKey } from '../../../core/view-key.js';
 import type { KafkaSide } from '../../../server/http/app-options.js';
 import type { RouteCall } from '../../../server/http/route.js';
-import { applyChange, ifThere, type WantedChange } from '../../../server/http/routes/catalog-change.js';
+import { applyChange, unlessNotFound, type WantedChange } from '../../../server/http/routes/catalog-change.js';
 
 export const ADMIN: readonly Action[] = ['filter:admin'];
 export const DELETE: readonly Action[] = ['filter:delete'];
@@ -44,7 +44,7 @@ export function viewOf(call: RouteCall): ViewName {
 
 export function storedView(call: RouteCall): Promise<StoredView | undefined> {
   const { stream, name } = viewOf(call);
-  return ifThere(() => call.catalog().view(stream, name));
+  return unlessNotFound(() => call.catalog().view(stream, name));
 }
 
 /** Returns the view in the path. Throws if it is missing or deleted. */

@@ -12,7 +12,7 @@ import { viewKey } from '../../../core/view-key.js';
 import { expressionEntry, withTenantFirst } from '../../../server/run/definition.js';
 import type { PutViewRequest } from '../../../api/views.js';
 import type { RouteCall } from '../../../server/http/route.js';
-import { ifThere } from '../../../server/http/routes/catalog-change.js';
+import { unlessNotFound } from '../../../server/http/routes/catalog-change.js';
 import { resolveFilterUse } from '../../../server/http/routes/groups.js';
 
 export type WantedFilter = Omit<
@@ -45,7 +45,7 @@ export async function withTableForm(
 ): Promise<WantedFilter> {
   const binding = replaced?.binding;
   if (binding === undefined || (wanted.as_table ?? wanted.filter_id ?? wanted.faults_of) !== undefined) return wanted;
-  const revision = await ifThere(() => call.catalog().revision(binding.filter_id, binding.revision));
+  const revision = await unlessNotFound(() => call.catalog().revision(binding.filter_id, binding.revision));
   const as_table = revision && tableFormOf(revision.beside);
   return as_table === undefined ? wanted : { ...wanted, as_table };
 }

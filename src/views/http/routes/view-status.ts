@@ -1,6 +1,6 @@
 /** Puts the status of views together, from the catalog, the broker and this replica. */
 import type { ViewProgress } from '../../../server/catalog/catalog.js';
-import { inView, validationOf } from '../../../server/catalog/selection.js';
+import { withViewDefaults, validationOf } from '../../../server/catalog/selection.js';
 import { notPrivateWarning } from '../../../server/catalog/views/hiding.js';
 import type { KnownGroup, StoredView, TopicHistory, ViewName } from '../../../server/catalog/views/view.js';
 import { MANAGE_VIEW, mayDo, SEE_VIEW } from '../../../core/access/caller.js';
@@ -51,7 +51,7 @@ export async function statusesOf(
     progress: ViewProgress | undefined,
     { isTakenOver, origin }: TopicHistory,
   ) => {
-    const runs = view.faults_of === undefined && progress?.revision && inView(progress.revision);
+    const runs = view.faults_of === undefined && progress?.revision && withViewDefaults(progress.revision);
     const figures = await lags.ofView(progress, view);
     const names = hasMembers ? figures.groups.map(({ group }) => group) : [];
     const members = await lags.kafkaMembers(view.stream, view.name, names);

@@ -11,7 +11,7 @@ import * as wire from '../../../api/views.js';
 import { checkNewView } from '../check/name-findings.js';
 import { type RouteCall, type RouteGroup, route } from '../../../server/http/route.js';
 import { WHY_ROUTE } from '../why/why-route.js';
-import { change } from '../../../server/http/routes/catalog-change.js';
+import { describeChangeRoute } from '../../../server/http/routes/catalog-change.js';
 import { PAST_VIEW, VIEW, VIEW_STATUS } from '../../../server/http/routes/catalog-examples.js';
 import { flagOf, listQueryOf } from '../../../server/http/routes/catalog-request.js';
 import { copyViewOffsets } from './copy-offsets.js';
@@ -51,7 +51,7 @@ async function patchView(call: RouteCall, body: wire.ChangeViewRequest): Promise
 
 const MATCH_LAG = { type: 'boolean', description: 'If true, groups get `match_lag`. That can take 5 s longer.' };
 
-const PUT_CHANGE = change('1015', 14, VIEW);
+const PUT_CHANGE = describeChangeRoute('1015', 14, VIEW);
 
 export const VIEWS: RouteGroup = {
   name: 'Views',
@@ -122,7 +122,7 @@ export const VIEWS: RouteGroup = {
       summary: 'Pause or resume a view, or set its byte rate',
       body: wire.ChangeViewRequestSchema,
       examples: [{ paused: true, operation_id: '1016' }],
-      ...change('1016', 15, { ...VIEW, state: 'paused', changed_at: 15 }),
+      ...describeChangeRoute('1016', 15, { ...VIEW, state: 'paused', changed_at: 15 }),
       handle: ({ body, ...call }) => patchView(call, body),
     }),
     WHY_ROUTE,
@@ -175,7 +175,7 @@ export const VIEWS: RouteGroup = {
       body: wire.DeleteViewRequestSchema,
       mayLackBody: true,
       examples: [{ operation_id: '1017' }],
-      ...change('1017', 17, PAST_VIEW),
+      ...describeChangeRoute('1017', 17, PAST_VIEW),
       handle: ({ body, query: { delete_topic, give_back }, ...call }) =>
         deleteView(
           call,

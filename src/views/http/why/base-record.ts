@@ -5,7 +5,7 @@
  * explanation, such as the condition that failed.
  */
 import type { Revision } from '../../../server/catalog/catalog.js';
-import { inView } from '../../../server/catalog/selection.js';
+import { withViewDefaults } from '../../../server/catalog/selection.js';
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import { asRefusal, refuse } from '../../../core/error-codes.js';
 import { VIEW_FETCH_BYTES } from '../../../core/limits/broker-limits.js';
@@ -90,7 +90,7 @@ export async function tryRevision(
   const isOfFaults = view.faults_of !== undefined;
   const entry: ResolvedEntry = {
     policy: { revision: { filter_id: revision.filter_id, revision: revision.revision } },
-    definition: inView(revision),
+    definition: withViewDefaults(revision),
     view: isOfFaults ? 'faults' : 'matches',
     ...(view.tenant && { isOfTenant: true }),
     ...(view.private && { isPrivate: true }),

@@ -131,7 +131,7 @@ export class GroupStops {
     if (isViewKey(this.reader.group))
       this.#heldUntilMs.set(partition_id, this.#options.clock.nowMs() + VIEW_STOP_HELD_MS);
     this.#met.set(partition_id, stop);
-    this.#options.groupMonitor.takeFault({ ...this.reader, fault: { partition_id, ...stop, byListener: true } });
+    this.#options.groupMonitor.reportFault({ ...this.reader, fault: { partition_id, ...stop, byListener: true } });
   }
 
   /** Clears a stop at or before `lastOffset`: the group is past it, for example after an offset reset in Kafka. */
@@ -141,7 +141,7 @@ export class GroupStops {
       const stop = stops.get(partition_id);
       if (stop === undefined || stop.offset > lastOffset) continue;
       stops.delete(partition_id);
-      this.#options.groupMonitor.takeFault({ ...this.reader, passed: { partition_id, offset: stop.offset } });
+      this.#options.groupMonitor.reportFault({ ...this.reader, passed: { partition_id, offset: stop.offset } });
     }
   }
 

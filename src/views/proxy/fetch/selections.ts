@@ -110,7 +110,7 @@ export class Selections {
     // A client can name the group '', which must not reach the filter of a view.
     else if (!isViewKey(reader))
       found = await policies.resolveKafkaGroup({ stream, topic, group: reader.group }, confirmed);
-    if (found !== undefined && isFetched) groupMonitor.takeListenerRead(found.reader);
+    if (found !== undefined && isFetched) groupMonitor.noteListenerRead(found.reader);
     if (found !== undefined && found.entry.definition !== null) {
       const stops = this.#stopsOf(found.reader);
       await stops.refresh();

@@ -193,7 +193,11 @@ export class FetchStage {
       stuck: isStuck,
       last_fault: fault,
     }));
-    return this.monitor.tallies.completed({ ...group, stuck: partitions.some(({ stuck }) => stuck), partitions });
+    return this.monitor.tallies.withLocalFigures({
+      ...group,
+      stuck: partitions.some(({ stuck }) => stuck),
+      partitions,
+    });
   }
 
   /** Returns the series of a counter that are above 0, by reason. */

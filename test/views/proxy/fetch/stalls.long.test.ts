@@ -17,7 +17,7 @@ async function open(patterns: string[], registry?: FakeRegistry, ...others: stri
   await views.learn();
   const status = async (): Promise<ViewFigures> => {
     const { group } = (await stage.scene.catalog.progress.of(viewKey(GROUP.stream, 'ones')))!;
-    return stage.monitor.tallies.completed<ViewFigures>({ stuck: false, partitions: [], groups: [] }, group);
+    return stage.monitor.tallies.withLocalFigures<ViewFigures>({ stuck: false, partitions: [], groups: [] }, group);
   };
   /** Each reader tries once a second. */
   const pollFor = async (ms: number, ...readers: Consumer[]) => {
