@@ -27,7 +27,7 @@ export interface NewEpoch {
 }
 
 /** The catalog's position and identity, as one transaction sees them. */
-interface Standing {
+interface CatalogStatus {
   readonly position: number;
   /** Identifies this physical copy of the catalog (`Witness.home`). */
   readonly home: string;
@@ -35,7 +35,7 @@ interface Standing {
   readonly lastHome: unknown;
 }
 
-const SELECT_STANDING =
+const SELECT_STATUS =
   'SELECT catalog_position, (SELECT home FROM catalog_home WHERE one = 1) AS home FROM catalog_state';
 
 /** Thrown to roll back a transaction that found another `home`, or a position below one that was seen before. */
@@ -103,7 +103,7 @@ export class EpochGuard {
     const reached = this.#reached();
     const begun = await this.#database.write((transaction) =>
       inKnownSchema(transaction, async (sql) => {
-        const { position, home, lastHome } = await this.#standing(sql);
+        const { position, home, lastHome } = await this.#catalogStatus(sql);
         if (lastHome !== home) await sql.run('UPDATE catalog_home SET home = ? WHERE one = 1', home);
         const hasMoved = lastHome !== null && lastHome !== home;
         return hasMoved || position < reached ? beginEpoch(sql, this.#nowMicros(), reached) : undefined;
@@ -120,9 +120,9 @@ export class EpochGuard {
     const done = await this.#database[kind]((transaction) =>
       inKnownSchema(transaction, async (sql) => {
         // Send both at once to save a round trip. Statements run in order, so the first sees nothing of `work`.
-        const [standing, worked] = await Promise.allSettled([this.#standing(sql), work(sql)]);
-        if (standing.status === 'rejected') throw standing.reason;
-        const { position, home, lastHome } = standing.value;
+        const [catalogStatus, worked] = await Promise.allSettled([this.#catalogStatus(sql), work(sql)]);
+        if (catalogStatus.status === 'rejected') throw catalogStatus.reason;
+        const { position, home, lastHome } = catalogStatus.value;
         if (home !== lastHome || position < reached) throw new EpochInDoubt();
         if (worked.status === 'rejected') throw worked.reason;
         return { position, value: worked.value };
@@ -136,8 +136,8 @@ export class EpochGuard {
     return Math.max(this.#seen, this.#database.witness.marks?.highest() ?? 0);
   }
 
-  async #standing(sql: Sql): Promise<Standing> {
-    const [[row], home] = await Promise.all([sql.rows(SELECT_STANDING), this.#database.witness.home(sql)]);
+  async #catalogStatus(sql: Sql): Promise<CatalogStatus> {
+    const [[row], home] = await Promise.all([sql.rows(SELECT_STATUS), this.#database.witness.home(sql)]);
     if (row === undefined) refuseWithoutCounters();
     return { position: integerOf(row, 'catalog_position'), home, lastHome: row['home'] };
   }

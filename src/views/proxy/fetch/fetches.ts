@@ -324,7 +324,7 @@ export class Fetches {
    * True if Winnow's own Kafka client can fetch the view's base. Only then is the reader's right on the base checked.
    */
   #mayShare(call: FetchCall, view: StoredView): boolean {
-    return this.#options.settings.fetch_once && this.#viewLogs?.standingOf(call, view, false) === 'usable';
+    return this.#options.settings.fetch_once && this.#viewLogs?.checkAvailability(call, view, false) === 'usable';
   }
 
   /** PERF: here and below, spreads and `flatMap` would take several percent of a small Fetch. */
@@ -361,7 +361,7 @@ export class Fetches {
   #usesViewLogs(call: FetchCall, route: OpenRoute): boolean {
     if (route.way === 'client') return false;
     const view = viewOf(route)!;
-    const standing = this.#viewLogs!.standingOf(call, view, route.way === 'shared only');
+    const standing = this.#viewLogs!.checkAvailability(call, view, route.way === 'shared only');
     if (standing !== 'usable' && route.way === 'shared only')
       this.#warnings.closed(call, {
         reason: standing === 'gone' ? 'base_replaced' : 'base_forbidden',

@@ -40,7 +40,7 @@ export interface ProgramPass {
   readonly filters: readonly PlannedFilter[];
 }
 
-interface Standing {
+interface FilterState {
   /** Undefined while no reader uses the filter. */
   program: SharedProgram | undefined;
   /** True if its last pass on trial was good. */
@@ -54,7 +54,7 @@ interface Standing {
 const UNTIL_PROVED = -Infinity;
 
 export class TopicPrograms {
-  readonly #standings = new WeakMap<PlannedFilter, Standing>();
+  readonly #standings = new WeakMap<PlannedFilter, FilterState>();
   /** The regular programs, without the trials. */
   #programs: SharedProgram[] = [];
   /** The trials that new filters have begun in this period. */
@@ -104,7 +104,7 @@ export class TopicPrograms {
     this.#setApart(suspects, suspects.length > TRIALS_MAX ? nowMs + SHARING_PAUSE_MS : UNTIL_PROVED);
   }
 
-  #begin(filter: PlannedFilter, nowMs: number): Standing {
+  #begin(filter: PlannedFilter, nowMs: number): FilterState {
     const trials = this.#newTrials;
     if (trials.length <= TRIALS_MAX || !trials.at(-1)!.isOpen(nowMs)) trials.push(new SharedProgram(UNTIL_PROVED));
     const standing = { program: undefined, isProved: false, wantedAtMs: nowMs, forgivenAtMs: nowMs };

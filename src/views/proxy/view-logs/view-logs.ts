@@ -95,7 +95,7 @@ export class ViewLogs {
    * Says whether Winnow's client can serve a view's base at this client's broker. After a failure it isn't tried for a
    * while. That is short if the readers have `noOtherWay`.
    */
-  standingOf(call: FetchCall, view: StoredView, noOtherWay: boolean): 'usable' | 'failing' | 'gone' {
+  checkAvailability(call: FetchCall, view: StoredView, noOtherWay: boolean): 'usable' | 'failing' | 'gone' {
     const base = this.#knownBase(call, view);
     if (base?.use(this.#options.clock.nowMs(), noOtherWay) !== false) return 'usable';
     return base.isTopicMissing ? 'gone' : 'failing';
