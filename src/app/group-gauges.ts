@@ -33,7 +33,12 @@ import { RunningGroups } from '../views/status/running-groups.js';
 import type { AppOptions, GaugeRounds, KafkaSide } from '../server/http/app-options.js';
 import { stackWithoutMessage } from '../server/http/log.js';
 import { lagMeasurementOf } from '../server/http/routes/group-log.js';
-import { byTopicAndGroup, type KnownGroups, warningsInStatus, withFalls } from '../views/http/routes/view-status.js';
+import {
+  byTopicAndGroup,
+  type KnownGroups,
+  warningsInStatus,
+  withResetsToZero,
+} from '../views/http/routes/view-status.js';
 
 /** A healthy broker lists ACLs in milliseconds. A response that comes later is used by the next round. */
 const ACCESS_WAIT_MS = 250;
@@ -213,7 +218,7 @@ export class GroupGauges implements GaugeRounds {
         if (shown === undefined) continue;
         const { stream, name, topic } = view;
         const key = viewKey(stream, name);
-        const status = withFalls(await lags.ofView(ofView, view), view, known, kafka!.address());
+        const status = withResetsToZero(await lags.ofView(ofView, view), view, known, kafka!.address());
         const problems = [...(shown.problems ?? []), ...unjudgedRowProblems(ofView)];
         const absences = this.#running.absences(name, status.groups, await kafkaLag!.runningOn(stream, name));
         figures.addView({ ...shown, problems }, status, absences);

@@ -17,7 +17,7 @@ import { showsMoreFindings } from '../../src/views/http/check/shows-more.js';
 import type { ViewChange } from '../../src/views/http/check/view-change.js';
 import { listsAdvice } from '../../src/views/tasks/trial/list-advice.js';
 import type { TopicAdmin } from '../../src/views/topics/topic-admin.js';
-import { mismatchesOf, recordsProblem, type Sighting } from '../../src/views/topics/view-problems.js';
+import { mismatchesOf, recordsProblem, type ObservedView } from '../../src/views/topics/view-problems.js';
 import { problemDocument } from '../../src/api/problem.js';
 import type { ViewProblem } from '../../src/api/views.js';
 
@@ -42,7 +42,7 @@ const replaced = { view: VIEW, own: { id: 'b', leaders: [1] }, base: { id: 'new'
 
 it.each([
   {
-    message: shown([...mismatchesOf(ADMIN, replaced as unknown as Sighting)][0]!),
+    message: shown([...mismatchesOf(ADMIN, replaced as unknown as ObservedView)][0]!),
     control: /Press "Delete" on the view's page and tick "Also delete its empty topic".* with "Private" ticked/,
   },
   {

@@ -19,7 +19,7 @@ import type { ListenerSettings } from '../../config/listener-settings.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { shellWord } from '../../core/shell-word.js';
 import { BASE_POINTER } from '../../views/topics/base-acls.js';
-import { listed } from '../../views/topics/topic-groups.js';
+import { formatGroupList } from '../../views/topics/topic-groups.js';
 import type { KafkaSummary } from '../../api/capabilities.js';
 import type { GroupStatus } from '../../api/group-status.js';
 import type { ViewStatus } from '../../api/views.js';
@@ -115,7 +115,7 @@ async function oldFloorWarnings({ connection }: ServiceAccess): Promise<string[]
   const warnings = problem === undefined ? [] : [`Couldn't look at all groups for floors of 0.6.0. ${problem}`];
   if (groups.length > 0)
     warnings.push(
-      `Floors of 0.6.0 are left in ${listed(groups)}. Kafka's tools can fail on their offset of -1. Once all replicas ` +
+      `Floors of 0.6.0 are left in ${formatGroupList(groups)}. Kafka's tools can fail on their offset of -1. Once all replicas ` +
         'are upgraded, restart the groups that run. For the stopped ones, run: winnow kafka upgrade-floors --all-groups',
     );
   return warnings;

@@ -73,7 +73,7 @@ export class DriftWatch {
   #listed: readonly WatchedFilter[] = [];
   #bases = new Map<string, Base>();
   /** By {@link nameOf} the view or group. */
-  #users = new Map<string, readonly [WatchedFilter, Base]>();
+  #affectedFilters = new Map<string, readonly [WatchedFilter, Base]>();
   #turns = 0;
   #spent = { bytes: 0, workerMs: 0 };
 
@@ -120,7 +120,7 @@ export class DriftWatch {
     if (key.stream !== stream) return `Winnow watches only the listener's stream, ${stream}.`;
     if (!this.#mayRead(topic))
       return `Winnow reads ${topic} for that only with kafka.fetch_once = true, or if kafka.private_bases has it.`;
-    const user = this.#users.get(nameOf(key));
+    const user = this.#affectedFilters.get(nameOf(key));
     const why = user && whyUnwatched(...user);
     return why && (hasDetails ? why : WHY_WITHHELD);
   }
@@ -133,7 +133,8 @@ export class DriftWatch {
     this.#regroup(await this.#filters.of(await topics(), this.stored.isEmpty ? this.#mayRead : ANY_TOPIC));
     for (const base of this.#bases.values()) base.endOffsets = undefined;
     const offsets = lookup();
-    const isTried = ({ keys, failure }: Base): boolean => keys.length > 0 && clock.nowMs() >= (failure?.retryAtMs ?? 0);
+    const shouldCheck = ({ keys, failure }: Base): boolean =>
+      keys.length > 0 && clock.nowMs() >= (failure?.retryAtMs ?? 0);
     const dueIn = async (base: Base) => {
       const ranges = await offsets.ranges({ topic: base.topic, isCommitted: true }).catch(asRefusal);
       // No need to report a missing or unreachable topic here: the status already does.
@@ -146,7 +147,7 @@ export class DriftWatch {
       });
       return waiting.sort((a, b) => a.watch.turn - b.watch.turn).map((one, rank) => ({ ...one, rank }));
     };
-    const due = (await Promise.all([...this.#bases.values()].filter(isTried).map(dueIn))).flat();
+    const due = (await Promise.all([...this.#bases.values()].filter(shouldCheck).map(dueIn))).flat();
     const turnsBefore = this.#turns;
     const spent = (this.#spent = { bytes: 0, workerMs: 0 });
     const { partitions, bytes, workerMs } = limits.DRIFT_ROUND;
@@ -154,7 +155,7 @@ export class DriftWatch {
     due.sort((a, b) => a.rank - b.rank || a.base.turn - b.base.turn);
     for (const { base, watch, range } of due.slice(0, partitions)) {
       if (spent.bytes >= bytes || spent.workerMs >= workerMs) break;
-      if (!isTried(base)) continue;
+      if (!shouldCheck(base)) continue;
       base.turn = watch.turn = ++this.#turns;
       const refusal = await this.#checkPartition(base, watch, range).catch(asRefusal);
       const retryAtMs = clock.nowMs() + (refusal?.problem.retryable ? 0 : limits.DRIFT_RETRY_MS);
@@ -174,7 +175,7 @@ export class DriftWatch {
     if (filters === this.#listed) return;
     const bases = new Map<string, Base>();
     this.#listed = filters;
-    this.#users = new Map();
+    this.#affectedFilters = new Map();
     for (const filter of filters) {
       const { topic, reading } = filter;
       if (!this.#mayRead(topic)) continue;
@@ -185,7 +186,7 @@ export class DriftWatch {
       base.filters.push(filter);
       for (const [key, field] of filter.fields)
         if (base.fields.size < limits.DRIFT_FIELDS_MAX) base.fields.set(key, field);
-      this.#users.set(nameOf(filter.key), [filter, base]);
+      this.#affectedFilters.set(nameOf(filter.key), [filter, base]);
     }
     for (const base of bases.values()) {
       if (base.keys.length !== base.fields.size || base.keys.some((key) => !base.fields.has(key)))
@@ -244,9 +245,9 @@ export class DriftWatch {
     });
     for (const [field, concerned] of groupBy(added, ([, drift]) => drift.field)) {
       const { change, partition, offset } = concerned[0]![1];
-      const users = [...new Set(concerned.map(([filter]) => filter))];
-      const views = users.filter(({ view }) => view).length;
-      const facts = { topic, field, partition, offset, views, groups: users.length - views };
+      const affectedFilters = [...new Set(concerned.map(([filter]) => filter))];
+      const views = affectedFilters.filter(({ view }) => view).length;
+      const facts = { topic, field, partition, offset, views, groups: affectedFilters.length - views };
       const advice = '"winnow kafka check" names the views and groups, and says what to do.';
       warn({ ...facts, detail: `The newest records ${change}.`, advice }, 'schema drift');
     }

@@ -18,8 +18,8 @@ import { isWriteLock, WRITE_LIMIT, WRITE_LOCK } from '../../connectors/kafka/cli
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
 import { warning } from '../../api/findings.js';
 import type { Warning } from '../../api/warnings.js';
-import { check, isThere, writeLimitOf } from '../topics/empty-topic.js';
-import { groupsPastZeroIn, listed } from '../topics/topic-groups.js';
+import { check, hasOwnTopic, writeLimitOf } from '../topics/empty-topic.js';
+import { groupsPastZeroIn, formatGroupList } from '../topics/topic-groups.js';
 import type { TopicAdmin } from '../topics/topic-admin.js';
 import { moveGroup } from './move.js';
 import { readPositions } from './read.js';
@@ -35,21 +35,21 @@ export interface Giving {
 
 /** Throws if {@link giveBack} would fail, as far as that can be checked without changing anything at the broker. */
 export async function checkGivable(giving: Giving, view: StoredView): Promise<void> {
-  if (!(await isThere(giving.admin, view))) return;
+  if (!(await hasOwnTopic(giving.admin, view))) return;
   await unlock(giving, view, { isTrial: true });
   const lookup = giving.admin.offsetLookup();
   const names = [...(await groupsPastZero(lookup, view)).keys()];
   const described = await lookup.describe(names);
   const running = names.filter((_, at) => 'members' in described[at]! && described[at].members.length > 0);
   if (running.length === 0) return;
-  const why = `Kafka moves a group to offset 0 only while it has no members. Stop the consumers of ${listed(running)}`;
+  const why = `Kafka moves a group to offset 0 only while it has no members. Stop the consumers of ${formatGroupList(running)}`;
   refuse('conflict', `The topic ${view.name} was not given back. ${why}, and try again.`);
 }
 
 /** Moves the topic's groups to 0, lifts its lock, and forgets the view. Returns what the user should know. */
 export async function giveBack(giving: Giving, view: StoredView): Promise<Warning[]> {
   const { admin } = giving;
-  if (!(await isThere(admin, view))) return giving.forget(view).then(() => []);
+  if (!(await hasOwnTopic(admin, view))) return giving.forget(view).then(() => []);
   const groups = await groupsPastZero(admin.offsetLookup(), view);
   for (const [group, commits] of groups) {
     await moveToZero(admin, view, group, commits);
@@ -75,14 +75,14 @@ export async function giveBackIfUnused(giving: Giving, view: StoredView): Promis
   ];
   if ((await notes.takeOverOf(topic_id)) === undefined || (await notes.originOf(topic_id)) === 'found') return [];
   try {
-    if (!(await isThere(admin, view))) return [];
+    if (!(await hasOwnTopic(admin, view))) return [];
     const fallen = (await notes.groupsOf([topic_id])).filter(({ offsets }) => offsets.some((one) => one.hasFallen));
     const past = await groupsPastZero(admin.offsetLookup(), view);
     const groups = [...new Set([...past.keys(), ...fallen.map(({ group }) => group)])];
     const remedy = { cli: `run: ${command}`, console: `press ${button}.` };
     if (groups.length > 0)
       return kept(
-        `, because it holds the offsets of ${listed(groups)}. They count the records of ${topic}, so giving the ` +
+        `, because it holds the offsets of ${formatGroupList(groups)}. They count the records of ${topic}, so giving the ` +
           `topic back moves them to 0. To do that, stop those consumers and ${remedy.cli}`,
         remedy,
       );
@@ -95,7 +95,7 @@ export async function giveBackIfUnused(giving: Giving, view: StoredView): Promis
 }
 
 export function givenBack(name: string, moved: readonly string[] = []): Warning {
-  const offsets = moved.length === 0 ? '' : ` It is read from offset 0 by ${listed(moved)}.`;
+  const offsets = moved.length === 0 ? '' : ` It is read from offset 0 by ${formatGroupList(moved)}.`;
   const hint = `The topic ${name} is given back: it is an ordinary topic, and accepts writes.${offsets}`;
   return warning('topic_given_back', hint);
 }

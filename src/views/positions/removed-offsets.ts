@@ -5,7 +5,7 @@
 import type { StoredView, TopicNotes } from '../../server/catalog/views/view.js';
 import { warning } from '../../api/findings.js';
 import type { Warning } from '../../api/warnings.js';
-import { isThere } from '../topics/empty-topic.js';
+import { hasOwnTopic } from '../topics/empty-topic.js';
 import type { TopicAdmin } from '../topics/topic-admin.js';
 
 /** The reply lists about a screenful of groups. The service's log has all of them. */
@@ -17,7 +17,7 @@ export async function removedOffsets(
   view: StoredView,
   log: (group: string, offsets: string) => void,
 ): Promise<Warning[]> {
-  if (!(await isThere(admin, view))) return [];
+  if (!(await hasOwnTopic(admin, view))) return [];
   const known = new Map((await notes.groupsOf([view.topic_id])).map(({ group, offsets }) => [group, offsets]));
   const { commits, floors, refusal } = await admin.offsetLookup().readers();
   const hints: string[] = [];

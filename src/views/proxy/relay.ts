@@ -182,7 +182,7 @@ export class Relay {
 
   /** Ends the connection if the reloaded `kafka.logins_file` has removed or changed its credentials. */
   followLogins(table: LoginTable): void {
-    if (this.upstream.login?.follow(table) === false)
+    if (this.upstream.login?.updateCredentials(table) === false)
       this.end(new ConnectionFault(`kafka.logins_file has removed ${this.subject}, or given it other credentials`));
   }
 
@@ -195,7 +195,8 @@ export class Relay {
     const isScarce = requests.isScarce || replies.isScarce || filtered.isScarce;
     for (const transfer of transfers) {
       // A broker reads no request until it has answered the one before.
-      if (transfer === this.upstream.broker?.writing && !this.pipeline.isEmpty) this.watch.excuse(transfer, nowMs);
+      if (transfer === this.upstream.broker?.writing && !this.pipeline.isEmpty)
+        this.watch.restartStallTimer(transfer, nowMs);
       const isInTheWay = isScarce && transfer.length > SMALL_MESSAGE_BYTES;
       const fault = this.watch.faultOf(transfer, nowMs, isInTheWay);
       if (fault !== undefined) this.end(fault);
@@ -593,7 +594,7 @@ export class Relay {
   }
 
   private async sendToAnyBroker(request: Request, body: Uint8Array): Promise<Buffer> {
-    this.reply = await this.upstream.greetAny(request, body);
+    this.reply = await this.upstream.forwardFirstApiVersions(request, body);
     return replyBody(request, this.reply.bytes);
   }
 }

@@ -28,7 +28,7 @@ export class TransferWatch {
   }
 
   /** Restarts the transfer's stall timer. The time so far still counts towards `kafka.transfer_timeout`. */
-  excuse(transfer: Transfer, nowMs: number): void {
+  restartStallTimer(transfer: Transfer, nowMs: number): void {
     const progress = this.#seen.get(transfer);
     if (progress !== undefined) progress.step = { atMs: nowMs, moved: transfer.moved };
   }

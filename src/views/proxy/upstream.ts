@@ -75,7 +75,7 @@ export class Upstream {
   }
 
   /** Forwards a client's first ApiVersions. If a broker accepts the connection but doesn't answer, tries the next. */
-  greetAny(request: Request, body: Uint8Array): Promise<PooledBuffer> {
+  forwardFirstApiVersions(request: Request, body: Uint8Array): Promise<PooledBuffer> {
     return this.reach(request, async (broker, isLast) => {
       const timer = isLast ? undefined : setTimeout(() => broker.destroy(), GREETING_MS_MAX);
       await broker.write([request.header, body]);

@@ -109,7 +109,7 @@ export class Gaps {
       const log = await this.#options.leaders?.logOf(topic, partition, gap.epoch);
       if (log === undefined || log.leaderEpoch !== (found?.log ?? log).leaderEpoch) break;
       if (log.id !== filteredPartition.id) this.#ids.delete(topic);
-      if (log.id !== filteredPartition.id || !holdsIn(log, gap)) {
+      if (log.id !== filteredPartition.id || !isGapValid(log, gap)) {
         remove(this.#listOf(filteredPartition, isCommitted), (one) => one === known);
         break;
       }
@@ -175,7 +175,7 @@ export class Gaps {
 }
 
 /** True if no truncation has cut into the gap. A leader never truncates the records of its own epoch. */
-export function holdsIn(
+export function isGapValid(
   { leaderEpoch, epochEnd }: Pick<LeadersLog, 'leaderEpoch' | 'epochEnd'>,
   gap: Readonly<Gap>,
 ): boolean {

@@ -100,7 +100,7 @@ export class MatchCursor {
   }
 
   /** Sets the gaps (ranges known to have no match) that the cursor may skip in this measurement. */
-  follow(gaps: readonly Readonly<Gap>[]): void {
+  setGaps(gaps: readonly Readonly<Gap>[]): void {
     this.#gaps = gaps.filter(({ next }) => next >= this.#next).sort((a, b) => a.from - b.from);
   }
 

@@ -214,7 +214,7 @@ export class MatchLag {
   /** Partitions take turns, one fetch each, so one with a long way to go doesn't keep the others from their ends. */
   async #search(readers: readonly Reader[], disconnected: AbortSignal): Promise<void> {
     const { open, clock, gaps } = this.#options;
-    const searchMs = this.#allow();
+    const searchMs = this.#refillBudget();
     const endsAtMs = clock.nowMs() + searchMs;
     const ending = abortedBy([disconnected], searchMs + LOOKUP_ANSWER_MS_MAX);
     const deps = {
@@ -243,7 +243,7 @@ export class MatchLag {
   }
 
   /** Grants the bytes for the time since the last measurement, and returns how long this one may search. */
-  #allow(): number {
+  #refillBudget(): number {
     const { clock, bytesPerSecond } = this.#options;
     const bytesFor = (ms: number): number => (bytesPerSecond * ms) / 1000;
     const passedMs = Math.min(clock.nowMs() - this.#measuredAtMs, MATCH_SAVED_MS_MAX);

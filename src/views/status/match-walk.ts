@@ -64,7 +64,7 @@ export class MatchWalk {
       const log = await open(this.#name, signal);
       this.#topicId = (await log.stateFor([], [], signal)).topicId;
       this.#id = Buffer.from(this.#topicId ?? '', 'base64url').toString('hex');
-      for (const cursor of this.#cursors) cursor.follow(gaps.of(this.#identifyPartition(cursor), true));
+      for (const cursor of this.#cursors) cursor.setGaps(gaps.of(this.#identifyPartition(cursor), true));
       const identities = this.#cursors.flatMap((cursor) => cursor.identities);
       const state = await log.stateFor([], identities, signal);
       for (const cursor of this.#cursors) cursor.check(state);

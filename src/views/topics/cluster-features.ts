@@ -67,7 +67,7 @@ export async function probeFeatures(
   const versions = await cluster.send(undefined, VERSIONS);
   const sample = (await pickTestTopic(cluster, bases)) ?? (await pickTestTopic(cluster, await listedNames(cluster)));
   const onSample = async (apis: readonly Api[], test: (topic: Sample) => Promise<Verdict>): Promise<Verdict> =>
-    lacking(versions, apis) ?? (sample === undefined ? NO_SAMPLE : test(sample).catch(untested));
+    checkApiVersions(versions, apis) ?? (sample === undefined ? NO_SAMPLE : test(sample).catch(untested));
 
   const settings = await onSample([], (topic) => settingsVerdict(admin, topic));
   const viewApis = [METADATA_WITH_IDS.api, CREATE.api, GROW.api, writeLimitsOf([]).api];
@@ -81,7 +81,7 @@ export async function probeFeatures(
 
   const hasViews = views.works === 'no' ? no('It needs views.') : YES;
   const features: Feature[] = [
-    { name: 'searches', ...(lacking(versions, APIS_NEEDED) ?? YES) },
+    { name: 'searches', ...(checkApiVersions(versions, APIS_NEEDED) ?? YES) },
     { name: 'topic settings', ...settings },
     { name: 'views', ...views },
     { name: 'fetching once', ...worstOf(hasViews, byId, rights.works === 'yes' ? YES : rights) },
@@ -109,7 +109,7 @@ async function pickTestTopic(cluster: Cluster, names: readonly string[]): Promis
   return seen.find((_, at) => !isWriteLock(limits[at]!.limit)) ?? seen[0];
 }
 
-function lacking(versions: Versions, apis: readonly Api[]): Verdict | undefined {
+function checkApiVersions(versions: Versions, apis: readonly Api[]): Verdict | undefined {
   const missing = apis.filter(({ key, oldest }) => (versions.get(key)?.newest ?? -1) < oldest);
   if (missing.length === 0) return undefined;
   return no(`The broker doesn't speak ${missing.map(({ name, oldest }) => `${name} ${oldest}`).join(', ')}.`);

@@ -64,7 +64,7 @@ export async function provideTopic<Saved>(
     // A producer may have written before the lock took effect.
     if (made === undefined) await checkEmpty(admin, name, OTHER_NAME);
     // Other replicas look for a view's topic as soon as it is saved, and must not find it missing.
-    else await admin.spread(name, (one) => one.id === id);
+    else await admin.waitUntilAllAnswer(name, (one) => one.id === id);
     if (undo !== undefined) await checkLocked(admin, name);
     saved = await saving.save({ topic, base_id: base.id, topic_id: id }, provision);
   } catch (thrown) {
@@ -74,7 +74,7 @@ export async function provideTopic<Saved>(
   if (made !== undefined) return saved;
   // Growing can't be undone, so it comes last. If it fails, the reconciler tries again and reports it.
   await Promise.allSettled([admin.grow([size])]);
-  await admin.spread(name, (one) => one.id === id && one.leaders.length >= size.partitions);
+  await admin.waitUntilAllAnswer(name, (one) => one.id === id && one.leaders.length >= size.partitions);
   return saved;
 }
 
@@ -90,13 +90,13 @@ export async function checkProvidable(
   stored?: StoredView,
 ): Promise<ViewTopics & { readonly isTakeOver: boolean; readonly isLocked: boolean }> {
   const [outline, found] = await topicsOf(admin, name, topic, stored);
-  const living = stored?.state === 'deleted' ? undefined : stored;
+  const activeView = stored?.state === 'deleted' ? undefined : stored;
   const base = usableBase(admin, topic, outline);
   const topics = { topic, base_id: base.id, topic_id: found!.id };
   const size = { name, partitions: base.leaders.length };
   const wasThere = exists(name, found, allowMaking(admin));
   if (!wasThere && /[._]/.test(name)) checkNoCollision(name, await admin.create(size, base.replicas, true));
-  if (!wasThere || found.id === living?.topic_id) return { ...topics, isTakeOver: false, isLocked: false };
+  if (!wasThere || found.id === activeView?.topic_id) return { ...topics, isTakeOver: false, isLocked: false };
   const { limit } = await checkAdoptable(admin, size, stored);
   return { ...topics, isTakeOver: !isWriteLock(limit), isLocked: isWriteLock(limit) };
 }
@@ -123,7 +123,8 @@ function usableBase(admin: TopicAdmin, topic: string, base: TopicOutline | undef
 async function create(admin: TopicAdmin, size: TopicSize, replicas: number): Promise<Provided | undefined> {
   const { name, partitions } = size;
   const { id, ...verdict } = await admin.create(size, replicas);
-  if (verdict.error === KAFKA_ERRORS.topicExists && (await admin.spread(name, ({ error }) => !error))) return undefined;
+  if (verdict.error === KAFKA_ERRORS.topicExists && (await admin.waitUntilAllAnswer(name, ({ error }) => !error)))
+    return undefined;
   checkNoCollision(name, verdict);
   const options = `--create --partitions ${partitions} --replication-factor ${replicas} --config ${LOCK}`;
   check(verdict, 'create', name, `Create it yourself, and then try again. ${admin.advice('topics', name, options)}`);
@@ -194,7 +195,7 @@ export async function writeLimitOf(admin: TopicAdmin, name: string): Promise<str
 /**
  * False if the view's topic was deleted, even if a later one has its name. Refuses unless all brokers agree on that.
  */
-export async function isThere(admin: TopicAdmin, { name, topic_id }: StoredView): Promise<boolean> {
+export async function hasOwnTopic(admin: TopicAdmin, { name, topic_id }: StoredView): Promise<boolean> {
   const [found] = await admin.topics([name], [topic_id]);
   return exists(name, found, allow(admin, 'Describe')) && found.id === topic_id;
 }
@@ -202,7 +203,7 @@ export async function isThere(admin: TopicAdmin, { name, topic_id }: StoredView)
 /** Refuses unless the view's topic is gone or can be deleted. */
 export async function checkDeletable(admin: TopicAdmin, view: StoredView): Promise<void> {
   const { name } = view;
-  if (!(await isThere(admin, view))) return;
+  if (!(await hasOwnTopic(admin, view))) return;
   await checkEmpty(admin, name, 'Delete the view without its topic.');
   if (await admin.may('Delete', name)) return;
   const { command, button } = viewDeletion(name);

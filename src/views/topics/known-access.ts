@@ -44,11 +44,11 @@ export class KnownAccess {
   }
 
   async #checkView(all: readonly StoredView[]): Promise<void> {
-    const guarded = all.filter((view) => view.private && view.state !== 'deleted');
-    const keys = new Set(guarded.map(keyOf));
+    const privateViews = all.filter((view) => view.private && view.state !== 'deleted');
+    const keys = new Set(privateViews.map(keyOf));
     this.#known = new Map([...this.#known].filter(([key]) => keys.has(key)));
     const sinceMs = this.#clock.nowMs() - TRUSTED_MS;
-    const due = guarded.filter((view) => (this.#known.get(keyOf(view))?.atMs ?? -Infinity) <= sinceMs);
+    const due = privateViews.filter((view) => (this.#known.get(keyOf(view))?.atMs ?? -Infinity) <= sinceMs);
     const bases: BaseAclCache = new Map();
     const checkView = async (view: StoredView) =>
       this.note(view, await describeViewAccess(this.#admin, view.name, view.topic, bases));

@@ -18,15 +18,15 @@ export async function wrongBaseWarnings(
   base: string,
   lookup: KafkaOffsetLookup,
 ): Promise<Warning[]> {
-  const misfit = await findMismatch(admin, name, base, lookup).catch(asRefusal);
-  if (misfit === undefined) return [];
-  if (misfit instanceof Refusal) {
-    const hint = `Couldn't check that the offsets on ${name} fit ${base}. ${misfit.problem.detail}`;
+  const mismatch = await findMismatch(admin, name, base, lookup).catch(asRefusal);
+  if (mismatch === undefined) return [];
+  if (mismatch instanceof Refusal) {
+    const hint = `Couldn't check that the offsets on ${name} fit ${base}. ${mismatch.problem.detail}`;
     return [warning('base_not_checked', hint)];
   }
   const hint =
     `The topic ${name} is left from a view that this catalog doesn't have, and ${base} doesn't seem to be its base: ` +
-    `${misfit}. On another base, its groups would skip or repeat records. Name the base that it had, or choose ` +
+    `${mismatch}. On another base, its groups would skip or repeat records. Name the base that it had, or choose ` +
     'another name for the view.';
   return [warning('base_differs', hint)];
 }

@@ -14,7 +14,7 @@ import { askOwnPrincipal, ownPrincipal } from './own-principal.js';
 import type { TopicAdmin } from './topic-admin.js';
 
 /** Without a `topic`, the operations are on the cluster. */
-interface Lack {
+interface MissingOperations {
   readonly topic?: string;
   readonly operations: readonly TopicOperation[];
 }
@@ -28,13 +28,13 @@ const BASE_OPERATIONS: readonly TopicOperation[] = ['Read', 'DescribeConfigs'];
  */
 export async function missingRights(admin: TopicAdmin, view: string, base: string): Promise<string | undefined> {
   const [onBase, onView] = await Promise.all([
-    lacking(admin, base, BASE_OPERATIONS),
-    lacking(admin, view, VIEW_OPERATIONS),
+    findMissingOperations(admin, base, BASE_OPERATIONS),
+    findMissingOperations(admin, view, VIEW_OPERATIONS),
   ]);
   const cause = onBase.includes('Read') ? `read ${base} (base_forbidden)` : await refusedStep(admin, view, onView);
   if (cause === undefined) return undefined;
   const isUnlisted = hasAcls(admin.rightsKind) && (await admin.clusterAcls()).error === KAFKA_ERRORS.clusterForbidden;
-  const all: Lack[] = [
+  const all: MissingOperations[] = [
     { topic: base, operations: onBase },
     { topic: view, operations: onView },
     { operations: isUnlisted ? ['Describe'] : [] },
@@ -51,7 +51,11 @@ export async function missingRights(admin: TopicAdmin, view: string, base: strin
 }
 
 /** Returns the `needed` operations that the login lacks. If it can't describe the topic, the ACLs show what it has. */
-async function lacking(admin: TopicAdmin, topic: string, needed: readonly TopicOperation[]): Promise<TopicOperation[]> {
+async function findMissingOperations(
+  admin: TopicAdmin,
+  topic: string,
+  needed: readonly TopicOperation[],
+): Promise<TopicOperation[]> {
   const operations = await admin.operations(topic);
   const refused = needed.filter((one) => isAuthorized(operations, one) === false);
   if (operations !== 0 || !hasAcls(admin.rightsKind)) return refused;
@@ -78,7 +82,7 @@ async function refusedStep(
   return error === KAFKA_ERRORS.topicForbidden ? `create the topic ${name}` : undefined;
 }
 
-async function grantAdvice(admin: TopicAdmin, lacks: readonly Lack[]): Promise<string> {
+async function grantAdvice(admin: TopicAdmin, lacks: readonly MissingOperations[]): Promise<string> {
   const { name, isKnown } = await askOwnPrincipal(admin);
   const commands = lacks.map(({ topic, operations }) =>
     admin.command('acls', topic, `${topic === undefined ? '--cluster ' : ''}${grantOptions(name, operations)}`),

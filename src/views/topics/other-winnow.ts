@@ -13,7 +13,7 @@ import { warning } from '../../api/findings.js';
 import type { ViewFigures } from '../../api/group-status.js';
 import type { Warning } from '../../api/warnings.js';
 import type { TopicAdmin } from './topic-admin.js';
-import { groupsPastZeroIn, listed } from './topic-groups.js';
+import { groupsPastZeroIn, formatGroupList } from './topic-groups.js';
 
 /** A topic that refuses writes and is empty, and that a new view would adopt. */
 export interface LockedTopic {
@@ -75,5 +75,5 @@ export function deletionWarning(
 }
 
 function offsetsText(groups: readonly string[]): string {
-  return groups.length === 0 ? '' : ` It holds the offsets of ${listed(groups)}.`;
+  return groups.length === 0 ? '' : ` It holds the offsets of ${formatGroupList(groups)}.`;
 }

@@ -24,7 +24,7 @@ const NO_AUTHORIZER: ViewProblem = {
 export class PrivateProblems {
   readonly #admin: TopicAdmin;
   readonly #patterns: readonly string[];
-  #soundAtMs = -Infinity;
+  #passedAtMs = -Infinity;
 
   /** `patterns` are those of `kafka.private_bases`. */
   constructor(admin: TopicAdmin, patterns: readonly string[]) {
@@ -38,17 +38,17 @@ export class PrivateProblems {
   async of(bases: readonly string[], isRoutine = false): Promise<ReadonlyMap<string, readonly ViewProblem[]>> {
     if (bases.length === 0) return new Map();
     const readable = await this.#admin.readable(bases);
-    const ofCluster = await this.#ofCluster(isRoutine);
+    const checkCluster = await this.#checkCluster(isRoutine);
     const problems = new Map<string, readonly ViewProblem[]>();
     for (const base of new Set(bases)) {
       const detail = this.whyUnlisted(base) ?? (await this.#whyUnreadable(base, readable));
-      problems.set(base, detail === undefined ? ofCluster : [{ code: 'base_forbidden', detail }, ...ofCluster]);
+      problems.set(base, detail === undefined ? checkCluster : [{ code: 'base_forbidden', detail }, ...checkCluster]);
     }
     return problems;
   }
 
   /** Returns undefined if the brokers are new enough for private views. */
-  async ofVersions(): Promise<ViewProblem | undefined> {
+  async checkBrokerVersions(): Promise<ViewProblem | undefined> {
     const why = await this.#admin.whyNoFetching();
     return why === undefined
       ? undefined
@@ -72,12 +72,12 @@ export class PrivateProblems {
     return `The principal in kafka.broker may not read ${base}, which its private views need. Check that name first. ${advice}`;
   }
 
-  async #ofCluster(isRoutine: boolean): Promise<ViewProblem[]> {
+  async #checkCluster(isRoutine: boolean): Promise<ViewProblem[]> {
     const nowMs = PROCESS_CLOCK.nowMs();
-    if (isRoutine && nowMs - this.#soundAtMs < CLUSTER_TRUSTED_MS) return [];
-    const [tooOld, isOpen] = await Promise.all([this.ofVersions(), this.#admin.lacksAuthorizer()]);
+    if (isRoutine && nowMs - this.#passedAtMs < CLUSTER_TRUSTED_MS) return [];
+    const [tooOld, isOpen] = await Promise.all([this.checkBrokerVersions(), this.#admin.lacksAuthorizer()]);
     const problems = [...(tooOld ? [tooOld] : []), ...(isOpen ? [NO_AUTHORIZER] : [])];
-    this.#soundAtMs = problems.length === 0 ? nowMs : -Infinity;
+    this.#passedAtMs = problems.length === 0 ? nowMs : -Infinity;
     return problems;
   }
 }

@@ -146,7 +146,7 @@ export class TopicAdmin {
     const topics = [...(await this.#send(topicsNamed(names, METADATA_WITH_IDS)))];
     const doubted = new Set(ids.flatMap((id, at) => (id !== undefined && isTopicDeleted(topics[at]!, id) ? at : [])));
     if (doubted.size === 0) return topics;
-    await this.#until(async () => {
+    await this.#retryUntil(async () => {
       const indexes = [...doubted];
       const asked = indexes.map((at) => names[at]!);
       const { answers, isEveryone } = await this.#sendToEach(topicsNamed(asked, METADATA_WITH_IDS));
@@ -266,7 +266,7 @@ export class TopicAdmin {
     const [verdict] = await this.#change(
       DELETE.createRequest({ topics: [{ id }], timeoutMs }, ({ results }) => results),
     );
-    if (!verdict!.error) await this.spread(name, (topic) => topic.id !== id);
+    if (!verdict!.error) await this.waitUntilAllAnswer(name, (topic) => topic.id !== id);
     return verdict!;
   }
 
@@ -285,7 +285,8 @@ export class TopicAdmin {
       { type: TOPIC_RESOURCE, name, settings: [{ name: WRITE_LIMIT, operation: value === null ? UNSET : SET, value }] },
     ];
     const [verdict] = await this.#change(ALTER.createRequest({ resources, isTrial }, ({ results }) => results));
-    if (!verdict!.error && !isTrial) await this.#spread(writeLimitsOf([name]), ([one]) => one!.limit === value);
+    if (!verdict!.error && !isTrial)
+      await this.#waitUntilAllAnswer(writeLimitsOf([name]), ([one]) => one!.limit === value);
     return verdict!;
   }
 
@@ -323,7 +324,7 @@ export class TopicAdmin {
   async written(names: readonly string[]): Promise<ReadonlyMap<string, boolean>> {
     const written = new Map<string, boolean>();
     if (names.length === 0) return written;
-    await this.#until(async () => {
+    await this.#retryUntil(async () => {
       const open = names.filter((name) => !written.has(name));
       for (const [name, isWritten] of await writtenTopics(this.#cluster, open)) written.set(name, isWritten);
       return open.every((name) => written.has(name));
@@ -335,12 +336,15 @@ export class TopicAdmin {
    * Brokers learn of a change one by one. Waits until all that answer show the topic as expected, and returns false if
    * that takes too long.
    */
-  spread(name: string, isExpected: (topic: TopicOutline) => boolean): Promise<boolean> {
-    return this.#spread(topicsNamed([name]), ([topic]) => isExpected(topic!));
+  waitUntilAllAnswer(name: string, isExpected: (topic: TopicOutline) => boolean): Promise<boolean> {
+    return this.#waitUntilAllAnswer(topicsNamed([name]), ([topic]) => isExpected(topic!));
   }
 
-  #spread<Answer>(request: BrokerRequest<Answer>, isExpected: (answer: Answer) => boolean): Promise<boolean> {
-    return this.#until(async () => {
+  #waitUntilAllAnswer<Answer>(
+    request: BrokerRequest<Answer>,
+    isExpected: (answer: Answer) => boolean,
+  ): Promise<boolean> {
+    return this.#retryUntil(async () => {
       const { answers } = await this.#sendToEach(request);
       return answers.length > 0 && answers.every(isExpected);
     });
@@ -369,7 +373,7 @@ export class TopicAdmin {
     });
   }
 
-  async #until(isDone: () => Promise<boolean>): Promise<boolean> {
+  async #retryUntil(isDone: () => Promise<boolean>): Promise<boolean> {
     try {
       return await this.#cluster.withRetries(
         this.#signal,

@@ -17,7 +17,7 @@ export function groupsPastZeroIn({ commits, floors }: TopicReaders, name: string
 }
 
 /** Such as "the groups audit, billing". */
-export function listed(groups: readonly string[]): string {
+export function formatGroupList(groups: readonly string[]): string {
   const more = groups.length > GROUPS_NAMED_MAX ? ` and ${groups.length - GROUPS_NAMED_MAX} more` : '';
   return `the group${groups.length > 1 ? 's' : ''} ${groups.toSorted().slice(0, GROUPS_NAMED_MAX).join(', ')}${more}`;
 }

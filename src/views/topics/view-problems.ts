@@ -8,7 +8,7 @@ import { declined, growAdvice, lockAdvice } from './empty-topic.js';
 import { isTopicDeleted, type TopicAdmin, type TopicAnswer } from './topic-admin.js';
 
 /** A view with the current metadata of its own empty placeholder topic (`own`) and of its source topic (`base`). */
-export interface Sighting {
+export interface ObservedView {
   readonly view: StoredView;
   readonly own: TopicOutline;
   readonly base: TopicOutline;
@@ -17,7 +17,7 @@ export interface Sighting {
 /** `refusal` is the broker's answer if it wouldn't grow the empty topic. */
 export function* mismatchesOf(
   admin: TopicAdmin,
-  { view, own, base }: Sighting,
+  { view, own, base }: ObservedView,
   refusal?: TopicAnswer,
 ): Generator<ViewProblem> {
   const { name, topic } = view;
@@ -25,7 +25,7 @@ export function* mismatchesOf(
   const fate = ({ error }: TopicOutline): string => (error ? 'deleted' : 'deleted and created again');
   if (isTopicDeleted(base, view.base_id)) {
     const what = `The base ${topic} was ${fate(base)}, so the view ${name} delivers nothing.`;
-    const remedy = anew(view, '--delete-topic');
+    const remedy = recreateRemedy(view, '--delete-topic');
     const detail = `${what} Its groups' offsets fit no other topic, and must go too. ${remedy.cli}`;
     yield { code: base.error ? 'base_missing' : 'base_replaced', detail, remedy };
   } else if (base.error) {
@@ -42,7 +42,7 @@ export function* mismatchesOf(
   }
   if (isTopicDeleted(own, view.topic_id)) {
     const what = `The empty topic of the view ${name} was ${fate(own)}, and its groups' offsets are lost.`;
-    const remedy = anew(view);
+    const remedy = recreateRemedy(view);
     yield { code: own.error ? 'topic_missing' : 'topic_replaced', detail: `${what} ${remedy.cli}`, remedy };
   } else if (own.error) yield { code: 'unknown', detail: declined('describe', name, own) };
 }
@@ -74,7 +74,7 @@ export function recordsProblem(
   return { code: 'topic_has_records', detail };
 }
 
-function anew({ name, private: isPrivate }: StoredView, ...flags: '--delete-topic'[]): Remedy {
+function recreateRemedy({ name, private: isPrivate }: StoredView, ...flags: '--delete-topic'[]): Remedy {
   const { command, button } = viewDeletion(name, ...flags);
   return {
     cli: `Run \`${command}\`, and create the view again${isPrivate ? ' with --private' : ''}.`,

@@ -20,7 +20,7 @@ import type { FilterProblems } from './filter-problems.js';
 import type { PrivateProblems } from './private-problems.js';
 import { repeat } from './repeat.js';
 import { isTopicDeleted, type TopicAdmin, type TopicSize } from './topic-admin.js';
-import { lockProblem, mismatchesOf, recordsProblem, type Sighting } from './view-problems.js';
+import { lockProblem, mismatchesOf, recordsProblem, type ObservedView } from './view-problems.js';
 
 /** Small beside the 5 minutes that Java's client takes to notice a new partition. */
 const ROUND_MS = 3000;
@@ -100,7 +100,11 @@ export class ViewReconciler {
   }
 
   /** Returns the views whose topics accept writes. Most rounds recheck only those that did last time. */
-  async #unlockedAmong(all: readonly Sighting[], isForStatus: boolean, isDue: boolean): Promise<ReadonlySet<string>> {
+  async #unlockedAmong(
+    all: readonly ObservedView[],
+    isForStatus: boolean,
+    isDue: boolean,
+  ): Promise<ReadonlySet<string>> {
     const { admin } = this.#options;
     const names = all.flatMap(({ view, own }) =>
       view.state !== 'deleted' && own.id === view.topic_id ? view.name : [],
@@ -133,9 +137,9 @@ export class ViewReconciler {
         else if (written.has(name)) this.#written.delete(topic_id);
       }
       const unlocked = await this.#unlockedAmong(all, isForStatus, isDue);
-      const guarded = new Set(views.filter((view) => view.private && view.state !== 'deleted'));
+      const privateViews = new Set(views.filter((view) => view.private && view.state !== 'deleted'));
       const ofBases = await privateProblems.of(
-        Array.from(guarded, ({ topic }) => topic),
+        Array.from(privateViews, ({ topic }) => topic),
         !isForStatus,
       );
       const ofFilters: (readonly ViewProblem[])[] = [];
@@ -146,7 +150,7 @@ export class ViewReconciler {
       }
       return all.map((one, at) => {
         const { name, topic, state } = one.view;
-        const ofBase = guarded.has(one.view) ? ofBases.get(topic)! : [];
+        const ofBase = privateViews.has(one.view) ? ofBases.get(topic)! : [];
         const problems =
           state === 'deleted' ? [] : [...mismatchesOf(admin, one, refusals.get(name)), ...ofBase, ...ofFilters[at]!];
         if (unlocked.has(name)) problems.push(lockProblem(admin, name));
@@ -161,7 +165,7 @@ export class ViewReconciler {
   }
 }
 
-function growthOf({ view, own, base }: Sighting): TopicSize[] {
+function growthOf({ view, own, base }: ObservedView): TopicSize[] {
   const isServed = view.state !== 'deleted' && own.id === view.topic_id && base.id === view.base_id;
   return isServed && own.leaders.length < base.leaders.length
     ? [{ name: view.name, partitions: base.leaders.length }]

@@ -173,7 +173,7 @@ it("a topic that another replica has just created isn't taken for another Winnow
   const replica = await start(live.place);
   name = `${name}-raced`;
   let warned;
-  const { spread } = TopicAdmin.prototype;
+  const { waitUntilAllAnswer: spread } = TopicAdmin.prototype;
   // The first request waits here, between creating the topic and saving the view.
   const waiting = vi.spyOn(TopicAdmin.prototype, 'spread').mockImplementationOnce(async function (...parts) {
     waiting.mockRestore();

@@ -5,7 +5,7 @@ import type { StoredView } from '../../../src/server/catalog/views/view.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { conditionsOf, healthStateOf } from '../../../src/api/view-health.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
-import { checkDeletable, checkProvidable, isThere, provideTopic } from '../../../src/views/topics/empty-topic.js';
+import { checkDeletable, checkProvidable, hasOwnTopic, provideTopic } from '../../../src/views/topics/empty-topic.js';
 import { PrivateProblems } from '../../../src/views/topics/private-problems.js';
 import { TopicAdmin } from '../../../src/views/topics/topic-admin.js';
 import { ViewReconciler } from '../../../src/views/topics/view-reconciler.js';
@@ -218,7 +218,7 @@ describe('a broker that is behind', () => {
     broker.silent.add(0);
     await reconciler.round();
     expect(changes).toEqual([]);
-    for (const step of [isThere, checkDeletable])
+    for (const step of [hasOwnTopic, checkDeletable])
       await expect(step(admin, views[0]!)).rejects.toMatchObject({ code: 'unavailable' });
   });
 

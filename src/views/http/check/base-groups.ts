@@ -5,7 +5,7 @@
 import { mayDo, SEE_VIEW } from '../../../core/access/caller.js';
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
 import { commandText, shellWord } from '../../../core/shell-word.js';
-import { listed } from '../../topics/topic-groups.js';
+import { formatGroupList } from '../../topics/topic-groups.js';
 import type { Finding } from '../../../api/filter-request.js';
 import { note } from '../../../api/findings.js';
 import type { RouteCall } from '../../../server/http/route.js';
@@ -28,7 +28,7 @@ export async function baseGroupNotes(call: RouteCall, name: string, topic: strin
   const [reason, fact] =
     groups.length === 0
       ? (['groups_not_listed', `Couldn't list the groups that read ${topic}. ${refusal!.problem.detail}`] as const)
-      : (['base_has_groups', `${topic} is read by ${listed(groups)}.`] as const);
+      : (['base_has_groups', `${topic} is read by ${formatGroupList(groups)}.`] as const);
   const group = groups.length === 1 ? shellWord(groups[0]!) : 'GROUP';
   const advice =
     'A group that switches to the view would skip or repeat records. To keep its place, stop its consumers, and ' +

@@ -7,8 +7,8 @@ import type { RouteCall } from '../../../server/http/route.js';
 import type { Reading } from './filter-findings.js';
 import { type CheckedTopic, findLog } from '../../../server/http/routes/find-log.js';
 
-export const PLANS_BINDING: readonly Action[] = ['filter:read', 'filter:admin'];
-const PLANS_REVISION: readonly Action[] = ['filter:read', 'filter:write'];
+export const CHECK_BINDING_ACTIONS: readonly Action[] = ['filter:read', 'filter:admin'];
+const CHECK_REVISION_ACTIONS: readonly Action[] = ['filter:read', 'filter:write'];
 
 /** The topics that the consumers read, and findings to report if those aren't known. */
 export interface Consumers {
@@ -17,7 +17,7 @@ export interface Consumers {
 }
 
 export async function consumersOfGroup(call: RouteCall, source: CheckedTopic, group: string): Promise<Consumers> {
-  call.trace.permit(PLANS_BINDING, { ...source, group });
+  call.trace.permit(CHECK_BINDING_ACTIONS, { ...source, group });
   await call.groupMonitor?.saved();
   const progress = await call.catalog().progress.of({ ...source, group });
   const last = progress?.place === 'listener' ? { broker: source.stream } : progress?.place;
@@ -37,7 +37,7 @@ export async function consumersOfGroup(call: RouteCall, source: CheckedTopic, gr
  * Finds who gets a saved filter's next revision: only clients in `kafka.clients`. Groups and views keep their revision.
  */
 export function consumersOfSaved(call: RouteCall, name: string, topic: string | undefined): Consumers {
-  call.trace.permit(PLANS_REVISION, undefined);
+  call.trace.permit(CHECK_REVISION_ACTIONS, undefined);
   const isNamed = [...(call.config.kafka?.clients.values() ?? [])].includes(name);
   const topics = topic === undefined ? (call.kafka?.proxyState.namedReads.topicsOf(name) ?? []) : [topic];
   const readings = topics.map((one): Reading => {

@@ -93,8 +93,8 @@ async function checkOn(
   const ofRecords = await (view && !sample ? checkAsTenant(call, filter, log, view.isPrivate, check) : check(filter));
   // `stale_rows` suggests `as_table = "debezium"`. Drop it if the topic is compacted, where `upsert` is advised
   // instead.
-  const hasOffer = tableForm === undefined && ofTopic.some(({ reason }) => reason === 'topic_compacted');
-  const others = ofRecords.findings.filter(({ reason }) => !(hasOffer && reason === 'stale_rows'));
+  const advisesUpsert = tableForm === undefined && ofTopic.some(({ reason }) => reason === 'topic_compacted');
+  const others = ofRecords.findings.filter(({ reason }) => !(advisesUpsert && reason === 'stale_rows'));
   return { ...ofRecords, findings: [...findingsIn(summary), ...ofTopic, ...others] };
 }
 

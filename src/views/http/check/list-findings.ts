@@ -30,8 +30,8 @@ export function droppedListFindings(before: HidingOptions, after: HidingOptions,
 
 /** `before` has the view's lists until now, and `after` those of the request, empty ones too. */
 export function listFindings(view: PlannedView, before: HidingOptions, after: HidingOptions): Finding[] {
-  const isOpen = hidesFields(after) && !view.private;
-  const ofPrivacy = isOpen ? [notPrivateWarning(view.name, view.topic)] : [];
+  const hidesButIsNotPrivate = hidesFields(after) && !view.private;
+  const ofPrivacy = hidesButIsNotPrivate ? [notPrivateWarning(view.name, view.topic)] : [];
   return [...emptyKeepFindings(before, after), ...emptyContextFindings(before, after), ...ofPrivacy];
 }
 

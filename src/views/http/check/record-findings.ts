@@ -85,9 +85,9 @@ export async function checkRecords(
       optional_hints: optional = [],
       advisory_hints: advisory = [],
     } = presence === undefined ? (trial ?? whole) : await preview(presence);
-    const gap = whySampleIncomplete(whole) ?? (trial && whyTrialIncomplete(trial));
+    const whyIncomplete = whySampleIncomplete(whole) ?? (trial && whyTrialIncomplete(trial));
     const findings = [
-      ...(gap === undefined ? [] : [notChecked(gap)]),
+      ...(whyIncomplete === undefined ? [] : [notChecked(whyIncomplete)]),
       ...hints.map((hint, at) => {
         if (optional.includes(at)) return note('optional_field_absent', hint);
         return advisory.includes(at) ? note('no_record_fits', hint) : mistake('no_record_fits', hint);
@@ -96,17 +96,17 @@ export async function checkRecords(
       // With `upsert`, a partition without matches still has tombstones.
       ...(view && tableForm !== 'upsert' ? whole.counts.idleFindings() : []),
       // If the sample is incomplete, drop the trial's `path_not_found` notes: the paths may well be right.
-      ...(trial?.findings ?? []).filter((one) => gap === undefined || !isDoubtAboutPath(one)),
+      ...(trial?.findings ?? []).filter((one) => whyIncomplete === undefined || !isDoubtAboutPath(one)),
       ...(short instanceof Refusal ? [] : ((trial ?? short)?.ofReaders ?? [])),
       ...older,
       // Only a private view reports a failed short trial. For any other view, that trial yields only notes.
       ...(short instanceof Refusal && isPrivate ? [notChecked(short.problem.detail)] : []),
     ];
-    if (whole.examined === 0 && whole.fault === undefined && gap === undefined) {
+    if (whole.examined === 0 && whole.fault === undefined && whyIncomplete === undefined) {
       const hint = `The topic ${log.source.topic} has no records yet, so the filter wasn't tried on any.`;
       findings.push(note('no_records', hint));
     }
-    if (trial?.stop === 'deadline' && gap === undefined)
+    if (trial?.stop === 'deadline' && whyIncomplete === undefined)
       findings.push(note('few_records', `The time ran out, so the view was tried on only ${trial.examined} records.`));
     if (sample === undefined) return { findings };
     return { findings, records: trial!.records, ...(filter.hash?.length && { has_random_secret: true }) };

@@ -60,19 +60,23 @@ export async function checkAsTenant(
   };
   const findings = await sharedFindings();
   // Under `drop`, a few `not_rewritable` matches are only a note. They may be most of this tenant's matches, or none.
-  const unfit = findings.some(isUnfit) ? (await sharedFindings({ fault_policy: 'drop' })).filter(isUnfit) : [];
-  const areFew = sampled.hasMatches && unfit.length > 0 && unfit.every(({ level }) => level === 'note');
+  const notRewritable = findings.some(isNotRewritable)
+    ? (await sharedFindings({ fault_policy: 'drop' })).filter(isNotRewritable)
+    : [];
+  const areFew = sampled.hasMatches && notRewritable.length > 0 && notRewritable.every(({ level }) => level === 'note');
   if (areFew && matches?.length) return check(filter);
   const own = findings
     .filter(({ reason }) => reason !== 'idle_partitions')
     .map((one) =>
-      areFew && isUnfit(one) ? note('not_rewritable', `This concerns only other tenants so far. ${one.hint}`) : one,
+      areFew && isNotRewritable(one)
+        ? note('not_rewritable', `This concerns only other tenants so far. ${one.hint}`)
+        : one,
     );
   if (filter.as_table === 'upsert') return { findings: own };
   return { findings: [...own, ...sampled.partitions.withMatchesIn(matches ?? []).idleFindings()] };
 }
 
-function isUnfit({ reason }: Finding): boolean {
+function isNotRewritable({ reason }: Finding): boolean {
   return reason === 'not_rewritable';
 }
 

@@ -55,7 +55,7 @@ export async function compareChange(
   const { caller } = call.trace;
   const last = await call.catalog().lastDelivery(stream, name);
   const next = { ...request.view, definition };
-  const needsComparison = (isGuarded(next) || wasGuarded(last)) && !repeats(last, next);
+  const needsComparison = (isGuarded(next) || wasGuarded(last)) && !isUnchanged(last, next);
   return {
     ...request,
     definition,
@@ -92,7 +92,7 @@ function wasGuarded({ state, delivery }: LastDelivery): boolean {
 /**
  * True if an existing view's definition is unchanged. The hash secret is ignored, since saving again is how it rotates.
  */
-function repeats({ state, delivery }: LastDelivery, next: Delivery): boolean {
+function isUnchanged({ state, delivery }: LastDelivery, next: Delivery): boolean {
   return (
     state === 'living' && delivery !== undefined && isDeepStrictEqual(comparedParts(delivery), comparedParts(next))
   );

@@ -17,7 +17,7 @@ import {
 import { mistake } from '../../../api/findings.js';
 import { SAMPLE_HEADERS } from '../../../api/tenant-sample.js';
 import { baseGroupNotes } from '../check/base-groups.js';
-import { consumersOfGroup, consumersOfSaved, listenersStream, PLANS_BINDING } from '../check/consumers.js';
+import { consumersOfGroup, consumersOfSaved, listenersStream, CHECK_BINDING_ACTIONS } from '../check/consumers.js';
 import { checkFilter } from '../check/filter-findings.js';
 import { compareChange, type PlannedView } from '../check/view-change.js';
 import { checkViewChange, readingOf } from '../check/view-findings.js';
@@ -60,7 +60,7 @@ const CHECK_ROUTE = route({
   },
   handle: ({ body, ...call }) => {
     checkTarget(body);
-    return body.view === undefined ? checkOfOthers(call, body) : checkOfView(call, body.view, body);
+    return body.view === undefined ? checkGroupOrSavedFilter(call, body) : checkOfView(call, body.view, body);
   },
 });
 
@@ -100,7 +100,7 @@ function filterIn(request: CheckRequest): WantedFilter | undefined {
   return Object.keys(given).length === 0 ? undefined : given;
 }
 
-async function checkOfOthers(call: RouteCall, request: CheckRequest): Promise<FilterCheck> {
+async function checkGroupOrSavedFilter(call: RouteCall, request: CheckRequest): Promise<FilterCheck> {
   const { group, saved, stream, topic } = request;
   const { readings, findings = [] } =
     saved === undefined
@@ -123,7 +123,7 @@ async function checkOfView(call: RouteCall, name: string, request: CheckRequest)
       '"sample" needs a filter to try. To see what a view delivers now, search it by its name.',
       { field: '/sample' },
     );
-  const view = await namedIn(call, name, request);
+  const view = await resolvePlannedView(call, name, request);
   if (given === undefined || written === undefined)
     return { ...(await checkFilter(call, undefined, [readingOf(view)])), ...(await aboutRegistry(call, view)) };
   const stored = await unlessNotFound(() => call.catalog().view(view.stream, name));
@@ -159,15 +159,15 @@ async function aboutRegistry(call: RouteCall, { stream, topic }: PlannedView): P
 }
 
 /** Returns the view as the request plans it. Throws if the caller may not check that view or its source topic. */
-async function namedIn(call: RouteCall, name: string, request: CheckRequest): Promise<PlannedView> {
+async function resolvePlannedView(call: RouteCall, name: string, request: CheckRequest): Promise<PlannedView> {
   const { faults_of } = request;
   const stream = listenersStream(call);
-  call.trace.permit(PLANS_BINDING, viewKey(stream, name));
+  call.trace.permit(CHECK_BINDING_ACTIONS, viewKey(stream, name));
   const followed = faults_of === undefined ? undefined : await viewToFollow(call, stream, faults_of);
   const topic = request.topic ?? followed?.topic;
   const planned = topic === undefined ? await call.catalog().view(stream, name) : { topic, private: request.private };
   const view = { stream, name, topic: planned.topic, private: planned.private === true };
-  call.trace.permit(PLANS_BINDING, viewKey(stream, view.topic));
+  call.trace.permit(CHECK_BINDING_ACTIONS, viewKey(stream, view.topic));
   if (followed !== undefined) checkFollowable(view, followed);
   return view;
 }

@@ -51,7 +51,7 @@ export async function checkGuarded(
 
 /** Throws if the brokers are too old for private views. Call it before advising to recreate a view as a private one. */
 export async function checkSwitchable({ privateProblems }: KafkaSide, living: StoredView | undefined): Promise<void> {
-  if (living !== undefined && !living.private) refuseFor(await privateProblems.ofVersions());
+  if (living !== undefined && !living.private) refuseFor(await privateProblems.checkBrokerVersions());
 }
 
 function refuseFor(problem: ViewProblem | undefined): void {

@@ -51,7 +51,7 @@ export async function statusesOf(
     progress: ViewProgress | undefined,
     { isTakenOver, origin }: TopicHistory,
   ) => {
-    const runs = view.faults_of === undefined && progress?.revision && withViewDefaults(progress.revision);
+    const runningRevision = view.faults_of === undefined && progress?.revision && withViewDefaults(progress.revision);
     const figures = await lags.ofView(progress, view);
     const names = hasMembers ? figures.groups.map(({ group }) => group) : [];
     const members = await lags.kafkaMembers(view.stream, view.name, names);
@@ -76,7 +76,7 @@ export async function statusesOf(
           revision: progress.revision,
           ...(progress.savedFilter && { saved_filter: progress.savedFilter }),
         }),
-      ...(runs && { validate: validationOf(runs.options, runs.beside['validate']) }),
+      ...(runningRevision && { validate: validationOf(runningRevision.options, runningRevision.beside['validate']) }),
       ...figures,
       groups,
     };
@@ -85,7 +85,7 @@ export async function statusesOf(
   const askedBases: BaseAclCache = new Map();
   const accessIfShown = async (view: StoredView) =>
     mayManage(view) ? accessInStatus(kafka, view, mayManage({ ...view, name: view.topic }), askedBases) : undefined;
-  const inTurn = async () => {
+  const measureAll = async () => {
     const { progress, topicNotes } = call.catalog();
     const [names, topicIds] = [views.map(({ name }) => name), views.map(({ topic_id }) => topic_id)];
     // Don't record reused commits: they may be older than the stored ones, and a rise from 0 would look like a reset to
@@ -106,7 +106,7 @@ export async function statusesOf(
     reconciler.problemsOf(views),
     loginFactsOf(admin, settings.fetch_once ? views.map(({ topic }) => topic) : []),
     Promise.all(views.map(accessIfShown)),
-    inTurn(),
+    measureAll(),
     kafka.drift.stored.refresh(),
   ]);
   const byGroup = byTopicAndGroup(known);
@@ -122,7 +122,7 @@ export async function statusesOf(
     const warnings = warningsInStatus(status);
     const drift = status.faults_of === undefined ? driftMembers(call, viewKey(stream, status.name), status) : {};
     return {
-      ...withFalls(status, status, byGroup, address()),
+      ...withResetsToZero(status, status, byGroup, address()),
       problems: [...problems[at]!, ...unjudgedRowProblems(byName.get(status.name), drift.schema_drift?.fields)],
       ...(warnings.length > 0 && { warnings }),
       ...(state !== 'deleted' && { fetching }),
@@ -147,7 +147,7 @@ export function byTopicAndGroup(known: readonly KnownGroup[]): KnownGroups {
 }
 
 /** Adds `fell_to_zero` to the groups whose commits were reset to 0, unless the view is deleted. */
-export function withFalls<Figures extends Pick<ViewFigures, 'groups'>>(
+export function withResetsToZero<Figures extends Pick<ViewFigures, 'groups'>>(
   figures: Figures,
   { name, topic_id, state }: StoredView,
   known: KnownGroups,

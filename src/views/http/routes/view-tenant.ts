@@ -47,7 +47,7 @@ export function conditionFor(
   request: TenantRequest,
 ): string | undefined {
   if (request.tenant_condition !== undefined) return checkedCondition(request.tenant_condition);
-  return request.leave_tenant || isOfTable(call) ? undefined : stored?.tenant?.condition;
+  return request.leave_tenant || isFromTenantsTable(call) ? undefined : stored?.tenant?.condition;
 }
 
 /** Returns the view's tenant under this definition. Throws `conflict` if it is lost without `leave_tenant`. */
@@ -59,11 +59,12 @@ export async function tenantAfter(
 ): Promise<ViewTenant | undefined> {
   const kept = request.leave_tenant ? undefined : stored;
   const named = request.tenant_condition && checkedCondition(request.tenant_condition);
-  const declared = named || isOfTable(call) ? declaredIn(definition, named) : undefined;
+  const declared = named || isFromTenantsTable(call) ? declaredIn(definition, named) : undefined;
   if (kept?.tenant === undefined) return declared;
-  if (isOfTable(call) && declared?.name === kept.tenant.name) return declared;
+  if (isFromTenantsTable(call) && declared?.name === kept.tenant.name) return declared;
   const { delivery } = await call.catalog().lastDelivery(kept.stream, kept.name);
-  const cause = escapeIn(definition, kept.tenant) ?? (delivery && escapeBetween(delivery.definition, definition));
+  const cause =
+    findTenantLeak(definition, kept.tenant) ?? (delivery && findRiskyChange(delivery.definition, definition));
   if (cause === undefined) return kept.tenant;
   const remedy = {
     cli: 'give --leave-tenant ("leave_tenant": true) to `winnow view ' + (kept.binding ? 'change`' : 'create`'),
@@ -78,12 +79,12 @@ export async function tenantAfter(
 
 /** Warns if a replica of an earlier release, which ignores tenants, has changed the filter. */
 export function tenantWarnings({ tenant, revision }: { tenant?: ViewTenant; revision?: Definition }): Warning[] {
-  if (tenant === undefined || revision === undefined || escapeIn(revision, tenant) === undefined) return [];
+  if (tenant === undefined || revision === undefined || findTenantLeak(revision, tenant) === undefined) return [];
   const hint = `An older replica has changed this view, so ${tenant.name} may get other tenants' records. Apply its file again, or change its filter back.`;
   return [warning('tenant_left', hint)];
 }
 
-function isOfTable({ request }: RouteCall): boolean {
+function isFromTenantsTable({ request }: RouteCall): boolean {
   return request.headers[TENANT_HEADER] === 'true';
 }
 
@@ -96,12 +97,12 @@ function declaredIn(definition: Definition, condition: string | undefined): View
       `A tenant's filter must begin with FIELD == VALUE, with at most ${TENANT_LENGTH_MAX} characters in VALUE.`,
     );
   const tenant = { name: String(found.value), condition: tenantCondition(found) };
-  const cause = escapeIn(definition, tenant);
+  const cause = findTenantLeak(definition, tenant);
   return cause === undefined ? tenant : refuse('invalid_request', cause);
 }
 
 /** Says how the definition would deliver something of another tenant. */
-function escapeIn(definition: Definition, { condition }: ViewTenant): string | undefined {
+function findTenantLeak(definition: Definition, { condition }: ViewTenant): string | undefined {
   if (!beginsWith(definition, condition))
     return `Its filter must have the form \`${condition} && (…)\`, with any "or" inside the parentheses.`;
   const policy = passPolicyOf(definition.options);
@@ -115,7 +116,7 @@ function escapeIn(definition: Definition, { condition }: ViewTenant): string | u
 }
 
 /** Finds the risky changes that only `winnow apply` may make, where they apply to all tenants alike. */
-function escapeBetween({ beside: before }: Definition, next: Definition): string | undefined {
+function findRiskyChange({ beside: before }: Definition, next: Definition): string | undefined {
   const option = SCHEMA_OPTIONS.find((name) => String(before[name]) !== String(next.beside[name]));
   if (option !== undefined) return `Another ${option} can give a record another tenant.`;
   const [old, now] = [before, next.beside].map((lists) => pathsOf(lists).filter(({ list }) => list === 'hide'));

@@ -14,7 +14,7 @@ import { candidatesOf, type GroupResumeState } from '../../positions/candidates.
 import { nextOffsetOf } from '../../positions/position.js';
 import { positionsOnView } from '../../positions/read.js';
 import type { Candidate } from '../../positions/timeline.js';
-import { listed } from '../../topics/topic-groups.js';
+import { formatGroupList } from '../../topics/topic-groups.js';
 import type { HistoryEntry } from '../../../api/view-history.js';
 import type { WhyGroup, WhyReply, WhyRequest, WhyVerdict } from '../../../api/view-why.js';
 import type { ViewStatus } from '../../../api/views.js';
@@ -95,7 +95,7 @@ async function readGroupOffsets(
 
 function refuseGroup({ name, groups, groups_problem }: ViewStatus, group: string): never {
   if (groups_problem) refuse('unavailable', `The view's groups aren't known. ${groups_problem.detail}`);
-  const others = groups.length === 0 ? '' : ` It is read by ${listed(groups.map((one) => one.group))}.`;
+  const others = groups.length === 0 ? '' : ` It is read by ${formatGroupList(groups.map((one) => one.group))}.`;
   const detail = `Winnow sees no offset and no member of the group ${JSON.stringify(group)} on the view ${name}.`;
   refuse('not_found', detail + others, { field: '/group' });
 }

@@ -51,23 +51,23 @@ export class ViewFilter implements MatchFinder, FateFinder {
   async apply(stored: LogChunk, partition: number, from: number, signal: AbortSignal): Promise<LogChunk> {
     if (stored.bytes.length === 0) return stored;
     const firstOffset = Math.max(from, stored.logStart);
-    const made = new ViewBatches(stored, firstOffset);
-    const met = this.#deps.fetched?.metIn(this.#base);
-    while (made.wantsMore && (made.work < WINDOW_WORK_MAX || made.unjudged.next === firstOffset)) {
-      const room = BROKER_CHUNK_BYTES - made.length;
+    const output = new ViewBatches(stored, firstOffset);
+    const topicSchemas = this.#deps.fetched?.metIn(this.#base);
+    while (output.wantsMore && (output.work < WINDOW_WORK_MAX || output.unjudged.next === firstOffset)) {
+      const room = BROKER_CHUNK_BYTES - output.length;
       await this.#pass(
-        made,
+        output,
         partition,
-        { skips: [], ownerBytesMax: room, isFirst: made.length === 0, listsFaults: true },
-        met,
+        { skips: [], ownerBytesMax: room, isFirst: output.length === 0, listsFaults: true },
+        topicSchemas,
         signal,
       );
     }
-    const { next: nextOffset } = made.unjudged;
-    if (made.damage !== undefined && nextOffset === firstOffset)
-      refuse('source_corrupt', `The batch at offset ${firstOffset} of ${this.#base} can't be read (${made.damage}).`);
-    const { faults, work } = made;
-    return { ...stored, bytes: made.finish(), firstOffset, nextOffset, aborted: [], faults, work };
+    const { next: nextOffset } = output.unjudged;
+    if (output.damage !== undefined && nextOffset === firstOffset)
+      refuse('source_corrupt', `The batch at offset ${firstOffset} of ${this.#base} can't be read (${output.damage}).`);
+    const { faults, work } = output;
+    return { ...stored, bytes: output.finish(), firstOffset, nextOffset, aborted: [], faults, work };
   }
 
   async firstMatch(
@@ -77,49 +77,50 @@ export class ViewFilter implements MatchFinder, FateFinder {
     skips: readonly number[],
     signal: AbortSignal,
   ): Promise<FirstMatch> {
-    const made = new ViewBatches(stored, from);
-    const met = this.#deps.fetched?.metIn(this.#base);
+    const output = new ViewBatches(stored, from);
+    const topicSchemas = this.#deps.fetched?.metIn(this.#base);
     try {
       // With `room: 0` bytes of output, a pass stops before the first record that it would deliver.
-      while (made.wantsMore)
-        await this.#pass(made, partition, { skips, ownerBytesMax: 0, isFirst: false }, met, signal);
+      while (output.wantsMore)
+        await this.#pass(output, partition, { skips, ownerBytesMax: 0, isFirst: false }, topicSchemas, signal);
     } catch (thrown) {
       // Plan again next time, since a missing schema may be available by then.
       this.#planned = undefined;
       throw thrown;
     }
-    const { next, bytesLeft } = made.unjudged;
-    return { next, isWaiting: bytesLeft > 0, hasLeftOut: made.leftOut !== undefined };
+    const { next, bytesLeft } = output.unjudged;
+    return { next, isWaiting: bytesLeft > 0, hasLeftOut: output.leftOut !== undefined };
   }
 
   async fateOf(stored: LogChunk, partition: number, offset: number, signal: AbortSignal): Promise<RecordFate> {
-    const made = new ViewBatches(stored, offset);
-    const met = this.#deps.fetched?.metIn(this.#base);
+    const output = new ViewBatches(stored, offset);
+    const topicSchemas = this.#deps.fetched?.metIn(this.#base);
     const terms = { skips: [], room: BROKER_CHUNK_BYTES, isFirst: true, lastOffset: offset };
-    while (made.wantsMore && made.unjudged.next <= offset) await this.#pass(made, partition, terms, met, signal);
-    const isPassed = made.unjudged.next > offset;
-    return { isDelivered: made.length > 0, stop: isPassed ? undefined : made.stop, leftOut: made.leftOut };
+    while (output.wantsMore && output.unjudged.next <= offset)
+      await this.#pass(output, partition, terms, topicSchemas, signal);
+    const isPassed = output.unjudged.next > offset;
+    return { isDelivered: output.length > 0, stop: isPassed ? undefined : output.stop, leftOut: output.leftOut };
   }
 
   async #pass(
-    made: ViewBatches,
+    output: ViewBatches,
     partition: number,
     owner: OwnerTerms,
-    met: MetSchemas | undefined,
+    topicSchemas: MetSchemas | undefined,
     signal: AbortSignal,
   ): Promise<void> {
     const { clock, fetched, costly } = this.#deps;
     this.#planned ??= await new PlannedFilters(fetched).plan(this.#entry, clock.nowMs() + DEADLINE_MS_DEFAULT, signal);
     const { compileMs, ...program } = this.#planned.alone;
-    const { batches, at, next } = made.unjudged;
-    const location = { filter: this.#planned, topic: this.#base, partition, unjudged: made.unjudged };
+    const { batches, at, next } = output.unjudged;
+    const location = { filter: this.#planned, topic: this.#base, partition, unjudged: output.unjudged };
     const caution = costly.cautionAt(location);
     const job: FetchJob = {
       ...program,
       filters: [0],
       owner: { ...owner, caution },
       sharersBytesMax: Infinity,
-      answers: met?.answers,
+      answers: topicSchemas?.answers,
       topic: this.#base,
       partition,
       records: batches.bytes.subarray(at),
@@ -128,13 +129,18 @@ export class ViewFilter implements MatchFinder, FateFinder {
       aborted: batches.aborted,
       compression: 'none',
     };
-    const reply = await this.#deps.runPass(job, compileMs + (met?.compileMs ?? 0), signal).catch((thrown: unknown) => {
-      // Don't count an abort as the record's failure: the pass may still be running.
-      if (!signal.aborted) costly.noteFailure(location, caution);
-      throw thrown;
+    const reply = await this.#deps
+      .runPass(job, compileMs + (topicSchemas?.compileMs ?? 0), signal)
+      .catch((thrown: unknown) => {
+        // Don't count an abort as the record's failure: the pass may still be running.
+        if (!signal.aborted) costly.noteFailure(location, caution);
+        throw thrown;
+      });
+    output.add(reply);
+    await topicSchemas?.fetch(reply.end?.wanted, {
+      deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT,
+      signals: [signal],
     });
-    made.add(reply);
-    await met?.fetch(reply.end?.wanted, { deadlineAtMs: clock.nowMs() + DEADLINE_MS_DEFAULT, signals: [signal] });
   }
 }
 
@@ -163,8 +169,10 @@ class ViewBatches {
   }
 
   get wantsMore(): boolean {
-    const goesOn = this.#end === null || this.#end.wanted !== undefined;
-    return goesOn && this.damage === undefined && this.unjudged.bytesLeft > 0 && this.faults.length < VIEW_FAULTS_MAX;
+    const canContinue = this.#end === null || this.#end.wanted !== undefined;
+    return (
+      canContinue && this.damage === undefined && this.unjudged.bytesLeft > 0 && this.faults.length < VIEW_FAULTS_MAX
+    );
   }
 
   add({ bytes, cells, starts, end, leftOut, faults = [], work = 0 }: FetchPassReply): void {

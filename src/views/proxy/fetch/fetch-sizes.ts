@@ -26,7 +26,7 @@ const FILTER_MS = 250;
 /** Target time for fetching plus filtering, for slow links. A short-lived consumer wastes its last fetch. */
 const STEP_MS = 1000;
 /** After `noteMissed`, this many fetches keep the client's limits. A failed large fetch costs as much as a good one. */
-const NARROW_FETCHES = 32;
+const UNENLARGED_FETCHES = 32;
 
 /** The enlarged fetch sizes of one client connection, by partition. */
 export class FetchSizes {
@@ -35,7 +35,7 @@ export class FetchSizes {
 
   /** The broker sent no records although the log has more. Its remote storage may be too slow for enlarged sizes. */
   noteMissed(): void {
-    this.#narrowFetches = NARROW_FETCHES;
+    this.#narrowFetches = UNENLARGED_FETCHES;
   }
 
   /**

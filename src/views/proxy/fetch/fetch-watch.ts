@@ -127,7 +127,7 @@ export class FetchWatch {
   }
 
   /** For a partition that is meant to get nothing. */
-  excuse(asked: RequestedPartition): void {
+  expectNoRecords(asked: RequestedPartition): void {
     (this.#causes ??= new Map()).set(asked, 'excused');
   }
 

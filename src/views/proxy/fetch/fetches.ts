@@ -162,7 +162,7 @@ export class Fetches {
     outcome ??= await this.#runStep(call, readOn, names, timed, opened === undefined ? 1 : 2);
     const mayGoOn = ({ reply, errors }: Outcome): boolean =>
       timed.leftOf(request.waitMs) > 0 && !isRefusedOrThrottled(reply) && !hasErrors(errors) && !call.hasLoginEnded();
-    while (mayGoOn(outcome) && readOn.goesOn(outcome.served)) {
+    while (mayGoOn(outcome) && readOn.prepareNextStep(outcome.served)) {
       call.release();
       outcome = await this.#runStep(call, readOn, names, timed);
     }
@@ -298,7 +298,7 @@ export class Fetches {
       sources?.read?.end();
       watch.end(served, rejectedRanges);
     }
-    const { read, others, hasUnserved } = sources;
+    const { read, clientPartitions: others, hasUnserved } = sources;
     const { waitMs, reply } = gathered;
     if (read?.isOutdated === true && tries < TRIES_MAX && !hasRecordsOrNotice(served, reply)) return undefined;
     const errors = this.#reportClosed(call, before, after);
@@ -316,7 +316,7 @@ export class Fetches {
     const mayShare = (view: StoredView): boolean => this.#mayShare(call, view);
     const { routes, untold } = await passGate(guessed, call, mayShare, this.#options.settings, trustedMs);
     call.disconnected.throwIfAborted();
-    for (const view of untold) this.#viewLogs!.noteUntold(call, view);
+    for (const view of untold) this.#viewLogs!.noteUnknownRights(call, view);
     return routes;
   }
 
@@ -354,7 +354,7 @@ export class Fetches {
     }
     const compression = compressionFor(call, this.#options.settings);
     const read = shared.length === 0 ? undefined : this.#viewLogs!.open(call, request, shared, compression);
-    return { others, read, sharedViews, hasUnserved };
+    return { clientPartitions: others, read, sharedViews, hasUnserved };
   }
 
   /** True if view logs serve this route. Warns if they can't and the view is private, since it has no other source. */

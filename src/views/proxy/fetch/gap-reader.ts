@@ -13,7 +13,7 @@ import { FetchedBatches, progressBatch } from '../../../connectors/kafka/client/
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import { NO_BYTES } from '../../../connectors/kafka/protocol/fields.js';
 import { FETCH_TOPIC_IDS_FROM } from '../../../connectors/kafka/protocol/messages.js';
-import { type FilteredPartition, type Gap, type Gaps, holdsIn } from '../../status/gaps.js';
+import { type FilteredPartition, type Gap, type Gaps, isGapValid } from '../../status/gaps.js';
 import type { FetchCall } from '../exchange.js';
 import type { FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
 import { markerFor } from '../libraries.js';
@@ -49,7 +49,7 @@ export interface Jump {
 export class GapReader {
   readonly #gaps: Gaps;
   /** By partition: the last offset reported as out of range. It gets no later jump: the client is already resetting. */
-  readonly #refused = new RecentlyUsed<bigint>(REQUEST_ITEMS_MAX, Infinity);
+  readonly #outOfRangeOffsets = new RecentlyUsed<bigint>(REQUEST_ITEMS_MAX, Infinity);
 
   constructor(gaps: Gaps) {
     this.#gaps = gaps;
@@ -78,7 +78,7 @@ export class GapReader {
     const reach = ready?.reach ?? new FetchedBatches(fetched.records, []).lastOffset + 1;
     if (Math.min(known.next, Number(readableEnd(fetched, isCommitted))) <= reach) return undefined;
     const leaderEpoch = leaderEpochOf(chunk);
-    if (verifiedTopicId(step, chunk) !== undefined && holdsIn({ leaderEpoch, epochEnd: -1 }, known))
+    if (verifiedTopicId(step, chunk) !== undefined && isGapValid({ leaderEpoch, epochEnd: -1 }, known))
       return Promise.resolve(jumpOver(known, step, fetched, leaderEpoch));
     return this.#gaps
       .confirm(filteredPartition, isCommitted, Number(sent.offset))
@@ -93,7 +93,7 @@ export class GapReader {
   async jumpIntoLog(step: FetchStep, chunk: Chunk, selection: Selection): Promise<Jump | undefined> {
     const { key, sent } = chunk;
     const filteredPartition =
-      this.#refused.get(key) === sent.offset ? undefined : this.#identifyPartition(step, chunk, selection);
+      this.#outOfRangeOffsets.get(key) === sent.offset ? undefined : this.#identifyPartition(step, chunk, selection);
     const found =
       filteredPartition && (await this.#gaps.confirm(filteredPartition, step.request.isCommitted, Number(sent.offset)));
     if (found !== undefined && sent.offset < found.log.start && isOfLeader(chunk, found.log.leaderEpoch)) {
@@ -104,7 +104,7 @@ export class GapReader {
       const mayHaveDiverged = sent.lastFetchedEpoch >= 0 && sent.lastFetchedEpoch !== found.gap.epoch;
       if (jump !== undefined && !mayHaveDiverged && jump.filtered.lastOffset + 1 >= start) return jump;
     }
-    this.#refused.set(key, sent.offset, 0);
+    this.#outOfRangeOffsets.set(key, sent.offset, 0);
     return undefined;
   }
 

@@ -33,7 +33,7 @@ export interface ClientAnswer extends PartitionToServe {
 
 /** Where the partitions of a Fetch are to come from. */
 export interface Sources {
-  readonly others: readonly ClientPartition[];
+  readonly clientPartitions: readonly ClientPartition[];
   readonly read: ViewRead | undefined;
   /** The names of the views that `read` serves. */
   readonly sharedViews: ReadonlySet<string>;
@@ -59,15 +59,16 @@ const AT_ONCE = { bytesMin: 0 } as const;
 export async function gather(
   fetching: Fetching,
   timed: TimedCall,
-  { others, read, hasUnserved }: Sources,
+  { clientPartitions, read, hasUnserved }: Sources,
   metrics: Metrics,
   isFirst: boolean,
 ): Promise<Gathered> {
   const { call, request, turns, sizes, watch, readOn } = fetching;
-  const { taken, mayWait } = others.length === 0 ? { taken: [], mayWait: true } : turns.chooseEntries(others);
-  if (taken.length < others.length) {
+  const { taken, mayWait } =
+    clientPartitions.length === 0 ? { taken: [], mayWait: true } : turns.chooseEntries(clientPartitions);
+  if (taken.length < clientPartitions.length) {
     const isTaken = new Set(taken);
-    for (const { key, asked } of others.filter((one) => !isTaken.has(one))) {
+    for (const { key, asked } of clientPartitions.filter((one) => !isTaken.has(one))) {
       watch.defer(asked);
       readOn.noteDeferred(key);
     }
@@ -95,10 +96,12 @@ export async function gather(
       return sendFetch({ ...AT_ONCE, ...sizes.chooseBrokerLimits(call, request, taken) });
     };
     const leftMs = isFirst ? waitMs : timed.leftOf(waitMs);
-    reply = await (read === undefined ? forward(mayWait ? leftMs : 0) : inSteps(forward, read, timed, ownWaitMs));
+    reply = await (read === undefined
+      ? forward(mayWait ? leftMs : 0)
+      : pollBothSources(forward, read, timed, ownWaitMs));
     answers = matchReplyPartitions(reply, taken);
     for (const { records } of reply.partitions) metrics.fetches.recordFetched('client', records.length);
-    if (others.length === 0 && hasUnserved) await timed.idle(waitMs);
+    if (clientPartitions.length === 0 && hasUnserved) await timed.idle(waitMs);
   } else {
     watch.noteStep('fetching');
     await timed.waiting(read.wait(timed.endOf(ownWaitMs)));
@@ -108,7 +111,7 @@ export async function gather(
 }
 
 /** Waits for both sources. Whichever has something first waits only briefly for the other. */
-async function inSteps(
+async function pollBothSources(
   forward: (waitMs: number) => Promise<FetchReply>,
   read: ViewRead,
   timed: TimedCall,

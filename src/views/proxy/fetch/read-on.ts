@@ -55,7 +55,7 @@ export class ReadOn {
   }
 
   /** Ends a step. Returns true if another should follow, and `request` is then that of the next. */
-  goesOn(served: ReadonlyMap<RequestedPartition, FetchedPartition>): boolean {
+  prepareNextStep(served: ReadonlyMap<RequestedPartition, FetchedPartition>): boolean {
     const hasMoved = this.#passed.size > 0;
     if (!hasMoved && this.isFirstStep) return false;
     const behind = new Set([...this.#deferred].filter((key) => this.#behind?.has(key) ?? true));

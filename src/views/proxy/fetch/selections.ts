@@ -59,7 +59,7 @@ export class Selections {
 
   /** For topics that the broker hasn't been asked for yet. The client may not even have logged in. */
   ofAsked(readings: readonly ReaderOfTopic[]): Promise<ReadonlyMap<ReaderOfTopic, Selection>> {
-    return this.#ofEach(readings, false);
+    return this.#selectEach(readings, false);
   }
 
   /**
@@ -72,7 +72,7 @@ export class Selections {
     confirmed?: Confirmation,
     graced?: GraceViews,
   ): Promise<ReadonlyMap<ReaderOfTopic, Selection>> {
-    if (graced === undefined) return this.#ofEach(readings, true, confirmed);
+    if (graced === undefined) return this.#selectEach(readings, true, confirmed);
     return new Map(readings.map((reading) => [reading, this.#withoutCatalog(reading, graced)]));
   }
 
@@ -85,7 +85,7 @@ export class Selections {
     return { is: 'filtered', common, stops: this.#stopsOf(found.reader) };
   }
 
-  async #ofEach(
+  async #selectEach(
     readings: readonly ReaderOfTopic[],
     isFetched: boolean,
     confirmed = this.#options.policies.confirmation(),
@@ -104,7 +104,7 @@ export class Selections {
   async #lookUp({ reader, topic }: ReaderOfTopic, isFetched: boolean, confirmed: Confirmation): Promise<Selection> {
     const { settings, policies, groupMonitor } = this.#options;
     const { stream } = settings;
-    if (reader.is === 'named') return this.#ofNamed(reader.filter, topic, isFetched, confirmed);
+    if (reader.is === 'named') return this.#selectNamed(reader.filter, topic, isFetched, confirmed);
     let found: KafkaGroup | undefined;
     if (reader.is === 'view') found = await policies.resolveView(reader.view, confirmed);
     // A client can name the group '', which must not reach the filter of a view.
@@ -117,13 +117,13 @@ export class Selections {
       return { is: 'filtered', common: { stream, topic, entry: found.entry }, stops };
     }
     if (reader.is === 'group' && reader.otherwise !== undefined)
-      return this.#ofNamed(reader.otherwise, topic, isFetched, confirmed);
+      return this.#selectNamed(reader.otherwise, topic, isFetched, confirmed);
     return settings.require_filter || reader.is === 'view'
       ? { is: 'problem', problem: NO_FILTER }
       : { is: 'everything' };
   }
 
-  async #ofNamed(
+  async #selectNamed(
     filter: string | null,
     topic: string,
     isFetched: boolean,

@@ -186,7 +186,7 @@ export class FetchServing {
     for (const chunk of chunks) {
       if (!replaced.get(chunk.route)) continue;
       // Don't report a stall: the view is broken, and any records at the broker belong to another topic.
-      fetching.watch.excuse(chunk.asked);
+      fetching.watch.expectNoRecords(chunk.asked);
       this.pause(fetching, chunk);
     }
     return chunks.filter(({ route }) => !replaced.get(route));
@@ -327,7 +327,7 @@ export class FetchServing {
   #withhold(fetching: Fetching, chunk: Chunk, problem: Problem): void {
     const { route, asked, sent } = chunk;
     if (fetching.call.disconnected.aborted) return;
-    if (problem.code === 'revision_disabled') fetching.watch.excuse(asked);
+    if (problem.code === 'revision_disabled') fetching.watch.expectNoRecords(asked);
     else fetching.watch.explain(asked, problemWait(sent.index, Number(sent.offset), problem));
     this.#warnings.problem(fetching.call, route.reader, route.topic, problem);
     this.pause(fetching, chunk);

@@ -65,7 +65,7 @@ interface Selected {
 }
 
 /** Shown for a stop at an unknown schema that this replica didn't see. Finding its id would use up a delivery. */
-const UNWATCHED =
+const UNKNOWN_SCHEMA_ADVICE =
   'The share group got stuck before this replica started, or on another one. If it stays stuck once the schema is ' +
   'there, run "winnow group reset" with --partition and --to earliest, which leaves the offsets in Kafka alone.';
 
@@ -87,7 +87,7 @@ export class ShareFetches {
   async answer(call: FetchCall, timed: TimedCall): Promise<Uint8Array[]> {
     const { version } = call;
     const request = readShareRequest(call.body, version);
-    const asked = this.#partitionsAfter(request, call);
+    const asked = this.#updateSession(request, call);
     if (asked === undefined) {
       await timed.idle(FRUITLESS_MS);
       return writeShareReply({ error: KAFKA_ERRORS.shareSessionNotFound }, [], version);
@@ -99,7 +99,7 @@ export class ShareFetches {
     const wanted: FetchedPartitionName[] = [];
     const paused: FetchedPartitionName[] = [];
     for (const one of asked) ((await this.#canServe(reading, one, before.get(one.topic))) ? wanted : paused).push(one);
-    const reply = readShareReply(await timed.forward(requestFor(request, wanted, paused, version)), version);
+    const reply = readShareReply(await timed.forward(buildBrokerRequest(request, wanted, paused, version)), version);
     for (const { records } of reply.partitions) this.#options.metrics.fetches.recordFetched('client', records.length);
     if (wanted.length === 0 && paused.length > 0) await timed.idle(request.waitMs);
     // The filter may have changed while the broker waited.
@@ -126,7 +126,7 @@ export class ShareFetches {
   }
 
   /** Applies a request to its session. Returns undefined if the session wasn't opened on this connection. */
-  #partitionsAfter(request: ShareRequest, { disconnected }: FetchCall): FetchedPartitionName[] | undefined {
+  #updateSession(request: ShareRequest, { disconnected }: FetchCall): FetchedPartitionName[] | undefined {
     const { group, member, epoch } = request;
     if (epoch === 0) this.#sessions.set(disconnected, { group, member, partitions: new Map() });
     const session = this.#sessions.get(disconnected);
@@ -202,7 +202,7 @@ export class ShareFetches {
         partition_id: partition,
         offset: stop.offset,
         reason: stop.reason,
-        detail: UNWATCHED,
+        detail: UNKNOWN_SCHEMA_ADVICE,
       });
     this.#warnings.stuck(reading.call, reading.reader, common.topic, partition, stop);
     return true;
@@ -268,10 +268,10 @@ export class ShareFetches {
         stops?.noteServed(filtered);
         stops?.noteWait(partition, undefined);
         if (unanswered !== undefined) this.#wait(reading, selection, partition, schemaLookup!, unanswered);
-        return { ...fetched, records: filtered.records, acquired: within(acquired, from, filtered.lastOffset) };
+        return { ...fetched, records: filtered.records, acquired: clipRanges(acquired, from, filtered.lastOffset) };
       }
       const { offset } = filtered.fault;
-      acquired = [...within(acquired, from, offset - 1), ...within(acquired, offset + 1, Infinity)];
+      acquired = [...clipRanges(acquired, from, offset - 1), ...clipRanges(acquired, offset + 1, Infinity)];
     }
     return emptied(fetched);
   }
@@ -298,7 +298,7 @@ export class ShareFetches {
  * Lists every wanted partition and forgets every paused one, so it doesn't matter what the broker's session had before.
  * A paused partition with acknowledgments is in both lists. The broker applies them, and then forgets the partition.
  */
-function requestFor(
+function buildBrokerRequest(
   request: ShareRequest,
   wanted: readonly FetchedPartitionName[],
   paused: readonly FetchedPartitionName[],
@@ -316,7 +316,7 @@ function onlyPolls({ epoch, partitions }: ShareRequest): boolean {
   return epoch >= 0 && partitions.every(({ acknowledgments }) => acknowledgments.length === 0);
 }
 
-function within(ranges: readonly AcquiredRange[], first: number, last: number): AcquiredRange[] {
+function clipRanges(ranges: readonly AcquiredRange[], first: number, last: number): AcquiredRange[] {
   return ranges
     .map((range) => ({ ...range, first: Math.max(range.first, first), last: Math.min(range.last, last) }))
     .filter((range) => range.first <= range.last);

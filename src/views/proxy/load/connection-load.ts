@@ -32,7 +32,7 @@ export function noCounts() {
 export type Counts = ReturnType<typeof noCounts>;
 
 /** A connection's fetches of one view or topic. */
-export interface Reading {
+export interface TopicLoad {
   readonly names: { readonly view: string } | { readonly topic: string };
   counts: Counts;
   /** The filter that last applied. */
@@ -45,7 +45,7 @@ export type CountedSocket = Pick<Socket, 'bytesRead' | 'bytesWritten' | 'destroy
 
 export class ConnectionLoad {
   /** By name. Only existing views and topics that the broker has served are added, so made-up names take no memory. */
-  readonly readings = new Map<string, Reading>();
+  readonly readings = new Map<string, TopicLoad>();
   readonly socket: CountedSocket;
   readonly identity: Pick<ClientIdentity, 'reader'>;
   clientId = '';
@@ -99,7 +99,7 @@ export class ConnectionLoad {
     return traffic;
   }
 
-  #readingOf({ reader, topic }: Source): Reading {
+  #readingOf({ reader, topic }: Source): TopicLoad {
     const name = reader.is === 'view' ? reader.view.name : topic;
     let reading = this.readings.get(name);
     if (reading === undefined) {

@@ -8,7 +8,7 @@ import type { Clock } from '../../../core/clock.js';
 import { LOAD_ROWS_MAX, type LoadList } from '../../../api/load-orders.js';
 import type { ResolvedEntry } from '../../../engine/scan/plan/plan-resolved.js';
 import type { LoadReport, LoadRow } from '../../../api/kafka-load.js';
-import { ConnectionLoad, type Counts, noCounts, type Reading } from './connection-load.js';
+import { ConnectionLoad, type Counts, noCounts, type TopicLoad } from './connection-load.js';
 
 /** A minute evens out the pauses between fetches, and still shows what happens now. */
 const WINDOW_MS = 60_000;
@@ -124,7 +124,7 @@ export class RecentLoad {
   }
 
   #chargeWorkerTime(): void {
-    const readersOf = new Map<FilterCost, Reading[]>();
+    const readersOf = new Map<FilterCost, TopicLoad[]>();
     for (const { readings } of this.#connections) {
       for (const reading of readings.values()) {
         const cost = reading.entry && this.#costOf?.(reading.entry);

@@ -38,7 +38,7 @@ export class ClientLogin {
     if (subject === undefined)
       throw new LoginRefusal("the client's certificate has no subject, which kafka.logins_file needs");
     const login = table.get(subject);
-    if (login === undefined) throw new LoginRefusal(unlisted(subject, table));
+    if (login === undefined) throw new LoginRefusal(describeUnlistedSubject(subject, table));
     this.subject = subject;
     this.#login = login;
     this.#clock = clock;
@@ -60,7 +60,7 @@ export class ClientLogin {
   }
 
   /** Takes a renewed password or certificate. Returns false if the connection must end instead. */
-  follow(table: LoginTable): boolean {
+  updateCredentials(table: LoginTable): boolean {
     const next = table.get(this.subject);
     // A broker lets no connection change its mechanism.
     if (next?.user !== this.#login.user || next.sasl?.mechanism !== this.#login.sasl?.mechanism) return false;
@@ -81,7 +81,7 @@ export class ClientLogin {
         : await this.#logInBy(sasl, createSaslSender(broker, next));
     } catch (thrown) {
       broker.destroy();
-      if (thrown instanceof Silence) return undefined;
+      if (thrown instanceof NoReplyError) return undefined;
       if (!(thrown instanceof BrokerFault)) throw thrown;
       throw new LoginRefusal(`authentication for ${this.subject} failed: the broker ${thrown.message}`);
     } finally {
@@ -97,9 +97,9 @@ export class ClientLogin {
   }
 }
 
-class Silence extends Error {}
+class NoReplyError extends Error {}
 
-function unlisted(subject: string, table: LoginTable): string {
+function describeUnlistedSubject(subject: string, table: LoginTable): string {
   const [line, other] = [entryLine(subject), reversed(subject)];
   const advice = table.has(other)
     ? `Kafka's order is the reverse of openssl's. If ${entryLine(other)} is meant for it, change that line to ${line}`
@@ -124,7 +124,7 @@ function createSaslSender(broker: MessageSocket, next: Request): SendRequest {
     await broker.write([saslRequest.header, saslRequest.body]);
     // Don't wait for the memory budget: the caller may already hold some of it, which could deadlock.
     const reply = await broker.read(false);
-    if (reply === undefined) throw new Silence();
+    if (reply === undefined) throw new NoReplyError();
     try {
       return read(Buffer.from(replyBody(saslRequest, reply.bytes)), api.newest);
     } finally {

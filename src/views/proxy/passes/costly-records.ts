@@ -16,7 +16,7 @@ import { domainDigest } from '../../../core/digest.js';
 import { FETCH_FILTERS_MAX } from '../../../core/limits/fetch-filter-limits.js';
 import { onceForEach } from '../../../core/once-for-each.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
-import { type Caution, NO_RECORD, type OffsetRange } from '../../tasks/fetch/fetch-task.js';
+import { type CostlyRecordProbe, NO_RECORD, type OffsetRange } from '../../tasks/fetch/fetch-task.js';
 import type { PlannedFilter } from './planned-filters.js';
 import { Unjudged } from './unjudged.js';
 
@@ -49,7 +49,7 @@ export class CostlyRecords {
   }
 
   /** Returns undefined unless the filter has failed in these batches. */
-  cautionAt(place: FilterPosition): Caution | undefined {
+  cautionAt(place: FilterPosition): CostlyRecordProbe | undefined {
     if (this.#failures.size === 0) return undefined;
     const failures = this.#failuresAt(place);
     if (failures.length === 0) return undefined;
@@ -60,7 +60,7 @@ export class CostlyRecords {
   }
 
   /** Records a failed pass. Returns true if this makes a record a fault, so that the next pass gets further. */
-  noteFailure(place: FilterPosition, caution: Caution | undefined): boolean {
+  noteFailure(place: FilterPosition, caution: CostlyRecordProbe | undefined): boolean {
     const { unjudged } = place;
     if (caution === undefined) this.#add(place, { first: unjudged.next, last: unjudged.batches.lastOffset });
     const offset = caution?.judging[0] ?? NO_RECORD;

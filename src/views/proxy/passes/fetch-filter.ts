@@ -107,7 +107,7 @@ export class FetchFilter implements FiltersFetches {
     }
     const unfinished = new Set(runs.filter((run) => run instanceof FilterRun));
     for (const run of unfinished) {
-      run.heed(this.costly.cautionAt(run.place));
+      run.setCaution(this.costly.cautionAt(run.place));
       this.losses.apply(run, this.options.clock.nowMs());
       this.stops.apply(run);
     }
@@ -219,7 +219,7 @@ export class FetchFilter implements FiltersFetches {
   private takeFailure(pass: PlannedPass, owner: FilterRun, problem: Problem, passCount: number | undefined): void {
     this.sharing.fail(pass);
     const isGivenUp = this.costly.noteFailure(owner.place, pass.job.owner?.caution);
-    owner.heed(this.costly.cautionAt(owner.place));
+    owner.setCaution(this.costly.cautionAt(owner.place));
     if (isGivenUp || pass.filters.length > 1 || (passCount ?? 1) > 1) return;
     if (passCount === undefined) owner.filter.hasFailed = true;
     else this.losses.note(owner, problem, this.options.clock.nowMs());

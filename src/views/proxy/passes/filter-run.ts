@@ -15,7 +15,7 @@
  */
 import { FetchedBatches, type Marker, PROGRESS_BATCH_BYTES } from '../../../connectors/kafka/client/fetched-batches.js';
 import type { Problem } from '../../../core/error-codes.js';
-import type { Caution, FetchPassEnd, OwnerTerms } from '../../tasks/fetch/fetch-task.js';
+import type { CostlyRecordProbe, FetchPassEnd, OwnerTerms } from '../../tasks/fetch/fetch-task.js';
 import type { MetSchemas } from '../../../server/run/fetched-schemas.js';
 import { sharedCopyOf } from '../../../server/run/slice-driver.js';
 import type { FilterPosition } from './costly-records.js';
@@ -46,7 +46,7 @@ export class FilterRun {
   readonly unjudged: Unjudged;
   #state = RUNNING;
   #isAlone = false;
-  #caution: Caution | undefined;
+  #caution: CostlyRecordProbe | undefined;
   #question: SchemaAccessCheck | undefined;
   #room: number;
   #lastKept = -1;
@@ -167,8 +167,8 @@ export class FilterRun {
     this.#isAlone = true;
   }
 
-  /** With a `Caution`, the worker reports which record it is at (`costly-records.ts`), and the run shares no task. */
-  heed(caution: Caution | undefined): void {
+  /** With a `CostlyRecordProbe`, the worker reports which record it is at (`costly-records.ts`), and the run shares no task. */
+  setCaution(caution: CostlyRecordProbe | undefined): void {
     this.#caution = caution;
     this.#isAlone ||= caution !== undefined;
   }

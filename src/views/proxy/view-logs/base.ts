@@ -87,7 +87,7 @@ export class Base {
   /**
    * Returns the cache for a reader that the broker has just answered without an error, unless that answer is outdated.
    */
-  logFor(answer: FetchedPartition, leaderEpoch: number, isCommitted: boolean): FetchCache | undefined {
+  openCache(answer: FetchedPartition, leaderEpoch: number, isCommitted: boolean): FetchCache | undefined {
     const { index } = answer;
     const nowMs = this.#options.clock.nowMs();
     if (nowMs < this.#retryAtMs) return undefined;

@@ -33,7 +33,7 @@ export class BrokerLogs {
   }
 
   /** Schedules fetching the cache's batches from offset `from`. With `needsPass`, cached batches are filtered too. */
-  want(base: Base, cache: FetchCache, from: number, needsPass: boolean, nowMs: number): void {
+  requestBatches(base: Base, cache: FetchCache, from: number, needsPass: boolean, nowMs: number): void {
     const missing = cache.firstMissing(from);
     if (needsPass && missing !== from) this.#filling.note(cache, from >= (cache.tail?.from ?? Infinity));
     if (missing === undefined) return;

@@ -249,8 +249,8 @@ export class FetchPosition implements CacheReader, ViewLogReader {
     if (state.is !== 'reading' || !this.isActive(nowMs)) return;
     const { cache, source } = state;
     const { unjudged, ownPassAt } = this;
-    if (ownPassAt !== undefined) source.want(this.base, cache, ownPassAt, false, nowMs);
-    if (unjudged !== undefined) source.want(this.base, cache, unjudged, true, nowMs);
+    if (ownPassAt !== undefined) source.requestBatches(this.base, cache, ownPassAt, false, nowMs);
+    if (unjudged !== undefined) source.requestBatches(this.base, cache, unjudged, true, nowMs);
     else if (this.#reach >= cache.backlogEnd) source.rounds.follow(this.base, cache, nowMs);
   }
 

@@ -232,7 +232,7 @@ export const CROWD_MARKER_MS = 2000;
 export const UNCLAIMED_MS = 2000;
 
 /** How long a Fetch waits for an overdue answer of the broker, beyond the client's wait. Clients allow 30 s or more. */
-export const OWED_MS_MAX = 5000;
+export const OVERDUE_MS_MAX = 5000;
 
 /** A Fetch that waits on both the cache and the client's connection polls the broker in steps of this length. */
 export const MIXED_WAIT_MS = 25;

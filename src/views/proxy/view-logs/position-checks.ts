@@ -75,8 +75,10 @@ async function runSteps(brokerClient: BrokerClient, open: Set<Check>, clock: Clo
   await undefined;
   while (open.size > 0) {
     const checks = [...open];
-    const before = await outlinesFor(checks.filter(isOpen), clock);
-    await Promise.all(joined(checks.filter(isOpen)).map((joint) => sendCheckFetch(brokerClient, joint, before, clock)));
+    const before = await confirmBases(checks.filter(isOpen), clock);
+    await Promise.all(
+      groupIntoFetches(checks.filter(isOpen)).map((joint) => sendCheckFetch(brokerClient, joint, before, clock)),
+    );
     for (const check of checks) {
       if (isOpen(check)) continue;
       open.delete(check);
@@ -92,7 +94,7 @@ function isOpen({ position }: Check): boolean {
 }
 
 /** Fetches the metadata of the checks' bases, and ends the checks whose bases can't be used. */
-async function outlinesFor(checks: readonly Check[], clock: Clock): Promise<Outlines> {
+async function confirmBases(checks: readonly Check[], clock: Clock): Promise<Outlines> {
   const outlines = new Map<Base, TopicOutline>();
   const confirmBase = async (base: Base): Promise<void> => {
     const outline = await base.confirm();
@@ -104,7 +106,7 @@ async function outlinesFor(checks: readonly Check[], clock: Clock): Promise<Outl
 }
 
 /** Groups the checks into Fetches. A check that fits in none waits, and is among the oldest of the next step. */
-function joined(checks: readonly Check[]): JointCheck[] {
+function groupIntoFetches(checks: readonly Check[]): JointCheck[] {
   const byKind = new Map<string, JointCheck[]>();
   for (const check of checks) {
     const { version, position } = check;
@@ -153,7 +155,7 @@ async function sendCheckFetch(
     const reply = await brokerClient.fetch(request, joint.version);
     const answers = new Map(reply.partitions.map((answer) => [keyOf(answer), answer]));
     const withoutEpoch = all.filter(({ position }) => position.asked.leaderEpoch < 0);
-    const after = await outlinesFor(withoutEpoch, clock);
+    const after = await confirmBases(withoutEpoch, clock);
     for (const [key, { entry, checks }] of joint.fetchEntries) {
       const answer = answers.get(key);
       if (answer === undefined && reply.throttleMs > 0) continue;
@@ -170,7 +172,7 @@ async function sendCheckFetch(
           check.needsOwnOffset = true;
         else if (leaderEpoch === undefined) continue;
         else if (isRefusal(answer)) position.refuse({ ...answer, records: new Uint8Array(0) }, reply.endpoints);
-        else position.join(base.logFor(answer, leaderEpoch, isCommitted), clock.nowMs());
+        else position.join(base.openCache(answer, leaderEpoch, isCommitted), clock.nowMs());
       }
     }
   } catch (thrown) {

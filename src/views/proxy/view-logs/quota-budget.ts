@@ -103,11 +103,11 @@ export class QuotaBudget {
     if (throttleMs < BUDGET_THROTTLE_MS_MIN || this.#windowBytes() < THROTTLED_BYTES_MIN) return;
     // All throttling within one window has the same cause.
     if (nowMs - this.#backlogAtMs < QUOTA_WINDOW_MS && nowMs - this.#cutAtMs >= QUOTA_WINDOW_MS)
-      this.#cut(throttleMs, nowMs);
+      this.#lowerRate(throttleMs, nowMs);
   }
 
   /** Lowers the rate after throttling. It estimates the available quota as window bytes / (window + throttle time). */
-  #cut(throttleMs: number, nowMs: number): void {
+  #lowerRate(throttleMs: number, nowMs: number): void {
     const quota = this.#windowBytes() / (WINDOW_S + throttleMs / 1000);
     const rateInUse = this.isProbing ? this.#probeRate : this.#waitedMs > 0 ? this.#firstRate : 0;
     this.#setRate(Math.max(BUDGET_SHARE * quota, rateInUse / BUDGET_CUT_MAX));

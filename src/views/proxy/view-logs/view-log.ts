@@ -84,7 +84,7 @@ export class ViewLog {
   readonly #filteredRanges: FilteredRange[] = [];
   readonly #memory: ResultMemory;
   /** The list of holders for the filtered ranges that this log shares with no other. */
-  readonly #alone: readonly ViewLog[] = [this];
+  readonly #onlyThisLog: readonly ViewLog[] = [this];
 
   constructor(filter: PlannedFilter, compression: Compression, memory: ResultMemory) {
     this.filter = filter;
@@ -151,8 +151,8 @@ export class ViewLog {
     const { from, next } = reserved;
     const readyEnd = Math.max(Math.min((batches?.lastOffset ?? -1) + 1, next), from);
     const made: FilteredRange[] = [];
-    if (readyEnd > from) made.push(new FilteredRange(this.#alone, from, readyEnd, batches!, nowMs));
-    if (isStopped && readyEnd < next) made.push(new FilteredRange(this.#alone, readyEnd, next, 'unusual', nowMs));
+    if (readyEnd > from) made.push(new FilteredRange(this.#onlyThisLog, from, readyEnd, batches!, nowMs));
+    if (isStopped && readyEnd < next) made.push(new FilteredRange(this.#onlyThisLog, readyEnd, next, 'unusual', nowMs));
     this.replace(reserved, made);
   }
 

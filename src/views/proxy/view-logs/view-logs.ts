@@ -102,7 +102,7 @@ export class ViewLogs {
   }
 
   /** The broker doesn't say what its clients may read, so no reader can be let in. */
-  noteUntold(call: FetchCall, view: StoredView): void {
+  noteUnknownRights(call: FetchCall, view: StoredView): void {
     this.#baseOf(call, view).fallBack(UNTOLD, true);
   }
 

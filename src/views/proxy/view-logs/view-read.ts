@@ -17,7 +17,7 @@
  * readers share, a Fetch collects matches for up to 500 ms.
  *
  * A Fetch that isn't due ends after the client's maximum wait. That wait is meant for new records, so it is extended by
- * up to `OWED_MS_MAX` while the broker or a worker *owes* a result. A result is owed in these cases:
+ * up to `OVERDUE_MS_MAX` while the broker or a worker *owes* a result. A result is owed in these cases:
  * - A position is being *checked*: the broker has yet to accept its offset and epoch, or its seek is rate-limited.
  * - The partition has records that aren't fetched or filtered yet, no position can advance, and Winnow's client isn't
  *   throttled.
@@ -50,7 +50,7 @@ import {
   CROWD_READERS_MIN,
   GATHER_BYTES,
   MARKER_MS,
-  OWED_MS_MAX,
+  OVERDUE_MS_MAX,
   ROUND_MS_PER_REPLY,
   ROUND_WAIT,
 } from './limits.js';
@@ -271,7 +271,7 @@ export class ViewRead implements PositionFetch {
    * Resolves when the Fetch is due, or at `endsAtMs`, when the client's wait ends. An owed result extends the wait by
    * up to `owedMsMax`. A second call returns at once unless a result is owed.
    */
-  wait(endsAtMs: number, owedMsMax = OWED_MS_MAX): Promise<void> {
+  wait(endsAtMs: number, owedMsMax = OVERDUE_MS_MAX): Promise<void> {
     const { clock } = this.#options;
     if (this.#hasWaited && (this.isDue || !this.#isOwed)) return Promise.resolve();
     this.#hasWaited = true;

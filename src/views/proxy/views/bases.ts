@@ -45,20 +45,22 @@ export async function findBases(
   known: readonly Described[] = [],
   knownToWinnow?: ReadonlyMap<string | null, Described>,
 ): Promise<Map<string, FoundBase>> {
-  const ofClient = new Map(known.map((topic) => [topic.name, topic]));
-  const missing = [...new Set(views.flatMap(topicsToDescribe))].flatMap((name) => (ofClient.has(name) ? [] : { name }));
+  const describedToClient = new Map(known.map((topic) => [topic.name, topic]));
+  const missing = [...new Set(views.flatMap(topicsToDescribe))].flatMap((name) =>
+    describedToClient.has(name) ? [] : { name },
+  );
   for (const topic of missing.length > 0 ? await call.ask(missing, METADATA_IDS_FROM) : [])
-    ofClient.set(topic.name, topic);
-  const isDescribed = ({ name }: StoredView): boolean => ofClient.get(name)?.error === KAFKA_ERRORS.none;
+    describedToClient.set(topic.name, topic);
+  const isDescribed = ({ name }: StoredView): boolean => describedToClient.get(name)?.error === KAFKA_ERRORS.none;
   const allowed = views.filter((view) => view.private && isDescribed(view)).map(({ topic }) => topic);
-  const ofWinnow =
+  const describedToWinnow =
     allowed.length > 0 ? (knownToWinnow ?? (await call.privateBases.describe(call.broker(), allowed))) : undefined;
   const bases = new Map<string, FoundBase>();
   for (const view of views) {
-    const own = ofClient.get(view.name);
+    const own = describedToClient.get(view.name);
     if (view.state === 'deleted' && isDescribed(view) && own!.id !== view.topic_id) continue;
-    if (!view.private) bases.set(view.name, ordinaryBase(call, view, ofClient.get(view.topic)));
-    else if (isDescribed(view)) bases.set(view.name, privateBase(call, view, ofWinnow?.get(view.topic)));
+    if (!view.private) bases.set(view.name, ordinaryBase(call, view, describedToClient.get(view.topic)));
+    else if (isDescribed(view)) bases.set(view.name, privateBase(call, view, describedToWinnow?.get(view.topic)));
     else bases.set(view.name, { error: own?.error === KAFKA_ERRORS.topicForbidden ? own.error : TRY_AGAIN });
   }
   return bases;
@@ -66,7 +68,11 @@ export async function findBases(
 
 /** Lets the readers of a private view wait, because Winnow's client lacks a right on its base. */
 export function forbiddenBase(call: ViewCall, view: StoredView): FoundBase {
-  return waiting(call, view, `the principal in kafka.broker may not read the base of the private view ${view.name}`);
+  return warnAndRetry(
+    call,
+    view,
+    `the principal in kafka.broker may not read the base of the private view ${view.name}`,
+  );
 }
 
 function topicsToDescribe(view: StoredView): string[] {
@@ -80,7 +86,7 @@ function ordinaryBase(call: ViewCall, view: StoredView, base: Described | undefi
 
 function privateBase(call: ViewCall, view: StoredView, base: Described | undefined): FoundBase {
   if (!call.privateBases.isListed(view.topic))
-    return waiting(call, view, `kafka.private_bases lacks the base of the private view ${view.name}`);
+    return warnAndRetry(call, view, `kafka.private_bases lacks the base of the private view ${view.name}`);
   // Winnow's own client failed, and has already reported that.
   if (base === undefined) return { error: TRY_AGAIN };
   if (base.error === KAFKA_ERRORS.topicForbidden) return forbiddenBase(call, view);
@@ -88,14 +94,14 @@ function privateBase(call: ViewCall, view: StoredView, base: Described | undefin
 }
 
 function missingBase(call: ViewCall, view: StoredView): FoundBase {
-  return waiting(
+  return warnAndRetry(
     call,
     view,
     `a broker says that the base of the view ${view.name} is gone, or is a new topic with the old name`,
   );
 }
 
-function waiting(call: ViewCall, view: StoredView, reason: string): FoundBase {
+function warnAndRetry(call: ViewCall, view: StoredView, reason: string): FoundBase {
   if (view.state !== 'deleted') call.warn(view, reason);
   return { error: TRY_AGAIN };
 }

@@ -69,20 +69,20 @@ export class LostViews {
 
   /** Returns the lost views among `names`, and logs that their reader waits. `names` must not include known views. */
   async withheld(names: readonly string[], clientId: string): Promise<ReadonlySet<string>> {
-    const lost = await this.among(names, this.#isFailing ? shortWaitMs : longWaitMs);
+    const lost = await this.findLost(names, this.#isFailing ? shortWaitMs : longWaitMs);
     for (const name of lost) this.#report(name, clientId);
     return lost;
   }
 
   /** Returns those of the topics that are lost views, as far as that is known within `waitMs`. */
-  async among(names: readonly string[], waitMs: number = shortWaitMs): Promise<ReadonlySet<string>> {
+  async findLost(names: readonly string[], waitMs: number = shortWaitMs): Promise<ReadonlySet<string>> {
     const findings = new Map(names.map((name) => [name, this.#findingOf(name)]));
     const nowMs = this.#options.clock.nowMs();
     const due = new Map(
       [...findings].filter(([, one]) => one.pendingCheck === undefined && nowMs >= one.trustedUntilMs),
     );
     if (due.size > 0) {
-      const pendingCheck = this.#settle(due);
+      const pendingCheck = this.#checkWithRetries(due);
       for (const finding of due.values()) finding.pendingCheck = pendingCheck;
     }
     // Readers of a lost view wait anyway, and their other topics shouldn't.
@@ -108,7 +108,7 @@ export class LostViews {
     return finding;
   }
 
-  async #settle(findings: ReadonlyMap<string, Finding>): Promise<void> {
+  async #checkWithRetries(findings: ReadonlyMap<string, Finding>): Promise<void> {
     const { cluster, clock, stopped, onFault } = this.#options;
     try {
       await cluster.withRetries(stopped, () => this.#checkTopics(findings), this.#isFailing ? 0 : longWaitMs);

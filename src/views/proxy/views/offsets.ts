@@ -82,8 +82,8 @@ export async function answerOffsetsFromBases(
   const messages = messagesOf(call.request);
   const reply = messages.reply.read(Buffer.from(body), version);
   const views = reply.topics.flatMap((topic) => (catalog ?? graced)?.viewNamed(topic.name) ?? []);
-  const doubted = reply.topics.filter(({ partitions }) => mayBeEmpty(partitions)).map((topic) => topic.name);
-  if (catalog !== undefined && views.length === 0 && doubted.length === 0) return undefined;
+  const maybeEmpty = reply.topics.filter(({ partitions }) => mayBeEmpty(partitions)).map((topic) => topic.name);
+  if (catalog !== undefined && views.length === 0 && maybeEmpty.length === 0) return undefined;
   const request = messages.request.read(call.request.body, version);
   const isAdmitted = reply.topics.every(({ partitions }) => partitions.every(({ error }) => ADMITTED.has(error)));
   const ordinaryViews = views.filter((view) => !view.private);
@@ -94,7 +94,7 @@ export async function answerOffsetsFromBases(
   ];
   const answers = new Map(found.flatMap((one) => [...one.answers]));
   const bases = new Map(found.flatMap((one) => [...one.bases]));
-  const others = catalog === undefined ? [] : doubted.filter((topic) => !bases.has(topic));
+  const others = catalog === undefined ? [] : maybeEmpty.filter((topic) => !bases.has(topic));
   const lost = await call.lostViews.withheld(others, call.request.clientId);
   const topics = reply.topics.map((topic) => {
     const isUnknown = catalog === undefined ? !bases.has(topic.name) : lost.has(topic.name);
@@ -140,7 +140,7 @@ async function lookUpOrdinaryViews(
   const { version } = call.request;
   const messages = messagesOf(call.request);
   let bases: Found['bases'] | undefined;
-  const answers = await collectAnswers(views.map(whole), request, async (topics) => {
+  const answers = await collectAnswers(views.map(withAllPartitions), request, async (topics) => {
     const body = messages.request.write({ ...request, topics }, version);
     const [reply, found] = await Promise.all([call.forward(body), findBases(call, views)]);
     bases = found;
@@ -166,7 +166,7 @@ async function lookUpPrivateViews(
   const isKnown = ({ topic, index }: NamedPartition): boolean =>
     !baseOf.has(topic) || privateBases.hadPartition(baseOf.get(topic)!, index);
   const needsNoCheck = isAdmitted && offsetsAskedFor(call.request).every(isKnown);
-  const asked = needsNoCheck ? views.map(whole) : await allowedPrivate(call, views);
+  const asked = needsNoCheck ? views.map(withAllPartitions) : await allowedPrivate(call, views);
   const baseNames = asked.map(({ view }) => view.topic);
   let ofWinnow: DescribedBases | undefined;
   const askWinnow: SendOffsetRequest = async (topics) => {
@@ -193,7 +193,7 @@ async function lookUpPrivateViews(
   return { answers, bases };
 }
 
-function whole(view: StoredView): AskedView {
+function withAllPartitions(view: StoredView): AskedView {
   return { view, partitions: Infinity };
 }
 

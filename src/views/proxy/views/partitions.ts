@@ -31,7 +31,7 @@ export async function showBases(call: ViewCall, body: Buffer, catalog: KafkaTopi
   const bases = await findBases(call, views, version >= METADATA_IDS_FROM ? reply.topics : []);
   const isListing = !messages.request.read(call.request.body, version).topics?.length;
   const others = reply.topics.flatMap((one) => (one.error || one.isInternal || bases.has(one.name!) ? [] : one.name!));
-  const lost = isListing ? call.lostViews.known(others) : await call.lostViews.among(others);
+  const lost = isListing ? call.lostViews.known(others) : await call.lostViews.findLost(others);
   if (bases.size === 0 && lost.size === 0) return undefined;
   const brokers = name === 'Metadata' ? new Set(reply.brokers.map(({ nodeId }) => nodeId)) : undefined;
   const isUnlisted = (leaderId: number): boolean => leaderId >= 0 && brokers?.has(leaderId) === false;

@@ -30,7 +30,7 @@ export class PrivateBases {
   readonly #onFailure: (reason: string) => void;
   readonly #cluster: Cluster;
   /** By connection: when the backoff after a failure ends. Readers retry many times a second, each causing a login. */
-  readonly #restsUntilMs = new Map<string, number>();
+  readonly #backoffUntilMs = new Map<string, number>();
   readonly #joint = new JointRequests<undefined, DescribedBases>(() => true);
   /** By base. Only bases of the catalog's views are added, which bounds its size. */
   readonly #partitionCounts = new Map<string, number>();
@@ -84,7 +84,8 @@ export class PrivateBases {
   ): Promise<Answer | undefined> {
     const waitMsMax = purpose === 'metadata' ? metadataMsMax : offsetsMsMax;
     const connectionName = `${addressText(broker)} ${purpose}`;
-    if (this.#isClosed || this.#clock.nowMs() < (this.#restsUntilMs.get(connectionName) ?? -Infinity)) return undefined;
+    if (this.#isClosed || this.#clock.nowMs() < (this.#backoffUntilMs.get(connectionName) ?? -Infinity))
+      return undefined;
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<never>((_, reject) => {
       timer = setTimeout(() => reject(new BrokerFault(`(${addressText(broker)}) doesn't answer in time`)), waitMsMax);
@@ -93,7 +94,7 @@ export class PrivateBases {
       return await Promise.race([this.#cluster.send(broker, request, connectionName), late]);
     } catch (thrown) {
       if (!(thrown instanceof BrokerFault)) throw thrown;
-      this.#restsUntilMs.set(connectionName, this.#clock.nowMs() + restMs);
+      this.#backoffUntilMs.set(connectionName, this.#clock.nowMs() + restMs);
       if (!this.#isClosed) this.#onFailure(`the broker of kafka.broker ${thrown.message}`);
       return undefined;
     } finally {

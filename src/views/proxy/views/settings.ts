@@ -41,7 +41,7 @@ export async function showSettings(
   const views = topics.flatMap(({ name }) => catalog.viewNamed(name) ?? []);
   const bases = await findBases(call, views);
   const others = topics.filter(({ name, settings }) => !bases.has(name) && settings.decode().some(isLock));
-  const lost = await call.lostViews.among(others.map(({ name }) => name));
+  const lost = await call.lostViews.findLost(others.map(({ name }) => name));
   if (bases.size === 0 && lost.size === 0) return undefined;
   const served = views.filter(({ name }) => bases.get(name)?.error === KAFKA_ERRORS.none);
   const ofBases = await describe(call, [...new Set(served.map(({ topic }) => topic))]);

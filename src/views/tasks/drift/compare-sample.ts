@@ -47,8 +47,8 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
     .flatMap((field) => ('part' in field ? field.steps.slice(-1) : []))
     .filter((step) => typeof step === 'string');
   let places: RecordFieldPath[] | undefined;
-  const soughtAt = (path: RecordPath): SoughtField[] => {
-    places ??= spread.flatMap((record) => record.below([], SEARCHED_DEPTH).map(({ place }) => place));
+  const expandHiddenPath = (path: RecordPath): SoughtField[] => {
+    places ??= spread.flatMap((record) => record.listPathsBelow([], SEARCHED_DEPTH).map(({ place }) => place));
     const found = new Map(places.filter((place) => isHiddenBy(path, place)).map((one) => [JSON.stringify(one), one]));
     return [...found.values()]
       .slice(0, HIDDEN_PATHS_MAX)
@@ -74,7 +74,9 @@ export function compareSample({ compiler, cursor, deps: { clock } }: SliceRunner
   let endsAtMs = Infinity;
   for (const [at, field] of watched.entries()) {
     if (clock.nowMs() > endsAtMs) break;
-    const found = ('part' in field ? soughtAt(field) : [field]).flatMap((one) => judge(one, task.fields[at]!.tenantAt));
+    const found = ('part' in field ? expandHiddenPath(field) : [field]).flatMap((one) =>
+      judge(one, task.fields[at]!.tenantAt),
+    );
     // A hidden pattern can match several paths. The most significant verdict sorts last, and replaces the others.
     const byTenant = new Map<string | undefined, FieldVerdicts[number]>();
     for (const one of found.sort((a, b) => weightOf(a.verdict) - weightOf(b.verdict)))

@@ -15,7 +15,7 @@ const IN_TEXT = { maxPayloadBytes: PAYLOAD_BYTES_MAX, maxDepth: EMBEDDED_JSON_DE
 /** `OrderV2` is the same kind as `Order`. */
 const VERSION = /[._-]?v\d+/gi;
 
-/** `below` lists at most this many paths of one record. That takes under a millisecond. */
+/** `listPathsBelow` lists at most this many paths of one record. That takes under a millisecond. */
 const PATHS_MAX = 1000;
 
 const DATE_FORMATS: readonly (readonly [RegExp, string])[] = [
@@ -73,7 +73,7 @@ export class DecodedRecord {
   }
 
   /** Returns the paths up to `depth` steps below `outer` with their values, breadth first. */
-  below(outer: RecordFieldPath, depth: number): { place: RecordFieldPath; value: Value | undefined }[] {
+  listPathsBelow(outer: RecordFieldPath, depth: number): { place: RecordFieldPath; value: Value | undefined }[] {
     const found = [{ place: outer, value: this.at(outer) }];
     for (const { place, value } of found) {
       if (place.length === outer.length + depth) break;

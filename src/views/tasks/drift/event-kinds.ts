@@ -10,7 +10,7 @@ import { type DecodedRecord, isFilled, textOf, withoutVersion } from './decoded-
 import type { RecordFieldPath } from './drift-task.js';
 
 /** A record, and what is wrong with the checked field in it. `fault` is undefined if the field is as expected. */
-interface Sided {
+interface CheckedRecord {
   readonly record: DecodedRecord;
   readonly fault: string | undefined;
 }
@@ -31,14 +31,14 @@ const ONE_SIDED_CHANCE = 1e-3;
  * Keeps the records whose kind occurs both with and without a fault in the field at `judged`. `movedTo` returns the
  * field's new place in a record whose members have all moved, such as into an envelope.
  */
-export function keepSharedKinds<One extends Sided>(
+export function keepSharedKinds<One extends CheckedRecord>(
   all: readonly One[],
   judged: RecordFieldPath,
   kinds: readonly RecordFieldPath[],
   movedTo: (one: One) => RecordFieldPath | undefined,
 ): One[] {
   const old = all.findLast(({ fault }) => !fault)?.record;
-  const words = (old?.below([], WORD_DEPTH) ?? []).filter(({ value }) => isWord(textOf(value)));
+  const words = (old?.listPathsBelow([], WORD_DEPTH) ?? []).filter(({ value }) => isWord(textOf(value)));
   const places = [...kinds, ...words.slice(0, WORD_PATHS_MAX).map(({ place }) => place)];
   const others = new Set<One>();
   for (const place of new Map(places.map((one) => [JSON.stringify(one), one])).values()) {

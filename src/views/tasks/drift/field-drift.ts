@@ -6,7 +6,7 @@
  * format, and a payload that doesn't decode. A null, an empty string or the absence of a field that the filter guards
  * with `has()` counts only if the record has a *successor*: a new field that may be the old one, renamed or moved.
  *
- * A `place` is a field's path. A `Sight` is what one record shows of the field.
+ * A `place` is a field's path. A `FieldObservation` is what one record shows of the field.
  */
 import { plainOf, unwrapped } from '../../../engine/codec/value.js';
 import { shown } from '../../../engine/filter/dialect/filter-reader.js';
@@ -23,8 +23,8 @@ export interface SoughtField extends TestedField {
   readonly hiddenNames?: RecordFieldPath;
 }
 
-/** What `decideVerdict` needs to know besides each record's `Sight`. */
-interface Terms extends Pick<SoughtField, 'place' | 'types' | 'isHidden' | 'hiddenNames'> {
+/** What `decideVerdict` needs to know besides each record's `FieldObservation`. */
+interface VerdictInput extends Pick<SoughtField, 'place' | 'types' | 'isHidden' | 'hiddenNames'> {
   readonly kinds: readonly RecordFieldPath[];
   /** The records that can show that a name isn't new. */
   readonly earlier: readonly DecodedRecord[];
@@ -33,7 +33,7 @@ interface Terms extends Pick<SoughtField, 'place' | 'types' | 'isHidden' | 'hidd
 }
 
 /** What one record has of the field. `depth` is how many steps of the field's path exist in the record. */
-export interface Sight {
+export interface FieldObservation {
   readonly record: DecodedRecord;
   readonly fault: 'unreadable' | 'missing' | 'type' | 'format' | undefined;
   readonly depth: number;
@@ -75,12 +75,12 @@ const IMAGES: RecordFieldPath = ['before', 'after'];
 export function observeField(
   records: readonly DecodedRecord[],
   { place, types, isOptional, isHidden }: SoughtField,
-): Sight[] {
+): FieldObservation[] {
   const values = records.map((record) => record.at(place)).filter(isFilled);
   const first = values.find((value) => types?.includes(typeOf(value)!)) ?? values[0];
   const fitting: readonly unknown[] = types?.includes(typeOf(first)!) ? types : [typeOf(first)];
   const format = formatOf(first);
-  return records.flatMap((record): Sight | [] => {
+  return records.flatMap((record): FieldObservation | [] => {
     if (record.isUnreadable && place[0] === 'payload') return isHidden ? [] : { record, fault: 'unreadable', depth: 0 };
     const value = record.at(place);
     if (isFilled(value)) {
@@ -106,7 +106,7 @@ export function mayHaveDrifted(records: readonly DecodedRecord[], field: SoughtF
   if (!sights.some(({ fault }) => fault)) return false;
   const holder = place.slice(0, -1);
   const usual = new Set(sights.flatMap(({ record, fault }) => (fault ? [] : record.namesAt(holder))));
-  const isOnlyUnset = ({ record, depth, needsSuccessor }: Sight): boolean =>
+  const isOnlyUnset = ({ record, depth, needsSuccessor }: FieldObservation): boolean =>
     needsSuccessor === true &&
     depth === holder.length &&
     record.namesAt(holder).every((name) => usual.has(name)) &&
@@ -114,7 +114,11 @@ export function mayHaveDrifted(records: readonly DecodedRecord[], field: SoughtF
   return sights.some((sight) => sight.fault && !isOnlyUnset(sight));
 }
 
-export function decideVerdict(all: readonly Sight[], field: Terms, alike = alikeAmong(all, field)): Verdict {
+export function decideVerdict(
+  all: readonly FieldObservation[],
+  field: VerdictInput,
+  alike = findComparableRecords(all, field),
+): Verdict {
   const { place } = field;
   const { sights, successors, oldValues } = alike;
   if (sights.length === 0) return all.length > 0 && all.at(-1)!.fault === undefined ? 'fits' : 'unsure';
@@ -178,12 +182,16 @@ export function decideVerdict(all: readonly Sight[], field: Terms, alike = alike
  * Keeps the records that have a counterpart: one of similar shape and the same kind that has the field if they lack it,
  * or the reverse. Also finds the field's successors.
  */
-export function alikeAmong(all: readonly Sight[], { place, kinds, earlier, hiddenNames }: Terms) {
+export function findComparableRecords(
+  all: readonly FieldObservation[],
+  { place, kinds, earlier, hiddenNames }: VerdictInput,
+) {
   const oldValues = new Set(all.flatMap(({ record, fault }) => (fault ? [] : (textOf(record.at(place)) ?? []))));
   const shapes = groupByShape(all, place);
   const compare = (isTaken: (to: RecordFieldPath) => boolean) => {
     const successors = compareShapes(shapes, place, oldValues, isTaken, hiddenNames);
-    const movedTo = (sight: Sight) => sight.fault && successors.get(sight)!.find(({ isMoved }) => isMoved)?.place;
+    const movedTo = (sight: FieldObservation) =>
+      sight.fault && successors.get(sight)!.find(({ isMoved }) => isMoved)?.place;
     const alike = all.filter((sight) => successors.has(sight));
     return { sights: keepSharedKinds(alike, place, kinds, movedTo), successors, oldValues, movedTo };
   };
@@ -201,7 +209,8 @@ export function alikeAmong(all: readonly Sight[], { place, kinds, earlier, hidde
   const alike =
     taken.size === 0 ? first : compare((to) => taken.has(JSON.stringify(to)) || !places.has(JSON.stringify(to)));
   // Where some records have a successor, those with neither name only show that the field is optional.
-  const isUnset = (sight: Sight): boolean => sight.fault === 'missing' && alike.successors.get(sight)!.length === 0;
+  const isUnset = (sight: FieldObservation): boolean =>
+    sight.fault === 'missing' && alike.successors.get(sight)!.length === 0;
   if (!alike.sights.some(isUnset) || !alike.sights.some((sight) => sight.fault === 'missing' && !isUnset(sight)))
     return alike;
   const rest = alike.sights.filter((sight) => !isUnset(sight));
@@ -209,10 +218,10 @@ export function alikeAmong(all: readonly Sight[], { place, kinds, earlier, hidde
 }
 
 /** Groups the records by their member names at each level of the field's path. Empty if no record has a fault. */
-function groupByShape(all: readonly Sight[], place: RecordFieldPath): Sight[][] {
+function groupByShape(all: readonly FieldObservation[], place: RecordFieldPath): FieldObservation[][] {
   const levels = place.map((_, at) => place.slice(0, at)).slice(1);
   if (place[0] !== 'payload') levels.push(['payload']);
-  const shapes = new Map<string, Sight[]>();
+  const shapes = new Map<string, FieldObservation[]>();
   for (const sight of all.some(({ fault }) => fault) ? all.toReversed() : []) {
     const { record, fault, needsSuccessor } = sight;
     const names = levels.map((level) => record.namesAt(level).join());
@@ -223,16 +232,16 @@ function groupByShape(all: readonly Sight[], place: RecordFieldPath): Sight[][] 
   return [...shapes.values()];
 }
 
-/** Returns the successors for each record that has a counterpart (see `alikeAmong`). Each shape is compared once. */
+/** Returns the successors for each record that has a counterpart (see `findComparableRecords`). Each shape is compared once. */
 function compareShapes(
-  shapes: readonly Sight[][],
+  shapes: readonly FieldObservation[][],
   place: RecordFieldPath,
   oldValues: ReadonlySet<string>,
   isTaken: (to: RecordFieldPath) => boolean,
   hiddenNames: RecordFieldPath | undefined,
-): Map<Sight, Successor[]> {
+): Map<FieldObservation, Successor[]> {
   const having = shapes.filter(([one]) => !one!.fault);
-  const successors = new Map<Sight, Successor[]>();
+  const successors = new Map<FieldObservation, Successor[]>();
   for (const lacking of shapes) {
     const { record, fault, depth, needsSuccessor } = lacking[0]!;
     const isOfType = ({ typeName }: DecodedRecord): boolean =>
@@ -256,7 +265,7 @@ type Change = Pick<Drift, 'change' | 'successor' | 'either' | 'isMoved'> & { rea
 
 function describeAbsence(
   place: RecordFieldPath,
-  { record, depth }: Sight,
+  { record, depth }: FieldObservation,
   found: Successor[],
   recursAt: (to: RecordFieldPath) => boolean,
 ): Change {
@@ -282,7 +291,7 @@ function describeAbsence(
 function describeOtherForm(
   place: RecordFieldPath,
   old: DecodedRecord,
-  { record, fault }: Sight,
+  { record, fault }: FieldObservation,
   recursAt: (to: RecordFieldPath) => boolean,
 ): Change {
   if (fault === 'unreadable')

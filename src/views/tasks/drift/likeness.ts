@@ -28,7 +28,7 @@ const ENVELOPE_DEPTH_MAX = 3;
 export function envelopesIn(now: DecodedRecord, place: RecordFieldPath, depth: number): RecordFieldPath[] {
   const rest = place.slice(depth);
   return now
-    .below(place.slice(0, depth), ENVELOPE_DEPTH_MAX)
+    .listPathsBelow(place.slice(0, depth), ENVELOPE_DEPTH_MAX)
     .filter(({ place: envelope, value }) => !envelope.includes(0, depth) && now.at(rest, value) !== undefined)
     .map((one) => one.place);
 }
@@ -48,7 +48,7 @@ export function successorsIn(
   renamable: RecordFieldPath = [],
 ): Successor[] | undefined {
   const [holder, rest] = [place.slice(0, depth), place.slice(depth)];
-  const areTwins = (
+  const haveSimilarMembers = (
     was: RecordFieldPath,
     is: RecordFieldPath,
     share = DIFFERENT_SHARE_IF_RECURRING,
@@ -58,19 +58,19 @@ export function successorsIn(
     const passed = ignored.map(bareName);
     const lacking = (some: ReadonlySet<string>, other: ReadonlySet<string>): string[] =>
       [...some].filter((name) => !other.has(name) && !passed.includes(name));
-    const [disconnected, added] = [lacking(before, after), lacking(after, before)];
+    const [removed, added] = [lacking(before, after), lacking(after, before)];
     const renamed = Math.min(
-      disconnected.filter((name) => renamable.some((one) => bareName(one) === name)).length,
+      removed.filter((name) => renamable.some((one) => bareName(one) === name)).length,
       added.length,
     );
-    return Math.max(disconnected.length, added.length) - renamed <= share * Math.max(before.size, after.size);
+    return Math.max(removed.length, added.length) - renamed <= share * Math.max(before.size, after.size);
   };
   const isAlikeAround = (to?: RecordFieldPath): boolean => {
     const recurs = to !== undefined && oldValues.has(textOf(now.at(to)));
     const share = recurs ? DIFFERENT_SHARE_IF_RECURRING : DIFFERENT_SHARE;
     const levels = place.slice(1, depth + 1).map((_, at) => place.slice(0, at + 1));
     if (place[0] !== 'payload') levels.push(['payload']);
-    return levels.every((level) => areTwins(level, level, share, ...rest.slice(0, 1), to?.[depth] ?? null));
+    return levels.every((level) => haveSimilarMembers(level, level, share, ...rest.slice(0, 1), to?.[depth] ?? null));
   };
   const type = typeOf(old.at(place));
   const isNew = (to: RecordFieldPath): boolean =>
@@ -84,18 +84,18 @@ export function successorsIn(
   const oldNames = new Set(old.namesAt(holder));
   for (const name of now.namesAt(holder).filter((one) => !oldNames.has(one))) {
     const to = [...holder, name, ...rest.slice(1)];
-    if (isNew(to) && areTwins([...holder, rest[0]!], [...holder, name]) && isAlikeAround(to))
+    if (isNew(to) && haveSimilarMembers([...holder, rest[0]!], [...holder, name]) && isAlikeAround(to))
       found.push({ place: to, isMoved: rest.length > 1 });
   }
   for (const envelope of envelopes) {
     const to = [...envelope, ...rest];
     if (!isNew(to)) continue;
-    const isMoved = areTwins(holder, envelope);
+    const isMoved = haveSimilarMembers(holder, envelope);
     if (isMoved || (rest.length === 1 && isAlikeAround(to))) found.push({ place: to, isMoved });
   }
   for (let cut = 1; cut < rest.length; cut += 1) {
     const to = [...holder, ...rest.slice(cut)];
-    if (isNew(to) && areTwins(place.slice(0, depth + cut), holder)) found.push({ place: to, isMoved: true });
+    if (isNew(to) && haveSimilarMembers(place.slice(0, depth + cut), holder)) found.push({ place: to, isMoved: true });
   }
   const isDropped = rest.length === 1 && type !== 'an object' && isAlikeAround();
   return found.length > 0 || isDropped ? found : undefined;

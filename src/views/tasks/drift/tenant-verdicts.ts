@@ -7,7 +7,13 @@
 import { type DecodedRecord, isFilled, textOf } from './decoded-record.js';
 import type { FieldVerdicts, RecordFieldPath } from './drift-task.js';
 import { keepSharedKinds } from './event-kinds.js';
-import { alikeAmong, type Sight, observeField, type SoughtField, decideVerdict } from './field-drift.js';
+import {
+  findComparableRecords,
+  type FieldObservation,
+  observeField,
+  type SoughtField,
+  decideVerdict,
+} from './field-drift.js';
 
 /** If this many tenants drift, all are assumed to share one producer, even those with too few records in the sample. */
 const TENANTS_FOR_ALL = 16;
@@ -21,7 +27,8 @@ export function findTenants(records: readonly DecodedRecord[], place: RecordFiel
   const sights = observeField(records, { place, types: [], isOptional: false });
   const names = new Set(records.flatMap((record) => nameAt(record, place) ?? []));
   const moved = new Map<DecodedRecord, string | undefined>();
-  for (const [{ record, fault }, found] of alikeAmong(sights, { place, kinds: [], earlier: records }).successors)
+  for (const [{ record, fault }, found] of findComparableRecords(sights, { place, kinds: [], earlier: records })
+    .successors)
     if (fault)
       moved.set(
         record,
@@ -38,7 +45,7 @@ export function judgeTenants(
 ): FieldVerdicts {
   const all = observeField(records, field);
   const terms = { ...field, kinds: kinds.filter((kind) => String(kind) !== String(tenantAt)), earlier: records };
-  const alike = alikeAmong(all, terms);
+  const alike = findComparableRecords(all, terms);
   const common = decideVerdict(all, terms, alike);
   const changed = alike.sights.filter(({ fault }) => fault);
   if (typeof common === 'object') {
@@ -46,7 +53,7 @@ export function judgeTenants(
     if (tenants.size >= TENANTS_FOR_ALL || [...tenants].every((one) => one === undefined)) return [{ verdict: common }];
   }
   // Only the records of all tenants together can show which names are new, and which kinds never have the field.
-  const [isChanged, byTenant] = [new Set(changed), new Map<string, Sight[]>()];
+  const [isChanged, byTenant] = [new Set(changed), new Map<string, FieldObservation[]>()];
   for (const sight of all) {
     const tenant = tenantOf(sight.record);
     if (tenant !== undefined)

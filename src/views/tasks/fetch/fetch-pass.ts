@@ -19,7 +19,7 @@ import { type FactsOfFault, faultFacts, faultMembers } from '../../../engine/sca
 import { Output } from '../../../engine/scan/output.js';
 import { FilterBatcher } from './filter-batcher.js';
 import {
-  type Caution,
+  type CostlyRecordProbe,
   type FetchPassEnd,
   type FetchPassReply,
   type FetchJob,
@@ -109,7 +109,16 @@ export class FetchPass {
     const { end, slow, work } = this;
     const results = this.job.filters.map((filter) => this.ended(this.batcherOf(filter)));
     const { bytes, cells, leftOut, starts } = packResults(this.progress.marks, results);
-    return { bytes, cells, leftOut, starts, end: end && this.explained(end), faults: this.owner?.faults, slow, work };
+    return {
+      bytes,
+      cells,
+      leftOut,
+      starts,
+      end: end && this.addEndDetails(end),
+      faults: this.owner?.faults,
+      slow,
+      work,
+    };
   }
 
   viewResult(): ViewPassResult {
@@ -179,11 +188,11 @@ export class FetchPass {
       } else {
         end = status === CURSOR_DAMAGED ? { damage: cursor.fault } : {};
       }
-    } while (end === null && this.goesOn());
+    } while (end === null && this.shouldContinue());
     return end;
   }
 
-  private goesOn(): boolean {
+  private shouldContinue(): boolean {
     if (this.progress.isFull || this.cursor.reachedOffset >= this.lastOffset) return false;
     return this.control.check() === CHECK_GO_ON || this.finishesBatch();
   }
@@ -199,7 +208,7 @@ export class FetchPass {
   /**
    * Adds details for the owner's reader: the missing schemas, or the fault's. The cursor is still at the last record.
    */
-  private explained(end: FetchPassEnd): FetchPassEnd {
+  private addEndDetails(end: FetchPassEnd): FetchPassEnd {
     if (end.wanted !== undefined) return { wanted: this.wantedByOwner() };
     if (end.fault === undefined || end.fault.detail !== undefined) return end;
     return { fault: { ...end.fault, ...faultMembers(this.owner!.output.describeFault()) } };
@@ -257,7 +266,7 @@ export class FetchPass {
    * Like `examine`, after a worker was killed on these batches. It publishes the current offset and checks the time
    * after each record, so another kill can be blamed on one record.
    */
-  private examineWith({ judging, givenUp }: Caution): void {
+  private examineWith({ judging, givenUp }: CostlyRecordProbe): void {
     const { offset } = this.cursor.frame;
     this.control.noteSkip();
     if (givenUp.includes(offset) && this.isWanted(offset)) {

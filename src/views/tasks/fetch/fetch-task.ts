@@ -70,11 +70,11 @@ export interface OwnerTerms {
   /** True if the owner goes on after any fault, whatever its policy. The reply then has each in `faults`. */
   readonly listsFaults?: true;
   /** Set if the owner's filter has failed in these batches. The pass then has no sharers. */
-  readonly caution?: Caution | undefined;
+  readonly caution?: CostlyRecordProbe | undefined;
 }
 
 /** Finds the record on which a filter keeps getting its worker killed. See `views/proxy/passes/costly-records.ts`. */
-export interface Caution {
+export interface CostlyRecordProbe {
   /** One cell of shared memory, with the offset of the record that is being judged, or NO_RECORD. */
   readonly judging: Float64Array;
   /** The offsets of the records that count as faults without being evaluated. */

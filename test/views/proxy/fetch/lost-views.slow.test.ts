@@ -65,7 +65,7 @@ describe("Winnow's own login", () => {
       onFault: (fault) => expect.unreachable(String(fault)),
     });
     broker.add('lost', { limit: '1' });
-    const among = async (...names: string[]) => [...(await lostViews.among(names, 60_000))];
+    const among = async (...names: string[]) => [...(await lostViews.findLost(names, 60_000))];
     return { broker, lostViews, seen, among };
   }
 

@@ -183,7 +183,7 @@ export interface Stage {
 
 const NONE_LOST: FindsLostViews = {
   known: () => new Set(),
-  among: async () => new Set(),
+  findLost: async () => new Set(),
   withheld: async () => new Set(),
 };
 

@@ -151,7 +151,7 @@ beforeEach(async () => {
     return known(names);
   };
   const source = { kafkaTopics, lastKafkaTopics: () => catalog.last };
-  stage = await listenTo(broker, {}, handler, source, { known, among, withheld: among });
+  stage = await listenTo(broker, {}, handler, source, { known, findLost: among, withheld: among });
   client = new RawClient(stage.port);
 });
 
