@@ -27,7 +27,7 @@ import { withTransferList } from '../src/views/tasks/fetch/reply-buffers.js';
 import { Stores } from '../src/engine/source/files/store.js';
 import { runBodyTask } from '../src/engine/body/body.js';
 
-const LISTENERS_TASKS: readonly WorkerTask['kind'][] = ['fetch', 'views', 'compare', 'drift', 'filter_fields'];
+const PROXY_TASK_KINDS: readonly WorkerTask['kind'][] = ['fetch', 'views', 'compare', 'drift', 'filter_fields'];
 
 /**
  * Returns the function that runs one task. It logs an unexpected exception and answers with the error code `backend`.
@@ -64,7 +64,7 @@ export function newTaskRunner(
   return (task) => {
     try {
       const { schemaCache } = runner.compiler;
-      const isOfListener = LISTENERS_TASKS.includes(task.kind);
+      const isOfListener = PROXY_TASK_KINDS.includes(task.kind);
       schemaCache.use(setup.registries?.get(isOfListener ? setup.listenersRegistry : task.registry));
       schemaCache.learn(task.answers);
       const emptiedBefore = stringsEmptied();
