@@ -82,7 +82,7 @@ interface ReadingClient {
   readonly timer: Timer;
   readonly overlappingReads: OverlappingReads | undefined;
   /** Called when a value went to a read that may have timed out. */
-  noteDoubtfulRead(): void;
+  warnOfPossiblyLostRecord(): void;
 }
 
 interface ReadHooks<T> {
@@ -219,7 +219,7 @@ class Reads<T, R> {
     this.isOffering = true;
     await waitForAccess(() => step.isTaken);
     this.isOffering = false;
-    if (isDoubtful && step.isTaken) this.client.noteDoubtfulRead();
+    if (isDoubtful && step.isTaken) this.client.warnOfPossiblyLostRecord();
   }
 
   /**

@@ -92,7 +92,7 @@ export async function withService(
   process.exitCode = await guarded(command, output, async () => {
     const { Connection } = await import('../../client/connection.js');
     const { Winnow } = await import('../../client/winnow.js');
-    const { Patience: WaitBudget } = await import('../../client/network/patience.js');
+    const { WaitBudget } = await import('../../client/network/patience.js');
     const { ServiceError, WinnowError } = await import('../../client/errors.js');
     const { tokenOption, unauthenticatedText } = await import('./token-file.js');
     const { tlsOptions } = await import('./service-tls.js');
@@ -105,7 +105,7 @@ export async function withService(
       };
       // Each command prints the warnings of its changes in its own way.
       const onWarning = (): void => {};
-      const options = { address: given.address, onRetry, onWarning, patience: new Patience(), ...credentials };
+      const options = { address: given.address, onRetry, onWarning, patience: new WaitBudget(), ...credentials };
       return await work({ winnow: new Winnow(options), connection: new Connection(options), output });
     } catch (error) {
       if (!(error instanceof WinnowError)) throw error;

@@ -100,7 +100,13 @@ async function restore(
   }
   const consent = { widen: options.widen, leaveTenant: options.leaveTenant, tenantCondition };
   const [filter, present] = [restoredFilter(definition!, before.revision!), presentOf(before.revision!)];
-  const proposal = { target: { view: name, ...consent }, filter, file: undefined, meant: 'option_reset', present };
+  const proposal = {
+    target: { view: name, ...consent },
+    filter,
+    file: undefined,
+    expectedReason: 'option_reset',
+    present,
+  };
   return checkFirst(call, proposal, options, async (check) => {
     if (!options.widen && exposesHiddenFields(check, before.revision!, definition!))
       refuse('conflict', `Change ${number} may show what the view hides now. If that is meant, add --widen.`);

@@ -139,7 +139,7 @@ async function readStream(
 export async function* chunksOf(
   source: ByteChunks,
   options: InputOptions,
-  reader: Pick<InputReader, 'question' | 'keepsLines' | 'passOver' | 'note'>,
+  reader: Pick<InputReader, 'question' | 'keepsLines' | 'onRecoverableError' | 'note'>,
   zerosTaken: number = 0,
 ): LineChunks {
   const { question, keepsLines = false } = reader;

@@ -78,7 +78,7 @@ export class Payloads {
     const filter = planFilterText(given, '');
     const patience = { deadlineAtMs: clock.nowMs() + DEADLINE_MS_MAX, signals: [] };
     const regex = rustRegexEngine(engine.regex);
-    const secrets = hashSecret && { ofViews: hashSecret, ofTrials: hashSecret };
+    const secrets = hashSecret && { ofViews: hashSecret, forPreviews: hashSecret };
     const readers = new Map<OpenRegistry, Reader>();
     for (const registry of new Set([first, ...brokers].map((name) => registries.of(name)))) {
       const { fetched, options, client } = registry;

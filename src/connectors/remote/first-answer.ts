@@ -7,7 +7,7 @@ import { NEXT_BROKER_DELAY_MS } from '../../core/limits/broker-limits.js';
 import { BrokerFault } from './retries.js';
 
 /**
- * Asks the next address as soon as one has failed, or after BROKER_TURN_MS without an answer. The earlier ones may
+ * Asks the next address as soon as one has failed, or after NEXT_BROKER_DELAY_MS without an answer. The earlier ones may
  * still answer. If all fail, it throws a {@link BrokerFault} that names them all by `textOf`.
  */
 export function firstAnswer<Address, Answer>(

@@ -45,8 +45,8 @@ export interface GapsOptions {
   /** Looks up the leaders of partitions. Both answers are undefined if the broker doesn't give them. */
   readonly leaders?:
     | {
-        idOf(topic: string): Promise<string | undefined>;
-        logOf(topic: string, partition: number, epoch: number): Promise<LeadersLog | undefined>;
+        fetchTopicId(topic: string): Promise<string | undefined>;
+        fetchLeadersLog(topic: string, partition: number, epoch: number): Promise<LeadersLog | undefined>;
       }
     | undefined;
   onFault(fault: unknown): void;
@@ -106,7 +106,7 @@ export class Gaps {
     let known = this.at(filteredPartition, isCommitted, offset);
     while (known !== undefined && known.epoch > (found?.gap.epoch ?? -1)) {
       const gap = { ...known };
-      const log = await this.#options.leaders?.logOf(topic, partition, gap.epoch);
+      const log = await this.#options.leaders?.fetchLeadersLog(topic, partition, gap.epoch);
       if (log === undefined || log.leaderEpoch !== (found?.log ?? log).leaderEpoch) break;
       if (log.id !== filteredPartition.id) this.#ids.delete(topic);
       if (log.id !== filteredPartition.id || !isGapValid(log, gap)) {
@@ -135,7 +135,7 @@ export class Gaps {
   }
 
   async currentId(topic: string): Promise<string | undefined> {
-    const id = await this.#options.leaders?.idOf(topic);
+    const id = await this.#options.leaders?.fetchTopicId(topic);
     if (id !== undefined && id !== this.#ids.get(topic)?.id)
       this.#ids.set(topic, { id, sinceMs: this.#options.clock.nowMs() }, 0);
     return id;

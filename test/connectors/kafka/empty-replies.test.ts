@@ -24,7 +24,7 @@ function logWith(...replies: readonly object[]): Promise<PartitionLog> {
   const cluster = new Cluster('main', readBrokerUrl('kafka://broker.invalid:9092') as BrokerSettings);
   const send = vi.spyOn(cluster, 'send').mockRejectedValue(new Error('no reply is left'));
   for (const reply of [[{ error: 0, id: NO_UUID, leaders: [{}] }], ...replies]) send.mockResolvedValueOnce(reply);
-  vi.spyOn(cluster, 'settled').mockImplementation((_, attempt) => attempt());
+  vi.spyOn(cluster, 'withRetries').mockImplementation((_, attempt) => attempt());
   return PartitionLog.open(cluster, { topic: 'orders', partition: 0, isCommitted: true }, signal);
 }
 

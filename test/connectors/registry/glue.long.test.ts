@@ -216,12 +216,12 @@ describe('the client', () => {
       glue.add('orders', 'AVRO', fixed(2), { Status: 'FAILURE' });
       glue.add('orders', 'AVRO', fixed(4), { VersionNumber: 4 });
       const schemas = [4, 1].map((size) => ({ source: { schema: fixed(size) } }));
-      expect(await registry.earlier.of('orders-value')).toMatchObject({ schemas, isCut: false });
+      expect(await registry.earlier.of('orders-value')).toMatchObject({ schemas, isTruncated: false });
     });
 
     it('a long history costs a bounded number of requests, and is said to be cut', async () => {
       glue.add('orders', 'AVRO', fixed(1), { VersionNumber: 100_000 });
-      expect(await registry.earlier.of('orders-value')).toMatchObject({ isCut: true });
+      expect(await registry.earlier.of('orders-value')).toMatchObject({ isTruncated: true });
       expect(glue.requests).toHaveLength(101);
       glue.add('orders', 'AVRO', fixed(2), { VersionNumber: 200_000, Status: 'FAILURE' });
       await expect(registry.latest('orders-value')).rejects.toThrow(/no recent version/);

@@ -214,8 +214,8 @@ export class TrialWorker {
   fetch(filters: readonly FilterEntry[], { bytes }: Segment, bounds: SliceBounds = WIDE_BOUNDS): PassResult[] {
     const batches = storedBatches(bytes);
     const scan = { scanKey: `trial-${tasks++}`, spec: specOf(filters), topic: 'orders', partition: 0, aborted: [] };
-    const owner = { skips: [], room: 2 ** 30, isFirst: true };
-    const terms = { acquired: undefined, owner, sharersRoom: 2 ** 30, compression: 'none' as const };
+    const owner = { skips: [], ownerBytesMax: 2 ** 30, isFirst: true };
+    const terms = { acquired: undefined, owner, sharersBytesMax: 2 ** 30, compression: 'none' as const };
     const control = new SharedArrayBuffer(4 * CONTROL_CELLS);
     const results = filters.map(noResult);
     const next = filters.map(() => 0);

@@ -39,7 +39,7 @@ export interface TestRecord {
 type Results = (TestRecord | string)[];
 
 const kernel = newKernel();
-const SECRETS = { ofViews: Buffer.from(HASH_SECRET), ofTrials: Buffer.from(HASH_SECRET) };
+const SECRETS = { ofViews: Buffer.from(HASH_SECRET), forPreviews: Buffer.from(HASH_SECRET) };
 
 /** A value that is neither bytes nor null is written as JSON. */
 export function recordOf(value: unknown, more: Partial<TestRecord> = {}): TestRecord {

@@ -6,7 +6,7 @@ const PLACE = { entry: {}, topic: 'orders', id: 'ab', partition: 0 } as Filtered
 
 function open() {
   const log = { id: PLACE.id, leaderEpoch: 0, start: 0, end: 1000, stableEnd: 1000, epochEnd: 1000 };
-  const leaders = { idOf: async () => log.id, logOf: async () => log };
+  const leaders = { fetchTopicId: async () => log.id, fetchLeadersLog: async () => log };
   const gaps = new Gaps({ clock: { nowMs: () => 5 }, leaders, onFault: () => expect.unreachable() });
   const note = (from: number, next: number, abortedIn = Infinity): void =>
     gaps.note(PLACE, { from, next, epoch: 0, epochFrom: next - 1, abortedIn }, log.start);

@@ -175,7 +175,7 @@ it("a topic that another replica has just created isn't taken for another Winnow
   let warned;
   const { waitUntilAllAnswer: spread } = TopicAdmin.prototype;
   // The first request waits here, between creating the topic and saving the view.
-  const waiting = vi.spyOn(TopicAdmin.prototype, 'spread').mockImplementationOnce(async function (...parts) {
+  const waiting = vi.spyOn(TopicAdmin.prototype, 'waitForBrokers').mockImplementationOnce(async function (...parts) {
     waiting.mockRestore();
     warned = [await replica.view().check('orders'), await replica.view().create('orders', EU)].flatMap(reasonsOf);
     return spread.apply(this, parts);

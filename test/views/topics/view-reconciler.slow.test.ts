@@ -192,7 +192,7 @@ describe('a broker that is behind', () => {
     else topics.set(name, { ...topics.get(name)!, id: 'ab'.repeat(16) });
     broker.behind.set(1, topics);
     const settled = cluster.withRetries.bind(cluster);
-    vi.spyOn(cluster, 'settled').mockImplementation((signal, attempt) => settled(signal, attempt, 0));
+    vi.spyOn(cluster, 'withRetries').mockImplementation((signal, attempt) => settled(signal, attempt, 0));
   }
 
   describe.each([

@@ -5,7 +5,7 @@
 import { PROTOBUF_KEY_AT } from '../layout';
 import { BOOL, integerAt, isUnsigned, STRING } from './protobuf-capture';
 import { link } from './protobuf-chains';
-import { header, ImageMessage, ImagePlace, shortCode, WantedKey } from './protobuf-image';
+import { header, ImageMessage, ImagePathNode, shortCode, WantedKey } from './protobuf-image';
 import { afterVarint, lengthAt, skipUnknown, skipVarint, varintAt } from './protobuf-wire';
 
 /** What `readEntry` found: the entry's last key, and the first and last occurrence of its value. */
@@ -48,7 +48,7 @@ function keyNumber(type: i32, key: usize): u64 {
 }
 
 /** Returns the path node for `key`, if the filter reads that key. Keys are sorted by number, then by their bytes. */
-export function placeOfKey(map: ImagePlace, key: usize): ImagePlace | null {
+export function placeOfKey(map: ImagePathNode, key: usize): ImagePathNode | null {
   const type = map.message.key.type;
   const number = keyNumber(type, key);
   const text: usize = type == STRING && number != 0 ? afterVarint(key) : 0;

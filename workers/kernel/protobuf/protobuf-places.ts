@@ -8,7 +8,7 @@
  */
 import { BYTES, capture, elementEnd } from './protobuf-capture';
 import { link, PACKED } from './protobuf-chains';
-import { HAS_DEFAULT, IS_NULLABLE, MAP, ImageMessage, ImagePlace, REPEATED, SINGULAR } from './protobuf-image';
+import { HAS_DEFAULT, IS_NULLABLE, MAP, ImageMessage, ImagePathNode, REPEATED, SINGULAR } from './protobuf-image';
 import { entryKey, placeOfKey, readEntry, valueFirst, valueLast } from './protobuf-maps';
 import { afterVarint, lengthAt } from './protobuf-wire';
 import { putKind, SLOT_ARRAY, SLOT_OBJECT, SLOT_UNSET } from '../slots';
@@ -17,14 +17,14 @@ import { putKind, SLOT_ARRAY, SLOT_OBJECT, SLOT_UNSET } from '../slots';
 let clock: u64 = 0;
 
 /** Gives a node a new value, which replaces the old one and all that was in it. */
-export function begin(place: ImagePlace, occurrence: usize): void {
+export function begin(place: ImagePathNode, occurrence: usize): void {
   place.born = ++clock;
   place.first = occurrence;
   place.last = occurrence;
 }
 
 /** Adds an occurrence to a message, repeated field or map. */
-function extend(place: ImagePlace, occurrence: usize): void {
+function extend(place: ImagePathNode, occurrence: usize): void {
   if (place.born > place.parent.born) {
     link(place.last, occurrence);
     place.last = occurrence;
@@ -36,14 +36,14 @@ function extend(place: ImagePlace, occurrence: usize): void {
 }
 
 /** Sets a member of a oneof, which unsets the member before it. */
-function choose(member: ImagePlace): void {
-  const before = load<ImagePlace | null>(member.chosenAt);
+function choose(member: ImagePathNode): void {
+  const before = load<ImagePathNode | null>(member.chosenAt);
   if (before != null && before != member) before.born = 0;
-  store<ImagePlace>(member.chosenAt, member);
+  store<ImagePathNode>(member.chosenAt, member);
 }
 
 /** Counts an element of a repeated field. Returns its node if the filter reads it. */
-function noteElement(list: ImagePlace, from: usize): ImagePlace | null {
+function noteElement(list: ImagePathNode, from: usize): ImagePathNode | null {
   const element = list.awaited;
   if (element == null || element.index != list.count++) return null;
   list.awaited = element.sibling;
@@ -51,7 +51,7 @@ function noteElement(list: ImagePlace, from: usize): ImagePlace | null {
   return element;
 }
 
-export function noteScalar(place: ImagePlace, from: usize): void {
+export function noteScalar(place: ImagePathNode, from: usize): void {
   if (place.shape == SINGULAR) {
     if (place.chosenAt != 0) choose(place);
     begin(place, from);
@@ -62,13 +62,13 @@ export function noteScalar(place: ImagePlace, from: usize): void {
 }
 
 /** Notes validated packed elements, which end at `past`. */
-export function notePacked(list: ImagePlace, from: usize, past: usize): void {
+export function notePacked(list: ImagePathNode, from: usize, past: usize): void {
   extend(list, from | PACKED);
   for (let p = afterVarint(from); p < past && list.awaited != null; p = elementEnd(list.type, p)) noteElement(list, p);
 }
 
 /** Notes a message or map entry that the walk is about to enter. Returns the table to walk it with. */
-export function noteMessage(place: ImagePlace, from: usize): ImageMessage {
+export function noteMessage(place: ImagePathNode, from: usize): ImageMessage {
   if (place.chosenAt != 0) choose(place);
   extend(place, from);
   if (place.shape == REPEATED) {
@@ -78,7 +78,7 @@ export function noteMessage(place: ImagePlace, from: usize): ImageMessage {
   return place.message;
 }
 
-function noteEntry(map: ImagePlace, from: usize): void {
+function noteEntry(map: ImagePathNode, from: usize): void {
   readEntry(map.message, from);
   const value = placeOfKey(map, entryKey);
   map.message.value.message = value == null ? map.otherValues : value.message;
@@ -88,7 +88,7 @@ function noteEntry(map: ImagePlace, from: usize): void {
 }
 
 /** Fills the slots below a node that is set. */
-export function fillBelow(parent: ImagePlace): void {
+export function fillBelow(parent: ImagePathNode): void {
   let place = parent.child;
   while (place != null) {
     if (place.born < parent.born && place.whenUnset == HAS_DEFAULT) begin(place, 0);
@@ -98,7 +98,7 @@ export function fillBelow(parent: ImagePlace): void {
   }
 }
 
-function fill(place: ImagePlace): void {
+function fill(place: ImagePathNode): void {
   if (place.slot >= 0) {
     if (place.shape == SINGULAR) capture(place, place.last, place.slot);
     else putKind(place.slot, place.shape == MAP ? SLOT_OBJECT : SLOT_ARRAY);
@@ -109,7 +109,7 @@ function fill(place: ImagePlace): void {
 }
 
 /** Notes the bytes that are wanted by index from a `bytes` value. */
-function noteBytes(bytes: ImagePlace): void {
+function noteBytes(bytes: ImagePathNode): void {
   if (bytes.last == 0) return;
   const start = afterVarint(bytes.last);
   const length = lengthAt(bytes.last);

@@ -9,7 +9,7 @@
 import { READ_BUFFER_AT } from '../layout';
 import { BYTES, capture, elementEnd, MESSAGE, putSmall, STRING } from './protobuf-capture';
 import { gather, Group, GROUP_BYTES, nextOf, NO_GROUPS, PACKED, pushGroup } from './protobuf-chains';
-import { ImageField, MAP, ImagePlace, SINGULAR } from './protobuf-image';
+import { ImageField, MAP, ImagePathNode, SINGULAR } from './protobuf-image';
 import { entryKey, readEntry, valueFirst, valueLast } from './protobuf-maps';
 import { afterVarint, lengthAt } from './protobuf-wire';
 import { putKind, putMeaning, putRange, SLOT_ARRAY, SLOT_OBJECT, SLOT_STRING, SLOT_STRING_ESCAPED } from '../slots';
@@ -51,7 +51,7 @@ export function writeProtobufTape(place: usize, tapeTurn: f64, first: i32): i32 
 
 /** Like `writeProtobufTape`, but leaves all of the value to `writeProtobufTapePart`. */
 export function beginProtobufValue(place: usize, tapeTurn: f64): void {
-  const value = changetype<ImagePlace>(place);
+  const value = changetype<ImagePathNode>(place);
   turn = tapeTurn;
   top = pushGroup(NO_GROUPS, value, value.first, value.last, MEMBER);
 }

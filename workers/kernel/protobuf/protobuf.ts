@@ -20,7 +20,7 @@ import {
   isDeclared,
   ImageMessage,
   OP_MASK,
-  ImagePlace,
+  ImagePathNode,
   shortCode,
 } from './protobuf-image';
 import { isSoundPayload } from './protobuf-merged';
@@ -79,11 +79,11 @@ export function isClearlyProtobuf(start: usize, end: usize, schema: i32): bool {
   return walkFields(rootOf(schema), start, end) == NO_REASON && !hasDoubt;
 }
 
-function rootOf(schema: i32): ImagePlace {
-  return load<ImagePlace>(header().roots + ((<usize>schema) << 2));
+function rootOf(schema: i32): ImagePathNode {
+  return load<ImagePathNode>(header().roots + ((<usize>schema) << 2));
 }
 
-function walkFields(root: ImagePlace, start: usize, end: usize): i32 {
+function walkFields(root: ImagePathNode, start: usize, end: usize): i32 {
   if (<i32>(end - start) > header().payloadBytesMax) return TOO_LARGE;
   beginChains(start, end);
   begin(root, ROOT);
@@ -148,7 +148,7 @@ function run(root: ImageMessage, start: usize, end: usize): i32 {
         store<u32>(level, <u32>limit, 4);
         store<u32>(level, seen | field.requiredBit, 8);
         level += LEVEL_BYTES;
-        message = (code & IS_WANTED) == 0 ? field.message : noteMessage(changetype<ImagePlace>(field), from);
+        message = (code & IS_WANTED) == 0 ? field.message : noteMessage(changetype<ImagePathNode>(field), from);
         seen = 0;
         limit = past;
         continue;
@@ -156,7 +156,7 @@ function run(root: ImageMessage, start: usize, end: usize): i32 {
         const field = fieldOf(code);
         if (!isPacked(field.op, p, past)) return MALFORMED;
         if (!areValid(field.op, p, past)) hasDoubt = true;
-        if ((code & IS_WANTED) != 0) notePacked(changetype<ImagePlace>(field), from, past);
+        if ((code & IS_WANTED) != 0) notePacked(changetype<ImagePathNode>(field), from, past);
         p = past;
         continue;
       }
@@ -182,7 +182,7 @@ function run(root: ImageMessage, start: usize, end: usize): i32 {
     if ((code & (IS_WANTED | IS_REQUIRED)) != 0) {
       const field = fieldOf(code);
       seen |= field.requiredBit;
-      if ((code & IS_WANTED) != 0) noteScalar(changetype<ImagePlace>(field), from);
+      if ((code & IS_WANTED) != 0) noteScalar(changetype<ImagePathNode>(field), from);
     }
   }
   return MALFORMED;

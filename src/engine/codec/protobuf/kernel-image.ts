@@ -27,7 +27,7 @@ export interface ProtobufImage {
   readonly bytes: Uint8Array;
   /** The names of fields, to which tape cells refer. */
   readonly names: NameTable;
-  /** For each schema and slot (the extracted value of one path), the address of the path's `ImagePlace` node. */
+  /** For each schema and slot (the extracted value of one path), the address of the path's `ImagePathNode` node. */
   readonly places: readonly (readonly number[])[];
   /** For each schema, the duplicate paths. The kernel fills only the slot `filled`, which is then copied to `slot`. */
   readonly twins: readonly (readonly { readonly slot: number; readonly filled: number }[])[];

@@ -1,6 +1,6 @@
 /**
  * Resolves the paths that filters read ("wanted" paths) against one schema, and writes them into the lookup tables of
- * the WebAssembly kernel (the "image"). Each step of a path becomes an `ImagePlace` node, and each map key a
+ * the WebAssembly kernel (the "image"). Each step of a path becomes an `ImagePathNode` node, and each map key a
  * `WantedKey` (`workers/kernel/protobuf/protobuf-image.ts`). A path that the schema lacks gets no node, so its slot,
  * which would receive the value, stays missing.
  *

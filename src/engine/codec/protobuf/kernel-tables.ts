@@ -40,7 +40,7 @@ export interface FieldRecord {
   readonly meaning: number;
 }
 
-/** Replaces a field's shared `ImageField` in one table. If `isWanted`, a filter reads it, and it is an `ImagePlace`. */
+/** Replaces a field's shared `ImageField` in one table. If `isWanted`, a filter reads it, and it is an `ImagePathNode`. */
 export interface FieldOverride {
   readonly address: number;
   readonly isWanted: boolean;

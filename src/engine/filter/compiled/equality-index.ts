@@ -95,7 +95,7 @@ export class EqualityIndex {
     }
     this.groupsOf = builder.groupsOf;
     this.maySkipRejected = this.root.filters.length === 0;
-    this.testsHeadersOnly = this.root.asksHeadersOnly;
+    this.testsHeadersOnly = this.root.testsHeadersOnly;
   }
 
   /** Activates or deactivates a filter. All filters start inactive. */
@@ -162,8 +162,7 @@ export class EqualityIndex {
     const found = branch.table.find(bytes, slots, base + branch.slot, this.record.headerTexts.walker);
     if (found === ABSENT) return true;
     if (found === UNKNOWN_VALUE) return false;
-    const { filters, asksHeadersOnly: testsHeadersOnly } =
-      found === UNDECIDED ? branch.undecidedFor(slots, base) : branch.nodes[found]!;
+    const { filters, testsHeadersOnly } = found === UNDECIDED ? branch.undecidedFor(slots, base) : branch.nodes[found]!;
     if (!testsHeadersOnly || filters.length > (found === UNDECIDED ? 0 : FILTERS_AHEAD_MAX)) return false;
     slots.base = base;
     for (let at = 0; at < filters.length; at++) {

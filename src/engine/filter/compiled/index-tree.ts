@@ -48,7 +48,7 @@ export class IndexNode {
   gates: readonly Gate[] = NONE;
   private gatesByKey: Map<string, Gate> | undefined;
 
-  get asksHeadersOnly(): boolean {
+  get testsHeadersOnly(): boolean {
     return this.sure.length === 0 && this.guarded.length === 0 && this.gates.length === 0;
   }
 

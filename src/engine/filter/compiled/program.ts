@@ -223,7 +223,7 @@ export function compileProgram<Schema extends FamilySchema>(
     source.from === 'header'
       ? tapeTests.headerReader(filter, ...findSlot(filter, source))
       : tapeTests.typedReader(filter, source);
-  const parts = { record, placeOf: findSlot, typedOf, payloadOf, keyOf, tapeTests, deps };
+  const parts = { record, slotFor: findSlot, typedOf, payloadOf, keyOf, tapeTests, deps };
   const compileFilter = (filter: LoweredFilter): RunnableFilter => {
     const leafTest = (leaf: Leaf): Test => compileLeaf(filter, leaf, parts);
     const compile = (node: Predicate) => compileNode(node, leafTest);

@@ -94,8 +94,8 @@ export class Hiding {
   /** Returns undefined if the filter has no field lists. Call `check` first. */
   rewriterOf(filter: FilterTextSpec, lowered: LoweredFilter, finder: SeenSchemas): RecordRewriter | undefined {
     if (!hidesFields(filter)) return undefined;
-    const { ofViews, forPreviews: ofTrials } = this.secrets;
-    const hasher = new Hasher(filter.isOfView === true && hashes(filter) ? ofViews! : ofTrials, filter.hashContext);
+    const { ofViews, forPreviews } = this.secrets;
+    const hasher = new Hasher(filter.isOfView === true && hashes(filter) ? ofViews! : forPreviews, filter.hashContext);
     return new RecordRewriter({
       rules: this.listsOf(filter).rules,
       filter: lowered,

@@ -6,7 +6,7 @@ export interface SubjectSchemas {
   /** The latest version. */
   readonly schema?: RegistrySchema | undefined;
   /** The subject's other versions, newest first, and whether still older ones were left out. */
-  readonly earlier?: { readonly schemas: readonly RegistrySchema[]; readonly isCut: boolean };
+  readonly earlier?: { readonly schemas: readonly RegistrySchema[]; readonly isTruncated: boolean };
   /** Why some or all versions couldn't be fetched. */
   readonly failure?: string;
 }

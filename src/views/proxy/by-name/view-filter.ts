@@ -95,7 +95,7 @@ export class ViewFilter implements MatchFinder, FateFinder {
   async fateOf(stored: LogChunk, partition: number, offset: number, signal: AbortSignal): Promise<RecordFate> {
     const output = new ViewBatches(stored, offset);
     const topicSchemas = this.#deps.fetched?.metIn(this.#base);
-    const terms = { skips: [], room: BROKER_CHUNK_BYTES, isFirst: true, lastOffset: offset };
+    const terms = { skips: [], ownerBytesMax: BROKER_CHUNK_BYTES, isFirst: true, lastOffset: offset };
     while (output.wantsMore && output.unjudged.next <= offset)
       await this.#pass(output, partition, terms, topicSchemas, signal);
     const isPassed = output.unjudged.next > offset;

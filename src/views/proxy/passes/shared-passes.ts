@@ -94,7 +94,7 @@ export class SharedPasses {
       spec: program.spec,
       filters: numbers,
       owner,
-      sharersRoom: this.room,
+      sharersBytesMax: this.room,
       answers: run.met?.answers,
       topic,
       partition,

@@ -39,7 +39,7 @@ export function mayMislead({ error }: { readonly error: number }): boolean {
 export type FindsLostViews = Pick<LostViews, keyof LostViews>;
 
 export interface LostViewOptions {
-  readonly cluster: Pick<Cluster, 'send' | 'settled'>;
+  readonly cluster: Pick<Cluster, 'send' | 'withRetries'>;
   readonly stopped: AbortSignal;
   readonly clock: Clock;
   /** Called each time that a reader is held back. */

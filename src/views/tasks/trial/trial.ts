@@ -332,7 +332,7 @@ function nothingFound(paths: readonly RecordPath[], { latest, ofKeys }: TrialTas
     ofRejected: noEffects(),
     unhashable: new Set(),
     namesakes: new Map(),
-    versions: { ...noVersions(), isCut: [latest, ofKeys].some(({ earlier }) => earlier?.isCut) },
+    versions: { ...noVersions(), isCut: [latest, ofKeys].some(({ earlier }) => earlier?.isTruncated) },
     events: new Set(),
     feed: emptyFeedSample(),
     columns: { tables: new Map(), defaults: new Set(), infiniteDates: new Set() },

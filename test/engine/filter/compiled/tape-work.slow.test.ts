@@ -102,11 +102,11 @@ describe('the work for one record', () => {
   });
 
   it('tells the tape how large the payload is, so that it keeps a cell for each byte', () => {
-    const makeRoom = vi.spyOn(ValueTape.prototype, 'makeRoom');
+    const clearIfFull = vi.spyOn(ValueTape.prototype, 'clearIfFull');
     const writeTape = vi.spyOn(Adapter.prototype, 'writeTape');
     const filters = ['a', 'b', 'a', 'b'].map((key) => ['iii', { [`input.${key}`]: { $any: { $eq: 2 } } }] as const);
     expect(verdictsOn('{"a":[0,1],"b":[1,2]}', filters)).toEqual(['rejected', 'selected', 'rejected', 'selected']);
-    expect(makeRoom.mock.calls).toEqual([[21], [21]]);
+    expect(clearIfFull.mock.calls).toEqual([[21], [21]]);
     expect(writeTape).toHaveBeenCalledTimes(2);
   });
 
