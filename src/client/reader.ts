@@ -504,7 +504,7 @@ export class GroupReader implements AsyncIterable<WinnowRecord> {
         if (trouble !== undefined) throw trouble;
         return undefined;
       }
-      const wakeAtMs = ready.reduce((first, { pausedUntilMs: restsUntilMs }) => Math.min(first, restsUntilMs), endAtMs);
+      const wakeAtMs = ready.reduce((first, { pausedUntilMs }) => Math.min(first, pausedUntilMs), endAtMs);
       if (wakeAtMs <= nowMs || this.unread.some((unread) => this.mayHandOut(unread)) || ending?.aborted) continue;
       this.waking = new AbortController();
       await timer.sleep(wakeAtMs - nowMs, this.waking.signal);

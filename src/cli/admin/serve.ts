@@ -55,7 +55,7 @@ async function serve(options: ConfigArguments): Promise<void> {
   // Register the SIGUSR2 handler first, because the signal kills a process that has no handler.
   const startRenewing = queueRenewals();
   // Loaded here, so that the other commands do not pay for the network and the router.
-  const [{ stackWithoutMessage: faultPlace, openLog }, { configFrom }, { startService }, { default: closeWithGrace }] =
+  const [{ stackWithoutMessage, openLog }, { configFrom }, { startService }, { default: closeWithGrace }] =
     await Promise.all([
       import('../../server/http/log.js'),
       import('../../config/load.js'),
@@ -80,7 +80,7 @@ async function serve(options: ConfigArguments): Promise<void> {
   process.stderr.on('error', () => undefined);
   process.stdout
     .removeAllListeners('error')
-    .on('error', (fault) => log.error({ fault: faultPlace(fault) }, 'standard output is lost'));
+    .on('error', (fault) => log.error({ fault: stackWithoutMessage(fault) }, 'standard output is lost'));
   try {
     const service = await startService(config, { log, given });
     startRenewing(async () => {
@@ -89,7 +89,7 @@ async function serve(options: ConfigArguments): Promise<void> {
     });
     const delay = Math.max(config.http.drain_time, config.kafka?.handover_time ?? 0) + SHUTDOWN_GRACE_MS;
     closeWithGrace({ delay, logger: false, skip: [RENEW_SIGNAL] }, async ({ err, signal }) => {
-      if (err !== undefined) log.error({ fault: faultPlace(err) }, 'fatal fault');
+      if (err !== undefined) log.error({ fault: stackWithoutMessage(err) }, 'fatal fault');
       else log.info({ signal }, 'shutting down');
       if (signal === 'SIGTERM') await service.handOver();
       // `delay` includes time for the handover. If that ended early, still allow only the grace period from here.

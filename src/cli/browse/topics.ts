@@ -54,14 +54,14 @@ async function runTopics(given: string | undefined, options: TopicsArguments, wi
   const { internal = false, json = false } = options;
   const table = new (await import('./topic-table.js')).TopicTable(json);
   if (winnow) return (await import('../remote/topics.js')).listRemoteTopics(winnow, given, internal, table);
-  const { parseBrokerArgument: brokerOf, refuseNoTopic } = await import('../input/broker-argument.js');
+  const { parseBrokerArgument, refuseNoTopic } = await import('../input/broker-argument.js');
   const clusters = (await import('../input/named-clusters.js')).namedClusters(options);
   const [source] = inputsOf(given === undefined ? [] : [given], options);
   if (source === undefined) {
     const examples = clusters.names.join(', ') || 'kafka://HOST:PORT';
     refuse('invalid_request', `Name a source, such as ${examples}, or a service with --address URL.`);
   }
-  const broker = brokerOf(source, options);
+  const broker = parseBrokerArgument(source, options);
   if (broker === undefined && statSync(source, { throwIfNoEntry: false })?.isDirectory() !== true) {
     if (/\.(properties|conf)$/.test(source))
       refuse('not_found', `${source} is no folder. For a client's file, give --command-config before it.`);

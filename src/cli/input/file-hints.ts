@@ -40,9 +40,9 @@ export async function rethrowWithHints(thrown: unknown, file: string, options: S
 
 /** Returns a note if a Kafka file has transactional records at the offsets `[from, end)`. Reads only batch headers. */
 export async function transactionNotes(file: string, from: number, end: number): Promise<string[]> {
-  const { withBatchWalk: walking } = await import('../../engine/source/files/kafka/batch-walk.js');
+  const { withBatchWalk } = await import('../../engine/source/files/kafka/batch-walk.js');
   const folder = { open: () => openFile(file), refuseGone: () => refuse('not_found', `${file} was deleted.`) };
-  return walking({ folder, segments: [{ baseOffset: 0 }] }, { segment: 0, position: 0 }, (walk) => {
+  return withBatchWalk({ folder, segments: [{ baseOffset: 0 }] }, { segment: 0, position: 0 }, (walk) => {
     while (walk.step() && walk.firstOffset < end) {
       if (walk.isTransactional && !walk.isControl && walk.lastOffset >= from) return [TRANSACTIONS_NOTE];
     }

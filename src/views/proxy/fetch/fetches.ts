@@ -298,11 +298,11 @@ export class Fetches {
       sources?.read?.end();
       watch.end(served, rejectedRanges);
     }
-    const { read, clientPartitions: others, hasUnserved } = sources;
+    const { read, clientPartitions, hasUnserved } = sources;
     const { waitMs, reply } = gathered;
     if (read?.isOutdated === true && tries < TRIES_MAX && !hasRecordsOrNotice(served, reply)) return undefined;
     const errors = this.#reportClosed(call, before, after);
-    const hasAsked = read !== undefined || others.length > 0 || hasUnserved;
+    const hasAsked = read !== undefined || clientPartitions.length > 0 || hasUnserved;
     if (
       !hasAsked &&
       names.length > 0 &&
@@ -333,7 +333,7 @@ export class Fetches {
     for (const route of gates.values())
       if (route.is === 'open' && this.#usesViewLogs(call, route)) sharedViews.add(viewOf(route)!.name);
     const shared: ViewPartition[] = [];
-    const others: ClientPartition[] = [];
+    const clientPartitions: ClientPartition[] = [];
     let hasUnserved = false;
     for (const { key, asked, sent } of partitions) {
       const route = gates.get(asked.topic)!;
@@ -344,7 +344,7 @@ export class Fetches {
       else {
         const { index, leaderEpoch, offset, lastFetchedEpoch, logStart, bytesMax, tags = [] } = sent;
         const topic = route.source;
-        others.push({
+        clientPartitions.push({
           key,
           asked,
           sent: { topic, index, leaderEpoch, offset, lastFetchedEpoch, logStart, bytesMax, tags },
@@ -354,7 +354,7 @@ export class Fetches {
     }
     const compression = compressionFor(call, this.#options.settings);
     const read = shared.length === 0 ? undefined : this.#viewLogs!.open(call, request, shared, compression);
-    return { clientPartitions: others, read, sharedViews, hasUnserved };
+    return { clientPartitions, read, sharedViews, hasUnserved };
   }
 
   /** True if view logs serve this route. Warns if they can't and the view is private, since it has no other source. */

@@ -75,7 +75,7 @@ export function columnNoter(
   const { conditions } = splitConditions(root, asTable === 'debezium');
   const event = eventPathsOf(root)[0]!;
   const tested = conditions.flatMap(({ columns }) => columns);
-  const askedAbsent = conditions.flatMap(({ test, presenceTested: asked }) => (test.node === 'not' ? asked : []));
+  const askedAbsent = conditions.flatMap(({ test, presenceTested }) => (test.node === 'not' ? presenceTested : []));
   const ordered = conditions.flatMap(orderedColumns);
   return ({ tables, defaults, infiniteDates }, { record, datum, judged, inDoubt, unguarded }) => {
     if (datum?.decoded.ok !== true) return;

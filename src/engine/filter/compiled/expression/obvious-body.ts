@@ -136,9 +136,9 @@ function kindOf(value: ContainedValue): number {
   }
 }
 
-function writeText({ arena: room }: TermRun, text: string): [start: number, end: number] {
+function writeText({ arena }: TermRun, text: string): [start: number, end: number] {
   const bytes = Buffer.from(text);
-  const start = room.take(bytes.length);
-  room.bytes.set(bytes, start);
-  return [start, room.used];
+  const start = arena.take(bytes.length);
+  arena.bytes.set(bytes, start);
+  return [start, arena.used];
 }
