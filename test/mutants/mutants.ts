@@ -89,7 +89,7 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'decimals are compared exactly',
       file: 'src/engine/filter/compiled/leaf-tests.ts',
-      from: 'if (this.double === nearest) return this.nearestOrder[place] as Order;',
+      from: 'if (this.double === nearest) return this.nearestOrder[literalIndex] as Order;',
       to: 'if (this.double === nearest) return 0;',
     },
     {
@@ -277,7 +277,7 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'an Any may hide any text',
       file: 'src/engine/codec/hidden-texts.ts',
-      from: 'mayMeetAny(schema.root, reads)',
+      from: 'mayNeedUnpacking(schema.root, reads)',
       to: 'false',
     },
     {
@@ -331,7 +331,7 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'which faults count does not depend on the prefilter',
       file: 'src/engine/filter/compiled/prefilter/program-prefilters.ts',
-      from: 'return this.probesOf(filter)?.excuses(fault) === true;',
+      from: 'return this.probesOf(filter)?.mayIgnoreFault(fault) === true;',
       to: 'return false;',
     },
     {

@@ -73,7 +73,7 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: '`undo` takes only the same lists if the check has failed',
       file: 'src/api/view-undo.ts',
-      from: "isUntold ? ['unknown'] : []",
+      from: "isInconclusive ? ['unknown'] : []",
       to: '[]',
     },
   ],

@@ -45,8 +45,7 @@ import { FIRST_REQUEST, LAST_REPLIES, TransferWatch } from './transfer-watch.js'
 import { reset } from './transport.js';
 import { Upstream } from './upstream.js';
 
-/** A reply's body. */
-type Parts = readonly Uint8Array[];
+type ReplyParts = readonly Uint8Array[];
 
 export class Relay {
   private readonly context: RelayContext;
@@ -248,7 +247,7 @@ export class Relay {
     }
   }
 
-  private async sendReply(request: Request, parts: Parts): Promise<void> {
+  private async sendReply(request: Request, parts: ReplyParts): Promise<void> {
     const isFiltered = this.room !== undefined;
     await this.writeToClient([replyHeader(request), ...parts]);
     if (isFiltered) parts.forEach(discard);
@@ -256,7 +255,7 @@ export class Relay {
     this.hasFetched ||= request.name === 'Fetch';
   }
 
-  private sendInOrder(request: Request, overlap: Overlap, reply: () => Promise<Parts>): undefined {
+  private sendInOrder(request: Request, overlap: Overlap, reply: () => Promise<ReplyParts>): undefined {
     this.pipeline.add(overlap, async () => {
       try {
         this.disconnected.signal.throwIfAborted();
@@ -295,7 +294,7 @@ export class Relay {
   }
 
   /** Returns undefined if the request has no reply, or has gone into the pipeline. */
-  private async dispatch(request: Request, message: PooledBuffer, overlap?: Overlap): Promise<Parts | undefined> {
+  private async dispatch(request: Request, message: PooledBuffer, overlap?: Overlap): Promise<ReplyParts | undefined> {
     const { name } = request;
     if (request.isTooNew) return askOlderVersion();
     const saslRefusal = this.upstream.login && refuseSasl(request);
@@ -330,7 +329,7 @@ export class Relay {
     body: Uint8Array,
     message: PooledBuffer,
     overlap?: Overlap,
-  ): Promise<Parts | undefined> {
+  ): Promise<ReplyParts | undefined> {
     const { paced, refuse, before, keepsBody } = HANDLING[request.name];
     if (paced !== undefined) {
       await this.rateLimit('offsets', paced(request));
@@ -364,7 +363,7 @@ export class Relay {
     return this.adaptReply(call, refused === undefined ? reply : Buffer.from(refused.complete(reply)));
   }
 
-  private async adaptReply(call: HandledCall, reply: Buffer): Promise<Parts> {
+  private async adaptReply(call: HandledCall, reply: Buffer): Promise<ReplyParts> {
     const { request } = call;
     for (const step of HANDLING[request.name].after ?? []) {
       const changed = await step(call, reply);
@@ -419,7 +418,7 @@ export class Relay {
     });
   }
 
-  private fetch(kind: 'Fetch' | 'ShareFetch', { version, body }: Request): Promise<Parts> {
+  private fetch(kind: 'Fetch' | 'ShareFetch', { version, body }: Request): Promise<ReplyParts> {
     this.isOnlyReplyLeft = kind === 'Fetch';
     this.endIfAbandoned();
     if (this.fetchCall?.kind !== kind || this.fetchCall.version !== version)
@@ -471,7 +470,7 @@ export class Relay {
    * Relays a SaslAuthenticate, and notes for private views when the session expires. The broker expires it even if the
    * client's version has no field for the lifetime, so such a request is sent in the next version, with the same body.
    */
-  private async authenticate(request: Request): Promise<Parts> {
+  private async authenticate(request: Request): Promise<ReplyParts> {
     const isTooOld = request.version < SASL_LIFE_FROM;
     const sent = isTooOld ? requestAfter(request, request.name, SASL_LIFE_FROM, request.body) : request;
     const sentAtMs = this.context.clock.nowMs();

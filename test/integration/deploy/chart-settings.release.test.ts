@@ -76,7 +76,8 @@ async function expectSameInPod(host: Host, text: string): Promise<Variables> {
   for (const [section, values] of written.sections) {
     for (const key of values.keys()) {
       const name = `${section}.${key}`;
-      const wanted = valueOf(written, section, key);
+      // The pod gets its port in a variable, and so as text.
+      const wanted = name === 'http.port' ? String(valueOf(written, section, key)) : valueOf(written, section, key);
       if (name === 'auth.keys' && wanted.length === 0) continue;
       expect(valueOf(inPod, section, key), name).toEqual(
         name === 'kafka.listen' ? wanted.replace(/.*:/, `${hostOf(text).replace('::', '[::]')}:`) : wanted,

@@ -81,7 +81,7 @@ async function check(scene: Scene) {
       filters: { revisions: async () => [{ enabled: true, filter_text: 'b' }] },
     },
     connection: {
-      askAgain: async () => ({
+      sendWithRetries: async () => ({
         groups: [],
         unknown_readers: waiting.map((client_id) => ({ client_id, topic: 't' })),
         lost_view_readers: lost.map((topic) => ({ client_id: 'c', topic })),
