@@ -15,15 +15,12 @@ export interface Block {
 
 const BLOCK = /^```(\w*)(?: file=(\S+))?(?: source=(\S+))?\n([\s\S]*?)^```$/gm;
 
-/** The pages whose examples run. The contract is left out, because its blocks are grammars and fragments. */
-export const GUIDES: readonly string[] = [
-  'README.md',
-  'bench/README.md',
-  ...pagesIn('docs').filter((page) => !page.startsWith('docs/contract/')),
-];
+/** The pages whose examples run. */
+export const GUIDES: readonly string[] = ['README.md', 'bench/README.md', ...pagesIn('docs')];
+export const CONTRACTS: readonly string[] = pagesIn('docs/contract');
 /** The pages that a forge shows to contributors. */
 export const FORGE_PAGES: readonly string[] = pagesIn('.github');
-export const PAGES: readonly string[] = [...GUIDES, ...FORGE_PAGES, 'CHANGELOG.md', ...pagesIn('docs/contract')];
+export const PAGES: readonly string[] = [...GUIDES, ...FORGE_PAGES, 'CHANGELOG.md'];
 
 function pagesIn(folder: string): string[] {
   return readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })

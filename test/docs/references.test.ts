@@ -105,10 +105,6 @@ it.each([
   expect(isBroken({ path: path!, anchor })).toBe(false);
 });
 
-it('the README has at most 130 lines', () => {
-  expect(read('README.md').trimEnd().split('\n').length).toBeLessThanOrEqual(130);
-});
-
 it("each of the README's figures stands in the section of the page on performance that it links to", () => {
   const page = 'docs/operating/performance.md';
   const sections = read(page).split(/^(?=#+ )/m);

@@ -2,8 +2,8 @@
  * Runs the shell blocks of each page against the built program, and compares the output with what the page shows.
  * The conventions are in docs/internals/tests.md "Examples in the documentation".
  *
- * Commands run as written, except that addresses and folders are replaced with the test's own. CI runs the README,
- * and the release suite all pages.
+ * Commands run as written, except that addresses and folders are replaced with the test's own. CI runs the README
+ * and the contracts, and the release suite all pages.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,7 +19,7 @@ import { writeKafkaTools } from '../../support/kafka/kafka-broker-tools.js';
 import { freePorts } from '../../support/free-ports.js';
 import { startKafkaBroker } from '../../support/kafka/kafka-broker.js';
 import { RECORDED_RECORDS, startRecordedRegistry, writeTopic } from '../../support/kafka/recorded-topics.js';
-import { blocksOf, GUIDES, isNpmBlock, read, ROOT } from '../../docs/pages.js';
+import { blocksOf, CONTRACTS, GUIDES, isNpmBlock, read, ROOT } from '../../docs/pages.js';
 import { Terminal } from './terminal.js';
 
 interface Step {
@@ -152,7 +152,7 @@ function numberHashes(text: string): string {
   return text.replace(HASH, (hash) => `hash-${hashes.indexOf(hash)}`);
 }
 
-const PAGES = testSize === 'quick' ? ['README.md'] : GUIDES.filter((page) => stepsOf(page).length > 0);
+const PAGES = (testSize === 'quick' ? ['README.md', ...CONTRACTS] : GUIDES).filter((page) => stepsOf(page).length > 0);
 
 // Each of Kafka's commands starts Java, which takes seconds.
 it.each(PAGES)('the commands in %s work as shown', { timeout: 300_000 }, async (page) => {
