@@ -36,6 +36,7 @@ export async function showHistory({ view }: { readonly view: View }): Promise<[r
     ];
   });
   const removed = first > 1 ? ` The changes before ${first} are no longer kept.` : '';
+  // Schema drift: a producer renamed or removed a field that the view tests or hides.
   const drifts = past_drifts.flatMap(({ detail }) => [...memberLines([['past drift', detail]]), '']);
   return [history, [...drifts, ...lines, `Offsets are PARTITION:OFFSET, from just before each change.${removed}`]];
 }
@@ -83,6 +84,7 @@ function snapshotMembers({ snapshot, inferred, kind }: HistoryEntry): PrintedMem
   ];
 }
 
+/** `floors` are the partitions in which the group has no commit, so the offset is the one at which it began to read. */
 function offsetsText(offsets: OffsetSnapshot['end_offsets'], floors: readonly number[] = []): string {
   const known = [...offsets.entries()].filter(([, offset]) => offset !== null);
   const texts = known

@@ -1,6 +1,7 @@
 /**
  * Stores validated CBOR items in *slots*, which hold the values that a filter reads (docs/contract/codecs.md §2).
  * Integers are exact to 64 bits, all floats become doubles, and byte strings become arrays.
+ * An array or map that a filter reads whole goes onto the *tape*, a flat list with one cell for each value in it.
  */
 import { argumentAt, ARRAY, BYTES, contentAt, MAP, NEGATIVE, SIMPLE, TEXT } from './cbor-heads';
 import { firstIndexOf, indexOf, isTyped, NO_NODE, nextIndexOf, slotOf } from './cbor-tree';

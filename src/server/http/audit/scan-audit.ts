@@ -13,7 +13,8 @@ export class ScanAudit {
   #filters: readonly Pick<Subject, 'group' | 'filter_digest'>[];
   /**
    * True if all filters share one audit line. A request may have a thousand filters and as many files, and must not
-   * become a million lines. Nor does a sparse scan of records that the caller sent need a line for each filter.
+   * become a million lines. A *sparse* scan, whose reply lists only the filters that matched, also gets one line if the
+   * caller sent the records itself.
    */
   readonly #sharesOneLine: boolean;
 
