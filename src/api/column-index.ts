@@ -1,4 +1,4 @@
-/** The requests and replies of `/v1/index`, which manages columns (docs/operating/performance.md "Columns"). */
+/** The requests and replies of `/v1/index`, which manages columns (docs/operating/columns.md). */
 import * as Type from 'typebox';
 import { STORE_PATH_BYTES_MAX } from '../core/limits/limits.js';
 import { CLOSED, Uint53, words } from './primitives.js';

@@ -437,7 +437,7 @@ export const SETTINGS = {
   },
   columns: {
     enabled: flag(true, {
-      doc: 'Keeps [columns](operating/performance.md#columns) of sealed segments, so that later scans skip most records.',
+      doc: 'Keeps [columns](operating/columns.md) of sealed segments, so that later scans skip most records.',
     }),
     memory_max: size('64 MiB', {
       min: '16 KiB',

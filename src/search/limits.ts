@@ -73,7 +73,7 @@ export const ROOMS_PER_SEARCH = 8;
 
 /**
  * The memory that all searches of the process share. Two thirds of it give one search its full room.
- * docs/operating/performance.md has the whole sum.
+ * docs/operating/sizing.md has the whole sum.
  */
 export const SEARCHES_BYTES_MAX = 192 * MIB;
 

@@ -67,7 +67,7 @@ haproxy:
     requests: { cpu: 250m, memory: 256Mi }
 
 # A pod starts one worker for each CPU that it requests, rounded up, unless you set `settings.pool.workers`.
-# docs/operating/performance.md says what takes memory.
+# docs/operating/sizing.md says what takes memory.
 resources:
   requests: { cpu: 2, memory: 1Gi }
   limits: { memory: 1Gi }

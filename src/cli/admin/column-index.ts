@@ -1,5 +1,5 @@
 /**
- * `winnow index` shows, builds and deletes the columns of a running service (docs/operating/performance.md "Columns").
+ * `winnow index` shows, builds and deletes the columns of a running service (docs/operating/columns.md).
  *
  * `build` exits with 1 if it built nothing, or stopped at the size limit.
  */

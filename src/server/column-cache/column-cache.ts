@@ -1,6 +1,6 @@
 /**
  * The column cache: blocks of extracted field values, which let a scan skip parsing the records. It is managed on the
- * main thread (docs/operating/performance.md "Columns").
+ * main thread (docs/operating/columns.md).
  *
  * Invariants:
  * - No result depends on it. A block that is missing, late or lost only means that the records are read.

@@ -1,6 +1,6 @@
 /**
  * Connects the column cache to the service: it observes the slices (worker tasks) of scans to queue background builds,
- * and implements `/v1/index` (docs/operating/performance.md "Columns").
+ * and implements `/v1/index` (docs/operating/columns.md).
  */
 import type { ColumnReport } from '../../engine/scan/columns/exchange.js';
 import { Refusal, refuse } from '../../core/error-codes.js';

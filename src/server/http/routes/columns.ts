@@ -1,4 +1,4 @@
-/** The routes that show, build and delete the column cache (docs/operating/performance.md "Columns"). */
+/** The routes that show, build and delete the column cache (docs/operating/columns.md). */
 import {
   IndexBuildRequestSchema,
   IndexBuiltSchema,
