@@ -23,7 +23,8 @@ function filesBelow(folder: string): string[] {
     .sort();
 }
 
-const IMPORT = /(?:^|\n)\s*(?:import|export)\s(?:[^'"`;]*?\sfrom\s)?\s*['"]([^'"]+)['"]|\bimport\(\s*['"]([^'"]+)['"]/g;
+const IMPORT =
+  /(?:^|\n)\s*(?:import|export)\s(?:(?:\/\/.*\n|[^'"`;/]|\/(?!\/))*?\sfrom\s)?\s*['"]([^'"]+)['"]|\bimport\(\s*(?:\/\*.*?\*\/\s*)?['"`]([^'"`$]+)['"`]/g;
 
 function load(path: string): SourceFile {
   const text = readFileSync(join(ROOT, path), 'utf8');

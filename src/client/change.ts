@@ -77,11 +77,11 @@ export async function change<R extends Result>(
   });
   const { result, catalog_position: position, warnings } = outcome;
   if (result !== undefined && 'identity' in result) {
-    const { filterCatalogPositions } = connection;
+    const { minCatalogPositions } = connection;
     const group = pathNamed(result, result.group);
     if (result.binding !== undefined)
-      filterCatalogPositions.set(group, Math.max(filterCatalogPositions.get(group) ?? 0, position));
-    else if (ask.method === 'DELETE') filterCatalogPositions.delete(group);
+      minCatalogPositions.set(group, Math.max(minCatalogPositions.get(group) ?? 0, position));
+    else if (ask.method === 'DELETE') minCatalogPositions.delete(group);
   }
   for (const warning of warnings ?? []) connection.noteWarning(warning);
   return (warnings === undefined ? result : { ...result, warnings }) as Warned<R>;

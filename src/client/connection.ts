@@ -90,7 +90,7 @@ export class Connection {
    * Maps a group's URL path to the catalog position at which this client last saw the group with a filter. Reads send
    * it as `min_catalog_position`, so they fail instead of running unfiltered if a restore has lost the filter.
    */
-  readonly filterCatalogPositions = new Map<string, number>();
+  readonly minCatalogPositions = new Map<string, number>();
   private readonly base: string;
   /** The service's address for error messages, without any password. */
   private readonly origin: string;
@@ -228,7 +228,7 @@ export class Connection {
     const token = typeof given === 'function' ? await tokenFrom(given, timer, this.silenceMs, signal) : given;
     const credentials = token === undefined ? {} : { authorization: authorizationOf(token) };
     signal?.throwIfAborted();
-    const abortRequest = new AbortController();
+    const abortController = new AbortController();
     const silence = (over: AbortSignal): Promise<void> => this.silence(silenceMs, over);
     const exchange = new Exchange({
       name: `${method} ${path} at ${this.origin}`,
@@ -236,7 +236,7 @@ export class Connection {
       patience,
       tlsAdvice,
       silence,
-      abortRequest,
+      abortController,
       signal,
     });
     if (typeof given === 'function')
@@ -254,7 +254,7 @@ export class Connection {
             ...headers,
           },
           ...(body === undefined ? {} : { body: wireText(body) }),
-          signal: abortRequest.signal,
+          signal: abortController.signal,
           // A redirect could send the key to another host.
           redirect: 'error',
         }),
@@ -310,7 +310,7 @@ interface ExchangeParts {
   readonly tlsAdvice: TlsAdvice | undefined;
   /** Resolves when one step has taken too long, or once `over` aborts. */
   readonly silence: (over: AbortSignal) => Promise<void>;
-  readonly abortRequest: AbortController;
+  readonly abortController: AbortController;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -320,7 +320,7 @@ export class Exchange {
   /** True if the token function now returns a different token than this request sent. */
   hasNewToken = async (): Promise<boolean> => false;
   private readonly parts: ExchangeParts;
-  private readonly stop = (): void => this.parts.abortRequest.abort();
+  private readonly stop = (): void => this.parts.abortController.abort();
 
   constructor(parts: ExchangeParts) {
     this.parts = parts;
@@ -329,14 +329,14 @@ export class Exchange {
 
   /** Waits for one step of the exchange, and aborts it if the service is silent. A failure becomes a `ConnectionError`. */
   async wait<T>(part: Promise<T>): Promise<T> {
-    const { name, timer, patience, tlsAdvice, silence, abortRequest, signal } = this.parts;
+    const { name, timer, patience, tlsAdvice, silence, abortController, signal } = this.parts;
     const over = new AbortController();
     const startedAtMs = timer.nowMs();
     let isSilent = false;
     void silence(over.signal).then(() => {
       if (over.signal.aborted) return;
       isSilent = true;
-      abortRequest.abort();
+      abortController.abort();
     });
     try {
       return await part;
@@ -358,7 +358,7 @@ export class Exchange {
   /** Releases the connection and cancels any unread part of the reply. */
   end(): void {
     this.parts.signal?.removeEventListener('abort', this.stop);
-    this.parts.abortRequest.abort(OVER);
+    this.parts.abortController.abort(OVER);
   }
 }
 

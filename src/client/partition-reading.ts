@@ -295,7 +295,7 @@ export class PartitionReading {
       max_examined: maxExamined,
       max_reply_bytes: maxReplyBytes,
       large_records: largeRecords,
-      min_catalog_position: this.connection.filterCatalogPositions.get(pathNamed(this.group, group)),
+      min_catalog_position: this.connection.minCatalogPositions.get(pathNamed(this.group, group)),
       ...more,
     };
     return asPolicyChange(this.connection.ask<Page>({ method: 'POST', path: '/v1/scan', body, signal }));

@@ -93,7 +93,7 @@ export function contextOf(incarnation: bigint): Buffer {
   return context;
 }
 
-/** Throws a retryable error for a NOT_NOW status. Unlike other errors, it leaves the connection open. */
+/** Throws a retryable error for a transient status. Unlike other errors, it leaves the connection open. */
 function throwIfTransient(status: number, partitionName: PartitionName): undefined {
   if (TRANSIENT_STATUSES.includes(status))
     throw new BrokerFault(`can't serve ${partitionText(partitionName)} now (Iggy's error ${status})`);

@@ -152,6 +152,6 @@ export function overload<const Takes extends readonly Parameter[]>(
   body: (...values: ValuesOf<Takes>) => Result | undefined,
   work?: (...values: ValuesOf<Takes>) => number,
 ): Overload {
-  // SAFETY: `resultOf` in `call.ts` passes only what each parameter has read.
+  // SAFETY: `applyCall` in `call.ts` passes only what each parameter has read.
   return { takes, gives: typeof gives === 'string' ? [gives] : gives, body, work } as Overload;
 }

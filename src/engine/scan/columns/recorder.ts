@@ -57,7 +57,7 @@ export class BlockRecorder {
   private readonly columns: readonly RecordedColumn[];
   private readonly writer = new ValueWriter();
 
-  /** `programLayout` are those of the program from `compileRecording`. */
+  /** `programLayout` describes the program from `compileRecording`. */
   constructor(plan: ColumnPlan, programLayout: ProgramValueSources) {
     this.columns = plan.columns.map(({ name, detail, filter, source }) => {
       const reader = new ValueReader(programLayout, filter, source);

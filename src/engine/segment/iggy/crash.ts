@@ -120,7 +120,7 @@ export function judgeChecksumMismatch(
 }
 
 /**
- * Decides whether the broken record at `at` is torn, damaged or to be skipped. `place.fault` says what is wrong with
+ * Decides whether the broken record at `at` is torn, damaged or to be skipped. `location.fault` says what is wrong with
  * it. The other arguments are those of `FrameReader.read`.
  */
 export function judgeBroken(
@@ -164,7 +164,7 @@ function isLast(finder: RecordFinder, view: DataView, bytes: Uint8Array, at: num
   return true;
 }
 
-/** Returns the position of the intact record with the expected offset, or NOTHING, DAMAGE or BEGUN. */
+/** Returns the position of the intact record with the expected offset, or NOTHING, DAMAGE or PARTIAL_LAST. */
 function findNext(
   finder: RecordFinder,
   view: DataView,

@@ -218,7 +218,7 @@ export class FilterBatcher implements FilterResults {
     this.end = {};
   }
 
-  /** Returns true if the current record fits in `ownerBytesMax` bytes. If not, it first closes and compresses a large batch. */
+  /** Returns true if the current record fits in `room` bytes. If not, it first closes and compresses a large batch. */
   private tryToFit(frameBytes: number, room: number): boolean {
     const { batches } = this;
     if (batches.lengthWith(frameBytes) <= room) return true;

@@ -35,7 +35,7 @@ test.each(['before', 'after'])(
       bytesMax: 1,
     };
     const owner = { sourceOf: () => ({ rounds: { follow() {} } }) } as unknown as PositionOwner;
-    const position = new FetchPosition(owner, base, asked, false, { endedAtMs: Infinity, look() {} });
+    const position = new FetchPosition(owner, base, asked, false, { endedAtMs: Infinity, checkIfDue() {} });
     await checkPositions(base, [position], 4, clock);
     expect(position.state).toMatchObject({ is: 'reading', cache: { leaderEpoch: 1, end: 40 } });
   },
