@@ -9,7 +9,7 @@ import { freePorts } from '../../support/free-ports.js';
 import { sharedBroker } from '../../support/kafka/shared-broker.js';
 import { eventually, Scene } from '../listener/scene.js';
 
-const manual = readFileSync('docs/operating/monitoring.md', 'utf8');
+const manual = readFileSync('docs/operating/lag.md', 'utf8');
 const { query } = parse(/```yaml file=scaled-object.yaml\n(.*?)```/s.exec(manual)![1]!).spec.triggers[0].metadata;
 
 async function stop(program: ChildProcess): Promise<void> {

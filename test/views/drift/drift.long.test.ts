@@ -1,4 +1,4 @@
-/** Schema drift as a condition of views and groups (docs/operating/monitoring.md), against a mock cluster. */
+/** Schema drift as a condition of views and groups (docs/operating/schema-drift.md), against a mock cluster. */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';

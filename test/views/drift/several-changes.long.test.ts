@@ -1,4 +1,4 @@
-/** Several fields change, at once or one after another (docs/operating/schema-drift-detection.md). */
+/** Several fields change, at once or one after another (docs/operating/schema-drift.md). */
 import { describe, expect, it } from 'vitest';
 import type { FilterDefinition } from '../../../src/client/client.js';
 import { Scene, times, where, write } from './scene.js';

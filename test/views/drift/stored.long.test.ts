@@ -1,4 +1,4 @@
-/** A schema drift is stored in the catalog, and only evidence ends it (docs/operating/monitoring.md "Schema drift"). */
+/** A schema drift is stored in the catalog, and only evidence ends it (docs/operating/schema-drift.md). */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';

@@ -1,4 +1,4 @@
-/** The lag from a group's first waiting match on (docs/operating/monitoring.md), against a mock cluster. */
+/** The lag from a group's first waiting match on (docs/operating/lag.md), against a mock cluster. */
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { MATCH_RECHECK_MS } from '../../../src/core/limits/status-limits.js';
