@@ -67,7 +67,7 @@ export const SETTINGS = {
     }),
     port: integer(7373, { min: 0, max: 65_535, doc: 'Port to listen on. 0 picks a free one.' }),
     tls_cert: path('file', { doc: 'The PEM certificate for [TLS](operating/deploy.md#tls). Empty turns TLS off.' }),
-    tls_key: path('file', { doc: 'Its PEM key.' }),
+    tls_key: path('file', { doc: 'The PEM key for `http.tls_cert`.' }),
     tls_ca: path('file', {
       doc: 'A PEM file of CAs. If it is set, all requests but health checks need a client certificate from one of them.',
     }),
@@ -87,17 +87,17 @@ export const SETTINGS = {
     headers_timeout: duration('10s', {
       min: '10ms',
       max: REQUEST_ARRIVAL_MS_MAX,
-      doc: "Time allowed for a request's headers to arrive (408), capped by `http.request_timeout`. A TLS handshake gets as long.",
+      doc: "Timeout for a request's headers to arrive (status 408), and also for a TLS handshake. It is capped by `http.request_timeout`.",
     }),
     request_timeout: duration('60s', {
       min: '10ms',
       max: REQUEST_ARRIVAL_MS_MAX,
-      doc: 'Time allowed for the whole request to arrive (408).',
+      doc: 'Timeout for a whole request to arrive. A slower request gets the status 408.',
     }),
     idle_timeout: duration('75s', {
       min: '10ms',
       max: '1h',
-      doc: "How long a connection may be idle between requests. Set it higher than your proxy's timeout.",
+      doc: "How long a connection may be idle between requests. Set it higher than your load balancer's idle timeout.",
     }),
     reply_timeout: duration('30s', {
       min: '10ms',
@@ -112,13 +112,13 @@ export const SETTINGS = {
     drain_time: duration('0s', {
       min: 0,
       max: '10m',
-      doc: 'How long the service goes on serving after `SIGTERM` while `/readyz` fails, so that a balancer can take it out.',
+      doc: 'How long the service keeps serving after `SIGTERM`. Meanwhile `/readyz` fails, so that a load balancer can stop sending requests.',
     }),
   },
   console: {
     enabled: flag(true, { doc: 'Whether the service serves the web console at `/console/`.' }),
     export: flag(true, {
-      doc: 'If false, the console hides its export button. That is no access control: whoever may search can still copy records.',
+      doc: "If false, the console hides its export button. This isn't access control: anyone who may search can still copy records.",
     }),
   },
   pool: {
@@ -135,31 +135,35 @@ export const SETTINGS = {
     }),
   },
   admission: {
-    scans_per_shard: integer(16, { min: 1, max: 65_536, doc: 'Most scans of one shard, and most open searches.' }),
+    scans_per_shard: integer(16, {
+      min: 1,
+      max: 65_536,
+      doc: 'Most concurrent scans of one [shard](concepts.md#shards), and also its most open searches.',
+    }),
     scans_total: integer(64, {
       min: 1,
       max: 65_536,
-      doc: 'Most concurrent scans in total, and most open searches. Further scans wait in a fair queue, for 10 s at most. [Quiet shards](contract/scan-protocol.md#4-admission) get a quarter more.',
+      doc: 'Most scans that run at once, over all shards. The same limit applies to open searches. Further scans wait in a fair queue for up to 10 s. [Shards with little load](contract/scan-protocol.md#4-admission) share a reserve of 25% on top.',
     }),
     scans_per_caller: integer(0, {
       min: 0,
       max: 65_536,
-      doc: 'Most scans and open searches of one key, or of one user with tokens. Further ones get 429. 0 sets no limit.',
+      doc: 'Most scans and open searches of one API key, or of one user with tokens. Further requests get 429. 0 sets no limit.',
     }),
     queue_per_shard: integer(0, {
       min: 0,
       max: 65_536,
-      doc: 'Most scans that wait when their shard is full. Further ones get 429.',
+      doc: 'Most scans that may wait while their shard is at `admission.scans_per_shard`. Further scans get 429.',
     }),
     inline_bytes_max: size('256 MiB', {
       min: '1 MiB',
       max: '64 GiB',
-      doc: 'The memory for request bodies over 32 KiB, including the frames that are made from lists of records. Further uploads [wait](contract/scan-protocol.md#the-memory-of-request-bodies). Quiet shards have a reserve on top, which is 73 MiB by default.',
+      doc: 'Memory for all request bodies over 32 KiB, including the binary copy that Winnow makes of a list of records. When it is full, further uploads [wait](contract/scan-protocol.md#the-memory-of-request-bodies). Shards with little load share a reserve on top, 73 MiB by default.',
     }),
     loop_delay_max: duration('500ms', {
       min: 0,
       max: '60s',
-      doc: 'While a shard has a scan, its further ones get 429 if the median event-loop delay over half a second exceeds this. 0 turns the check off.',
+      doc: "While the event loop's median delay over half a second exceeds this time, a shard that already runs a scan gets 429 for further scans. 0 turns the check off.",
     }),
   },
   slice: {
@@ -167,14 +171,15 @@ export const SETTINGS = {
       min: 1,
       max: 1_000_000,
       doc:
-        'Most records in one slice. Scans of a broker get 4 times as many, and searches 16 times. A slice may ' +
-        '[go on](contract/scan-protocol.md#long-slices) while no task waits. Unless you lower this or `bytes_max`, it ' +
-        'may also go on while only long scans of busy shards wait.',
+        'Most records in a slice, which is one turn of a scan on a worker. The limit is 4 times as high for scans of ' +
+        'a broker, and 16 times for searches. A slice may [run longer](contract/scan-protocol.md#long-slices) while ' +
+        'no task waits. Unless you lower this setting or `slice.bytes_max`, it may also run longer while only long ' +
+        'scans of busy shards wait.',
     }),
     bytes_max: size(`${SLICE_BYTES_DEFAULT / 2 ** 20} MiB`, {
       min: '1 KiB',
       max: '64 MiB',
-      doc: 'Most stored bytes in one slice, with the same factors and exceptions.',
+      doc: 'Most stored bytes in one slice. The factors and exceptions of `slice.records_max` apply here too.',
     }),
     time_max: duration('10ms', {
       min: '1ms',
@@ -185,15 +190,15 @@ export const SETTINGS = {
       min: '10ms',
       max: '60s',
       doc:
-        "CPU time after which a slice's worker is killed. A scan of many filters gets 2 ms more per filter, and 40 ms " +
-        'per KiB of CEL, for compiling.',
+        'CPU time that one slice may use before its worker is killed. To compile its filters, a scan of many filters ' +
+        'gets 2 ms more per filter, and 40 ms more per KiB of CEL.',
     }),
   },
   limits: {
     count: integer(1000, {
       min: 1,
       max: COUNT_MAX,
-      doc: "Cap on a request's `count`. Higher [budgets](reference/http.md#budgets) are lowered to their caps.",
+      doc: "Cap on a scan's `count`. A [budget](reference/http.md#budgets) above its cap is lowered to the cap.",
     }),
     max_reply_bytes: size('8 MiB', { min: 1, max: MAX_REPLY_BYTES_MAX, doc: 'Cap on `max_reply_bytes`.' }),
     max_examined: integer(1_000_000_000, { min: 1, max: MAX_EXAMINED_CAP, doc: 'Cap on `max_examined`.' }),
@@ -202,7 +207,7 @@ export const SETTINGS = {
     pages: integer(10_000, {
       min: 1,
       max: PAGES_MAX,
-      doc: 'Cap on `pages`. Only the other budgets and the deadline limit `pages: 0`.',
+      doc: 'Cap on `pages`. A request with `pages: 0` is limited only by the other budgets and the deadline.',
     }),
     progress_ms: duration('60s', { min: '1ms', max: PROGRESS_MS_CAP, doc: 'Cap on `progress_ms`.' }),
     batch_bytes_max: size('64 MiB', {
@@ -213,7 +218,7 @@ export const SETTINGS = {
     max_payload_bytes: size('1 MiB', {
       min: '1 KiB',
       max: PAYLOAD_BYTES_CEILING,
-      doc: 'Largest payload that filters read. A larger one is a `too_large` fault. In the Kafka listener they read [at least 16 MiB](contract/kafka-progress.md#faults-and-large-records).',
+      doc: 'Largest payload that a filter reads. A larger payload is a `too_large` fault. In the Kafka proxy, the limit is [at least 16 MiB](contract/kafka-progress.md#faults-and-large-records).',
     }),
   },
   continuation: {
@@ -221,8 +226,8 @@ export const SETTINGS = {
       isSecret: true,
       range: `at least ${CONTINUATION_KEY_BYTES_MIN} bytes each`,
       doc:
-        'The first key signs continuations, and all keys verify them. To rotate, put the new key first. Without a ' +
-        "key, continuations don't survive a restart.",
+        'Keys for continuations, the tokens with which a caller resumes a scan. The first key signs, and all keys ' +
+        "verify. To rotate, put the new key first. Without a key, continuations don't survive a restart.",
     }),
   },
   auth: {
@@ -258,8 +263,8 @@ export const SETTINGS = {
       read: (given: unknown) => readGroupGrants(given, 'group'),
       range: `at most ${GROUPS_MAX}`,
       doc:
-        'A table that gives [roles](operating/single-sign-on.md#2-name-the-provider-and-give-roles) to the ' +
-        "groups in a provider's token. A variable gives it as JSON.",
+        'A table that gives [roles](operating/single-sign-on.md#2-name-the-provider-and-give-roles) to the groups in ' +
+        "a provider's token. In an environment variable, write the table as JSON.",
     },
     clients: {
       fallback: '',
@@ -271,27 +276,27 @@ export const SETTINGS = {
   },
   audit: {
     enabled: flag(true, { doc: 'Whether the service records who has read what.' }),
-    file: path('file', { doc: "The audit's own file. Without one, its lines go to the log." }),
-    period: duration('1m', { min: '1s', max: '1h', doc: 'The time between two lines for a read that goes on.' }),
+    file: path('file', { doc: "File for the audit log. If empty, audit lines go to the service's log." }),
+    period: duration('1m', { min: '1s', max: '1h', doc: 'Time between two audit lines for a long-running read.' }),
   },
   kafka: {
     listen: text('', {
       range: '`HOST:PORT`',
-      doc: 'Address of the [Kafka listener](guides/kafka-listener.md), such as `127.0.0.1:9192`. Empty turns it off.',
+      doc: 'Address of the [Kafka proxy](guides/kafka-listener.md), such as `127.0.0.1:9192`. Empty turns it off.',
     }),
     broker: text('', {
       isSecret: true,
       anchor: anchorBrokerUrl,
-      doc: 'The cluster behind it: `HOST:PORT`, a `kafka://` or `kafkas://` URL, or a name from `[brokers]`.',
+      doc: 'The cluster behind the proxy: `HOST:PORT`, a `kafka://` or `kafkas://` URL, or a name from `[brokers]`.',
     }),
-    stream: text('kafka', { doc: "The stream under which the catalog keeps the groups of this cluster's topics." }),
+    stream: text('kafka', { doc: "The stream name under which the catalog stores this cluster's groups." }),
     advertised_host: text('', {
-      doc: 'The host under which clients reach the listener. Empty takes the host of `kafka.listen`.',
+      doc: 'The host name that the proxy tells clients to connect to. If empty, it is the host of `kafka.listen`.',
     }),
     ports: list((items) => items, {
       doc:
-        'Ports for brokers, each written as `NODE_ID=PORT`. Any other broker gets the port of `kafka.listen` + 1 + ' +
-        'its node id.',
+        "The proxy's port for each broker, written as `NODE_ID=PORT`. A broker that isn't listed gets the port of " +
+        '`kafka.listen` + 1 + its node id.',
     }),
     advertised_ports: list((items) => items, {
       doc: 'Ports that clients reach under another number, each written as `BOUND_PORT=ADVERTISED_PORT`.',
@@ -299,62 +304,63 @@ export const SETTINGS = {
     server_names: text('', {
       range: '`HOST`, `HOST:PORT`',
       doc:
-        'Gives each broker a host name in place of a port, such as `broker-{node}.winnow.example`, where `{node}` is ' +
-        "its id. All then share the port of `kafka.listen`. Add `:PORT` if a balancer's port differs. It needs " +
-        '`kafka.tls_cert`, and excludes `kafka.ports`.',
+        'Gives each broker its own host name instead of its own port, such as `broker-{node}.winnow.example`, where ' +
+        "`{node}` is the broker's id. All brokers then share the port of `kafka.listen`. Add `:PORT` if your load " +
+        "balancer uses another port. Requires `kafka.tls_cert`, and can't be combined with `kafka.ports`.",
     }),
     clients: list((items) => items, {
       doc:
-        'Clients without a group, each written as `CLIENT_ID=SAVED_FILTER`, or `CLIENT_ID=*` for all records. ' +
-        'In a client id, `*` stands for any text, as in `flink-*`.',
+        'Chooses a filter by client id, for clients without a consumer group. Write `CLIENT_ID=SAVED_FILTER`, or ' +
+        '`CLIENT_ID=*` to deliver all records. In a client id, `*` matches any text, as in `flink-*`.',
     }),
     settle_time: duration('6s', {
       min: 0,
       max: '5m',
       doc:
-        'How long fetches wait after a restart, in case two programs share a client id. Keep it above the ' +
-        'heartbeat interval.',
+        'How long fetches may wait after a restart, so that the proxy can tell apart two programs that share a ' +
+        "client id. Keep it above the consumers' heartbeat interval.",
     }),
     handover_time: duration('60s', {
       min: 0,
       max: '10m',
-      doc: 'The longest time for [moving connections](operating/replicas.md#restarts-and-upgrades) to other replicas.',
+      doc: 'Time that a stopping replica has to [hand over connections](operating/replicas.md#restarts-and-upgrades).',
     }),
     behind_balancer: flag(false, {
-      doc: 'Turns that handover on behind a plain balancer. Balancing by broker needs no setting.',
+      doc: 'Turns on the handover of connections behind a plain load balancer. Not needed if it routes by broker.',
     }),
     connection_age: duration('0s', {
       min: 0,
       max: '24h',
       doc:
-        "Closes a consumer's connection for fetches after about this time, so that a balancer " +
-        '[spreads them](operating/replicas.md#add-a-replica) over new replicas too. 0 keeps them.',
+        "Closes a consumer's fetch connection after about this time, so that a load balancer [spreads " +
+        'connections](operating/replicas.md#add-a-replica) over new replicas too. 0 keeps connections open.',
     }),
     ready_needs_broker: flag(false, { doc: "Makes `/readyz` fail while `kafka.broker` doesn't answer." }),
     require_filter: flag(false, { doc: 'Makes a group without a filter wait, instead of getting every record.' }),
     keep_place: flag(true, {
       doc:
-        'Keeps a group on a view, or with a filter, from skipping matches at a restart, a rebalance or retention. ' +
-        'Winnow then writes [floors](contract/kafka-progress.md) for partitions without a commit.',
+        'Stops a group that reads a view, or has a filter, from skipping matches after a restart, a rebalance or ' +
+        'retention. To do so, Winnow saves [floors](contract/kafka-progress.md) for partitions without a commit.',
     }),
     compression: text('auto', {
       range: '`auto`, `keep`, `none`',
       doc:
-        '`auto` joins the matches of a compressed topic into larger batches, and compresses those in a codec that the ' +
-        "client has. `keep` always takes the producer's codec. `none` sends them plain, which takes the least CPU.",
+        'How the proxy compresses the matches of a compressed topic. `auto` joins them into larger batches, and uses ' +
+        "a codec that the client supports. `keep` always uses the producer's codec. `none` sends them uncompressed, " +
+        'which takes the least CPU.',
     }),
     fetch_once: choice('auto', {
       of: ['auto', true, false],
       doc:
-        'Fetches each base once for all its views, with the principal of `kafka.broker`. Quotas and audit entries ' +
-        'then go to that principal, and it needs Read on the bases. `auto` is `true` unless `kafka.broker` has SASL ' +
-        'credentials, or `kafka.logins_file` is set.',
+        'Fetches each source topic once for all its views, as the principal of `kafka.broker`. That principal needs ' +
+        "Read on the source topics, and Kafka's quotas and audit entries apply to it. `auto` means `true`, unless " +
+        '`kafka.broker` has SASL credentials or `kafka.logins_file` is set.',
     }),
     private_bases: list((items) => items, {
       doc:
-        'The topics that may be the base of a [private view](contract/views.md#private-views), which the principal ' +
-        'of `kafka.broker` reads for its consumers. `*` stands for any text. That principal must use SASL, or a ' +
-        'certificate if `kafka.logins_file` is set.',
+        'The source topics on which [private views](contract/views.md#private-views) are allowed. `*` matches any ' +
+        "text. The principal of `kafka.broker` reads these topics on behalf of the views' consumers. It must log in " +
+        'with SASL, or with a certificate if `kafka.logins_file` is set.',
     }),
     quota: orWords(
       ['auto', 'none'],
@@ -362,9 +368,10 @@ export const SETTINGS = {
         min: '1 KiB',
         max: '1 TiB',
         doc:
-          'The `consumer_byte_rate` that the principal of `kafka.broker` has at each broker, in bytes a second, or ' +
-          '`none` if it has no quota. It [paces backlogs](guides/kafka-listener.md#backlogs-and-quotas), and is no ' +
-          'limit of its own. `auto` asks the broker, or else finds the quota by starting slowly.',
+          'Tells Winnow the `consumer_byte_rate` quota of the principal of `kafka.broker`, in bytes a second per ' +
+          'broker, or `none`. Winnow uses the value only to [pace ' +
+          'backlogs](guides/kafka-listener.md#backlogs-and-quotas). `auto` asks the broker, or else finds the quota ' +
+          'by starting slowly.',
       }),
     ),
     tail_interval: orWords(
@@ -373,41 +380,40 @@ export const SETTINGS = {
         min: 0,
         max: '1s',
         doc:
-          'Shortest time between two fetches at the ends of bases, for `kafka.fetch_once` and private views. ' +
-          'A longer one saves CPU time, and adds about half of itself to the median latency. Many partitions or readers ' +
-          'lengthen it, the more so the busier the main thread is. `auto` is 20ms, and shorter in proportion ' +
-          'while both records and replies are fewer than 250 a second.',
+          "Shortest time between two fetches of a source topic's new records, for `kafka.fetch_once` and private " +
+          'views. A longer interval saves CPU, but the median latency grows by about half the interval. With many ' +
+          'partitions or readers, Winnow waits longer, especially if its main thread is busy. `auto` is 20ms, and ' +
+          'proportionally less while there are fewer than 250 records and 250 replies a second.',
       }),
     ),
     cache_max: size('64 MiB', {
       min: '1 MiB',
       max: '2 GiB',
       doc:
-        'Most bytes of fetched and filtered batches that are kept for other readers, of all views and groups. The ' +
-        'oldest go first, and their readers fetch again.',
+        'Size of the cache of fetched and filtered batches, which all views and groups share. The oldest batches are ' +
+        'evicted first, and are fetched again if a reader needs them.',
     }),
     match_lag_rate: size('4 MiB', {
       min: 0,
       max: '1 GiB',
       doc:
-        'Most bytes a second that a replica fetches to measure the ' +
-        '[match lag](operating/monitoring.md#the-match-lag), which needs a private view or `kafka.fetch_once`. 0 turns it off.',
+        'Most bytes a second that a replica fetches to measure the [match ' +
+        'lag](operating/monitoring.md#the-match-lag). Measuring needs a private view or `kafka.fetch_once`. 0 turns ' +
+        'it off.',
     }),
     drift_interval: duration('10s', {
       min: 0,
       max: '1h',
-      doc: 'The rest between two looks for [schema drift](operating/monitoring.md#schema-drift). 0 turns them off.',
+      doc: 'Time between two checks for [schema drift](operating/monitoring.md#schema-drift). 0 turns the checks off.',
     }),
     tls_cert: path('file', { doc: 'The PEM certificate that clients see. Empty turns TLS off.' }),
-    tls_key: path('file', { doc: 'Its PEM key.' }),
+    tls_key: path('file', { doc: 'The PEM key for `kafka.tls_cert`.' }),
     tls_ca: path('file', { doc: 'A PEM file of CAs. If it is set, clients need a certificate from one of them.' }),
     logins_file: path('file', {
-      doc: "Maps the subjects of clients' certificates to credentials at the broker. Other clients are refused. Needs `kafka.tls_ca`.",
+      doc: 'A file that maps the subject of each client certificate to credentials for the broker. Unlisted clients are refused. Requires `kafka.tls_ca`.',
     }),
     allow_anonymous: flag(false, {
-      doc:
-        'Allows listening beyond loopback without `kafka.tls_ca`. Anyone who reaches the listener then reaches the ' +
-        'broker.',
+      doc: 'Lets the proxy listen beyond loopback without `kafka.tls_ca`. Anyone who reaches it reaches the broker.',
     }),
     connections_max: integer(4096, {
       min: 1,
@@ -417,17 +423,17 @@ export const SETTINGS = {
     user_connections_max: integer(0, {
       min: 0,
       max: 65_536,
-      doc: 'Most open connections of one user, and most of one address whose user is unknown. 0 sets no limit.',
+      doc: 'Most open connections per user, or per client address where the user is unknown. 0 sets no limit.',
     }),
     request_max: size('16 MiB', {
       min: '1 KiB',
       max: '256 MiB',
-      doc: 'Largest request. A larger one closes its connection.',
+      doc: 'Largest Kafka request. The proxy closes a connection that sends a larger request.',
     }),
     buffer_max: size('128 MiB', {
       min: '1 MiB',
       max: '2 GiB',
-      doc: 'Most bytes in memory for each of large requests, large replies and filtered batches. Further ones wait.',
+      doc: 'Size of each memory pool: for large requests, large replies and filtered batches. Further ones wait.',
     }),
     transfer_timeout: duration('30s', {
       min: '10ms',
@@ -442,10 +448,10 @@ export const SETTINGS = {
     memory_max: size('64 MiB', {
       min: '16 KiB',
       max: '2 GiB',
-      doc: 'Largest size of the columns in memory. Not used with a folder.',
+      doc: 'Most memory for columns. Ignored if `columns.folder` is set.',
     }),
     folder: path('folder', {
-      doc: 'Folder on a local disk in which columns survive a restart. They contain values of payloads.',
+      doc: "Local folder in which columns survive a restart. Its files contain values from your records' payloads.",
     }),
     folder_max: size('1 GiB', { min: '16 KiB', max: '64 GiB', doc: 'Largest size of the columns in the folder.' }),
     forbidden_topics: list(readTopics, {
@@ -457,12 +463,12 @@ export const SETTINGS = {
       isSecret: true,
       doc:
         `The secret with which views [hash fields](contract/hidden-fields.md#hashes), of at least ${HASH_SECRET_BYTES_MIN} bytes. ` +
-        'All replicas need the same. Without it, `hash` is refused.',
+        'All replicas need the same secret. Without a secret, `hash` is refused.',
     }),
     strict: flag(false, {
       doc:
-        'Makes the service itself [check](contract/views.md#strict-views) each view that is private or ' +
-        'hides fields. It refuses what `--strict` refuses, and a change that shows more unless the request has ' +
+        'Makes the service [check](contract/views.md#strict-views) every view that is private or hides fields, and ' +
+        'refuse what `--strict` refuses. A change that shows readers more is refused too, unless the request has ' +
         '`widen`. Set it on all replicas.',
     }),
   },
@@ -472,15 +478,15 @@ export const SETTINGS = {
       isSecret: true,
       anchor: anchorBrokerUrl,
       doc:
-        'The default [schema registry](guides/schema-registry.md) for the ids that the folder lacks, as ' +
-        '`https://USER:PASSWORD@HOST`, or `glue://REGION/REGISTRY` for AWS Glue.',
+        "The default [schema registry](guides/schema-registry.md), for schema ids that aren't in `schemas.folder`. " +
+        'Write `https://USER:PASSWORD@HOST`, or `glue://REGION/REGISTRY` for AWS Glue.',
     }),
     registry_token: text('', { isSecret: true, doc: 'A bearer token for the registry, instead of `USER:PASSWORD`.' }),
     registry_cluster: text('', {
-      doc: "The registry's cluster id in Confluent Cloud, such as `lsrc-123`. It goes with the token.",
+      doc: "The registry's cluster id in Confluent Cloud, such as `lsrc-123`. Used with `schemas.registry_token`.",
     }),
     registry_identity_pool: text('', {
-      doc: 'The identity pool in Confluent Cloud, such as `pool-abc`. It goes with the token.',
+      doc: 'The identity pool in Confluent Cloud, such as `pool-abc`. Used with `schemas.registry_token`.',
     }),
     id_bytes: choice(4, {
       of: [4, 8],
@@ -495,15 +501,15 @@ export const SETTINGS = {
     }),
     url: text('', {
       isSecret: true,
-      doc: 'PostgreSQL database to use instead: `postgres://USER:PASSWORD@HOST:PORT/DATABASE`.',
+      doc: 'A PostgreSQL database to use instead of `catalog.file`: `postgres://USER:PASSWORD@HOST:PORT/DATABASE`.',
     }),
     grace: duration('0s', {
       min: 0,
       max: '24h',
       doc:
-        'How long ordinary views in the Kafka listener [go on](operating/catalog-and-backups.md#when-the-catalog-is-down) ' +
-        "with their last filters while the catalog can't be reached. A change or pause can be missed meanwhile. " +
-        '0 lets them wait.',
+        'How long ordinary views [keep delivering](operating/catalog-and-backups.md#when-the-catalog-is-down) with ' +
+        'their last known filters while the catalog is unreachable. Meanwhile, the proxy can miss that a view was ' +
+        'changed or paused. With 0, consumers wait until the catalog is back.',
     }),
     definitions: integer(CATALOG_LIMITS.definitions, {
       min: 0,
@@ -533,14 +539,14 @@ export const SETTINGS = {
     outcomes_cached: integer(OUTCOMES_CACHED, {
       min: 0,
       max: 65_536,
-      doc: 'Outcomes of changes cached in memory for retries. 0 turns the cache off.',
+      doc: 'How many results of catalog changes are cached, to answer retries. 0 turns the cache off.',
     }),
   },
   policies: {
     cached: integer(POLICIES_CACHED, {
       min: 0,
       max: POLICIES_CACHED_MAX,
-      doc: 'Policies of groups and revisions cached for reads. 0 turns the cache off.',
+      doc: 'How many policies are cached. A policy says which filter a group or revision uses. 0 turns the cache off.',
     }),
     age_max: duration('60s', {
       min: 0,

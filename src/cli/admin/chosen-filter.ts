@@ -31,7 +31,10 @@ export function choiceOptions(command: Command): Command {
 }
 
 export function resetOption(): Option {
-  return new Option('--reset-options', "give filter options that you leave out their defaults, not the old filter's");
+  return new Option(
+    '--reset-options',
+    'reset the filter options that you leave out to their defaults, instead of keeping them',
+  );
 }
 
 /** Returns the filter that the arguments describe. `present` is the filter that it replaces, if any. */

@@ -29,7 +29,10 @@ export function configOption(): Option {
 }
 
 export function kafkaOption(): Option {
-  return new Option('--kafka <broker>', `HOST:PORT or URL of the broker; the listener is at kafka.listen or ${LISTEN}`);
+  return new Option(
+    '--kafka <broker>',
+    `HOST:PORT or URL of the broker; the proxy listens at kafka.listen or ${LISTEN}`,
+  );
 }
 
 export function catalogOption(): Option {

@@ -126,7 +126,7 @@ export function register(program: Command): void {
   );
   named('drop', 'drop a filter: every group that runs it reads unfiltered from then on')
     .option('--unused', 'fail if any group runs the filter')
-    .option('-y, --yes', "don't ask before releasing groups; only a terminal is ever asked")
+    .option('-y, --yes', "don't ask before releasing groups; Winnow asks only on a terminal")
     .action((name: string, options: DropArguments) =>
       withService('filter drop', options, async (access) => {
         const id = await filterIdOf(access.winnow.filters, name);
@@ -146,7 +146,7 @@ function saveOptions(command: Command): Command {
   registry.hideHelp(false);
   return command.option(
     '--topic <name>',
-    'check the filter against this topic of the Kafka listener; default: those that its kafka.clients read',
+    'check the filter against this topic of the Kafka proxy; default: the topics that its kafka.clients read',
   );
 }
 

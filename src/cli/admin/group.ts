@@ -81,7 +81,7 @@ interface ResetArguments extends ServiceArguments {
 const TIME_PATTERN = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}(:\d{2}(\.\d{1,9})?)?(Z|[+-]\d{2}:\d{2})$/i;
 
 const OFFSETS_HELP =
-  '\nA group that reads through the Kafka listener has its offsets in Kafka.\nWinnow shows those, and kafka-consumer-groups moves them.';
+  '\nA group that reads through the Kafka proxy has its offsets in Kafka.\nWinnow shows those, and kafka-consumer-groups moves them.';
 
 const KAFKA_UNMOVED = 'Consumers that read through the Kafka listener have not moved, because Kafka has their offsets.';
 
@@ -94,9 +94,9 @@ export function register(program: Command): void {
     .description('manage the consumer groups of a running service, their filters and offsets');
   const command = (name: string, description: string): Command =>
     serviceCommand(group, name, description)
-      .argument('<stream>', 'the stream; for the Kafka listener "kafka", unless kafka.stream is set')
+      .argument('<stream>', 'the stream; for the Kafka proxy "kafka", unless kafka.stream is set')
       .argument('<topic>', 'the topic')
-      .argument('<group>', "the group; for the Kafka listener, the consumer's group.id");
+      .argument('<group>', "the group; for the Kafka proxy, the consumer's group.id");
 
   listCommand(group);
   findCommand(group);
@@ -190,7 +190,7 @@ export function register(program: Command): void {
       '--store <name>',
       "store in which to find `latest` or a time; default: the stream's broker, the group's last Iggy server, or the only source",
     )
-    .option('--broker <name>', 'broker in which to find them')
+    .option('--broker <name>', 'broker in which to find `latest` or a time')
     .action((...[s, t, g, options]: [...Names, ResetArguments]) =>
       withService('group reset', options, (access) =>
         reset(access, [s, t, g], options).catch((thrown: unknown) =>

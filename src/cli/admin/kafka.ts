@@ -18,19 +18,15 @@ const EXIT_PROBLEM = 1;
 type CheckArguments = ServiceArguments & ClusterArguments;
 
 export function register(program: Command): void {
-  const kafka = program.command('kafka').description("check the Kafka listener, and look after its groups' offsets");
-  serviceCommand(
-    kafka,
-    'check',
-    'connect through the listener, and say what each view and group gets, and what is wrong',
-  )
+  const kafka = program.command('kafka').description("check the Kafka proxy, and look after its groups' offsets");
+  serviceCommand(kafka, 'check', 'connect through the proxy, and say what each view and group gets, and what is wrong')
     .argument(
       '[listener]',
       'HOST:PORT, kafka:// URL or a name from [brokers], as clients reach it; default: from the configuration, or else from the service',
     )
     .addOption(configOption())
     .addOption(kafkaOption())
-    .option('--command-config <file>', 'connect to the listener as this client.properties or kcat file says')
+    .option('--command-config <file>', 'connect to the proxy as this client.properties or kcat file says')
     .action(check);
   addTopCommand(kafka);
   addRecommitCommands(kafka);

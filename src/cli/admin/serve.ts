@@ -42,7 +42,7 @@ WINNOW_SCHEMAS_REGISTRY_URL.`;
 export function register(program: Command): void {
   program
     .command('serve')
-    .description('run the HTTP service, and with --kafka the listener for Kafka consumers')
+    .description('run the HTTP service, and with --kafka the proxy for Kafka consumers')
     .addOption(configOption())
     .addOption(kafkaOption())
     .addOption(catalogOption())

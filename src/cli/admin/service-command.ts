@@ -70,7 +70,9 @@ export function tlsFileOptions(): Option[] {
   return [
     new Option('--tls-ca <file>', "the service's CA as PEM, in place of the public ones").env('WINNOW_TLS_CA'),
     new Option('--tls-cert <file>', 'a client certificate as PEM').env('WINNOW_TLS_CERT'),
-    new Option('--tls-key <file>', "its key, unless the certificate's file has it").env('WINNOW_TLS_KEY'),
+    new Option('--tls-key <file>', "the client certificate's key, unless the certificate's file has it").env(
+      'WINNOW_TLS_KEY',
+    ),
   ];
 }
 

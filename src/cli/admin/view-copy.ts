@@ -40,7 +40,7 @@ export function copyOptions(command: Command): Command {
   const fallen = 'where a commit on the view fell to 0: restore the one before, or copy the 0';
   return command
     .requiredOption('--group <id>', 'the Kafka group whose offsets are copied')
-    .option('--to-base', 'copy from the view back to its base')
+    .option('--to-base', 'copy from the view back to its source topic')
     .option('--base <topic>', 'with --to-base, use only the broker: kafka://HOST:PORT/TOPIC or CLUSTER/TOPIC')
     .option('--command-config <file>', 'connect as this client.properties or kcat file says; --base is then a topic')
     .option('--to-group <id>', 'give the offsets to this group instead')

@@ -33,7 +33,10 @@ interface DeleteCall extends ServiceAccess {
 export function deleteOptions(command: Command): Command {
   return checkOptions(command)
     .option('--delete-topic', "also delete its empty topic, and with it the groups' offsets")
-    .option('--give-back', 'make that topic an ordinary one that accepts writes, and move its groups to offset 0');
+    .option(
+      '--give-back',
+      'make its empty topic an ordinary topic that accepts writes, and move its groups to offset 0',
+    );
 }
 
 /** Deletes the view. Returns the reply that `--json` prints, and the lines to print otherwise. */

@@ -31,7 +31,7 @@ export function viewChoiceOptions(command: Command): Command {
 export function consentOptions(command: Command): Command {
   return widenOption(command).option(
     '--leave-tenant',
-    "say that a tenant's view is to be that no longer, and may get other tenants' records",
+    "confirm that the view no longer belongs to one tenant, and may get other tenants' records",
   );
 }
 

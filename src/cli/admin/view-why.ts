@@ -39,7 +39,7 @@ const HEADLINES: Readonly<Record<WhyGroup['answer'], string>> = {
 export function registerWhy(parent: Command): void {
   serviceCommand(parent, 'why', "say why each group of a view did or didn't get a record")
     .argument('<name>', 'name of the view')
-    .option('--where <expression>', 'find the record in the base with this filter')
+    .option('--where <expression>', 'find the record in the source topic with this filter')
     .option('--since <time>', 'with --where: search from this time on, such as 2h')
     .option('--partition <id>', "the record's partition")
     .option('--offset <offset>', "the record's offset, in place of --where")

@@ -126,7 +126,7 @@ export function register(program: Command): void {
   viewChoiceOptions(
     command('create', 'create a view, and an empty topic of its name on the broker', create)
       .option('--topic <name>', 'the topic whose records the view filters; required without --faults-of')
-      .option('--private', 'let consumers read it with an ACL on the view alone, and no ACL on that topic')
+      .option('--private', 'let consumers read it with an ACL on the view alone, and no ACL on the source topic')
       .option('--tenant-condition <cel>', "make it a tenant's view, whose filter must always have this FIELD == VALUE")
       .option(...BYTE_RATE),
   );
@@ -163,14 +163,14 @@ export function register(program: Command): void {
   command('skip', 'drop the one record at which a view is stuck, for all its consumers', skip)
     .requiredOption('--partition <id>', 'the partition')
     .requiredOption('--offset <offset>', 'the record to skip')
-    .option('--all-views', 'also skip it in every other view of the base that it stops, now or later');
+    .option('--all-views', 'also skip the record in all other views of the source topic that it stops, now or later');
   acceptDriftOptions(
     command(...ACCEPT_DRIFT, async ({ view, options }) => {
       const fields = await view.acceptDrift(options.field);
       return [{ fields }, acceptedLines(options.field, fields)];
     }),
   );
-  copyOptions(command('copy-offsets', "copy a group's offsets from the base to a view, or back", copyOffsets));
+  copyOptions(command('copy-offsets', "copy a group's offsets from the source topic to a view, or back", copyOffsets));
   deleteOptions(command('delete', 'delete a view; its consumers wait', deleteView));
 }
 

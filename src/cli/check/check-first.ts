@@ -41,11 +41,11 @@ export interface CheckArguments {
 export function checkOptions(command: Command, yes = "don't ask if a check finds a likely mistake"): Command {
   return command
     .option('--strict', "change nothing if a check finds a likely mistake, or can't be made")
-    .option('-y, --yes', `${yes}; only a terminal is ever asked`);
+    .option('-y, --yes', `${yes}; Winnow asks only on a terminal`);
 }
 
 export function widenOption(command: Command): Command {
-  return command.option('--widen', 'say that readers of a view are meant to get more records, fields or values');
+  return command.option('--widen', 'confirm that readers of a view are meant to get more records, fields or values');
 }
 
 /** A filter that is about to be bound or saved. `file` is where the command has read it. */

@@ -33,7 +33,7 @@ export function register(program: Command): void {
   jsonSchemaOptions(command)
     .description('check a filter: digest, what it reads, cost, warnings')
     .argument('[filter]', 'filter file, - for standard input')
-    .option('--strict', 'refuse unknown members instead of warning')
+    .option('--strict', 'refuse unknown fields instead of warning')
     .option('--json', 'print the reply, or the problem, as one JSON object')
     .action(async (file: string | undefined, options: ValidateArguments) => {
       process.exitCode = await guarded('validate', STANDARD_OUTPUT, () => runValidate(file, options, STANDARD_OUTPUT));

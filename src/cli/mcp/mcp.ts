@@ -23,7 +23,7 @@ export function register(program: Command): void {
     .argument('[inputs...]', 'what winnow ui takes, except standard input')
     .option(
       '--max-reply-bytes <number>',
-      `most bytes in a reply, for a host that cuts longer ones; from ${REPLY_BYTES_MIN} to the default, ${REPLY_BYTES_DEFAULT}`,
+      `most bytes in a reply, for an assistant that truncates long replies; from ${REPLY_BYTES_MIN} to the default, ${REPLY_BYTES_DEFAULT}`,
     );
   addOptions(servedInputOptions(command), 'service', serviceOptions())
     .addHelpText('after', EXAMPLES)

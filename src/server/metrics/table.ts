@@ -97,22 +97,25 @@ const READER_METRICS = {
   group_stored_offset: gauge('The last offset that a group has acknowledged', PARTITION_LABELS),
   group_end_offset: gauge('The offset after the last visible record', PARTITION_LABELS),
   group_lag: gauge('Retained offsets that a group has not acknowledged', PARTITION_LABELS),
-  group_match_lag: gauge('Offsets from the first match that waits for a Kafka group; 0 if none waits', GROUP_LABELS),
+  group_match_lag: gauge('Lag of a Kafka group, counted from its first waiting match; 0 if none waits', GROUP_LABELS),
   group_partitions_at_risk: gauge('Partitions in which a restart can make a Kafka group skip matches', GROUP_LABELS),
-  group_drifted: gauge('Fields with schema drift, or 1 for another `code`; absent without drift', {
-    ...GROUP_LABELS,
-    code: [],
-  }),
+  group_drifted: gauge(
+    'Number of fields with schema drift, or 1 if the `code` is not about fields; absent without drift',
+    {
+      ...GROUP_LABELS,
+      code: [],
+    },
+  ),
   group_stuck_offset: gauge('The offset at which reading is stuck', { ...PARTITION_LABELS, reason: [] }),
-  group_waiting_offset: gauge('The offset at which reading waits in the Kafka listener', {
+  group_waiting_offset: gauge('The offset at which reading waits in the Kafka proxy', {
     ...PARTITION_LABELS,
     reason: [],
   }),
-  group_records_left_out_total: counter('Records that were left out although the filter did not say no', {
+  group_records_left_out_total: counter('Records that were not delivered although the filter did not reject them', {
     ...GROUP_LABELS,
     reason: [],
   }),
-  kafka_group_reads_total: counter('Partitions of fetches that were filtered', GROUP_LABELS),
+  kafka_group_reads_total: counter('Filtered reads, counting one for each partition in a fetch', GROUP_LABELS),
   kafka_group_records_examined_total: counter('Fetched records that were evaluated', GROUP_LABELS),
   kafka_group_records_matched_total: counter('Fetched records that a filter delivered', GROUP_LABELS),
   kafka_group_bytes_examined_total: counter(
@@ -121,17 +124,19 @@ const READER_METRICS = {
   ),
   kafka_group_bytes_returned_total: counter('Bytes of filtered batches, as sent', GROUP_LABELS),
   kafka_group_bytes_avoided_total: counter('Bytes on the wire that filtering saved Kafka clients', GROUP_LABELS),
-  kafka_group_last_offset: gauge('The last offset that the Kafka listener evaluated', PARTITION_LABELS),
+  kafka_group_last_offset: gauge('The last offset that the Kafka proxy evaluated', PARTITION_LABELS),
 };
 
 /** All metrics except those named `*_info` and the process defaults, which the registry adds. */
 export const METRICS = {
   requests_total: counter('Requests by route and how they ended', { route: [], outcome: OUTCOME_LABELS }),
-  request_seconds: histogram('Time from arrival to the last byte', REQUEST_BUCKETS, { route: [] }),
-  admission_refused_total: counter('Requests refused at admission', {
+  request_seconds: histogram('Time from the arrival of a request to the last byte of its reply', REQUEST_BUCKETS, {
+    route: [],
+  }),
+  admission_refused_total: counter('Requests refused before they started, because of load or a shutdown', {
     reason: ['shard_full', 'queue_full', 'queue_deadline', 'draining', 'event_loop', 'caller_full'],
   }),
-  admission_queue_depth: gauge('Scans that wait for a slot, and requests that wait for the memory of their body'),
+  admission_queue_depth: gauge('Scans that wait for a slot, and requests that wait for memory to hold their body'),
   broker_throttled_seconds_total: counter(
     "Time for which a broker's quota made scans, searches and Winnow's fetches for views wait",
   ),
@@ -151,25 +156,28 @@ export const METRICS = {
     shard: ['other'],
   }),
   shard_records_left_out_total: counter(
-    "Record and filter pairs that a shard's scans without a group left out although the filter did not say no",
+    "Record and filter pairs that a shard's scans without a group left out although the filter did not reject them",
     { shard: [], reason: [] },
   ),
   scan_pages_stuck_total: counter("Pages of scans without a group that ended at a record which the reader can't pass", {
     stop: STUCK_STOPS,
   }),
   scan_records_left_out_total: counter(
-    'Record and filter pairs that scans without a group left out although the filter did not say no',
+    'Record and filter pairs that scans without a group left out although the filter did not reject them',
     {
       reason: SHOWN_REASONS,
     },
   ),
-  records_scanned_total: counter('Records read, counted once however many filters examine them'),
+  records_scanned_total: counter('Records read, each counted once even if several filters examine it'),
   bytes_scanned_total: counter('Stored frame bytes read'),
-  records_examined_total: counter('Record and filter pairs examined', { codec: CODEC_NAMES }),
+  records_examined_total: counter(
+    'Record and filter pairs examined: one record that three filters examine counts as three',
+    { codec: CODEC_NAMES },
+  ),
   records_total: counter('Record and filter pairs by outcome', { outcome: RECORD_OUTCOME_LABELS }),
   record_faults_total: counter('Record and filter pairs that could not be evaluated', { reason: SHOWN_REASONS }),
   records_left_out_total: counter(
-    'Record and filter pairs of scans and fetches that were left out although the filter did not say no',
+    'Record and filter pairs of scans and fetches that were left out although the filter did not reject them',
     {
       reason: SHOWN_REASONS,
     },
@@ -182,8 +190,8 @@ export const METRICS = {
     'Frame bytes of record and filter pairs that scans examined and did not deliver, uncompressed',
   ),
   records_skipped_total: counter('Record and filter pairs rejected without evaluation', { by: ['index', 'prefilter'] }),
-  pages_total: counter('Pages by stop', { stop: STOP_NAMES }),
-  slice_seconds: histogram('Time of a slice on its worker', SLICE_BUCKETS),
+  pages_total: counter('Pages, by the reason why they ended', { stop: STOP_NAMES }),
+  slice_seconds: histogram('Duration of a slice, which is one turn of a scan on a worker', SLICE_BUCKETS),
   stage_seconds: histogram('Time of a slice by stage', SLICE_BUCKETS, { stage: STAGE_LABELS }),
   filter_compile_seconds: histogram(
     'Time to compile the filters of a scan, under each of their dialects',
@@ -208,29 +216,35 @@ export const METRICS = {
   catalog_grace_left_seconds: gauge(
     'With `catalog.grace`: how long ordinary views can still go on without the catalog',
   ),
-  policies_total: counter('Groups and revisions resolved for scans', {
+  policies_total: counter('Lookups of the filter of a group or revision, for scans', {
     mode: ['filtered', 'unfiltered'],
     from: ['catalog', 'cache'],
   }),
-  groups: gauge('Consumer groups', { state: ['ok', 'stuck', 'drifted', 'unmeasured'] }),
+  groups: gauge('Number of consumer groups', { state: ['ok', 'stuck', 'drifted', 'unmeasured'] }),
   views: gauge('Views that are not deleted', { state: ['ok', 'stuck', 'paused', 'broken', 'drifted', 'unmeasured'] }),
   view_conditions: gauge('Views that have a condition, such as `open_base`', { code: [] }),
   ...READER_METRICS,
   ...forViews(READER_METRICS),
-  group_estimated_matches_left: gauge('Records that a group has yet to handle, from a sample', PARTITION_LABELS),
+  group_estimated_matches_left: gauge(
+    'Matches that a group has yet to handle, estimated from a sample',
+    PARTITION_LABELS,
+  ),
   group_partitions_omitted: gauge('Partitions of groups and views that have no series, because there are too many'),
   group_status_age_seconds: gauge('Time since the groups were measured'),
   match_lag_bytes_total: counter('Bytes of batches that were fetched to measure the match lag'),
   drift_watch_bytes_total: counter('Bytes of batches that were fetched to look for schema drift'),
-  drift_watch_seconds_total: counter('Time that workers spent looking for it'),
-  kafka_fetches_total: counter('Fetches that the Kafka listener answered', { kind: ['Fetch', 'ShareFetch'] }),
+  drift_watch_seconds_total: counter('Time that workers spent looking for schema drift'),
+  kafka_fetches_total: counter('Fetches that the Kafka proxy answered', { kind: ['Fetch', 'ShareFetch'] }),
   kafka_fetches_throttled_total: counter("Fetches after which a consumer had to wait for a view's byte rate"),
-  kafka_fetch_added_seconds: histogram('Time of a fetch, without the wait for records', SLICE_BUCKETS),
+  kafka_fetch_added_seconds: histogram(
+    'Latency that the proxy adds to a fetch, not counting the wait for records',
+    SLICE_BUCKETS,
+  ),
   kafka_withheld_total: counter('Times that a Kafka client could not be served', { reason: WITHHELD_REASONS }),
   kafka_place_lost_total: counter('Times that a Kafka group may have skipped matches, or may skip them at a restart', {
     reason: LOST_POSITION_REASONS,
   }),
-  kafka_faults_total: counter('Fetched records that a filter could not evaluate and went past', {
+  kafka_faults_total: counter('Fetched records that a filter could not evaluate, and that were passed on or dropped', {
     outcome: ['unevaluated', 'dropped'],
   }),
   kafka_backlog_throttled_seconds_total: counter(
@@ -240,17 +254,17 @@ export const METRICS = {
     login: ['own', 'client'],
   }),
   kafka_bytes_unfiltered_total: counter('Bytes of batches for Kafka clients without a filter'),
-  kafka_connections: gauge("Clients' open connections to the Kafka listener"),
+  kafka_connections: gauge("Clients' open connections to the Kafka proxy"),
   kafka_connections_max: gauge('The setting kafka.connections_max'),
   kafka_connections_refused_total: counter("Clients' connections that Winnow or the broker didn't take", {
     reason: ['connections_max', 'user_connections_max', 'broker_closed', 'broker_unreachable'],
   }),
-  kafka_memory_used_bytes: gauge('Bytes in a memory pool of the Kafka listener', { pool: MEMORY_POOLS }),
-  kafka_memory_held_bytes: gauge("Bytes of that pool that are in use or reserved, and can't make way for new work", {
+  kafka_memory_used_bytes: gauge('Bytes in a memory pool of the Kafka proxy', { pool: MEMORY_POOLS }),
+  kafka_memory_held_bytes: gauge("Bytes of a proxy's memory pool that are in use or reserved, so can't be evicted", {
     pool: MEMORY_POOLS,
   }),
-  kafka_memory_max_bytes: gauge('The size of that pool', { pool: MEMORY_POOLS }),
-  kafka_reads_total: counter('Partitions of fetches that were filtered'),
+  kafka_memory_max_bytes: gauge('The size of a memory pool of the Kafka proxy', { pool: MEMORY_POOLS }),
+  kafka_reads_total: counter('Filtered reads, counting one for each partition in a fetch'),
   kafka_records_examined_total: counter('Fetched records that were evaluated'),
   kafka_records_matched_total: counter('Fetched records that a filter delivered'),
   kafka_bytes_examined_total: counter('Bytes of the fetched batches that were evaluated, as stored'),

@@ -108,7 +108,7 @@ export function register(program: Command): void {
       .conflicts([...OUTPUTS, ...PREFIXES, 'select', 'follow']),
     new Option('--csv', 'with --select, --count-by or --every: print a table with a header row').conflicts(PREFIXES),
     new Option('--verbatim', "with --csv: put no ' before strings such as +49 or =A1; for programs, not spreadsheets"),
-    new Option('--json', 'print objects with the place, time, key and headers of each record, and its payload'),
+    new Option('--json', 'print objects with the location, time, key and headers of each record, and its payload'),
     new Option('--raw', 'with --json: add the bytes of each key and payload, in base64'),
     new Option('-l, --files-with-matches', 'print only the names of inputs with a match').conflicts(['json', 'count']),
     new Option('-H, --with-filename', 'print the name of the input or topic before each record'),

@@ -42,7 +42,7 @@ const CHECK_ROUTE = route({
   url: '/v1/filters/check',
   label: 'check',
   access: ['filter:read', 'filter:admin', 'filter:write'],
-  summary: 'Check a filter before a view, a group or a saved filter gets it, and change nothing',
+  summary: 'Check a filter for a view, a group or a saved filter, without changing anything',
   headers: SAMPLE_HEADERS,
   body: CheckRequestSchema,
   examples: [{ ...SATELLITES, stream: 'fleet', topic: 'chnages', group: 'alerts' }],

@@ -22,7 +22,7 @@ export const KAFKA_LOAD_ROUTE = route({
   url: '/v1/kafka/load',
   label: 'kafka',
   access: SEE_VIEW,
-  summary: "List views, principals and readers by their load on this replica's listener",
+  summary: "List views, principals and readers by their load on this replica's proxy",
   query: {
     only: { type: 'string', enum: [...LOAD_LISTS], description: 'Default: each list that the caller may see.' },
     sort: { type: 'string', enum: [...LOAD_SORTS], description: 'Largest first. Default: `time`.' },

@@ -17,7 +17,7 @@ export const KAFKA_ROUTE = route({
   url: '/v1/kafka',
   label: 'kafka',
   access: ['filter:read'],
-  summary: "Get the Kafka listener's address, how it fetches, and the clients that wait for their group or view",
+  summary: "Get the Kafka proxy's address, how it fetches, and the clients that wait for their group or view",
   query: { old_floors: { type: 'boolean', description: 'If true, asks the brokers for floors of 0.6.0.' } },
   reply: {
     description: 'The listener of the replica that answers.',

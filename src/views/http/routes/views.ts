@@ -55,7 +55,7 @@ const PUT_CHANGE = describeChangeRoute('1015', 14, VIEW);
 
 export const VIEWS: RouteGroup = {
   name: 'Views',
-  description: 'Give a filter the name of a Kafka topic. Requires the Kafka listener.',
+  description: 'Serve the matches of a filter as a virtual Kafka topic. Requires the Kafka proxy.',
   routes: [
     route({
       id: 'listViews',
@@ -109,7 +109,7 @@ export const VIEWS: RouteGroup = {
       id: 'checkView',
       method: 'POST',
       url: '/v1/views/:name/check',
-      summary: 'Check that a view can have this name and base, and change nothing',
+      summary: 'Check that a view can have this name and source topic, and change nothing',
       body: wire.CheckViewRequestSchema,
       examples: [{ topic: VIEW.topic }],
       reply: { description: "The view's stream.", schema: wire.CheckViewReplySchema, example: { stream: VIEW.stream } },
@@ -143,7 +143,7 @@ export const VIEWS: RouteGroup = {
       id: 'copyViewOffsets',
       method: 'POST',
       url: '/v1/views/:name/copy-offsets',
-      summary: "Copy a Kafka group's offsets from the base to the view, or back",
+      summary: "Copy a Kafka group's offsets from the source topic to the view, or back",
       body: CopyOffsetsRequestSchema,
       examples: [{ group: 'billing', dry_run: true }],
       reply: {
