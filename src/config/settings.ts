@@ -398,13 +398,13 @@ export const SETTINGS = {
       max: '1 GiB',
       doc:
         'Most bytes a second that a replica fetches to measure the [match ' +
-        'lag](operating/monitoring.md#the-match-lag). Measuring needs a private view or `kafka.fetch_once`. 0 turns ' +
+        'lag](operating/lag.md). Measuring needs a private view or `kafka.fetch_once`. 0 turns ' +
         'it off.',
     }),
     drift_interval: duration('10s', {
       min: 0,
       max: '1h',
-      doc: 'Time between two checks for [schema drift](operating/monitoring.md#schema-drift). 0 turns the checks off.',
+      doc: 'Time between two checks for [schema drift](operating/schema-drift.md). 0 turns the checks off.',
     }),
     tls_cert: path('file', { doc: 'The PEM certificate that clients see. Empty turns TLS off.' }),
     tls_key: path('file', { doc: 'The PEM key for `kafka.tls_cert`.' }),
