@@ -27,7 +27,7 @@ describe('defaults', () => {
   it('the derived files are up to date (if not, run "npm run generate")', () => {
     expect(readFileSync(new URL('default.toml', folder), 'utf8')).toBe(defaultToml());
     const page = readFileSync(new URL('../docs/reference/configuration.md', folder), 'utf8');
-    expect(page).toContain('| `http.headers_timeout` | `10s` | 10ms…1m | Time allowed');
+    expect(page).toContain('| `http.headers_timeout` | `10s` | 10ms…1m | Timeout for');
     expect(page).toBe(withSettingsTable(page.replace(/^\| `http\.port`.*\n/m, '')));
   });
 
