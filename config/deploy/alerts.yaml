@@ -221,7 +221,7 @@ groups:
           summary: Winnow keeps refusing requests ({{ $labels.reason }})
           description: Follow WinnowLacksCpu, WinnowMainThreadFull or WinnowPoolFull if one fires. Otherwise add replicas for "event_loop", and raise the limits in [admission] for other reasons. winnow_shard_refused_total names the shards.
 
-      # What to scale (docs/operating/performance.md). A thread that waits for a core looks busy, and more workers are
+      # What to scale (docs/operating/sizing.md). A thread that waits for a core looks busy, and more workers are
       # no use behind a full main thread. So each of the three alerts gives way to those before it.
       - record: winnow:busy_threads:rate5m
         expr: rate(winnow_main_thread_busy_seconds_total[5m]) + rate(winnow_worker_busy_seconds_total[5m])

@@ -1,4 +1,4 @@
-/** Limits of the background check for schema drift (docs/operating/monitoring.md "Schema drift"). */
+/** Limits of the background check for schema drift (docs/operating/schema-drift.md). */
 
 /** One fetch (a "window") adds at most these records and bytes to a partition's sample. Decoding takes a few ms. */
 export const DRIFT_WINDOW_RECORDS = 64;

@@ -1,6 +1,6 @@
 /**
  * Notices when the format of a topic's records changes in a way that affects its views and filtered groups
- * (docs/operating/monitoring.md "Schema drift"). In each *round*, it samples the partitions that have new records. One
+ * (docs/operating/schema-drift.md). In each *round*, it samples the partitions that have new records. One
  * such check (a *look*) serves all filters that decode the topic in the same way.
  *
  * Invariants:

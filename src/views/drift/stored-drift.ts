@@ -1,6 +1,6 @@
 /**
  * A schema drift as the catalog stores it for one view or group, and the rules by which it begins and ends
- * (docs/operating/monitoring.md "Schema drift"). A drift is a change in the records' format that affects a field which
+ * (docs/operating/schema-drift.md). A drift is a change in the records' format that affects a field which
  * the filter tests or the view hides. `successor` is the field's new name, if one was found.
  *
  * Invariants:

@@ -1,5 +1,5 @@
 /**
- * Measures the lag of Kafka groups from their first waiting match on (docs/operating/monitoring.md). Some clients
+ * Measures the lag of Kafka groups from their first waiting match on (docs/operating/lag.md). Some clients
  * commit only after a match, so their plain lag never returns to 0.
  *
  * It reads the log from each commit to the first match, and remembers how far nothing matched. It skips the ranges

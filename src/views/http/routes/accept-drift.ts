@@ -1,4 +1,4 @@
-/** The routes that end the warning of a schema drift (docs/operating/monitoring.md "Schema drift"). */
+/** The routes that end the warning of a schema drift (docs/operating/schema-drift.md). */
 import type { GroupKey } from '../../../server/catalog/catalog.js';
 import { SEE_VIEW } from '../../../core/access/caller.js';
 import { namesOf, viewKey } from '../../../core/view-key.js';

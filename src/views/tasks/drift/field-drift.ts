@@ -1,5 +1,5 @@
 /**
- * Decides whether one field has drifted in a partition's sample (docs/operating/monitoring.md "Schema drift").
+ * Decides whether one field has drifted in a partition's sample (docs/operating/schema-drift.md).
  *
  * Only records of similar shape count (`likeness.ts`), and of one kind of event (`event-kinds.ts`). A run of them must
  * have had the field, and later ones must keep lacking it, too often for chance. "Lacking" includes another type or
