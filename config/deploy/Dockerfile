@@ -1,5 +1,5 @@
 # Winnow's image. Build it in the root of a clone (see docs/operating/deploy.md):
-#   docker build -f config/deploy/Dockerfile -t winnow:0.8.0 .
+#   docker build -f config/deploy/Dockerfile -t winnow:0.9.0 .
 ARG NODE_IMAGE=node:24-bookworm-slim
 
 FROM ${NODE_IMAGE} AS build

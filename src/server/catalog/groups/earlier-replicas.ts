@@ -1,5 +1,5 @@
 /**
- * Tells whether a replica of 0.6.0 or earlier may still serve this catalog (docs/operating/upgrade.md).
+ * Tells whether a replica of 0.6.0 or earlier may still serve this catalog (docs/operating/upgrades/0.7.0.md).
  *
  * Those replicas don't announce themselves. But every two seconds, each closes the rows of `group_faults` whose group
  * has moved past the faulty record. So we insert such a row for a dummy group (the *probe*), which later releases leave

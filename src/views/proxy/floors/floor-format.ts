@@ -1,6 +1,6 @@
 /**
  * Chooses the format in which a *floor*, the offset at which a group began, is committed to Kafka. Uses the format of
- * release 0.6.0 while a replica of that release may still be running (docs/operating/upgrade.md).
+ * release 0.6.0 while a replica of that release may still be running (docs/operating/upgrades/0.7.0.md).
  */
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
 import { EARLIER_REPLICAS_PROBE_MS } from '../../../core/limits/start-limits.js';
