@@ -173,12 +173,14 @@ it("a topic that another replica has just created isn't taken for another Winnow
   const replica = await start(live.place);
   name = `${name}-raced`;
   let warned;
-  const { waitUntilAllAnswer: spread } = TopicAdmin.prototype;
+  const { waitUntilAllAnswer } = TopicAdmin.prototype;
   // The first request waits here, between creating the topic and saving the view.
-  const waiting = vi.spyOn(TopicAdmin.prototype, 'waitForBrokers').mockImplementationOnce(async function (...parts) {
+  const waiting = vi.spyOn(TopicAdmin.prototype, 'waitUntilAllAnswer').mockImplementationOnce(async function (
+    ...parts
+  ) {
     waiting.mockRestore();
     warned = [await replica.view().check('orders'), await replica.view().create('orders', EU)].flatMap(reasonsOf);
-    return spread.apply(this, parts);
+    return waitUntilAllAnswer.apply(this, parts);
   });
   await live.view().create('orders', EU);
   expect([warned, await live.catalog.topicNotes.isBeingCreated(name)]).toEqual([[], false]);
