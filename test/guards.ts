@@ -130,6 +130,8 @@ const AGAINST_LEAKS = [
   'views/proxy/view-logs/private-views.long',
   'views/proxy/view-logs/revocation.plain',
   'views/proxy/view-logs/rights.long',
+  // Hints, which can quote a rejected record
+  'server/http/hints.long',
   // Memory that callers use in turn
   'engine/fuzz/json-bodies.long',
   'server/http/reused-bodies.long',

@@ -29,7 +29,10 @@ export interface ContentFilterOptions {
   readonly filterOf: (client: Client, username: string | undefined) => string | undefined;
   /** Gets a message that some filters couldn't judge, such as a `too_large` one. Their subscribers don't get it. */
   readonly onLeftOut: (message: Message, reason: string, filterCount: number) => void;
-  /** Gets a likely mistake in a client's filter, such as a field that none of the first messages has. */
+  /**
+   * Gets a likely mistake in a client's filter, such as a field that none of the first messages has. Log it, and don't
+   * send it to the client, because a hint can quote a message that the filter rejected.
+   */
   readonly onWarning?: (client: Client, warning: Warning) => void;
 }
 

@@ -101,6 +101,8 @@ export class Subscribers {
       for (const offset of result.matches.get(one.id)?.offsets ?? []) verdicts[offset]!.selectedBy.add(one);
       const warnings = result.warnings.get(one.id);
       if (warnings !== undefined) one.warn(warnings);
+      const hints = result.hints.get(one.id);
+      if (hints !== undefined) one.warn(hints);
       const problem = result.refused.get(one.id);
       // A scan takes only 64 regex patterns, so a filter that is refused beside others gets another chance.
       if (problem !== undefined && result.refused.size < list.length) moveOn(one);

@@ -8,7 +8,7 @@ import * as Type from 'typebox';
 import { STOP_NAMES } from '../core/stop-names.js';
 import { PagePolicySchema } from './policy.js';
 import { BASE64, Bytes, RecordTime, Uint53, uint53, words } from './primitives.js';
-import { WARNINGS_MEMBER } from './warnings.js';
+import { HINTS_MEMBER, WARNINGS_MEMBER } from './warnings.js';
 
 export const BudgetsSchema = Type.Object(
   {
@@ -222,6 +222,7 @@ const PAGE_MEMBERS = {
   records: Type.Optional(PageRecordsSchema),
   offsets: Type.Optional(Type.Array(Uint53, { description: 'The matches, if `reply` is `offsets`.' })),
   ...WARNINGS_MEMBER,
+  ...HINTS_MEMBER,
   continuation: ContinuationSchema,
 } as const;
 

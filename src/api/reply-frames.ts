@@ -21,7 +21,7 @@ import {
 } from './page.js';
 import { anyFrameOf, Uint53, uint53, words } from './primitives.js';
 import { ProblemSchema } from './problem.js';
-import { WARNINGS_MEMBER } from './warnings.js';
+import { HINTS_MEMBER, WARNINGS_MEMBER } from './warnings.js';
 
 export const BeginFrameSchema = Type.Object(
   {
@@ -29,7 +29,10 @@ export const BeginFrameSchema = Type.Object(
     request_id: Type.String(),
     budgets: BudgetsSchema,
     filters: Type.Array(
-      Type.Object({ id: Type.String(), policy: PagePolicySchema, ...WARNINGS_MEMBER }, { $id: 'FilterBegin' }),
+      Type.Object(
+        { id: Type.String(), policy: PagePolicySchema, ...WARNINGS_MEMBER, ...HINTS_MEMBER },
+        { $id: 'FilterBegin' },
+      ),
     ),
   },
   { $id: 'BeginFrame' },

@@ -42,8 +42,17 @@ export const FindingSchema = Type.Object(
 export const WARNINGS_MEMBER = {
   warnings: Type.Optional(
     Type.Array(WarningsSchema.items, {
+      description: 'Likely mistakes in the request, such as those that `validate` reports. Absent if there are none.',
+    }),
+  ),
+} as const;
+
+/** A scan's hints are apart from its `warnings`, because brokers pass `warnings` on to their subscribers. */
+export const HINTS_MEMBER = {
+  hints: Type.Optional(
+    Type.Array(WarningsSchema.items, {
       description:
-        'The warnings of `validate` and, in a scan, the hints from its first records. Absent if there are none.',
+        'Likely mistakes in the filter that the first records show, with the reason `no_record_fits`. A hint can quote a record that the filter rejected, so show it only to those who may read every record. Absent if there are none.',
     }),
   ),
 } as const;

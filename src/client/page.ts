@@ -44,8 +44,10 @@ export interface ScanPage {
   readonly tooLargeOffsets?: readonly number[] | undefined;
   /** With `validate: 'candidates'`: those of `rejected` that weren't validated. Undefined if there are none. */
   readonly unvalidated?: number | undefined;
-  /** The filter's validation warnings (on its first page), hints from the first records, and segment warnings. */
+  /** The filter's validation warnings (on its first page), and segment warnings. */
   readonly warnings?: readonly Warning[] | undefined;
+  /** Likely mistakes that the first records show. A hint can quote a record that the filter rejected. */
+  readonly hints?: readonly Warning[] | undefined;
   readonly examinedBytes: number;
   /** Where the scan goes on; undefined if nothing was examined. */
   readonly nextScanOffset: number | undefined;

@@ -238,7 +238,7 @@ export class PartitionReading {
     if (page.skippedOffsets !== undefined)
       this.connection.noteSkipped({ ...partitionAddress, count: page.skippedOffsets });
     if (page.leftOut !== undefined) this.connection.noteLeftOut({ ...partitionAddress, counts: page.leftOut });
-    for (const hint of wire.warnings ?? []) if (hint.reason === 'no_record_fits') this.connection.noteWarning(hint);
+    for (const hint of wire.hints ?? []) this.connection.noteWarning(hint);
     this.continuation = page.continuation;
     this.readMark = readMarkOf(wire) ?? this.readMark;
     this.nextOffset = page.nextScanOffset ?? nextOffset;

@@ -57,13 +57,15 @@ export async function* scanPages(
     throw new WinnowError('invalid_request', 'scan() does not take "sparse". Call scanSparse() instead.');
   const wanted = expectedPageOf(request);
   const exchange = await openScan(connection, request, signal);
-  const warnings = new Map<string, ScanPage['warnings']>();
+  const begun = new Map<string, Pick<ScanPage, 'warnings' | 'hints'>>();
   for await (const frame of readFrames<Frame>(exchange)) {
-    if (frame.frame === 'begin') for (const filter of frame.filters) warnings.set(filter.id, filter.warnings);
+    if (frame.frame === 'begin') for (const filter of frame.filters) begun.set(filter.id, filter);
     else if (frame.frame === 'page') {
-      const all = [...(warnings.get(frame.id) ?? []), ...(frame.warnings ?? [])];
-      yield { ...parsePage(frame, wanted), warnings: all.length > 0 ? all : undefined };
-      warnings.delete(frame.id);
+      const first = begun.get(frame.id);
+      const all = [...(first?.warnings ?? []), ...(frame.warnings ?? [])];
+      const hints = first?.hints ?? frame.hints;
+      yield { ...parsePage(frame, wanted), warnings: all.length > 0 ? all : undefined, ...(hints && { hints }) };
+      begun.delete(frame.id);
     } else if (frame.frame === 'error') throw new ScanBrokenError(frame);
     else if (frame.frame === 'end') return frame.filters;
   }

@@ -47,6 +47,8 @@ export interface SparseScanResult {
   readonly leftOut: readonly LeftOutRecord[];
   /** Likely mistakes in filters and segments, by filter id. The service reports the mistakes of at most 8 filters. */
   readonly warnings: ReadonlyMap<string, readonly Warning[]>;
+  /** Likely mistakes that the first records show, by filter id. A hint can quote a record that the filter rejected. */
+  readonly hints: ReadonlyMap<string, readonly Warning[]>;
   /** The pages that some filters have, for details such as `skippedOffsets`. `matches` includes their records. */
   readonly pages: readonly ScanPage[];
   /** Where a filter resumes. Undefined if it was refused or examined nothing. Throws for an id that wasn't sent. */
@@ -65,6 +67,7 @@ interface Collected {
   readonly matches: Map<string, GrowingMatches>;
   readonly leftOut: LeftOutRecord[];
   readonly warnings: Map<string, Warning[]>;
+  readonly hints: Map<string, readonly Warning[]>;
   readonly pages: ScanPage[];
 }
 
@@ -79,9 +82,9 @@ export async function scanSparse(
     throw explainOlderService(error);
   });
   const wanted = expectedPageOf(request);
-  const collected: Collected = { matches: new Map(), leftOut: [], warnings: new Map(), pages: [] };
+  const collected: Collected = { matches: new Map(), leftOut: [], warnings: new Map(), hints: new Map(), pages: [] };
   for await (const frame of readFrames<Frame>(exchange)) {
-    if (frame.frame === 'begin') for (const filter of frame.filters) addWarnings(collected, filter);
+    if (frame.frame === 'begin') for (const filter of frame.filters) addWarningsAndHints(collected, filter);
     else if (frame.frame === 'left_out') for (const record of frame.records) collected.leftOut.push(record);
     else if (frame.frame === 'page') {
       const from = (collected.matches.get(frame.id)?.offsets.at(-1) ?? -1) + 1;
@@ -100,7 +103,11 @@ function explainOlderService(error: unknown): unknown {
   return new ServiceError({ ...error.problem, detail: `${advice} The service said: ${error.problem.detail}` });
 }
 
-function addWarnings({ warnings }: Collected, source: { id: string; warnings?: readonly Warning[] }): void {
+function addWarningsAndHints(
+  { warnings, hints }: Collected,
+  source: Pick<PageFrame, 'id' | 'warnings' | 'hints'>,
+): void {
+  if (source.hints !== undefined) hints.set(source.id, source.hints);
   for (const warning of source.warnings ?? []) {
     const known = warnings.get(source.id) ?? [];
     if (!known.some(({ hint }) => hint === warning.hint)) warnings.set(source.id, [...known, warning]);
@@ -108,7 +115,7 @@ function addWarnings({ warnings }: Collected, source: { id: string; warnings?: r
 }
 
 function addPage(collected: Collected, frame: PageFrame, page: ScanPage): void {
-  addWarnings(collected, frame);
+  addWarningsAndHints(collected, frame);
   collected.pages.push(page);
   const count = page.matched + page.unevaluatedCount;
   if (count === 0) return;

@@ -229,6 +229,8 @@ export interface FilterPolicy {
   readonly id: string;
   readonly policy: PagePolicy;
   readonly warnings?: Warning[];
+  /** Never part of `warnings`: a hint can quote a rejected record, and brokers pass `warnings` on to subscribers. */
+  readonly hints?: Warning[];
 }
 
 /** The most records in one of `ExaminedTimes.runs`. A search knows times only to within a run. */
@@ -270,7 +272,7 @@ export interface SliceReply {
   readonly times?: ExaminedTimes;
   /**
    * The policy of each filter, for the `begin` frame and the audit. Set only by the first slice. A sparse scan of inline
-   * records has only the filters with warnings, because its audit doesn't tell the filters apart.
+   * records has only the filters with warnings or hints, because its audit doesn't tell the filters apart.
    */
   readonly begin?: readonly FilterPolicy[];
   /** Finished pages in the order they closed. */

@@ -48,7 +48,7 @@ def page_of(wire: Json, partition: int, generation: str, lowest_offset: int) -> 
             is_at_end=page.stop == "end_of_visible",
             skipped_offsets=page.skipped_offsets,
             left_out=page.left_out,
-            hints=[one["hint"] for one in wire.get("warnings", ()) if one["reason"] == "no_record_fits"],
+            hints=[one["hint"] for one in wire.get("hints", ())],
             blocked_by=_blocker_of(partition, page.stop, wire.get("fault", {})),
         )
 

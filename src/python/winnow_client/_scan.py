@@ -46,6 +46,7 @@ class _ScanRun:
     connection: Connection
     request: ScanRequest
     warnings: dict[str, list[Json]] = field(default_factory=dict)
+    hints: dict[str, list[Json]] = field(default_factory=dict)
     positions: dict[str, ScanPosition] = field(default_factory=dict)
     ends: dict[str, FilterEnd] = field(default_factory=dict)
     has_succeeded: bool = False
@@ -98,10 +99,11 @@ class _ScanRun:
 
     def _warn(self, of_filter: Json) -> None:
         id = of_filter["id"]
-        for warning in of_filter.get("warnings") or ():
-            if warning not in self.warnings.setdefault(id, []):
-                self.warnings[id].append(warning)
-                self._tell(id, warning["reason"], warning["hint"])
+        for member, known in (("warnings", self.warnings), ("hints", self.hints)):
+            for warning in of_filter.get(member) or ():
+                if warning not in known.setdefault(id, []):
+                    known[id].append(warning)
+                    self._tell(id, warning["reason"], warning["hint"])
 
     def _page(self, frame: Json) -> ScanPage:
         request, id = self.request, frame["id"]
@@ -154,6 +156,8 @@ class Scan(Iterator[ScanPage]):
         self._owner = Owner("scan")
         #: The likely mistakes in the filters and segments, by the filter's id. They are there before the first page.
         self.warnings: Mapping[str, list[Json]] = self._run.warnings
+        #: The likely mistakes that the first records show, by the filter's id. A hint can quote a rejected record.
+        self.hints: Mapping[str, list[Json]] = self._run.hints
         #: Where each filter goes on after the pages so far. It lacks a filter that has got nowhere.
         self.positions: Mapping[str, ScanPosition] = self._run.positions
         #: Why each filter stopped. It is empty until the last page has been read, and if the scan broke off.

@@ -56,6 +56,8 @@ class SparseScanResult:
     next_scan_offsets: dict[str, int | None] = field(default_factory=dict, repr=False)
     #: Likely mistakes in filters and segments, by filter id. The service reports the mistakes of at most 8 filters.
     warnings: dict[str, list[Json]] = field(default_factory=dict)
+    #: Likely mistakes that the first records show, by filter id. A hint can quote a record that the filter rejected.
+    hints: dict[str, list[Json]] = field(default_factory=dict)
     #: The pages that some filters have, for details such as `skipped_offsets`. `matches` includes their records.
     pages: list[ScanPage] = field(default_factory=list, repr=False)
 
@@ -82,7 +84,7 @@ def _merge(frames: list[Json], request: ScanRequest) -> SparseScanResult:
             match frame["frame"]:
                 case "begin":
                     for one in frame["filters"]:
-                        _add_warnings(result, one)
+                        _add_warnings_and_hints(result, one)
                 case "left_out":
                     result.left_out.extend(
                         LeftOutRecord(one["offset"], one["reason"], one["filter_count"], one.get("ids"))
@@ -99,7 +101,9 @@ def _merge(frames: list[Json], request: ScanRequest) -> SparseScanResult:
     raise TransportError("The scan's reply was cut off before its last frame. Repeat the scan.")
 
 
-def _add_warnings(result: SparseScanResult, of_filter: Json) -> None:
+def _add_warnings_and_hints(result: SparseScanResult, of_filter: Json) -> None:
+    if of_filter.get("hints"):
+        result.hints[of_filter["id"]] = of_filter["hints"]
     for warning in of_filter.get("warnings") or ():
         known = result.warnings.setdefault(of_filter["id"], [])
         if warning not in known:
@@ -107,7 +111,7 @@ def _add_warnings(result: SparseScanResult, of_filter: Json) -> None:
 
 
 def _add_page(result: SparseScanResult, frame: Json, request: ScanRequest) -> None:
-    _add_warnings(result, frame)
+    _add_warnings_and_hints(result, frame)
     matches = result.matches.get(frame["id"], FilterMatches())
     lowest_offset = matches.offsets[-1] + 1 if matches.offsets else 0
     page = scan_page_of(frame, request.partition, request.generation, lowest_offset, request.reply)
@@ -150,7 +154,8 @@ def _finish(result: SparseScanResult, frame: Json, request: ScanRequest) -> None
 
 def _notices_of(result: SparseScanResult) -> list[tuple[str, str, str]]:
     """Return the filter id, reason and text of what the log must show, in case the program only reads `matches`."""
-    notices = [(id, one["reason"], one["hint"]) for id, warnings in result.warnings.items() for one in warnings]
+    mistakes = [*result.warnings.items(), *result.hints.items()]
+    notices = [(id, one["reason"], one["hint"]) for id, of_filter in mistakes for one in of_filter]
     notices += [(id, "refused", str(error)) for id, error in result.refused.items()]
     notices += [(id, "stopped", f"It stopped early, with {end.stop}.") for id, end in result.stopped.items()]
     for record in result.left_out[:1]:

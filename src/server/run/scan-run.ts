@@ -192,7 +192,11 @@ class ScanRun {
     const { observers = [] } = this.scan;
     for (const observer of observers) observer.beforeSliceSent?.(reply);
     if (framed && isFirst)
-      this.sink.begin?.({ requestId, budgets, filters: isSparse ? begin.filter(({ warnings }) => warnings) : begin });
+      this.sink.begin?.({
+        requestId,
+        budgets,
+        filters: isSparse ? begin.filter((one) => one.warnings ?? one.hints) : begin,
+      });
     if (sparse !== undefined) this.sendLeftOut(this.sparse!.takeSlice(sparse, reply.done));
     for (const page of reply.pages) {
       for (const observer of observers) observer.beforePageSent?.(page);

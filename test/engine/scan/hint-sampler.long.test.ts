@@ -56,7 +56,7 @@ it.each([
 ])('leaves pages and counters as they are, for %s', (_name, segment) => {
   const texts = ['status != 200', 'tenat == "t1"', 'tenant == "t1"'];
   const [hinted, plain] = [true, false].map((wantsHints) => scan(newRunner(), texts, wantsHints, segment));
-  const reasons = hinted!.begin.map(({ warnings = [] }) => warnings.some(({ reason }) => reason === 'no_record_fits'));
+  const reasons = hinted!.begin.map(({ hints = [] }) => hints.some(({ reason }) => reason === 'no_record_fits'));
   expect(reasons).toEqual([true, true, false]);
   expect({ ...hinted, begin: [] }).toEqual({ ...plain, begin: [] });
 });

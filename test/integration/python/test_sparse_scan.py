@@ -68,6 +68,16 @@ def test_a_record_that_is_dropped_for_its_size_is_named(winnow):
     assert winnow.scan_sparse(*arguments).left_out == [LeftOutRecord(7, "too_large", 1, ["f"])]
 
 
+def test_hints_are_apart_from_warnings_and_are_logged(winnow, caplog):
+    records = Segment.of_records(SegmentRecord(n, {"level": "error"}) for n in range(20))
+    arguments = ("mqtt", "levels", 0, records, {"f": cel('level == "ERROR"')})
+    pages = winnow.scan(*arguments)
+    list(pages)
+    for result in pages, winnow.scan_sparse(*arguments):
+        assert (result.warnings, [one["reason"] for one in result.hints["f"]]) == ({}, ["no_record_fits"])
+    assert "no_record_fits" in caplog.text
+
+
 def test_a_reply_without_its_last_frame_is_repeated_from_its_start(proxy):
     proxy.faults.append(rewriting(lambda frames: frames.pop()))
     assert offsets_of(scan(proxy.client)) == OFFSETS

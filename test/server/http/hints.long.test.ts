@@ -1,12 +1,13 @@
 /** A wrong first filter is told so on every route (docs/contract/scan-protocol.md §2 "Hints"). */
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { Winnow } from '../../../src/client/client.js';
+import { type ScanOptions, type SparseScanOptions, Winnow } from '../../../src/client/client.js';
 import type { Warning } from '../../../src/api/warnings.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { winnow } from '../../support/command.js';
 import { ask, framesOfText, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
+import { decodeMsgpackFrames } from '../../support/msgpack-frames.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 
 const RECORDS = Array.from({ length: 120 }, (_, n) => ({
@@ -111,11 +112,11 @@ function scan(place: object, filters: object[], more: object = {}, key?: string)
   return post('/v1/scan', body, key, 'pages' in more ? NDJSON : undefined);
 }
 
-/** The texts of all warnings in a reply, apart from those that every negation or regex gets. */
+/** The texts of all warnings and hints in a reply, apart from those that every negation or regex gets. */
 function hintsIn(frames: any[]): string[] {
   return frames
     .flatMap((frame) => [frame, ...(frame.filters ?? [])])
-    .flatMap((part): Warning[] => part.warnings ?? [])
+    .flatMap((part): Warning[] => [...(part.warnings ?? []), ...(part.hints ?? [])])
     .filter(({ reason }) => !['not_over_missing', 'heavy', 'not_checked'].includes(reason))
     .map(({ hint }) => hint);
 }
@@ -142,7 +143,7 @@ const ROUTES: Record<string, (filter: string) => Promise<string[]>> = {
   search: async (filter) => hintsIn(await post('/v1/search', { ...STORED, ...where(filter) }, 'owner', NDJSON)),
   async preview(filter) {
     const frames = await post('/v1/filters/preview', { ...inline(RECORDS), ...where(filter) });
-    return [...(frames[0].hints ?? []), ...hintsIn(frames)];
+    return [...(frames[0].hints ?? []), ...hintsIn([{ warnings: frames[0].warnings }])];
   },
   check: async (filter) => (await checkView(filter)).map(({ hint }) => hint),
   grep: (filter) => grep([filter], RECORDS.map((row) => `${JSON.stringify(row)}\n`).join('')),
@@ -214,13 +215,60 @@ it('a proto2 default gets the same offer on every route, and that selects what w
     hintsIn(await scan(sent, filters, { pages: 0, sparse: true })),
     hintsIn(await scan({ ...stored, partition_id: 0 }, filters, { pages: 0 })),
     hintsIn(await post('/v1/search', { ...stored, ...filter }, 'owner', NDJSON)),
-    hintsIn(await post('/v1/filters/preview', { ...sent, ...filter })),
+    hintsIn([{ warnings: (await post('/v1/filters/preview', { ...sent, ...filter }))[0].warnings }]),
     hintsIn([{ warnings: findings }]),
     await grep(['seats == 3', `kafka://${broker.address}/vans`, ...flags]),
   ].map(offerIn);
   expect(offers).toEqual(offers.map(() => offers[0]));
   const offsetsOf = async (text: string) => (await scan(sent, [{ id: 'f', ...ofVans(text) }]))[0].offsets;
   expect([await offsetsOf('seats == 3'), await offsetsOf(offers[0]!)]).toEqual([[0], [0, 1]]);
+});
+
+// Brokers pass `warnings` on to their subscribers, who must not see the records that their filter rejects.
+describe("a scan's warnings never have a hint", () => {
+  // The negation gets a warning, and the hint quotes the value "error" of rejected records.
+  const filters = entries('level == "ERROR" && !(n > 500)');
+  const WARNINGS = [expect.objectContaining({ reason: 'not_over_missing' })];
+  const HINTS = [expect.objectContaining({ reason: 'no_record_fits', hint: expect.stringContaining('"error"') })];
+  const FROM_BROKER = { ...STORED, partition_id: 0 };
+  const MSGPACK = 'application/msgpack';
+
+  describe.each(['records', 'offsets', 'count'])('with the reply %s', (reply) => {
+    it.each([
+      ['a page', '/v1/scan', inline(RECORDS)],
+      ['a stream', '/v1/scan/stream', { ...inline(RECORDS), pages: 0 }],
+      ['a sparse stream', '/v1/scan/stream', { ...inline(RECORDS), pages: 0, sparse: true }],
+      ['a page from a broker', '/v1/scan', FROM_BROKER],
+      ['a stream from a broker', '/v1/scan/stream', { ...FROM_BROKER, pages: 0 }],
+    ])('in %s, as JSON and as MessagePack', async (_name, path, request) => {
+      const body = JSON.stringify({ v: 1, ...request, filters, reply, deadline_ms: 60_000 });
+      for (const accept of ['pages' in request ? NDJSON : 'application/json', MSGPACK]) {
+        const headers = { authorization: 'Bearer owner', 'content-type': 'application/json', accept };
+        const response = await fetch(service.address + path, { method: 'POST', headers, body });
+        const frames: any[] =
+          accept === MSGPACK ? decodeMsgpackFrames(await response.bytes()) : framesOfText(await response.text());
+        const parts = frames.flatMap((frame) => [frame, ...(frame.filters ?? [])]);
+        expect(
+          parts.flatMap((part) => part.warnings ?? []),
+          accept,
+        ).toEqual(WARNINGS);
+        expect(
+          parts.flatMap((part) => part.hints ?? []),
+          accept,
+        ).toEqual(HINTS);
+      }
+    });
+  });
+
+  it("in the client's results", async () => {
+    const client = new Winnow({ address: service.address, token: 'owner' });
+    for (const place of [inline(RECORDS), FROM_BROKER]) {
+      const pages = await Array.fromAsync(client.scan({ ...place, filters } as ScanOptions));
+      expect([pages[0]!.warnings, pages[0]!.hints]).toEqual([WARNINGS, HINTS]);
+    }
+    const { warnings, hints } = await client.scanSparse({ ...inline(RECORDS), filters } as SparseScanOptions);
+    expect([warnings.get('f0'), hints.get('f0')]).toEqual([WARNINGS, HINTS]);
+  });
 });
 
 describe('the sample of a scan', () => {
@@ -296,7 +344,7 @@ describe('the sample of a scan', () => {
   it('explains no lack of matches if later records match', async () => {
     await scan(inline(RECORDS, 'corrected'), MISSPELT);
     const [page] = await scan(inline([{ levle: 'error' }], 'corrected'), MISSPELT);
-    expect([page.offsets, page.warnings]).toEqual([[0], undefined]);
+    expect([page.offsets, page.warnings, page.hints]).toEqual([[0], undefined, undefined]);
   });
 
   it("gives hints about a group's filter only to a caller that may read that filter and all records", async () => {

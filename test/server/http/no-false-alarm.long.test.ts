@@ -128,7 +128,10 @@ beforeAll(async () => {
 });
 afterAll(stopServices);
 
-async function post(path: string, body: string): Promise<{ matched?: number; warnings?: Warning[] }> {
+async function post(
+  path: string,
+  body: string,
+): Promise<{ matched?: number; warnings?: Warning[]; hints?: Warning[] }> {
   const { status, text } = await ask(service, { path, body, headers: { 'content-type': 'application/json' } });
   expect(status, text).toBe(200);
   return JSON.parse(text);
@@ -146,12 +149,12 @@ describe.each(DATASETS)('on $name', ({ dataset, filters }) => {
     },
   ];
 
-  it('a misspelt field gets a warning, which shows that the scan looks at these records', async () => {
+  it('a misspelt field gets a hint, which shows that the scan looks at these records', async () => {
     const entry = { id: 'f', dialect: 'cel', filter_text: 'tabel == "a" || statsu == "a" || actoin == "a"' };
     // A sample has a time limit. On a busy machine, the next scan goes on with it.
     await eventually(async () => {
-      const { warnings = [] } = await post('/v1/scan', scanBody({ segments, filters: [entry], reply: 'offsets' }));
-      return warnings.some(({ reason }) => reason === 'no_record_fits');
+      const { hints = [] } = await post('/v1/scan', scanBody({ segments, filters: [entry], reply: 'offsets' }));
+      return hints.some(({ reason }) => reason === 'no_record_fits');
     });
   });
 
@@ -163,7 +166,7 @@ describe.each(DATASETS)('on $name', ({ dataset, filters }) => {
     // These two state a fact about every loop or pattern, and about every `!=`.
     const isAlarm = ({ reason }: Warning): boolean =>
       reason !== 'heavy' && !(reason === 'not_over_missing' && line.includes('!= "'));
-    expect([...validated.warnings!, ...(page.warnings ?? [])].filter(isAlarm)).toEqual([]);
+    expect([...validated.warnings!, ...(page.warnings ?? []), ...(page.hints ?? [])].filter(isAlarm)).toEqual([]);
     expect(page.matched === 0).toBe(line.startsWith('∅'));
   });
 });

@@ -1,5 +1,5 @@
 /**
- * Finds the warnings for the reply of a scan (docs/contract/scan-protocol.md §2 "Warnings").
+ * Finds the warnings and hints for the reply of a scan (docs/contract/scan-protocol.md §2 "Warnings" and "Hints").
  *
  * Warnings about a filter are given only if the request contains the filter, and not when it resumes from a
  * continuation token. So paging costs nothing, and a group's readers learn nothing about the group's filter. The schema
@@ -23,6 +23,13 @@ export const WARNED_FILTERS_MAX = 8;
 const KEPT_MAX = 1024;
 const KEPT_TEXTS_MAX = 2 * 1024 * 1024;
 
+type WarningsAndHints = Pick<FilterPolicy, 'warnings' | 'hints'>;
+
+function hintsMember(hints: FilterHints | undefined, index: number): Pick<FilterPolicy, 'hints'> {
+  const ofFilter = hints?.get(index);
+  return ofFilter === undefined ? {} : { hints: ofFilter.map(hintWarning) };
+}
+
 export class ScanWarnings {
   private readonly compiler: ScanCompiler;
   private readonly kept = new RecentlyUsed<Warning[]>(KEPT_MAX, KEPT_TEXTS_MAX);
@@ -44,45 +51,40 @@ export class ScanWarnings {
     for (let filter = 0, warned = 0; filter < entries.length && warned < WARNED_FILTERS_MAX; filter++) {
       const { policy, refusal } = entries[filter]!;
       const isWarned = (mayWarn && refusal === undefined) || hints?.has(filter);
-      const { warnings } = isWarned ? this.atStart(scan, filter, hints) : {};
-      if (warnings === undefined) continue;
-      policies[isAuditedByFilter ? filter : warned] = { ...policy, warnings };
+      const found = isWarned ? this.atStart(scan, filter, hints) : {};
+      if (found.warnings === undefined && found.hints === undefined) continue;
+      policies[isAuditedByFilter ? filter : warned] = { ...policy, ...found };
       warned += 1;
     }
     return policies;
   }
 
-  /** Returns the warnings that are known before the pass begins. A stream has them in its first frame. */
-  atStart(scan: CompiledScan, index: number, hints?: FilterHints): Pick<FilterPolicy, 'warnings'> {
+  /** Returns the warnings and hints that are known before the pass begins. A stream has them in its first frame. */
+  atStart(scan: CompiledScan, index: number, hints?: FilterHints): WarningsAndHints {
     if (scan.spec.warns !== true) return {};
     const ofSegment = scan.spec.segments.find(({ warning }) => warning !== undefined)?.warning;
     // A caller that reads only through its groups must not learn what their filters test.
     const doubted = scan.spec.isRestricted === true ? [] : scan.spec.segments.flatMap((one) => one.doubted ?? []);
     const ofText = base64Warnings(scan.entries[index]!.lowered, doubted);
-    const warnings = this.ofFilter(scan, index).concat(
-      ofSegment ?? [],
-      ofText,
-      hints?.get(index)?.map(hintWarning) ?? [],
-    );
-    return warnings.length === 0 ? {} : { warnings };
+    const warnings = this.ofFilter(scan, index).concat(ofSegment ?? [], ofText);
+    return { ...(warnings.length > 0 && { warnings }), ...hintsMember(hints, index) };
   }
 
-  /** Returns the warnings for one page. Removes the filter's hints from `hints`, so that only one page has them. */
+  /** Returns a page's warnings and hints. Removes the filter's hints from `hints`, so that only one page has them. */
   ofPage(
     scan: CompiledScan,
     index: number,
     opened: ScanCursorState['opened'],
     hints: FilterHints | undefined,
-  ): Pick<FilterPolicy, 'warnings'> {
-    const ofHints = hints?.has(index) === true ? { warnings: hints.get(index)!.map(hintWarning) } : {};
-    const known = scan.spec.framed ? ofHints : this.atStart(scan, index, hints);
+  ): WarningsAndHints {
+    const known: WarningsAndHints = scan.spec.framed ? hintsMember(hints, index) : this.atStart(scan, index, hints);
     hints?.delete(index);
     const segment = opened.findIndex((one) => one?.hasWrongChecksum);
     if (segment < 0) return known;
     const hint =
       `A record of segment ${segment} doesn't fit its checksum, so it may be damaged. It was scanned anyway. To stop at ` +
       'such a record, set `verify_checksums` to true. Set it to false if you edit records, or if Iggy 0.8 decrypts them.';
-    return { warnings: [...(known.warnings ?? []), { pointer: '', reason: 'wrong_checksum', hint }] };
+    return { ...known, warnings: [...(known.warnings ?? []), { pointer: '', reason: 'wrong_checksum', hint }] };
   }
 
   private ofFilter({ spec, schemas }: CompiledScan, index: number): Warning[] {

@@ -59,9 +59,9 @@ export interface SliceContext {
   readonly heldBack?: number | undefined;
   /** Called with the memory that each delivered record takes. Ends the slice when the scan's limit is reached. */
   kept(bytes: number): void;
-  /** Returns the member `warnings` for a filter's page, if it gets one. */
-  warningsOf(filter: number): Pick<FilterPolicy, 'warnings'>;
-  /** True if the filter's next page in a stream gets a warning. */
+  /** Returns the members `warnings` and `hints` for a filter's page, if it gets any. */
+  warningsOf(filter: number): Pick<FilterPolicy, 'warnings' | 'hints'>;
+  /** True if the filter's next page in a stream gets a warning or a hint. */
   hasPageWarnings(filter: number): boolean;
   /** Returns the proof that the hinted frame has `offset`, if its format needs one. */
   proofOf(hint: ContinuationHint, offset: number): number | undefined;

@@ -33,8 +33,7 @@ pub(super) struct GroupPage {
 impl GroupPage {
     /// `lowest_offset` is where the scan began, as far as the client knows.
     pub fn checked(wire: WirePage, partition: u32, generation: &str, lowest_offset: u64) -> Result<Self> {
-        let hints = wire.warnings.iter().filter(|one| one.reason == "no_record_fits");
-        let hints = hints.map(|one| one.hint.clone()).collect();
+        let hints = wire.hints.iter().map(|one| one.hint.clone()).collect();
         let page = wire.checked(&Expected { partition, generation, lowest_offset, reply: ReplyForm::Records });
         page.and_then(|page| Self::of(page, partition, hints)).map_err(|why| invalid_page(partition, why))
     }

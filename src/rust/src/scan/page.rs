@@ -80,7 +80,7 @@ pub(crate) struct WirePage {
     #[serde(default)]
     pub id: String,
     #[serde(default)]
-    pub warnings: Vec<Warning>,
+    pub hints: Vec<Warning>,
     partition_id: u32,
     generation: String,
     policy: ScanPolicy,

@@ -41,6 +41,7 @@ pub struct Pages {
     has_begun: bool,
     seen: BTreeMap<String, Seen>,
     warnings: BTreeMap<String, Vec<Warning>>,
+    hints: BTreeMap<String, Vec<Warning>>,
     positions: BTreeMap<String, ScanPosition>,
     ends: BTreeMap<String, FilterEnd>,
 }
@@ -56,11 +57,13 @@ struct Seen {
 pub(super) struct Head {
     pub frame: String,
     pub problem: Option<Problem>,
-    /// A page has these two.
+    /// A page has these three.
     #[serde(default)]
     pub id: String,
     #[serde(default)]
     pub warnings: Vec<Warning>,
+    #[serde(default)]
+    pub hints: Vec<Warning>,
 }
 
 /// A `begin`, `end` or `error` frame.
@@ -74,6 +77,8 @@ pub(super) struct Begun {
     pub id: String,
     #[serde(default)]
     pub warnings: Vec<Warning>,
+    #[serde(default)]
+    pub hints: Vec<Warning>,
 }
 
 #[derive(Deserialize)]
@@ -87,8 +92,8 @@ pub(super) struct Reached {
 impl Pages {
     pub(super) fn new(scan: Scan) -> Self {
         let seen = scan.filters.iter().map(|(id, _)| (id.clone(), Seen::default())).collect();
-        let (warnings, positions, ends) = Default::default();
-        Self { scan, state: State::Asking, has_begun: false, seen, warnings, positions, ends }
+        let (warnings, hints, positions, ends) = Default::default();
+        Self { scan, state: State::Asking, has_begun: false, seen, warnings, hints, positions, ends }
     }
 
     /// Returns the next page, as `StreamExt::next` does.
@@ -103,6 +108,12 @@ impl Pages {
     /// Returns the likely mistakes in the filters and segments, by the filter's id. They come with the first page.
     pub fn warnings(&self) -> &BTreeMap<String, Vec<Warning>> {
         &self.warnings
+    }
+
+    /// Returns the likely mistakes that the first records show, by the filter's id. A hint can quote a record that the
+    /// filter rejected.
+    pub fn hints(&self) -> &BTreeMap<String, Vec<Warning>> {
+        &self.hints
     }
 
     /// Returns where each filter goes on after the pages so far. It lacks a filter that has got nowhere.
@@ -169,12 +180,12 @@ impl Pages {
         self.has_begun = true;
         match head.frame.as_str() {
             "begin" => {
-                for Begun { id, warnings } in decode::<Filters<_>>(frame)?.filters {
-                    self.warn(&id, warnings);
+                for Begun { id, warnings, hints } in decode::<Filters<_>>(frame)?.filters {
+                    self.warn(&id, warnings, hints);
                 }
             }
             "page" => {
-                self.warn(&head.id, head.warnings);
+                self.warn(&head.id, head.warnings, head.hints);
                 return self.page(decode(frame)?).map(Some);
             }
             "end" => self.end(decode::<Filters<_>>(frame)?.filters, decode::<Filters<_>>(frame)?.filters)?,
@@ -188,11 +199,13 @@ impl Pages {
         Ok(None)
     }
 
-    fn warn(&mut self, id: &str, warnings: Vec<Warning>) {
-        for warning in warnings {
-            if self.warnings.get(id).is_none_or(|known| !known.contains(&warning)) {
-                self.scan.tell(id, &warning.reason, &warning.hint);
-                self.warnings.entry(id.to_owned()).or_default().push(warning);
+    fn warn(&mut self, id: &str, warnings: Vec<Warning>, hints: Vec<Warning>) {
+        for (by_id, received) in [(&mut self.warnings, warnings), (&mut self.hints, hints)] {
+            for warning in received {
+                if by_id.get(id).is_none_or(|known| !known.contains(&warning)) {
+                    self.scan.tell(id, &warning.reason, &warning.hint);
+                    by_id.entry(id.to_owned()).or_default().push(warning);
+                }
             }
         }
     }

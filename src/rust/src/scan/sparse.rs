@@ -33,6 +33,8 @@ pub struct SparseScanResult {
     pub next_scan_offsets: BTreeMap<String, u64>,
     /// Likely mistakes in filters and segments, by filter id. The service reports the mistakes of at most 8 filters.
     pub warnings: BTreeMap<String, Vec<Warning>>,
+    /// Likely mistakes that the first records show, by filter id. A hint can quote a record that the filter rejected.
+    pub hints: BTreeMap<String, Vec<Warning>>,
     /// The pages that some filters have, for details such as `skipped_offsets`. Their records have moved to `matches`.
     pub pages: Vec<ScanPage>,
 }
@@ -124,13 +126,13 @@ fn merge(frames: &[Vec<u8>], scan: &Scan) -> Result<SparseScanResult> {
         let head: Head = decode(frame)?;
         match head.frame.as_str() {
             "begin" => {
-                for Begun { id, warnings } in decode::<Filters<_>>(frame)?.filters {
-                    result.add_warnings(&id, warnings);
+                for Begun { id, warnings, hints } in decode::<Filters<_>>(frame)?.filters {
+                    result.add_warnings_and_hints(&id, warnings, hints);
                 }
             }
             "left_out" => result.left_out.extend(decode::<LeftOutFrame>(frame)?.records),
             "page" => {
-                result.add_warnings(&head.id, head.warnings);
+                result.add_warnings_and_hints(&head.id, head.warnings, head.hints);
                 result.add_page(decode(frame)?, scan)?;
             }
             "end" => return result.finish(decode(frame)?, decode::<Filters<_>>(frame)?.filters, scan),
@@ -146,7 +148,10 @@ fn merge(frames: &[Vec<u8>], scan: &Scan) -> Result<SparseScanResult> {
 }
 
 impl SparseScanResult {
-    fn add_warnings(&mut self, id: &str, warnings: Vec<Warning>) {
+    fn add_warnings_and_hints(&mut self, id: &str, warnings: Vec<Warning>, hints: Vec<Warning>) {
+        if !hints.is_empty() {
+            self.hints.insert(id.to_owned(), hints);
+        }
         for warning in warnings {
             let known = self.warnings.entry(id.to_owned()).or_default();
             if !known.contains(&warning) {
@@ -216,7 +221,7 @@ impl SparseScanResult {
 
     /// Shows in the log what a program misses if it only reads `matches`.
     fn log(&self, scan: &Scan) {
-        for (id, warnings) in &self.warnings {
+        for (id, warnings) in self.warnings.iter().chain(&self.hints) {
             for warning in warnings {
                 scan.tell(id, &warning.reason, &warning.hint);
             }

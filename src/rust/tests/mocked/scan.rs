@@ -53,6 +53,15 @@ async fn a_warning_that_pages_repeat_is_kept_once() {
 }
 
 #[tokio::test]
+async fn hints_are_apart_from_warnings() {
+    let hinted = with(page(1), json!({ "hints": [{ "reason": "no_record_fits", "hint": "h" }] }));
+    let mock = Mock::replying([ok(lines(&[hinted, end("end_of_visible", 1)]))]).await;
+    let mut pages = scan(&mock.client()).pages();
+    while pages.next().await.transpose().unwrap().is_some() {}
+    assert_eq!((pages.warnings().len(), pages.hints()["a"][0].reason.as_str()), (0, "no_record_fits"));
+}
+
+#[tokio::test]
 async fn a_reply_without_its_last_frame_is_an_error_and_resume_keeps_every_place() {
     let cut_off = lines(&[page(1), end("end_of_visible", 1)]);
     let mock = Mock::replying([ok(cut_off.trim_end()), ok(lines(&[page(2)]))]).await;

@@ -97,7 +97,7 @@ fn a_hint_about_the_filter_is_logged_once_although_pages_repeat_it() {
         let mut reader = service.group.reader([0]).batch_length(1).build().unwrap();
         for _ in 0..2 {
             let hints = json!([{ "pointer": "", "reason": "no_record_fits", "hint": "Did you mean `level`?" }]);
-            service.state().tampering = Some(("warnings".to_owned(), hints));
+            service.state().tampering = Some(("hints".to_owned(), hints));
             reader.next_page().await.unwrap().ack().await.unwrap();
         }
         let [warning] = &service.warnings()[..] else { panic!("{:?}", service.warnings()) };
