@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { type ScanOptions, type SparseScanOptions, Winnow } from '../../../src/client/client.js';
 import type { Warning } from '../../../src/api/warnings.js';
+import { MSGPACK_FRAMES_TYPE, MSGPACK_TYPE } from '../../../src/server/http/accept.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { winnow } from '../../support/command.js';
 import { ask, framesOfText, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
@@ -231,7 +232,6 @@ describe("a scan's warnings never have a hint", () => {
   const WARNINGS = [expect.objectContaining({ reason: 'not_over_missing' })];
   const HINTS = [expect.objectContaining({ reason: 'no_record_fits', hint: expect.stringContaining('"error"') })];
   const FROM_BROKER = { ...STORED, partition_id: 0 };
-  const MSGPACK = 'application/msgpack';
 
   describe.each(['records', 'offsets', 'count'])('with the reply %s', (reply) => {
     it.each([
@@ -242,11 +242,12 @@ describe("a scan's warnings never have a hint", () => {
       ['a stream from a broker', '/v1/scan/stream', { ...FROM_BROKER, pages: 0 }],
     ])('in %s, as JSON and as MessagePack', async (_name, path, request) => {
       const body = JSON.stringify({ v: 1, ...request, filters, reply, deadline_ms: 60_000 });
-      for (const accept of ['pages' in request ? NDJSON : 'application/json', MSGPACK]) {
+      const [json, msgpack] = 'pages' in request ? [NDJSON, MSGPACK_FRAMES_TYPE] : ['application/json', MSGPACK_TYPE];
+      for (const accept of [json, msgpack]) {
         const headers = { authorization: 'Bearer owner', 'content-type': 'application/json', accept };
         const response = await fetch(service.address + path, { method: 'POST', headers, body });
         const frames: any[] =
-          accept === MSGPACK ? decodeMsgpackFrames(await response.bytes()) : framesOfText(await response.text());
+          accept === msgpack ? decodeMsgpackFrames(await response.bytes()) : framesOfText(await response.text());
         const parts = frames.flatMap((frame) => [frame, ...(frame.filters ?? [])]);
         expect(
           parts.flatMap((part) => part.warnings ?? []),
@@ -263,10 +264,11 @@ describe("a scan's warnings never have a hint", () => {
   it("in the client's results", async () => {
     const client = new Winnow({ address: service.address, token: 'owner' });
     for (const place of [inline(RECORDS), FROM_BROKER]) {
-      const pages = await Array.fromAsync(client.scan({ ...place, filters } as ScanOptions));
+      const pages = [];
+      for await (const page of client.scan({ v: 1, ...place, filters } as ScanOptions)) pages.push(page);
       expect([pages[0]!.warnings, pages[0]!.hints]).toEqual([WARNINGS, HINTS]);
     }
-    const { warnings, hints } = await client.scanSparse({ ...inline(RECORDS), filters } as SparseScanOptions);
+    const { warnings, hints } = await client.scanSparse({ v: 1, ...inline(RECORDS), filters } as SparseScanOptions);
     expect([warnings.get('f0'), hints.get('f0')]).toEqual([WARNINGS, HINTS]);
   });
 });
