@@ -1,5 +1,5 @@
 /** Topics whose records vary a lot, but whose producers don't change, have no schema drift. */
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { DatasetRecord } from '../../support/datasets/dataset.js';
 import { orbitDataset } from '../../support/datasets/orbit.js';
 import { webhooksDataset } from '../../support/datasets/webhooks.js';
@@ -48,6 +48,9 @@ async function watchAll(base: Base, paths: string[]): Promise<void> {
       ),
     );
 }
+
+// At full size, a test takes about a minute of CPU time, and shares the cores with other files.
+vi.setConfig({ testTimeout: 600_000 });
 
 function alarms(): unknown[] {
   return stage.service.lines.filter(({ message }) => message.includes('schema drift'));
