@@ -1,4 +1,4 @@
-/** Measures the memory that columns take, against the bounds in docs/operating/performance.md "Memory". */
+/** Measures the memory that columns take, against the bounds in docs/operating/sizing.md "Memory". */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { BUILD_PLANS_BYTES_MAX, BUILDS_QUEUED_MAX, COLD_BLOCKS_MAX } from '../../../src/server/column-cache/limits.js';
 import { BuildQueue } from '../../../src/server/column-cache/build-queue.js';
