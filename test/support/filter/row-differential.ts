@@ -25,7 +25,7 @@ export type Way = 'rejected' | 'selected' | 'open' | 'index' | 'inactive';
 
 /** The private members that show the way. */
 interface Insides {
-  readonly rows: (Pick<RowSelector, 'select' | 'selects'> & { readonly places: Int32Array }) | null;
+  readonly rows: (Pick<RowSelector, 'select' | 'selects'> & { readonly bitPositions: Int32Array }) | null;
 }
 
 /**
@@ -71,7 +71,7 @@ export function compareRows(
         const text = inspect(oracle.filter, { depth: null });
         throw new Error(`outcome ${given}, oracle ${wanted}\npayload ${spellBytes(payload)}\nfilter ${text}`);
       }
-      if (!isJudged || rows.places[filter]! < 0) return 'index';
+      if (!isJudged || rows.bitPositions[filter]! < 0) return 'index';
       return rows.selects(filter) ? 'selected' : isCandidate ? 'open' : 'rejected';
     });
   });
