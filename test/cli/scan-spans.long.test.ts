@@ -100,7 +100,7 @@ describe('a scan in spans', FUZZ_SUITE, () => {
     const scan = { query: queryOf('stop'), spans: spansOf(20), threads: 2 };
     appendFileSync(file, '{"a":1}\n');
     const { report } = await outcomeOf((sink) => scanSpans(engine, scan, sink));
-    expect(report).toMatchObject({ matched: 100, trouble: undefined });
+    expect(report).toMatchObject({ matched: 100, failureText: undefined });
   });
 
   it('fails if the file is replaced between two spans', async () => {

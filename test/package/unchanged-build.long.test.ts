@@ -92,5 +92,5 @@ it('takes over from a build that was killed', () => {
 
 it('builds again if a source was saved during the build', () => {
   write(COMPILER, "require('node:fs').writeFileSync('src/b.ts', '');");
-  expect([build(), build()]).toEqual(['built', 'built']);
+  expect([build('--debug'), build('--debug')]).toEqual(['built --debug', 'built --debug']);
 });
