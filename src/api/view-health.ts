@@ -136,24 +136,28 @@ export const CONDITIONS = {
     find: ({ groups = [] }) =>
       groups.flatMap(({ group, may_miss = [] }) => may_miss.map(({ detail }) => ({ group, detail }))),
   },
-  base_missing: stopping('The base was deleted.'),
-  base_replaced: stopping('The base was created again.'),
+  base_missing: stopping('The source topic was deleted.'),
+  base_replaced: stopping('The source topic was created again.'),
   topic_missing: stopping("The empty topic was deleted, with the groups' offsets."),
-  topic_replaced: problem('It was created again, without them.'),
-  topic_has_records: problem("Someone wrote to it. Such records aren't delivered."),
-  topic_unlocked: problem('Someone unlocked it.'),
-  topic_too_small: problem("Winnow may not grow it, so nobody gets the base's new partitions."),
-  topic_too_large: problem('Someone grew it.'),
-  base_forbidden: stopping(
-    "Winnow may not read a private view's base, or this replica's `kafka.private_bases` lacks it.",
+  topic_replaced: problem("The empty topic was created again, without the groups' offsets."),
+  topic_has_records: problem("Someone wrote to the empty topic. Such records aren't delivered."),
+  topic_unlocked: problem("Someone removed the empty topic's lock against writes."),
+  topic_too_small: problem(
+    "Winnow may not add partitions to the empty topic, so nobody gets the source topic's new partitions.",
   ),
-  no_authorizer: problem('The broker has no authorizer, so **every user can read a private view and its base.**'),
+  topic_too_large: problem('Someone added partitions to the empty topic.'),
+  base_forbidden: stopping(
+    "Winnow may not read a private view's source topic, or this replica's `kafka.private_bases` lacks it.",
+  ),
+  no_authorizer: problem(
+    'The broker has no authorizer, so **every user can read a private view and its source topic.**',
+  ),
   broker_too_old: stopping('A private view needs Kafka 3.1.'),
   hash_secret: stopping('Restore `views.hash_secret`, or accept new hashes with `winnow view change NAME`.'),
   nothing_to_follow: stopping('A view of faults has lost the other view.'),
   unknown: { ...problem('Brokers are unreachable, hide a topic, or disagree for 5 s.'), state: 'unmeasured' },
   cannot_fetch: {
-    ...stopping("Winnow's own fetch of a private view's base fails for another reason."),
+    ...stopping("Winnow's own fetch of a private view's source topic fails for another reason."),
     label: "can't fetch",
     find: (status) => {
       const detail = status.private && !hasProblem(status, 'base_forbidden') && status.fetching?.detail;

@@ -174,7 +174,7 @@ export const CHECK_CODES = {
   no_topic: warning("A filter's topic doesn't exist."),
   other_stream: warning("A group's filter is in another stream."),
   client_id_decides: warning("A client id may change a consumer's filter, or make it wait."),
-  reads_both: warning('A group has commits on a view and its base.'),
+  reads_both: warning('A group has commits on a view and on its source topic.'),
   may_bypass: warning('A group seems to read a view at the broker.'),
   old_floors: warning('Floors of 0.6.0 may be left.'),
   fetched_repeatedly: warning('The broker sends a topic to each reader.'),
