@@ -160,10 +160,10 @@ it('two builds find in a kept stage what kcat and jq find', { timeout: BENCHMARK
       cases!.filter((row) => name.test(row)).map((row) => Number(row.split(' | ')[1]));
     const orders = Array.from({ length: 2000 }, (_, index) => orderAt(index));
     expect(races!.map((row) => row.split(' | ')[1])).toEqual(['1', '1', '1']);
-    expect(cases).toHaveLength(20);
+    expect(cases).toHaveLength(21);
     expect(linesOf(/2,000 partitions/)).toEqual([1, 1, 1]);
     expect(linesOf(/one id/i)).toEqual(Array(7).fill(1));
-    expect(linesOf(/1 %/)).toEqual(Array(5).fill(orders.filter(({ channel }) => channel === 'partner').length));
+    expect(linesOf(/1 %/)).toEqual(Array(6).fill(orders.filter(({ channel }) => channel === 'partner').length));
     expect(roundTrips).toEqual(Array(2).fill(expect.stringMatching(/( \| [1-9]\d*){2} \|$/)));
   } finally {
     keeper.kill();

@@ -24,5 +24,6 @@ export function chooseTlsCurve(folder: string): void {
   if (isPrinted) return;
   isPrinted = true;
   process.env['_JAVA_OPTIONS'] = `-Djdk.tls.namedGroups=${javaName} ${process.env['_JAVA_OPTIONS'] ?? ''}`;
-  console.log(`TLS exchanges keys with ${curve}.\n`);
+  // On standard error, because a benchmark may be in the middle of printing a table.
+  console.warn(`TLS exchanges keys with ${curve}.`);
 }

@@ -140,12 +140,13 @@ it.each(['narrow', 'wide'])("the search of %s stands still while its reader does
   expect(figureIn('status', 'VmHWM') * 1024).toBeLessThan(400 * MIB);
 });
 
-it('a broker that dies in the middle gives an error that names the partitions', PATIENT, async () => {
-  const { out, closed, said } = start('narrow', 'true');
+it('a broker that dies and stays down gives an error that names the partitions', PATIENT, async () => {
+  const { out, closed, said } = start('narrow', 'true', '--reconnect-timeout', '20s');
   await once(out, 'readable');
   await broker.kill();
   out.resume();
   expect(await closed).toEqual([2, null]);
+  expect(await said).toContain('The connection is lost. Waiting up to 20 seconds');
   expect(await said).toMatch(/partitions 0\D{1,4}9\b/i);
   expect(await said).not.toMatch(/no match/i);
 });
