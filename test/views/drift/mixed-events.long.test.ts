@@ -174,3 +174,37 @@ it('a new field is no successor of a guarded field that is seldom set', async ()
   );
   expect(await scene.driftOf(view)).toBeUndefined();
 });
+
+describe('a field that turns up in a new object', () => {
+  const common = { action: 0, sender: 1, repository: 2, installation: 3 };
+
+  async function driftAfter(old: Event, milestone: Event, count: number, isHidden = false): Promise<string> {
+    const base = stage.base();
+    const filter = isHidden ? where('sender == 1', { hide: ['number'] }) : where('number > 1');
+    const view = await scene.view(base, filter, isHidden);
+    write(base, [
+      ...times(count + 1, () => ({ ...common, ...old, number: 2 })),
+      ...times(count, () => ({ ...common, milestone: { number: 1, ...milestone } })),
+    ]);
+    return JSON.stringify((await scene.driftOf(view)) ?? {});
+  }
+
+  it('has moved, if no other object is gone', async () => {
+    expect(await driftAfter({ pull: 1 }, {}, 3)).toContain('milestone.number');
+    expect(await driftAfter({ pull: { id: 1 } }, { pull: { id: 1 } }, 3)).toContain('milestone.number');
+  });
+
+  it('is no drift after a few records, if another object is gone', async () => {
+    expect(await driftAfter({ pull: { id: 1 } }, {}, 3)).toBe('{}');
+  });
+
+  it('is a dropped field after many records, if another object is gone', async () => {
+    const drift = await driftAfter({ pull: { id: 1 } }, {}, 31);
+    expect(drift).toContain('lack `number`');
+    expect(drift).not.toContain('milestone.number');
+  });
+
+  it('has moved if it is hidden, even if another object is gone', async () => {
+    expect(await driftAfter({ pull: { id: 1 } }, {}, 3, true)).toContain('milestone.number');
+  });
+});

@@ -36,7 +36,8 @@ export function envelopesIn(now: DecodedRecord, place: RecordFieldPath, depth: n
 /**
  * Compares a record that has the field (`old`) with one that has only the first `depth` steps of its path (`now`).
  * Returns undefined if they aren't alike, and else the field's successors, if any. `isTaken` is true for a path that
- * can't be a successor. The members in `renamable` may have been renamed too, without making the records less alike.
+ * can't be a successor. `hiddenNames` is given for a hidden field: the members with those names may have been renamed
+ * too, without making the records less alike.
  */
 export function successorsIn(
   [old, now]: readonly [DecodedRecord, DecodedRecord],
@@ -45,7 +46,7 @@ export function successorsIn(
   envelopes: readonly RecordFieldPath[],
   oldValues: ReadonlySet<string | undefined>,
   isTaken: (to: RecordFieldPath) => boolean,
-  renamable: RecordFieldPath = [],
+  hiddenNames?: RecordFieldPath,
 ): Successor[] | undefined {
   const [holder, rest] = [place.slice(0, depth), place.slice(depth)];
   const haveSimilarMembers = (
@@ -60,7 +61,7 @@ export function successorsIn(
       [...some].filter((name) => !other.has(name) && !passed.includes(name));
     const [removed, added] = [lacking(before, after), lacking(after, before)];
     const renamed = Math.min(
-      removed.filter((name) => renamable.some((one) => bareName(one) === name)).length,
+      removed.filter((name) => hiddenNames?.some((one) => bareName(one) === name)).length,
       added.length,
     );
     return Math.max(removed.length, added.length) - renamed <= share * Math.max(before.size, after.size);
@@ -87,11 +88,22 @@ export function successorsIn(
     if (isNew(to) && haveSimilarMembers([...holder, rest[0]!], [...holder, name]) && isAlikeAround(to))
       found.push({ place: to, isMoved: rest.length > 1 });
   }
+  // `{number, pull_request: {…}}` and `{milestone: {number, …}}` are two kinds of events, although both have `number`.
+  const replacesObject = (envelope: RecordFieldPath): boolean =>
+    [...oldNames].some(
+      (name) =>
+        name !== rest[0] &&
+        typeOf(old.at([...holder, name])) === 'an object' &&
+        [holder, envelope].every((outer) => now.at([...outer, name]) === undefined),
+    );
+  // For a hidden field, a false alarm costs less than a missed leak.
+  const isHidden = hiddenNames !== undefined;
   for (const envelope of envelopes) {
     const to = [...envelope, ...rest];
     if (!isNew(to)) continue;
     const isMoved = haveSimilarMembers(holder, envelope);
-    if (isMoved || (rest.length === 1 && isAlikeAround(to))) found.push({ place: to, isMoved });
+    const mayHaveMovedAlone = rest.length === 1 && isAlikeAround(to) && (isHidden || !replacesObject(envelope));
+    if (isMoved || mayHaveMovedAlone) found.push({ place: to, isMoved });
   }
   for (let cut = 1; cut < rest.length; cut += 1) {
     const to = [...holder, ...rest.slice(cut)];
