@@ -2,7 +2,8 @@
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { RESUME_AFTER_START_MS, RESUME_MS_MAX, RESUME_REPEATED_MS } from '../../../../src/core/limits/start-limits.js';
 import { KAFKA_ERRORS } from '../../../../src/connectors/kafka/protocol/error-codes.js';
-import { ask, stat } from '../../../support/http-service.js';
+import { ask } from '../../../support/http-service.js';
+import { untilGraceHasLoaded } from '../grace-loaded.js';
 import { until } from '../relay/stage.js';
 import { only } from '../view-logs/stage.js';
 import { Program } from './program.js';
@@ -493,16 +494,9 @@ describe('at default settings', () => {
 describe('with catalog.grace and a login', () => {
   useStage({ env: () => ({ WINNOW_CATALOG_GRACE: '5m' }) });
 
-  async function viewsLoaded() {
-    // One renewal runs at a time, so the views are loaded when the second begins.
-    const renewals = () => stat(stage.service, 'winnow_catalog_reads_total', { kind: 'confirmation' });
-    const before = await renewals();
-    await until(async () => expect(await renewals()).toBeGreaterThan(before + 1));
-  }
-
   it('a returning member is told the true end during an outage, because it may be a job, and is reported', async () => {
     await startAndStop();
-    await viewsLoaded();
+    await untilGraceHasLoaded();
     const mend = breakCatalog();
     const again = await run().join();
     expect([await again.resetToLatest(), await lost('catalog_unavailable')]).toEqual([15, 1]);
@@ -513,7 +507,7 @@ describe('with catalog.grace and a login', () => {
   it("a filtered group waits during an outage, and its floor isn't taken for another cluster's", async () => {
     await filterGroup();
     await startAndStop({}, base.name);
-    await viewsLoaded();
+    await untilGraceHasLoaded();
     const mend = breakCatalog();
     const readiness = async () => (await ask(stage.service, { method: 'GET', path: '/readyz' })).text;
     await until(async () => expect(await readiness()).toContain('Ordinary views go on'));

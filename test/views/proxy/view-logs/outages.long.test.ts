@@ -10,6 +10,7 @@ import { KAFKA_ERRORS } from '../../../../src/connectors/kafka/protocol/error-co
 import { LIST_OFFSETS } from '../../../../src/connectors/kafka/protocol/messages.js';
 import { OPERATIONS } from '../../../../src/connectors/kafka/protocol/operations.js';
 import { ask, stat } from '../../../support/http-service.js';
+import { untilGraceHasLoaded } from '../grace-loaded.js';
 import { until } from '../relay/stage.js';
 import type { Consumer } from './consumer.js';
 import { LOGIN, only, Stage } from './stage.js';
@@ -51,10 +52,7 @@ describe('with catalog.grace', () => {
     // A private view without ACLs counts as broken.
     const acls = [{ principal: `User:${LOGIN}`, host: '*', operation: OPERATIONS.indexOf('All'), permissionType: 3 }];
     stage.broker.aclReply = { resources: [base.name, names[1]!].map((one) => ({ name: one, patternType: 3, acls })) };
-    // One renewal runs at a time, so the views are loaded when the second begins.
-    const renewals = () => stat(stage.service, 'winnow_catalog_reads_total', { kind: 'confirmation' });
-    const before = await renewals();
-    await until(async () => expect(await renewals()).toBeGreaterThan(before + 1));
+    await untilGraceHasLoaded();
     expect([await views('ok'), await readiness()]).toEqual([3, { http: 200, status: 'ok' }]);
 
     const mend = breakCatalog();
