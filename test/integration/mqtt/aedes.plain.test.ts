@@ -169,6 +169,18 @@ it('splits 4,097 filters into two scans, and has no filter refused twice for its
   expect(failures).toEqual(['n >']);
 });
 
+it('repeats a scan that a shutdown has cancelled, and disconnects nobody', async () => {
+  const winnow = new Winnow({ address: (await serviceWith()).address });
+  const subscribers = new Subscribers(winnow);
+  const failures: Error[] = [];
+  const subscriber = await subscribers.add('n > 0', (error) => void failures.push(error));
+  const [stopped, none] = [new Map([[subscriber.id, { stop: 'cancelled', next_scan_offset: 0 }]]), new Map()];
+  const cancelled = { stopped, leftOut: [], matches: none, warnings: none, hints: none, refused: none };
+  vi.spyOn(winnow, 'scanSparse').mockResolvedValueOnce(cancelled as never);
+  const [verdict] = await subscribers.judge([{ offset: 0, payload_text: '{"n":1}' }], () => true);
+  expect([[...verdict.selectedBy], failures]).toEqual([[subscriber], []]);
+});
+
 it('refuses a stored session with a filter, whose waiting messages would pass unfiltered', async () => {
   const aedes = await startAedes((await serviceWith()).address);
   await expect(connect(aedes.url, { username: 'n > 0', clean: false, clientId: 'a' })).rejects.toThrow(
