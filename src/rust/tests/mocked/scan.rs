@@ -206,6 +206,18 @@ async fn a_sparse_scan_that_is_cut_off_or_breaks_is_repeated_from_its_start() {
 }
 
 #[tokio::test]
+async fn the_hints_of_a_sparse_scan_are_apart_from_its_warnings() {
+    let hints = json!([{ "reason": "no_record_fits", "hint": "h" }]);
+    let begin = json!({ "frame": "begin", "filters": [{ "id": "b", "hints": hints }] });
+    let hinted = with(page(1), json!({ "hints": hints }));
+    let end = sparse_end(json!({ "id": "b", "matched": 1, "offsets": [4] }));
+    let mock = Mock::replying([ok(format!("{begin}\n{hinted}\n{end}\n"))]).await;
+    let result = sparse_scan(&mock).sparse().await.unwrap();
+    assert_eq!(["a", "b"].map(|id| result.hints[id][0].reason.as_str()), ["no_record_fits"; 2]);
+    assert!(result.warnings.is_empty());
+}
+
+#[tokio::test]
 async fn a_sparse_reply_must_account_for_every_filter_and_page() {
     let good = sparse_end(json!({ "id": "b", "matched": 1, "offsets": [4] }));
     for frames in [
