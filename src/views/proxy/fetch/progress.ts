@@ -15,7 +15,7 @@ import { REQUEST_ITEMS_MAX } from '../../../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import { FetchedBatches } from '../../../connectors/kafka/client/fetched-batches.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
-import type { FilteredSelection, Selection } from './selections.js';
+import { type FilteredSelection, filterKeyOf, type Selection } from './selections.js';
 import { type RequestedPartition, type FetchedPartition, type FetchRequest, keyOf } from '../fetch-messages.js';
 
 /** Nothing matched from `position` up to `next`. */
@@ -82,11 +82,6 @@ export class RejectedRanges {
   forget(asked: RequestedPartition): void {
     this.#rejectedRanges.delete(keyOf(asked));
   }
-}
-
-/** A restored catalog can give the same ids to another filter. Skips don't count: a range ends before any stop. */
-function filterKeyOf({ common: { entry } }: FilteredSelection): string {
-  return JSON.stringify([entry.policy, entry.definition?.digest]);
 }
 
 function fetchTermsKeyOf({ leaderEpoch }: RequestedPartition, { isCommitted }: FetchRequest): string {

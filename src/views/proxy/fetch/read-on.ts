@@ -9,6 +9,8 @@
  * Invariants:
  * - Each *step* is a whole Fetch, with its own checks of rights and filters.
  * - Only markers are saved. A step with a match, an unfiltered batch or an error is the last.
+ * - A saved marker hasn't moved the client yet. So if a later step finds another filter, the markers are dropped, and
+ *   the client fetches again from its own position.
  * - It never spins: a step follows only one that advanced a partition, or deferred a partition that may have more.
  */
 import { isBlank, readableEnd } from '../../../connectors/kafka/client/fetch-ends.js';
@@ -16,16 +18,27 @@ import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js'
 import { NO_BYTES } from '../../../connectors/kafka/protocol/fields.js';
 import { type RequestedPartition, type FetchedPartition, type FetchRequest, keyOf } from '../fetch-messages.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
+import { type FilteredSelection, filterKeyOf, type Selection } from './selections.js';
 
 /** How far a step has got in a partition without finding a match. */
-type Passed = Pick<FilteredRecords, 'lastOffset' | 'leaderEpoch'>;
+interface Passed extends Pick<FilteredRecords, 'lastOffset' | 'leaderEpoch'> {
+  readonly selection: FilteredSelection;
+}
+
+/** An earlier step's answer that has only a marker, and the filter that rejected the records before that marker. */
+interface SavedMarker {
+  readonly marker: FetchedPartition;
+  readonly selection: FilteredSelection;
+}
+
+const NO_MARKERS: ReadonlyMap<RequestedPartition, FetchedPartition> = new Map();
 
 /** The state of one client Fetch across its steps. */
 export class ReadOn {
   /** The request of this step. */
   request: FetchRequest;
   /** By partition of `request`: the last answer of an earlier step that had a marker. */
-  readonly #markers = new Map<RequestedPartition, FetchedPartition>();
+  readonly #markers = new Map<RequestedPartition, SavedMarker>();
   readonly #passed = new Map<RequestedPartition, Passed>();
   /** The keys of the partitions that wait for their turn in a later step. */
   readonly #deferred = new Set<string>();
@@ -33,6 +46,7 @@ export class ReadOn {
   readonly #stopped = new Set<string>();
   /** The keys of the partitions that had more to read after the last step. Undefined during the first. */
   #behind: ReadonlySet<string> | undefined;
+  #hasFilterChanged = false;
 
   constructor(request: FetchRequest) {
     this.request = request;
@@ -42,8 +56,17 @@ export class ReadOn {
     return this.#behind === undefined;
   }
 
-  notePassed(asked: RequestedPartition, passed: Passed): void {
-    this.#passed.set(asked, passed);
+  notePassed(asked: RequestedPartition, selection: FilteredSelection, filtered: FilteredRecords): void {
+    this.#passed.set(asked, { lastOffset: filtered.lastOffset, leaderEpoch: filtered.leaderEpoch, selection });
+  }
+
+  /** Returns false if another filter has moved the partition in an earlier step. This step mustn't serve it then. */
+  confirmFilter(asked: RequestedPartition, selection: Selection): boolean {
+    const saved = this.#markers.get(asked);
+    if (saved === undefined || selection.is === 'problem') return true;
+    if (selection.is === 'filtered' && filterKeyOf(selection) === filterKeyOf(saved.selection)) return true;
+    this.#hasFilterChanged = true;
+    return false;
   }
 
   noteDeferred(key: string): void {
@@ -57,7 +80,7 @@ export class ReadOn {
   /** Ends a step. Returns true if another should follow, and `request` is then that of the next. */
   prepareNextStep(served: ReadonlyMap<RequestedPartition, FetchedPartition>): boolean {
     const hasMoved = this.#passed.size > 0;
-    if (!hasMoved && this.isFirstStep) return false;
+    if (this.#hasFilterChanged || (!hasMoved && this.isFirstStep)) return false;
     const behind = new Set([...this.#deferred].filter((key) => this.#behind?.has(key) ?? true));
     for (const [asked, answer] of served) {
       if (this.#isForClient(asked, answer)) return false;
@@ -79,14 +102,14 @@ export class ReadOn {
   collectSavedMarkers(
     served: ReadonlyMap<RequestedPartition, FetchedPartition>,
   ): ReadonlyMap<RequestedPartition, FetchedPartition> {
-    if (this.#markers.size === 0) return this.#markers;
+    if (this.#markers.size === 0) return NO_MARKERS;
     const answers = new Map<RequestedPartition, FetchedPartition>();
     let bytes = 0;
     for (const { records } of served.values()) bytes += records.length;
-    for (const [asked, marker] of this.#markers) {
+    for (const [asked, { marker }] of this.#markers) {
       const bytesLeft = bytes === 0 ? Infinity : Math.min(asked.bytesMax, this.request.bytesMax - bytes);
       if (served.get(asked)?.records.length) continue;
-      const records = marker.records.length <= bytesLeft ? marker.records : NO_BYTES;
+      const records = marker.records.length <= bytesLeft && !this.#hasFilterChanged ? marker.records : NO_BYTES;
       answers.set(asked, { ...marker, records });
       bytes += records.length;
     }
@@ -121,11 +144,11 @@ export class ReadOn {
   #advance(asked: RequestedPartition, served: ReadonlyMap<RequestedPartition, FetchedPartition>): RequestedPartition {
     const marker = served.get(asked);
     if (marker === undefined || marker.records.length === 0) return asked;
-    const { lastOffset, leaderEpoch } = this.#passed.get(asked)!;
+    const { lastOffset, leaderEpoch, selection } = this.#passed.get(asked)!;
     const lastFetchedEpoch = asked.lastFetchedEpoch < 0 ? -1 : leaderEpoch;
     const next = { ...asked, offset: BigInt(lastOffset + 1), lastFetchedEpoch };
     this.#markers.delete(asked);
-    this.#markers.set(next, marker);
+    this.#markers.set(next, { marker, selection });
     return next;
   }
 }

@@ -144,6 +144,14 @@ export class Selections {
   }
 }
 
+/**
+ * Returns a text that differs for different filters. It has the digest, because a restored catalog can give the same
+ * ids to another filter. Skips don't count, because a range of rejected records ends before any stop.
+ */
+export function filterKeyOf({ common: { entry } }: FilteredSelection): string {
+  return JSON.stringify([entry.policy, entry.definition?.digest]);
+}
+
 function asProblem(thrown: unknown): Selection {
   if (!(thrown instanceof Refusal)) throw thrown;
   return { is: 'problem', problem: thrown.problem };

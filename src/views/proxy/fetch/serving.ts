@@ -114,6 +114,7 @@ export class FetchServing {
       const { asked, sent, route, fetched } = chunk;
       const selection = selections.get(route)!;
       const filter = chunk.ready && filters.get(route);
+      if (!fetching.readOn.confirmFilter(asked, selection)) continue;
       if (isOutOfRange(chunk)) selected.push([chunk, selection]);
       else if (selection.is === 'problem') this.#withhold(fetching, chunk, selection.problem);
       else if (filter !== undefined && 'problem' in filter) this.#withhold(fetching, chunk, filter.problem);
@@ -288,7 +289,7 @@ export class FetchServing {
     const { asked, sent } = chunk;
     const [from, { lastKept, lastOffset }] = [Number(sent.offset), filtered];
     if (markerFor(call, request) === null) rejectedRanges.note(asked, request, selection, filtered, logEpoch);
-    if (lastKept < 0 && lastOffset >= from) readOn.notePassed(asked, filtered);
+    if (lastKept < 0 && lastOffset >= from) readOn.notePassed(asked, selection, filtered);
     this.#options.metrics.fetches.recordFiltered(selection.stops?.reader.group, asked.index, filtered);
     call.load?.noteFiltered(chunk.route, filtered);
     selection.stops?.noteProgress(asked.index, lastOffset, from);

@@ -71,6 +71,29 @@ describe("over the client's connection, a Fetch", () => {
     expect(stage.forwarded).toHaveLength(2);
   });
 
+  it.each([
+    ['selects the next record', ['..', '.x'], 'n == 0', [0, 1, 2]],
+    ['rejects the next record', ['.', 'x'], 'n == 0', [0]],
+  ])("applies a filter that is changed between two steps from the client's position, if it %s", async (...row) => {
+    const [, batches, filter, matches] = row;
+    for (const library of [JAVA, KAFKA_GO]) {
+      const views = await open([...batches, 'x']);
+      const { stage } = views;
+      // The old filter has rejected the first batch by then.
+      stage.whileBrokerWaits = () => stage.forwarded.length === 2 && views.putView('ones', filter);
+      const consumer = Object.assign(views.consumer(library, { ones: 0 }), { request: WAITING });
+      expect(await consumer.polls(4)).toEqual({ ones: matches });
+    }
+  });
+
+  it('drops the marker of a partition that has ended, if the filter is changed while another goes on', async () => {
+    const views = await open(['.'], ['.', '.']);
+    const { stage } = views;
+    stage.whileBrokerWaits = () => stage.forwarded.length === 2 && views.putView('ones', 'n == 0');
+    const consumer = Object.assign(views.consumer(JAVA, { ones: 0, 'ones/1': 0 }), { request: WAITING });
+    expect(await consumer.polls(4)).toEqual({ ones: [0], 'ones/1': [0, 1] });
+  });
+
   it("leaves out a marker that exceeds the client's limits, and with it the error behind that marker", async () => {
     const views = await open(['.', '.'], ['x']);
     const consumer = views.consumer(JAVA, { ones: 0, 'ones/1': 0 });
