@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { cachedRelease } from '../../test/support/build-release.js';
 
-export const LAST_RELEASE = { version: '0.8.0', commit: '277733eb' };
+export const LAST_RELEASE = { version: '0.9.0', commit: '00b8dad6' };
 
 /** Returns the folder of its checkout. */
 export async function builtLastRelease(): Promise<string> {

@@ -26,7 +26,7 @@ beforeAll(async () => {
   today = new Set(await publicNames(ROOT));
 }, 240_000);
 
-it.each(['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'])(
+it.each(['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'])(
   'has every route, member, flag, metric, setting and export of release %s',
   (release) => {
     const released = JSON.parse(readFileSync(join(ROOT, `test/fixtures/release-${release}/public-names.json`), 'utf8'));

@@ -145,7 +145,7 @@ it(`a backup of release 0.2.0 is restored into ${kind} whole`, async () => {
   await catalog.close();
 });
 
-it.each(['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'])(
+it.each(['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'])(
   'a catalog of release %s is backed up as it is',
   async (release) => {
     const [folder, place, file] = [resolve(RELEASE, `../release-${release}`), inFile(), newFile()];
@@ -202,6 +202,12 @@ const VIEWS_OF_0_8 = [
   ['single-tenant', 'active', true, undefined],
   ['table-renamed', 'active', undefined, undefined],
 ];
+const DRIFTED = ['sales-accepted', 'sales-open', 'sales-repaired'].map((name) => [
+  name,
+  'active',
+  undefined,
+  undefined,
+]);
 
 /** Backups leave these out. */
 const NO_NOTES = { groups: [], origin: undefined, onceKept: undefined };
@@ -230,6 +236,12 @@ describe.each([
     release: '0.8.0',
     stored: { offset: 56, log_identity: 'iggy@199=00000000-0/10078' },
     views: [...LATER_VIEWS, ...TENANTS, ...TABLES, ...VIEWS_OF_0_8].toSorted(),
+    notes: { groups: COMMITS, origin: 'made', onceKept: ['region'] },
+  },
+  {
+    release: '0.9.0',
+    stored: { offset: 106, log_identity: 'iggy@106=00000000-0/606' },
+    views: [...LATER_VIEWS, ...TENANTS, ...TABLES, ...VIEWS_OF_0_8, ...DRIFTED].toSorted(),
     notes: { groups: COMMITS, origin: 'made', onceKept: ['region'] },
   },
 ])('release $release, with every kind of view, a group and notes of topics', ({ release, views, notes, stored }) => {
@@ -266,13 +278,45 @@ describe.each([
   });
 });
 
+describe('release 0.9.0, with schema drifts and a rewind to a time', () => {
+  const backup = resolve(RELEASE, '../release-0.9.0/catalog-backup.jsonl');
+
+  it.each([
+    ['its catalog', inFile, (place: CatalogLocation) => copyFileSync(resolve(backup, '../catalog.db'), place.file)],
+    [`its backup in ${kind}`, () => databases.createPlace(), (place: CatalogLocation) => restoreCatalog(place, backup)],
+  ])('has the drifts, their version and the time in %s', async (_, newPlace, fill) => {
+    const place = newPlace();
+    await fill(place);
+    const catalog = (await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!;
+    const notes = await catalog.driftNotes.ofStream('kafka');
+    expect(
+      Object.fromEntries(notes.map(({ key, text }) => [`${key.topic}/${key.group}`, JSON.parse(text)])),
+    ).toMatchObject({
+      'sales-open/': [{ field: 'region', offset: 40 }],
+      'sales-repaired/': [{ field: 'region', end: { by: 'repair' } }],
+      'sales-accepted/': [{ field: 'card', end: { by: 'acceptance' } }],
+      'sales/reports': [{ field: 'region', offset: 40 }],
+    });
+    expect(await catalog.driftNotes.version()).toBe('45432517-9e82-42eb-8199-aab8f8b25c60');
+    expect((await catalog.history.of({ stream: 'kafka', name: 'sales-repaired' })).at(-1)?.rewind?.since_micros).toBe(
+      Date.parse('2026-01-31T08:00Z') * 1000,
+    );
+    await catalog.close();
+  });
+});
+
+const PYTHON_START = {
+  start: 0,
+  recovery: 'reset',
+  asksForEnd: 'second',
+  software: noteDigest('kafka', 'confluent-kafka-python'),
+};
+
 it.each([
   ['0.6.0', {}],
   ['0.7.0', { start: 0, recovery: 'reset', asksForEnd: 'second' }],
-  [
-    '0.8.0',
-    { start: 0, recovery: 'reset', asksForEnd: 'second', software: noteDigest('kafka', 'confluent-kafka-python') },
-  ],
+  ['0.8.0', PYTHON_START],
+  ['0.9.0', PYTHON_START],
 ])('a group that started at the end under release %s keeps its start note and its floor', async (release, facts) => {
   const [folder, place] = [resolve(RELEASE, `../release-${release}`), inFile()];
   copyFileSync(join(folder, 'catalog.db'), place.file);
@@ -287,18 +331,22 @@ it.each([
   expect([floorOf(stored), commitOf(stored)]).toEqual([4, undefined]);
 });
 
-it('a reset to 0 under release 0.8.0 is still a deliberate one, and its mark is hidden from clients', () => {
-  const { offset, metadata } = JSON.parse(readFileSync(resolve(RELEASE, '../release-0.8.0/reset.json'), 'utf8'));
-  const stored = { offset: BigInt(offset), metadata };
-  expect([isReset(stored), commitOf(stored), floorOf(stored), metadataOf(stored)]).toEqual([true, 0, undefined, '']);
-});
+describe.each(['0.8.0', '0.9.0'])('under release %s', (release) => {
+  const folder = resolve(RELEASE, `../release-${release}`);
 
-it('a table that left out a row under release 0.8.0 keeps the reason', async () => {
-  const place = inFile();
-  copyFileSync(resolve(RELEASE, '../release-0.8.0/catalog.db'), place.file);
-  const catalog = (await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!;
-  const progress = await catalog.progress.ofViews('kafka', ['table-renamed', 'table-debezium']);
-  await catalog.close();
-  expect(progress.get('table-renamed')?.unjudged).toEqual(['column_changed']);
-  expect(progress.get('table-debezium')?.unjudged).toEqual([]);
+  it('a reset to 0 is still a deliberate one, and its mark is hidden from clients', () => {
+    const { offset, metadata } = JSON.parse(readFileSync(join(folder, 'reset.json'), 'utf8'));
+    const stored = { offset: BigInt(offset), metadata };
+    expect([isReset(stored), commitOf(stored), floorOf(stored), metadataOf(stored)]).toEqual([true, 0, undefined, '']);
+  });
+
+  it('a table that left out a row keeps the reason', async () => {
+    const place = inFile();
+    copyFileSync(join(folder, 'catalog.db'), place.file);
+    const catalog = (await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!;
+    const progress = await catalog.progress.ofViews('kafka', ['table-renamed', 'table-debezium']);
+    await catalog.close();
+    expect(progress.get('table-renamed')?.unjudged).toEqual(['column_changed']);
+    expect(progress.get('table-debezium')?.unjudged).toEqual([]);
+  });
 });

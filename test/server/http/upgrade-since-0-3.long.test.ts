@@ -26,7 +26,7 @@ function continuationOf(release: string, name: string): string {
 
 beforeAll(async () => {
   const root = newFolder();
-  for (const release of ['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'])
+  for (const release of ['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'])
     cpSync(fileOf(release, 'columns'), join(root, 'columns'), { recursive: true });
   writeOrders(root, { segments: 2, records: 100 });
   const late = [1, 2, 3, 90, 4, 91].map((us, offset) => ({
@@ -58,7 +58,7 @@ beforeAll(async () => {
     WINNOW_STORES_KAFKA: join(root, 'kafka'),
     WINNOW_CATALOG_FILE: join(root, 'catalog.db'),
     WINNOW_COLUMNS_FOLDER: join(root, 'columns'),
-    WINNOW_CONTINUATION_KEYS: ['third', 'fourth', 'fifth', 'sixth', 'seventh', 'eighth']
+    WINNOW_CONTINUATION_KEYS: ['third', 'fourth', 'fifth', 'sixth', 'seventh', 'eighth', 'ninth']
       .map((nth) => `a key of the ${nth} release`)
       .join(),
   });
@@ -94,6 +94,8 @@ it.each([
   ['0.7.0', 'newest', [107, 57, 7]],
   ['0.8.0', 'oldest', [57, 107, 157]],
   ['0.8.0', 'newest', [107, 57, 7]],
+  ['0.9.0', 'oldest', [57, 107, 157]],
+  ['0.9.0', 'newest', [107, 57, 7]],
 ])('goes on with a search of %s from the %s record', async (release, order, offsets) => {
   const continuation = continuationOf(release, order);
   const found = await search('orders', { filter_text: 'kind == 7', order, continuation });
@@ -113,9 +115,20 @@ it.each([
   ['0.7.0', 'newest', [2, 1, 0], { is_complete: true }],
   ['0.8.0', 'oldest', [1, 2, 4], { is_complete: true }],
   ['0.8.0', 'newest', [2, 1, 0], { is_complete: true }],
+  ['0.9.0', 'oldest', [1, 2, 4], { is_complete: true }],
+  ['0.9.0', 'newest', [2, 1, 0], { is_complete: true }],
 ])('looks past the `until` of a search of %s from the %s record', async (release, order, offsets, last) => {
   const [until, continuation] = [{ timestamp: START_US + 50 }, continuationOf(release, `${order} with until`)];
   expect(await search('late', { filter_text: 'true', order, until, continuation })).toMatchObject({ offsets, last });
+});
+
+it.each([
+  ['oldest', [1, 2, 4]],
+  ['newest', [2, 1, 0]],
+])('goes on with a search of 0.9.0 with `read_to_end` from the %s record', async (order, offsets) => {
+  const continuation = continuationOf('0.9.0', `${order} with until, to the end`);
+  const members = { filter_text: 'true', order, until: { timestamp: START_US + 50 }, read_to_end: true, continuation };
+  expect(await search('late', members)).toMatchObject({ offsets, last: { is_complete: true } });
 });
 
 const ONE = { source: { stream: 'kafka', topic: 'users' } };
@@ -123,7 +136,7 @@ const BOTH = { source: { stream: 'kafka' }, topics: ['users', 'teams'] };
 /** 0.4.0 didn't compare the keys of partitions, so its continuations don't tell that `b` is in two. */
 const SPLIT_KEY = { warnings: [{ reason: 'key_in_several_partitions' }] };
 
-describe.each(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'])('release %s', (release) => {
+describe.each(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'])('release %s', (release) => {
   it.each([
     ['latest', { ...ONE, latest: true }, 'users-0:2 users-1:2 users-0:3 users-0:4', SPLIT_KEY],
     ['topics', { ...BOTH, limit: 4 }, 'users-0:0 users-1:0 teams-0:1 users-0:1', { stop: 'limit' }],
@@ -141,15 +154,31 @@ describe.each(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'])('release %s', (rele
 });
 
 /** These continuations also hold the partitions that the key has chosen, and what retention had taken. */
+describe.each(['0.8.0', '0.9.0'])('release %s', (release) => {
+  it.each([
+    ['key', 'accounts', { key: 'account-7' }, 'accounts-3:28 accounts-3:55', 'partitions_skipped'],
+    ['key in a small topic', 'users', { key: 'b' }, 'users-1:1 users-0:4', undefined],
+    ['deleted records', 'trimmed', { order: 'newest', since: { timestamp: 1e6 } }, 'trimmed-0:5', 'records_deleted'],
+  ])('goes on with its search for %s, and keeps its warning', async (name, topic, members, places, reason) => {
+    const place = { store: 'kafka', source: { stream: 'kafka', topic }, continuation: continuationOf(release, name) };
+    const found = await search(topic, { ...place, filter_text: 'true', ...members });
+    expect(found).toMatchObject({ places: places.split(' '), last: { stop: 'end_of_range' } });
+    expect(found.last.warnings).toEqual(reason && [expect.objectContaining({ reason })]);
+  });
+});
+
+/** With both `key` and `latest`, the search had ended at its only match, and that match must not come again. */
 it.each([
-  ['key', 'accounts', { key: 'account-7' }, 'accounts-3:28 accounts-3:55', 'partitions_skipped'],
-  ['key in a small topic', 'users', { key: 'b' }, 'users-1:1 users-0:4', undefined],
-  ['deleted records', 'trimmed', { order: 'newest', since: { timestamp: 1e6 } }, 'trimmed-0:5', 'records_deleted'],
-])('goes on with the search of 0.8.0 for %s, and keeps its warning', async (name, topic, members, places, reason) => {
-  const place = { store: 'kafka', source: { stream: 'kafka', topic }, continuation: continuationOf('0.8.0', name) };
+  ['key, newest first', 'accounts', { key: 'account-7', order: 'newest' }, [28, 1]],
+  ['key with until', 'accounts', { key: 'account-7', until: { timestamp: 1_300_000 } }, [28]],
+  ['latest of a key', 'accounts', { key: 'account-7', latest: true }, []],
+  ['latest of a key in two partitions', 'users', { key: 'b', latest: true }, []],
+  ['latest, newest first', 'teams', { latest: true, order: 'newest' }, [1]],
+  ['latest with until', 'teams', { latest: true, until: { timestamp: 1_015_000 } }, [1]],
+])('goes on with the search of 0.9.0 for %s', async (name, topic, members, offsets) => {
+  const place = { store: 'kafka', source: { stream: 'kafka', topic }, continuation: continuationOf('0.9.0', name) };
   const found = await search(topic, { ...place, filter_text: 'true', ...members });
-  expect(found).toMatchObject({ places: places.split(' '), last: { stop: 'end_of_range' } });
-  expect(found.last.warnings).toEqual(reason && [expect.objectContaining({ reason })]);
+  expect(found).toMatchObject({ offsets, last: { stop: 'end_of_range' } });
 });
 
 it('applies the exported file, and exports the same again', async () => {

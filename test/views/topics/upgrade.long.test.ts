@@ -54,6 +54,22 @@ const HISTORY = [
     snapshot: { groups: [{ group: 'shipping', offsets: [3] }] },
   },
 ];
+const VIEWS_OF_0_8: typeof VIEWS = [
+  ...LATER_VIEWS,
+  ...TABLES,
+  ['a view that was made with --tenant-condition', 'single-tenant', [ORDERS[1]]],
+];
+const REPLIES_OF_0_8: [command: string, reply: object][] = [
+  ['view show orders-eu', { tenant: { name: 'eu' } }],
+  ['view show single-tenant', { tenant: { name: 'us', condition: 'region == "us"' } }],
+  ['view show team', { byte_rate: 5 << 20 }],
+  ['view history eu', { changes: HISTORY }],
+  ['view history team', { changes: BYTE_RATE_HISTORY }],
+];
+/** In the topic `sales`, the producer renamed `region` and `card` at offset 40. */
+const OPEN_DRIFT = { schema_drift: { fields: ['region'], partition_id: 0, offset: 40 } };
+const REPAIRED_DRIFT = { field: 'region', ended_by: 'repair', ranges: [{ offset: 39, end_offset: 80 }] };
+const REWIND = { group: 'invoices', to_change: 1, since_micros: Date.parse('2026-01-31T08:00Z') * 1000, offsets: [0] };
 
 const TENANT_LINE = /^tenant_condition = 'region == "(eu|us)"'\n/gm;
 
@@ -89,13 +105,21 @@ const RELEASES: Release[] = [
   {
     release: '0.8.0',
     key: 'a key of the eighth release',
-    views: [...LATER_VIEWS, ...TABLES, ['a view that was made with --tenant-condition', 'single-tenant', [ORDERS[1]]]],
+    views: VIEWS_OF_0_8,
+    replies: REPLIES_OF_0_8,
+    applied: ['tenants.toml'],
+    exportsTenants: true,
+  },
+  {
+    release: '0.9.0',
+    key: 'a key of the ninth release',
+    views: VIEWS_OF_0_8,
     replies: [
-      ['view show orders-eu', { tenant: { name: 'eu' } }],
-      ['view show single-tenant', { tenant: { name: 'us', condition: 'region == "us"' } }],
-      ['view show team', { byte_rate: 5 << 20 }],
-      ['view history eu', { changes: HISTORY }],
-      ['view history team', { changes: BYTE_RATE_HISTORY }],
+      ...REPLIES_OF_0_8,
+      ['view show sales-open', OPEN_DRIFT],
+      ['view show sales-repaired', { past_drifts: [REPAIRED_DRIFT] }],
+      ['view show sales-accepted', { past_drifts: [{ field: 'card', ended_by: 'acceptance' }] }],
+      ['view history sales-repaired', { changes: [{ kind: 'create' }, { kind: 'change' }, { rewind: REWIND }] }],
     ],
     applied: ['tenants.toml'],
     exportsTenants: true,
