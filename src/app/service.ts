@@ -49,7 +49,7 @@ import { type LiveFigures, Metrics } from '../server/metrics/metrics.js';
 import { renewalSeries } from '../server/metrics/renewal-figures.js';
 import { decompressionPaths } from '../engine/segment/kafka/codecs.js';
 import { engineOf, loadModules } from '../server/pool/modules.js';
-import { usableCores, usableProcessors } from '../server/pool/processors.js';
+import { defaultWorkers, usableCores } from '../server/pool/processors.js';
 import { ScanPool } from '../server/pool/scan-pool.js';
 import { FaultLog } from '../server/status/fault-log.js';
 import { GroupMonitor } from '../server/status/group-monitor.js';
@@ -157,7 +157,7 @@ async function startWithCatalog(config: Config, options: ServiceOptions, renewal
   followBrokers(config, renewals);
   followRegistries(config, renewals);
   const tls = config.http.tls && new TlsPort(config.http.tls, renewals, log);
-  const workers = config.pool.workers === 0 ? usableProcessors() : config.pool.workers;
+  const workers = config.pool.workers === 0 ? defaultWorkers() : config.pool.workers;
   const { folder } = config.schemas;
   const schemas = folder === '' ? [] : readSchemaFolder(folder);
   const modules = await loadModules(config.pool.engine, options.modulesUrl);

@@ -125,7 +125,7 @@ export const SETTINGS = {
     workers: integer(0, {
       min: 0,
       max: 256,
-      doc: "Number of worker threads. 0 starts one per processor, up to the container's CPU limit (rounded up).",
+      doc: "Number of worker threads. 0 starts one per processor, [within the container's limits](operating/sizing.md#the-default-pool).",
     }),
     engine: choice('auto', {
       of: ENGINE_CHOICES,

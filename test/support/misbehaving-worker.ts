@@ -2,6 +2,7 @@
  * A worker for the pool's tests. A task's `record` tells it to answer, throw, die, hang, block, or run out of memory inside or
  * outside its heap. If it is given shared cells for turns, the first cell limits how often it can start.
  */
+import { getHeapStatistics } from 'node:v8';
 import { threadId, workerData } from 'node:worker_threads';
 import type { ScanState } from '../../src/engine/scan/task.js';
 import type { WorkerSetup } from '../../src/engine/scan/worker-setup.js';
@@ -45,6 +46,8 @@ export default async function obey(order: Order): Promise<unknown> {
       return { ok: new ArrayBuffer(Number.MAX_SAFE_INTEGER) };
     case 'refuse':
       return { problem: { code: 'invalid_request', detail: 'refused on purpose' } };
+    case 'heap':
+      return { ok: getHeapStatistics().heap_size_limit };
     case 'setup':
       return { ok: workerData };
     default:

@@ -8,6 +8,7 @@ import { PATIENT_SETTINGS } from '../../../test/support/service-process.js';
 import { type Run, runLoad, type Side } from './load.js';
 import { FILE_SCANS, inlineScans, kafkaScans } from './scan-loads.js';
 import { missingForBroker, Stage } from './stage.js';
+import { printWorkerMemory } from './worker-memory.js';
 
 /** One scan can run while the other's bytes are on their way. */
 const CALLERS_PER_WORKER = 2;
@@ -19,8 +20,13 @@ const { values } = parseArgs({
     only: { type: 'string', multiple: true, default: [''] },
     rounds: { type: 'string', default: '5' },
     records: { type: 'string', default: '400000' },
+    memory: { type: 'boolean', default: false },
   },
 });
+if (values.memory) {
+  await printWorkerMemory();
+  process.exit();
+}
 const cores = availableParallelism();
 const poolSizes = values.workers?.split(',').map((count) => integer('--workers', count, 1)) ?? doublingUpTo(cores);
 const size = { rounds: integer('--rounds', values.rounds, 1), records: integer('--records', values.records, 1000) };

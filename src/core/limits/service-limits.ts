@@ -117,6 +117,12 @@ export const SHARD_NAME_BYTES_MAX = 64;
 export const WORKER_HEAP_MIB_MAX = 512;
 
 /**
+ * The memory that the default pool leaves for each worker, and for the main thread. A worker that scans JSON records of
+ * 16 MiB takes about 200 MiB (docs/operating/sizing.md). Above its memory limit, a container is killed as a whole.
+ */
+export const THREAD_BYTES_PLANNED = 256 * MIB;
+
+/**
  * One worker's young generation in MiB, three times its semi-space. Records allocate nothing, so it only holds a few
  * objects per slice and page. Node's default of 48 wastes memory: a one-minute soak with two workers peaks at 353 MiB
  * resident, against 276 MiB with this value.

@@ -76,6 +76,9 @@ export class ScanPool {
   private constructor(options: PoolOptions, lacksFlag = false) {
     this.options = options;
     const threadSetup: ThreadSetup = { ...options.setup, entryUrl: (options.workerUrl ?? WORKER_URL).href, lacksFlag };
+    // These flags, for example from NODE_OPTIONS, would override `resourceLimits`, which the workers' caches are sized
+    // for. V8 reads the flags when a thread starts, so the main thread keeps the heap that they gave it.
+    v8.setFlagsFromString('--max-old-space-size=0 --max-semi-space-size=0 --max-heap-size=0');
     this.threads = new Piscina({
       filename: (options.threadUrl ?? THREAD_URL).href,
       minThreads: options.workers,

@@ -2,7 +2,9 @@
  * The pool with a worker that throws, dies or exits: every task is answered, every lost worker is replaced, and nothing
  * is rejected into the void. test/integration/cli/stuck-workers.test.ts has the cases that take real time.
  */
+import { setFlagsFromString } from 'node:v8';
 import { expect, it } from 'vitest';
+import { WORKER_HEAP_MIB_MAX, WORKER_YOUNG_MIB_MAX } from '../../../src/core/limits/service-limits.js';
 import type { OpenPageState, ScanCursorState, SliceTask } from '../../../src/engine/scan/task.js';
 import { answering, problemOfReply, SETUP, start, taskOf, WORKER } from './misbehaving-pool.js';
 
@@ -40,6 +42,18 @@ it.each([
   expect(await answering(pool)).not.toBe(before);
   expect(restarts).toEqual([reason]);
 });
+
+it.each(['--max-old-space-size=128', '--max-old-space-size=4096', '--max-semi-space-size=64', '--max-heap-size=200'])(
+  'a worker and its replacement get the heap that their caches are sized for, in spite of %s',
+  async (flag) => {
+    setFlagsFromString(flag);
+    const { pool } = await start();
+    const heap = { ok: (WORKER_HEAP_MIB_MAX + WORKER_YOUNG_MIB_MAX) * 2 ** 20 };
+    expect(await pool.run(taskOf('heap'))).toEqual(heap);
+    await pool.run(taskOf('exit'));
+    expect(await pool.run(taskOf('heap'))).toEqual(heap);
+  },
+);
 
 it('open pages move to the worker instead of being copied', async () => {
   const { pool } = await start();

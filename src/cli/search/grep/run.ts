@@ -6,7 +6,7 @@
 import type { Winnow } from '../../../client/winnow.js';
 import { schemeOf } from '../../../config/remote-url.js';
 import { refuse } from '../../../core/error-codes.js';
-import { usableProcessors } from '../../../server/pool/processors.js';
+import { defaultWorkers } from '../../../server/pool/processors.js';
 import { PATIENCE_MS } from '../../../server/pool/worker-demand.js';
 import { byteRateOf } from '../../admin/byte-rate.js';
 import { countOf, EXIT_TROUBLE, STANDARD_OUTPUT } from '../../command-output.js';
@@ -66,7 +66,7 @@ export async function runGrep(
   const bytes = given.reduce((sum, input) => sum + (input.kind === 'file' ? unpackedBytesOf(input) : 0), 0);
   const bytesEach = isQuick(question) ? BYTES_PER_THREAD_IF_QUICK : BYTES_PER_THREAD;
   const wanted = hasTopic ? Infinity : 1 + Math.floor(bytes / bytesEach);
-  const workers = Math.min(usableProcessors(), SCAN_THREADS_MAX, wanted);
+  const workers = Math.min(defaultWorkers(), SCAN_THREADS_MAX, wanted);
   const deps: LocalDeps = remote ? {} : { ...schemaDepsOf(options), registries };
   const hashes = (filter.hash ?? []).length > 0;
   let status: GrepStatus | undefined;

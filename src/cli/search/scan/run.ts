@@ -3,7 +3,7 @@ import { existsSync, statSync } from 'node:fs';
 import { refuse } from '../../../core/error-codes.js';
 import { OFFSET_MAX } from '../../../core/limits/limits.js';
 import { BYTES_PER_THREAD, SCAN_THREADS_MAX } from '../reader/limits.js';
-import { usableProcessors } from '../../../server/pool/processors.js';
+import { defaultWorkers } from '../../../server/pool/processors.js';
 import { recogniseFormat } from '../../../engine/segment/formats.js';
 import { openFile } from '../../../engine/source/files/stored-file.js';
 import { locateSegments, type ScanQuery } from '../../../engine/scan/plan/query.js';
@@ -124,7 +124,7 @@ function queryFor(records: Records, options: ScanArguments, filter: GivenFilter)
 }
 
 function parseThreads(option: string | undefined): number {
-  if (option === undefined) return Math.min(usableProcessors(), SCAN_THREADS_MAX);
+  if (option === undefined) return Math.min(defaultWorkers(), SCAN_THREADS_MAX);
   const threads = Number(option);
   if (/^\d+$/.test(option) && threads >= 1 && threads <= SCAN_THREADS_MAX) return threads;
   return refuse(
