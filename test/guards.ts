@@ -117,6 +117,7 @@ const AGAINST_LOSS = [
 const AGAINST_LEAKS = [
   // Who may read
   'server/http/auth/single-sign-on.long',
+  'server/http/routes/drop.long',
   'integration/private-views/logins.long',
   'integration/private-views/requests.long',
   'integration/private-views/rights.long',

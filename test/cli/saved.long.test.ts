@@ -339,11 +339,12 @@ describe('winnow filter drop', () => {
     }
   }
 
-  it('names the groups, refuses with --unused, and never asks a script', async () => {
+  it('names the groups, and releases them for a script only with --yes', async () => {
     const id = await used('scripted');
-    expect(await refused(['filter', 'drop', id, '--unused', '--yes'])).toContain('1 group');
+    for (const flags of [[], ['--unused'], ['--unused', '--yes']])
+      expect(await refused(['filter', 'drop', id, ...flags])).toMatch(/1 group.*--yes/s);
     expect(await done(['filter', 'show', id])).toMatch(/^used by +s\/t\/scripted$/m);
-    expect(await done(['filter', 'drop', id])).toMatch(/^released +s\/t\/scripted$/m);
+    expect(await done(['filter', 'drop', id, '--yes'])).toMatch(/^released +s\/t\/scripted$/m);
   });
 
   it('releases groups on a terminal only after a yes', async () => {

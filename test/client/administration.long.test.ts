@@ -189,7 +189,8 @@ describe('a saved filter', () => {
     await filters.revise(id, 2, on('battery'));
     expect(await groupOf(winnow, 'sharing').filter().rebind(id, 3)).toMatchObject({ binding: { revision: 3 } });
     expect(await filters.archive(id)).toMatchObject({ state: 'archived' });
-    expect(await filters.drop(id)).toMatchObject({ state: 'dropped' });
+    await expect(filters.drop(id)).rejects.toMatchObject({ code: 'conflict' });
+    expect(await filters.drop(id, { unused: false })).toMatchObject({ state: 'dropped', group_count: 1 });
   });
 });
 

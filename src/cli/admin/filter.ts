@@ -124,9 +124,9 @@ export function register(program: Command): void {
     (name: string, options: ServiceArguments) =>
       changeFilter('archive', name, options, (filters, id) => filters.archive(id)),
   );
-  named('drop', 'drop a filter: every group that runs it reads unfiltered from then on')
-    .option('--unused', 'fail if any group runs the filter')
-    .option('-y, --yes', "don't ask before releasing groups; Winnow asks only on a terminal")
+  named('drop', 'drop a filter that no group or view uses')
+    .option('--unused', "fail if any group runs the filter, and don't ask")
+    .option('-y, --yes', 'release the groups that run the filter, which then get every record')
     .action((name: string, options: DropArguments) =>
       withService('filter drop', options, async (access) => {
         const id = await filterIdOf(access.winnow.filters, name);
@@ -254,24 +254,24 @@ function ownerText({ owner, owner_view }: FilterObject): string {
   return owner === undefined ? '' : shown(`${owner.stream}/${owner.topic}/${owner.group}`);
 }
 
-/** Drops a filter. If groups use it, they will receive every record, so a user at a terminal must confirm first. */
+/** Drops a filter. If groups use it, they will receive every record, so the user must confirm that. */
 async function dropFilter(
   { winnow: { filters }, output }: ServiceAccess,
   id: number,
   { unused = false, yes = false }: DropArguments,
 ): Promise<FilterObject> {
   const keyboard = keyboardFor();
-  if (unused || yes || keyboard === undefined) return filters.drop(id, { unused });
+  if (unused || yes || keyboard === undefined) return filters.drop(id, { unused: unused || !yes });
   // Try to drop it only if unused. A separate check would miss a group that starts to use the filter in between.
-  const dropped = await unless(filters.drop(id, { unused: true }), 'conflict');
+  const dropped = await unless(filters.drop(id), 'conflict');
   if (dropped !== undefined) return dropped;
   // A key may be allowed to drop filters but not to read them.
   const filter = await unless(filters.one(id), 'forbidden');
   // The service refuses to drop a filter that a view uses. So don't ask the user, and let the service explain.
-  if (filter?.view_count !== undefined) return filters.drop(id, { unused: true });
+  if (filter?.view_count !== undefined) return filters.drop(id);
   if (filter !== undefined) for (const line of memberLines(groupMembers(filter))) output.error(line);
   if (await confirm(`The groups that run filter ${id} will receive every record. Drop it?`, keyboard))
-    return filters.drop(id);
+    return filters.drop(id, { unused: false });
   return refuse('conflict', `Filter ${id} was not dropped.`);
 }
 

@@ -150,8 +150,8 @@ export type Mutation =
       readonly enabled: boolean;
     }
   | { readonly kind: 'archive'; readonly filter_id: number }
-  /** With `unused`, it is rejected while any group runs the filter. */
-  | { readonly kind: 'drop'; readonly filter_id: number; readonly unused?: true }
+  /** It is rejected while any group runs the filter, unless `unused` is false. */
+  | { readonly kind: 'drop'; readonly filter_id: number; readonly unused?: boolean }
   | { readonly kind: 'bind'; readonly group: GroupKey; readonly filter_id: number; readonly revision: number }
   | {
       readonly kind: 'unbind';

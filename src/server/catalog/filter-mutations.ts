@@ -156,7 +156,7 @@ export async function archive(change: Change, { filter_id }: { filter_id: number
 /** Reads the groups in the drop's own transaction, so that none can be bound between the check and the drop. */
 export async function drop(
   change: Change,
-  { filter_id, unused }: { filter_id: number; unused?: true },
+  { filter_id, unused = true }: { filter_id: number; unused?: boolean },
 ): Promise<FilterWithGroups> {
   const filter = await withGroups(change.sql, await livingFilter(change.sql, filter_id));
   const { group_count: given = 0, view_count: views = 0 } = filter;
@@ -168,10 +168,11 @@ export async function drop(
     const fact = `Filter ${filter_id} is used by ${views === 1 ? '1 view' : `${views} views`}, and a view needs a filter.`;
     refuse('conflict', `${fact} First ${remedy.cli}`, { limit: 0, given: views, remedy });
   }
-  if (unused === true && given > 0) {
+  if (unused && given > 0) {
     const detail =
       `Filter ${filter_id} is used by ${given === 1 ? '1 group' : `${given} groups`}, which would receive every ` +
-      `record after a drop. List the groups with: winnow filter show ${filter_id}`;
+      'record after a drop. Give each group another filter first, or confirm their release with --yes (unused=false ' +
+      `in the API). List the groups with: winnow filter show ${filter_id}`;
     refuse('conflict', detail, { limit: 0, given });
   }
   return { ...filter, ...(await dropFilter(change, filter)) };

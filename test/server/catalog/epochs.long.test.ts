@@ -81,7 +81,7 @@ it.each<[string, Copy, Copy]>([
 });
 
 it.each([
-  { kind: 'drop', filter_id: 1 },
+  { kind: 'drop', filter_id: 1, unused: false },
   { kind: 'release', group: GROUP },
   { kind: 'reset_offset', group: GROUP, partition_id: 0, to: 'earliest' },
 ] as const)('pages stay valid in a new epoch, until $kind skips the generations that may be lost', async (mutation) => {

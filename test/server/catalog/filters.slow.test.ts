@@ -34,14 +34,15 @@ it('an archived filter takes nothing new while the group bound to it goes on', a
   }
 });
 
-it('dropping a filter releases every group that runs it', async () => {
+it('dropping a filter releases every group that runs it, but only if that is confirmed', async () => {
   const scene = await openScene();
   const { id } = await scene.register('paid');
   for (const group of [GROUP, OTHER]) {
     await scene.createGroup(group);
     await scene.done({ kind: 'bind', group, filter_id: id, revision: 1 });
   }
-  await scene.done({ kind: 'drop', filter_id: id });
+  expect(await scene.rejected({ kind: 'drop', filter_id: id })).toMatchObject({ code: 'conflict', given: 2 });
+  await scene.done({ kind: 'drop', filter_id: id, unused: false });
   for (const group of [GROUP, OTHER]) {
     const released = await scene.catalog.group(group);
     expect(released.policy_generation).toBe(3);

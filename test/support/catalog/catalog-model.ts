@@ -198,7 +198,7 @@ export class CatalogModel {
           .filter(({ binding }) => binding?.filter_id === filter.id)
           .map(({ key }) => key);
         if (groups.some(({ group }) => group === '')) reject('conflict');
-        if (mutation.unused && groups.length > 0) reject('conflict');
+        if (mutation.unused !== false && groups.length > 0) reject('conflict');
         this.position++;
         this.#drop(filter);
         return { ...filterObject(filter), ...(groups.length > 0 && { groups, group_count: groups.length }) };

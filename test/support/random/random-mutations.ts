@@ -107,7 +107,7 @@ export function randomMutation(random: Seeded, model: CatalogModel): Mutation {
     case 'drop':
       // Rarely enough for filters to live a while.
       if (!random.chance(0.5)) return { kind: 'describe', filter_id, description: 'kept' };
-      return kind === 'drop' && filter_id % 3 === 0 ? { kind, filter_id, unused: true } : { kind, filter_id };
+      return kind === 'drop' && filter_id % 3 !== 0 ? { kind, filter_id, unused: false } : { kind, filter_id };
     case 'create_group': {
       const source_generation = random.chance(0.7)
         ? (known?.identity.source_generation ?? '')

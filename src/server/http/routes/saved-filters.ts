@@ -138,9 +138,15 @@ export const SAVED_FILTERS: RouteGroup = {
       url: FILTER,
       label: 'filters',
       access: ['filter:delete'],
-      summary: 'Drop a filter and release every group bound to it',
+      summary: 'Drop a filter that no group or view uses',
       params: { id: 2 },
-      query: { unused: { type: 'boolean', description: 'Fail with `conflict` if any group runs the filter.' } },
+      query: {
+        unused: {
+          type: 'boolean',
+          default: true,
+          description: 'Send `false` to release the groups that run the filter. They then get every record.',
+        },
+      },
       body: wire.OperationRequestSchema,
       mayLackBody: true,
       examples: [{ operation_id: '1006' }],
@@ -156,8 +162,7 @@ export const SAVED_FILTERS: RouteGroup = {
         changeFilter(call, body.operation_id, 'filter:delete', {
           kind: 'drop',
           filter_id: numberOf(call.request, 'id'),
-          // Omit `unused` if false, so that a retry has the same digest as an operation of an earlier release.
-          ...(flagOf('unused', query.unused) ? { unused: true } : {}),
+          ...(query.unused !== undefined && { unused: flagOf('unused', query.unused) }),
         }),
     }),
     route({

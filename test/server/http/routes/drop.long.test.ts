@@ -55,7 +55,16 @@ it('a filter and its drop name the oldest 100 groups and count all', async () =>
   expect((await call('GET', `filters/${id}`)).json).not.toHaveProperty('groups');
 });
 
-it('unused=true sees a group that is bound just before the transaction, and drops once it is released', async () => {
+it.each(['', '?unused=true'])('a drop with the query "%s" leaves a group its filter', async (query) => {
+  const { id } = await scene.register(`used${query.length}`);
+  const group = await bind(id, `user${query.length}`);
+  await scene.done({ kind: 'set_revision_enabled', filter_id: id, revision: 1, enabled: query === '' });
+  const { json } = await call('DELETE', `filters/${id}${query}`);
+  expect(json).toMatchObject({ code: 'conflict', given: 1, detail: expect.stringContaining('unused=false') });
+  expect(await scene.catalog.filterWithGroups(id)).toMatchObject({ state: 'active', groups: [group] });
+});
+
+it('a drop sees a group that is bound just before the transaction, and drops once it is released', async () => {
   const { id } = await scene.register('raced');
   let group!: GroupKey;
   const spy = vi.spyOn(scene.catalog, 'apply').mockImplementationOnce(async (...asked) => {
@@ -63,10 +72,10 @@ it('unused=true sees a group that is bound just before the transaction, and drop
     group = await bind(id, 'late');
     return scene.catalog.apply(...asked);
   });
-  expect((await call('DELETE', `filters/${id}?unused=true`)).json).toMatchObject({ code: 'conflict', given: 1 });
+  expect((await call('DELETE', `filters/${id}`)).json).toMatchObject({ code: 'conflict', given: 1 });
   expect(await scene.catalog.policy(group, 'g1')).toMatchObject({ mode: 'filtered' });
   await scene.done({ kind: 'release', group });
-  expect((await call('DELETE', `filters/${id}?unused=true`)).json.result.state).toBe('dropped');
+  expect((await call('DELETE', `filters/${id}`)).json.result.state).toBe('dropped');
 });
 
 it('a misspelled condition drops nothing', async () => {
@@ -85,7 +94,7 @@ it('a change of groups makes a cached filter stale, but not its If-Match', async
   await scene.done({ kind: 'delete_group', group: first });
   const second = await bind(id, 'second');
   expect((await call('GET', `filters/${id}`, { 'if-none-match': etag })).json.groups).toEqual([second]);
-  expect((await call('DELETE', `filters/${id}`, { 'if-match': etag })).status).toBe(200);
+  expect((await call('DELETE', `filters/${id}?unused=false`, { 'if-match': etag })).status).toBe(200);
 });
 
 it('a group that the caller is denied is counted but never named', async () => {
@@ -94,7 +103,7 @@ it('a group that the caller is denied is counted but never named', async () => {
   const seen = { groups: [await bind(id, 'open')], group_count: 2 };
   const denied = { authorization: 'Bearer denied' };
   expect((await call('GET', `filters/${id}`, denied)).json).toMatchObject(seen);
-  const { result, operation_id } = (await call('DELETE', `filters/${id}`, denied)).json;
+  const { result, operation_id } = (await call('DELETE', `filters/${id}?unused=false`, denied)).json;
   expect(result).toMatchObject(seen);
   expect((await call('GET', `operations/${operation_id}`, denied)).json.result).toEqual(result);
 });

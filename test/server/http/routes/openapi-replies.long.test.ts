@@ -92,7 +92,9 @@ it('every route answers its first example request with its example reply', async
       unchecked.delete(id);
       const name = operation.requestBody?.content['application/json']!.schema.$ref.split('/').at(-1);
       const body = name === undefined ? undefined : document.components.schemas[name]!.examples[0];
-      const reply = await send(method.toUpperCase(), examplePath(template, operation), body);
+      // The example reply of a drop shows the group that it has released.
+      const query = id === 'dropFilter' ? '?unused=false' : '';
+      const reply = await send(method.toUpperCase(), examplePath(template, operation) + query, body);
       const { example } = operation.responses['200']!.content['application/json']!;
       expect.soft(stable(example), `the example reply of ${id}`).toEqual(stable(reply));
     }
