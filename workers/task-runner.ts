@@ -4,6 +4,7 @@
  */
 import { PROCESS_CLOCK } from '../src/core/clock.js';
 import { Kernel } from '../src/core/kernel.js';
+import { resetLargeRecord } from '../src/core/large-record.js';
 import { PageMemory } from '../src/core/page-memory.js';
 import { rustRegexEngine } from '../src/engine/filter/text/rust-regex.js';
 import { runChunksTask } from '../src/engine/scan/chunk-slices.js';
@@ -36,7 +37,7 @@ const PROXY_TASK_KINDS: readonly WorkerTask['kind'][] = ['fetch', 'views', 'comp
 export function newTaskRunner(
   setup: WorkerSetup,
   columns?: SliceDeps['columns'],
-): (task: WorkerTask) => WorkerReply<unknown> {
+): (task: WorkerTask, largeRecord?: Int32Array) => WorkerReply<unknown> {
   const stores = new Stores(setup.stores);
   const turns = setup.turns === undefined ? undefined : new Int32Array(setup.turns);
 
@@ -61,7 +62,8 @@ export function newTaskRunner(
     onFault: reportFault,
   });
 
-  return (task) => {
+  return (task, largeRecord) => {
+    resetLargeRecord(largeRecord);
     try {
       const { schemaCache } = runner.compiler;
       const isOfListener = PROXY_TASK_KINDS.includes(task.kind);

@@ -10,7 +10,6 @@ import type { RemoteSettings } from '../config/remote-url.js';
 import { type Clock, PROCESS_CLOCK } from '../core/clock.js';
 import { slowEngineWarning } from '../core/engine.js';
 import { refuse } from '../core/error-codes.js';
-import { PAYLOAD_BYTES_MAX } from '../core/limits/limits.js';
 import type { StoreRoot } from '../core/store-root.js';
 import { loadModules } from '../server/pool/modules.js';
 import { usableProcessors } from '../server/pool/processors.js';
@@ -105,8 +104,6 @@ export async function withLocalEngine<T>(deps: LocalDeps, use: (engine: Compilin
   if (hashes && config.views.hash_secret === '') refuse('invalid_request', NO_SECRET);
   const modules = await loadModules(config.pool.engine);
   if (modules.kernel === null) process.stderr.write(`winnow: ${slowEngineWarning(config.pool.engine)}\n`);
-  // The bounds on a record's work and memory grow with the payload limit, and only a worker's heap has a limit.
-  const isIsolated = deps.isIsolated === true || config.limits.max_payload_bytes > PAYLOAD_BYTES_MAX;
   const faults: string[] = [];
   const onRestart = (reason: string): void => void faults.push(`The worker thread was restarted (${reason}).`);
   const onFault = (fault: Error): void => void faults.push(fault.message);
@@ -136,7 +133,7 @@ export async function withLocalEngine<T>(deps: LocalDeps, use: (engine: Compilin
       onThrottle: noteQuota,
       startPool: async (given, warmUp) => {
         const options = { ...given, onRestart, onFault };
-        if (!isIsolated) return startOnOwnThread(options, outlook, new QuickTasks(given.setup));
+        if (deps.isIsolated !== true) return startOnOwnThread(options, outlook, new QuickTasks(given.setup));
         const { ScanPool } = await import('../server/pool/scan-pool.js');
         return ScanPool.start(options, warmUp);
       },

@@ -215,10 +215,10 @@ export const SETTINGS = {
       max: '256 MiB',
       doc: 'Largest decompressed Kafka batch. A larger one ends the scan with `too_large`.',
     }),
-    max_payload_bytes: size('1 MiB', {
+    max_payload_bytes: size('16 MiB', {
       min: '1 KiB',
       max: PAYLOAD_BYTES_CEILING,
-      doc: 'Largest payload that a filter reads. A larger payload is a `too_large` fault. In the Kafka proxy, the limit is [at least 16 MiB](contract/kafka-progress.md#faults-and-large-records).',
+      doc: 'Largest payload that a filter reads, as stored or after decompression. A larger payload is a fault.',
     }),
   },
   continuation: {

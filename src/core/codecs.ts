@@ -10,7 +10,10 @@ export const CODECS = {
   protobuf: { needsSchema: true },
   text: { needsSchema: false },
   msgpack: { needsSchema: false },
-  /** Decides for each record between JSON, Avro and Protobuf (docs/contract/schema-payloads.md). */
+  /**
+   * Decides for each record between JSON, Avro and Protobuf (docs/contract/schema-payloads.md). It also reads CBOR and
+   * MessagePack if the header `agdx.ct` says so.
+   */
   auto: { needsSchema: false },
 } as const;
 
@@ -39,7 +42,14 @@ export function needsSchema(codec: CodecName): codec is SchemaCodec {
 
 /** The values of the content type header `agdx.ct` that this codec accepts. */
 export function contentTypesOf(codec: CodecName): readonly string[] {
-  return codec === 'auto' ? ['json'] : codec === 'text' ? ['raw', 'json'] : [codec];
+  return codec === 'auto' ? ['raw', ...PAYLOAD_CODECS] : codec === 'text' ? ['raw', 'json'] : [codec];
+}
+
+/** The codecs that `auto` can't recognise by a payload's bytes. It uses them if the header `agdx.ct` names them. */
+export type HeaderCodec = 'cbor' | 'msgpack';
+
+export function isHeaderCodec(contentType: string | undefined): contentType is HeaderCodec {
+  return contentType === 'cbor' || contentType === 'msgpack';
 }
 
 /** True if the codec may read a payload with a writer schema, and so takes `schema_refs`. */

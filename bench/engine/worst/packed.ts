@@ -1,6 +1,6 @@
 /** The compressed payloads and the nested `Any`s that keep a worker longest. The plain decoders read them. */
 import { gzipSync } from 'node:zlib';
-import { UNPACKED_CONTAINERS_MAX, UNPACKED_PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
+import { UNPACKED_CONTAINERS_PER_MIB } from '../../../src/core/limits/limits.js';
 import { repeated, sized } from './protobuf.js';
 import type { WorstCase } from './worst-case.js';
 
@@ -17,7 +17,7 @@ const filters = ['search("absent")', 'events.exists(e, e.absent == 1)'].map((doc
 
 function inJson(name: string, element: string): WorstCase {
   const payload = (bytes: number): Buffer => {
-    const count = (Math.min(bytes, UNPACKED_PAYLOAD_BYTES_MAX) - SPARE_BYTES) / (element.length + 1);
+    const count = (bytes - SPARE_BYTES) / (element.length + 1);
     return gzipSync(`{"events":[${`${element},`.repeat(count)}0]}`);
   };
   return { name, payload, filters };
@@ -27,7 +27,7 @@ function inProtobuf(name: string, payload: (bytes: number) => Uint8Array): Worst
   const schema = { kind: 'proto_text', text: SCHEMA, messageType: 'M' } as const;
   return {
     name,
-    payload: (bytes) => payload(Math.min(bytes, UNPACKED_PAYLOAD_BYTES_MAX) - SPARE_BYTES),
+    payload: (bytes) => payload(bytes - SPARE_BYTES),
     filters,
     schema,
   };
@@ -43,7 +43,7 @@ function nested(levels: number, inner: Buffer): Buffer {
 
 /** Nearly as many as are unpacked, if each takes this many containers. */
 function mostAnys(type: string, containers: number): Buffer {
-  const count = Math.floor(UNPACKED_CONTAINERS_MAX / containers) - 10;
+  const count = Math.floor(UNPACKED_CONTAINERS_PER_MIB / containers) - 10;
   return Buffer.concat(Array<Buffer>(count).fill(event(type, Buffer.of())));
 }
 

@@ -40,7 +40,7 @@ export async function remoteGrep(winnow: Winnow, names: readonly string[], quest
 function adviserOf({ filter }: GrepQuery): Adviser {
   const local = localAdviser(filter, {});
   return (fault) => {
-    if (['foreign_codec', 'schema_mismatch', 'missing_schema', 'packed'].includes(fault.reason)) return local(fault);
+    if (['foreign_codec', 'schema_mismatch', 'missing_schema'].includes(fault.reason)) return local(fault);
     return fault.reason === 'malformed' && schemaText(fault) === '' ? '' : SERVICE_ADVISER(fault);
   };
 }

@@ -13,33 +13,26 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 
 /**
- * The largest payload that is decoded by default (docs/contract/codecs.md §1). A worker holds one record at a
- * time, so this takes one read buffer of memory. Validation runs at hundreds of MB/s, so it takes a few milliseconds.
+ * The default of `limits.max_payload_bytes`: the largest payload that is decoded, as stored or after decompression
+ * (docs/contract/codecs.md §1). A Kafka broker takes 1 MiB of compressed bytes, and JSON shrinks about tenfold.
  */
-export const PAYLOAD_BYTES_MAX = 1 * MIB;
+export const PAYLOAD_BYTES_MAX = 16 * MIB;
 
 /**
- * The Kafka listener's filters read payloads of this size even if `limits.max_payload_bytes` is lower, so that one
- * tenant's record doesn't stop the views that reject it. A broker takes 1 MiB of compressed bytes, and JSON shrinks
- * about tenfold.
+ * The payload size that `slice.kill_after` is made for. A larger record gets that time, and the budgets that go with
+ * it, once for each started MiB.
  */
-export const FETCHED_PAYLOAD_BYTES = 16 * MIB;
+export const ORDINARY_PAYLOAD_BYTES = 1 * MIB;
 
 /** The highest `limits.max_payload_bytes`; the kernel is sized for it. GitHub's webhooks go up to 25 MB. */
 export const PAYLOAD_BYTES_CEILING = 32 * MIB;
 
 /**
- * The most that a compressed payload unpacks to, and the largest payload in which an `Any` is unpacked, whatever
- * `limits.max_payload_bytes` allows. The plain decoders read these, at up to 500 ms for each MiB, and a slice is killed
- * after 2 s.
+ * The most lists and objects that the plain decoders make for each started MiB of a decompressed payload, or of a
+ * payload whose `Any` is unpacked. A Protobuf message counts as three. Each costs about 2 µs however small it is, and a
+ * MiB can hold over a million.
  */
-export const UNPACKED_PAYLOAD_BYTES_MAX = 1 * MIB;
-
-/**
- * The most lists and objects that the plain decoders make of such a payload. A Protobuf message counts as three. Each
- * costs about 2 µs however small it is, and a MiB can hold over a million.
- */
-export const UNPACKED_CONTAINERS_MAX = 150_000;
+export const UNPACKED_CONTAINERS_PER_MIB = 150_000;
 
 /**
  * How many more values than bytes an Avro datum may have. Nulls and records take no bytes, so five bytes can announce

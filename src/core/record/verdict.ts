@@ -34,7 +34,7 @@ export const SCHEMA_PENDING = 10;
 /** Like MISSING_SCHEMA, and with the same wire name, but subject to `fault_policy`. CEL filters report this one. */
 export const MISSING_SCHEMA_FAULT = 11;
 /**
- * The verdict depends on a Protobuf `Any` or compressed value that can't be unpacked. `foreign_policy` applies
+ * The verdict depends on a Protobuf `Any` or compressed value that can't be unpacked
  * (docs/contract/typed-values.md "Records that stay packed").
  */
 export const PACKED = 12;
@@ -95,7 +95,7 @@ export const FAULT_HEADER = 'winnow.fault';
 
 /** True if `fault_policy` decides this reason. Most others follow `foreign_policy` or `mismatch_policy`. */
 export function isDataFault(reason: Reason): boolean {
-  return reason >= MALFORMED && reason !== PACKED && reason < KEYLESS;
+  return reason >= MALFORMED && reason < KEYLESS;
 }
 
 /** `verdict | reason << 2`. A reason may accompany REJECTED (under a `reject` policy) and always accompanies FAULT. */

@@ -7,6 +7,7 @@
  * string is marked SLOT_STRING_ESCAPED, which makes the caller ask `unescape` for it, and its "range" is an index into
  * `texts`.
  */
+import { releaseIfLarge } from '../../core/large-record.js';
 import { MeaningTable, putMeaning } from '../../core/record/meaning.js';
 import type { Path } from '../../core/record/path.js';
 import {
@@ -77,18 +78,25 @@ export class Adapter implements SchemaWalker {
   }
 
   walk(bytes: Uint8Array, start: number, end: number): Reason {
-    return this.take(this.decoders[this.schema]!(bytes.subarray(start, end), this.limits));
+    return this.take(this.decoders[this.schema]!(bytes.subarray(start, end), this.limits), end - start);
   }
 
-  /** Like `walk`, for a payload that the caller has decoded. */
-  take(decoded: Decoded): Reason {
+  /** Like `walk`, for a payload of `bytes` bytes that the caller has decoded. */
+  take(decoded: Decoded, bytes: number): Reason {
     if (!decoded.ok) return decoded.reason;
+    releaseIfLarge(bytes, this.release);
     this.packed = decoded.packed;
     this.texts = [];
     this.values = this.paths.map((path) => path.reduce(childOf, decoded.value));
     this.values.forEach((value, slot) => this.put(this.slots, this.slots.base + slot, value));
     return NO_REASON;
   }
+
+  private readonly release = (): void => {
+    this.values = [];
+    this.texts = [];
+    this.unescaped = new Uint8Array(0);
+  };
 
   unescape(_bytes: Uint8Array, start: number): number {
     this.unescaped = Buffer.from(this.texts[start]!);

@@ -6,7 +6,8 @@
  * read such a payload, so they would disagree about the fault, and the fault policy `drop` would lose the record.
  */
 import { Refusal, refuse } from '../../core/error-codes.js';
-import { UNPACKED_CONTAINERS_MAX } from '../../core/limits/limits.js';
+import { startedMibOf } from '../../core/large-record.js';
+import { UNPACKED_CONTAINERS_PER_MIB } from '../../core/limits/limits.js';
 
 /**
  * The heap that the values of one payload may take in a plain decoder, by estimate. That is up to 7 million values. The
@@ -19,10 +20,10 @@ const VALUE_BYTES = 48;
 const CONTAINER_BYTES = 192;
 
 /**
- * The heap limit for decompressed payloads and the contents of a Protobuf `Any`. It allows 2 million scalars: one for
- * each byte of an `Any` of the largest size, and as many again for the values inside it.
+ * The heap limit for each started MiB of a decompressed payload, or of a payload with a Protobuf `Any`. It allows 2
+ * million scalars: one for each byte of an `Any`, and as many again for the values inside it.
  */
-const UNPACKED_BYTES_MAX = 96 * 1024 * 1024;
+const UNPACKED_BYTES_PER_MIB = 96 * 1024 * 1024;
 
 /** PERF: each new `bigint` is an object on the heap. */
 const BYTE_INTEGERS = Array.from({ length: 256 }, (_, byte) => BigInt(byte));
@@ -31,12 +32,16 @@ const BYTE_INTEGERS = Array.from({ length: 256 }, (_, byte) => BigInt(byte));
 let shared: { left: number; containers: number } | undefined;
 
 /**
- * Runs `decode` under the smaller limit for unpacked data, which the kernel can't read. Returns undefined if the
- * decoders that it calls create too many values in total.
+ * Runs `decode` under the smaller limit for unpacked data of `bytes` bytes, which the kernel can't read. Returns
+ * undefined if the decoders that it calls create too many values in total.
  */
-export function withinSmallHeap<Result>(decode: () => Result): Result | undefined {
+export function withinSmallHeap<Result>(bytes: number, decode: () => Result): Result | undefined {
   const outer = shared;
-  shared = { left: UNPACKED_BYTES_MAX, containers: UNPACKED_CONTAINERS_MAX };
+  const mib = startedMibOf(bytes);
+  shared = {
+    left: Math.min(mib * UNPACKED_BYTES_PER_MIB, DECODED_BYTES_MAX),
+    containers: mib * UNPACKED_CONTAINERS_PER_MIB,
+  };
   try {
     return decode();
   } catch (thrown) {

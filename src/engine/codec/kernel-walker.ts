@@ -62,10 +62,10 @@ export abstract class KernelWalker implements SchemaWalker {
   }
 
   /** Replaces the results of the last walk with a value that was decoded in JavaScript. */
-  protected adapt(decoded: Decoded): Reason {
+  protected adapt(decoded: Decoded, bytes: number): Reason {
     this.isAdapted = true;
     this.disown();
-    return this.adapter.take(decoded);
+    return this.adapter.take(decoded, bytes);
   }
 
   /** Like `walk`, for a payload in the kernel's read buffer. */

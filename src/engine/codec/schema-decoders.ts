@@ -2,6 +2,7 @@
  * What the reference evaluator, the simple and slow implementation of filters, needs to decode the payloads and keys of
  * one filter. A datum is the encoded value in a payload or key, without any schema id prefix.
  */
+import type { HeaderCodec } from '../../core/codecs.js';
 import type { Diagnosis } from '../../core/record/diagnosis.js';
 import type { DescribePath } from './schema-shape.js';
 import type { EncryptedFields, SchemaFinder } from './schema-source.js';
@@ -32,6 +33,8 @@ export interface SchemaDecoder {
 export interface RecordDecoders {
   /** For the filter's codec if that needs no schema, and otherwise for JSON. */
   readonly plain: PayloadDecoder;
+  /** For the codec that a record's header names, under `auto`. */
+  readonly ofCodec: (codec: HeaderCodec) => PayloadDecoder;
   /** The schemas of payloads, as the filter's reader schema sees them. */
   readonly ofPayloads: SchemaFinder<SchemaDecoder>;
   readonly ofKeys: SchemaFinder<SchemaDecoder>;

@@ -180,6 +180,8 @@ export interface LoweredFilter {
   readonly digest: string;
   readonly codec: CodecName;
   readonly faultPolicy: FaultPolicy;
+  /** Replaces `faultPolicy` for a record that is too large. `net` sets it, because its default policy is `drop`. */
+  readonly tooLargePolicy?: FaultPolicy;
   readonly foreignPolicy: RecordPolicy;
   readonly mismatchPolicy: RecordPolicy;
   /** If set, a record that can't match may be rejected without validating its payload. Not part of the digest. */

@@ -9,10 +9,11 @@
 import type { Clock } from '../../core/clock.js';
 import { QUICK_WORK_MAX, UNPACKED_BYTE_WORK } from '../../core/limits/expression-limits.js';
 import type { FrameTable } from '../../core/kernel.js';
-import { EVALUATIONS_BETWEEN_CHECKS, PAYLOAD_BYTES_MAX, REGEX_SUBJECT_BYTES_FLOOR } from '../../core/limits/limits.js';
+import { reportRecordSize } from '../../core/large-record.js';
+import { EVALUATIONS_BETWEEN_CHECKS, REGEX_SUBJECT_BYTES_FLOOR } from '../../core/limits/limits.js';
 import { MARK_RULED_OUT } from '../../core/record/record-marks.js';
 import { unpackedSoFar } from '../segment/compressed-payload.js';
-import { CONTROL_CANCEL, CONTROL_LARGE_RECORD, type SliceBounds } from './task.js';
+import { CONTROL_CANCEL, type SliceBounds } from './task.js';
 
 /**
  * Records and bytes between two checks of the clock and the cancel flag. A check costs about 50 ns and a 600-byte
@@ -96,7 +97,6 @@ export class SliceControl {
   constructor(options: ControlOptions) {
     const { control, clock, deadlineAtMs, bounds, recordsBetweenChecks, mayGoOn, isInBatch, workMax } = options;
     this.cells = new Int32Array(control);
-    Atomics.store(this.cells, CONTROL_LARGE_RECORD, 0);
     this.clock = clock;
     this.deadlineAtMs = deadlineAtMs;
     this.bounds = bounds;
@@ -116,17 +116,7 @@ export class SliceControl {
     this.hasMoved = true;
     this.records += frames;
     this.bytes += frameBytes;
-    if (frameBytes > PAYLOAD_BYTES_MAX) this.reportLargeRecord(frameBytes);
-  }
-
-  /** The size of the slice's largest record, or 0 if none is over PAYLOAD_BYTES_MAX. */
-  get largeRecordBytes(): number {
-    return Atomics.load(this.cells, CONTROL_LARGE_RECORD);
-  }
-
-  /** Reports a large record to the pool, which then allows the slice more time (`pool/kill-timer.ts`). */
-  private reportLargeRecord(frameBytes: number): void {
-    Atomics.store(this.cells, CONTROL_LARGE_RECORD, Math.max(frameBytes, this.largeRecordBytes));
+    reportRecordSize(frameBytes);
   }
 
   /**

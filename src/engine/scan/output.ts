@@ -28,6 +28,7 @@ import {
   reasonOf,
   SCHEMA_PENDING,
   SELECTED,
+  TOO_LARGE,
   UNKNOWN_SCHEMA,
   verdictOf,
 } from '../../core/record/verdict.js';
@@ -113,9 +114,9 @@ export class Output {
     return this.frame === this.stored;
   }
 
-  /** True if the filter drops faulty records. */
-  get dropsFaults(): boolean {
-    return this.rules.lowered.faultPolicy === 'drop' && this.rules.deliversFaults !== true;
+  /** True if the filter drops records that are too large. */
+  get dropsTooLarge(): boolean {
+    return policyFor(this.rules.lowered, TOO_LARGE) === 'drop' && this.rules.deliversFaults !== true;
   }
 
   /** Decides the fate of the stored record `frame`, which is a match or a fault. Rejected records never get here. */

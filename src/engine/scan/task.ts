@@ -53,8 +53,6 @@ export function hasLongSlices({ search, segments }: Pick<ScanSpec, 'search' | 's
 
 /** Int32 cells of `SliceTask.control`. The main thread sets them atomically; the worker checks every N records. */
 export const CONTROL_CANCEL = 0;
-/** The one cell that the worker sets: the bytes of the slice's largest record, if that is over PAYLOAD_BYTES_MAX. */
-export const CONTROL_LARGE_RECORD = 1;
 export const CONTROL_CELLS = 4;
 
 export interface SliceTask {
@@ -541,8 +539,6 @@ export interface WorkerTasks extends ExplainTasks {
 }
 
 export type WorkerTask = WorkerTasks[keyof WorkerTasks] & {
-  /** Set if the task accepts larger payloads than the service's limit. The kill timer then allows time for them. */
-  readonly payloadBytesMax?: number;
   /** Absent for the default schema registry. */
   readonly registry?: string | undefined;
   /** What the schema registry said about the names that earlier tasks wanted. */

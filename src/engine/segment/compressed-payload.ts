@@ -3,7 +3,7 @@
  * (docs/contract/typed-values.md "Compressed payloads").
  */
 import { type Inflate, inflateSync } from 'node:zlib';
-import { UNPACKED_PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
+import { reportRecordSize } from '../../core/large-record.js';
 import { compressedStart, type Compression, compressionOf } from '../../core/record/compression.js';
 import type { Diagnosis } from '../../core/record/diagnosis.js';
 import { GLUE_HEAD_BYTES, GLUE_PLAIN, isGlueFrame } from '../../core/record/glue-frame.js';
@@ -44,7 +44,7 @@ export function unpackedSoFar(): number {
  * A compressed AWS Glue frame becomes an uncompressed Glue frame. With `isKey`, bytes after the zlib stream are kept,
  * because Kafka Streams may have appended a window to the key.
  */
-export function unpackPayload(payload: Uint8Array, maxPayloadBytes: number, isKey = false): Uint8Array | Diagnosis {
+export function unpackPayload(payload: Uint8Array, bytesMax: number, isKey = false): Uint8Array | Diagnosis {
   const name = compressionOf(payload, 0, payload.length)!;
   const codec = KAFKA_CODECS[name];
   const isGlue = name === "Glue's zlib" && isGlueFrame(payload, 0, payload.length);
@@ -53,7 +53,6 @@ export function unpackPayload(payload: Uint8Array, maxPayloadBytes: number, isKe
   if (codec === undefined && name !== 'zlib' && !isGlue)
     return { detail: `${compressed}, which Winnow can't decompress`, cause: 'compressed' };
   const start = isGlue ? GLUE_HEAD_BYTES : compressedStart(payload, 0, payload.length);
-  const bytesMax = Math.min(maxPayloadBytes, UNPACKED_PAYLOAD_BYTES_MAX);
   const fault =
     codec === undefined
       ? unpackZlib(payload.subarray(start), bytesMax - start, isKey)
@@ -65,6 +64,7 @@ export function unpackPayload(payload: Uint8Array, maxPayloadBytes: number, isKe
   if (fault !== '') return { detail: `${part} begins like ${name}, but is damaged or cut off` };
   const whole = Buffer.concat([payload.subarray(0, start), unpacked.bytes.subarray(unpacked.start, unpacked.end)]);
   if (isGlue) whole[1] = GLUE_PLAIN;
+  reportRecordSize(whole.length);
   return whole;
 }
 

@@ -6,8 +6,7 @@
  * MiB of its largest record, up to the payload limit. Otherwise an allowed record could get a worker killed on every
  * try. Tasks with ordinary records get no extra time, whatever the limit.
  */
-import { PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
-import { CONTROL_LARGE_RECORD, type WorkerTask } from '../../engine/scan/task.js';
+import { startedMibOf } from '../../core/large-record.js';
 
 export interface KillTimes {
   readonly killAfterMs: number;
@@ -18,6 +17,8 @@ export interface KillTimes {
 export interface TimedWorker {
   /** The CPU time that it has used since it started, or NaN if that is unknown just now. */
   cpuMs(): number;
+  /** The size of the largest record that its task has read, or 0 (`core/large-record.ts`). */
+  largeRecordBytes(): number;
   kill(): void;
 }
 
@@ -37,16 +38,15 @@ export class KillTimer {
   stalledMs: number | undefined;
   private timer: NodeJS.Timeout;
 
-  constructor(task: WorkerTask, { killAfterMs, compileMs, payloadBytesMax }: KillTimes, worker: TimedWorker) {
+  constructor({ killAfterMs, compileMs, payloadBytesMax }: KillTimes, worker: TimedWorker) {
     this.allowedMs = killAfterMs + compileMs;
     // The sum of the timer's delays since the CPU time last grew. Unlike a clock, it leaves out the time for which the
     // process was stopped.
     let waitedMs = Math.min(FIRST_CHECK_MS, this.allowedMs);
     let [startMs, lastMs] = [Number.NaN, Number.NaN];
-    const bytesMax = Math.max(payloadBytesMax, task.payloadBytesMax ?? 0);
     const check = (): void => {
-      const shares = Math.ceil(Math.min(largeRecordBytes(task), bytesMax) / PAYLOAD_BYTES_MAX);
-      this.allowedMs = Math.max(1, shares) * killAfterMs + compileMs;
+      const shares = startedMibOf(Math.min(worker.largeRecordBytes(), payloadBytesMax));
+      this.allowedMs = shares * killAfterMs + compileMs;
       const cpuMs = worker.cpuMs();
       if (Number.isNaN(startMs)) startMs = cpuMs - Math.min(waitedMs, FIRST_CHECK_MS);
       if (cpuMs > lastMs) waitedMs = 0;
@@ -63,12 +63,4 @@ export class KillTimer {
   stop(): void {
     clearTimeout(this.timer);
   }
-}
-
-function largeRecordBytes(task: WorkerTask): number {
-  if (task.kind === 'test') return Buffer.byteLength(task.record);
-  // Only the first of its records can be large.
-  if (task.kind === 'describe') return task.records[0]?.frame.length ?? 0;
-  if ('slice' in task) return largeRecordBytes(task.slice);
-  return 'control' in task ? Atomics.load(new Int32Array(task.control), CONTROL_LARGE_RECORD) : 0;
 }

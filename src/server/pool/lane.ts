@@ -34,6 +34,7 @@ export class Lane {
   private isGone = false;
   private cpuFile: string | undefined;
   private readonly port: MessagePort;
+  private readonly largeRecord = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   private readonly killer = new AbortController();
   private readonly sentMemory = new SentMemory(() => this.askToCollect());
   private resolveReady: () => void = () => undefined;
@@ -48,7 +49,7 @@ export class Lane {
     });
     port1.on('message', (message: ThreadMessage) => this.receive(message));
     this.threadStopped = new Promise((resolve) => port1.once('close', () => resolve()));
-    const task: ThreadTask = { port: port2 };
+    const task: ThreadTask = { port: port2, largeRecord: this.largeRecord };
     this.ended = threads.run(task, { transferList: [port2], signal: this.killer.signal }).then(
       () => this.end(new Error('a thread stopped serving')),
       (thrown: unknown) => this.end(thrown instanceof Error ? thrown : new Error(String(thrown))),
@@ -76,6 +77,10 @@ export class Lane {
 
   cpuMs(): number {
     return cpuMsOf(this.cpuFile);
+  }
+
+  largeRecordBytes(): number {
+    return Atomics.load(this.largeRecord, 0);
   }
 
   /**

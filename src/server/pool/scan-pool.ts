@@ -181,7 +181,7 @@ export class ScanPool {
     this.running += 1;
     const { killAfterMs, setup } = this.options;
     const { payloadBytesMax = PAYLOAD_BYTES_MAX } = setup;
-    const timer = new KillTimer(task, { killAfterMs, compileMs, payloadBytesMax }, lane);
+    const timer = new KillTimer({ killAfterMs, compileMs, payloadBytesMax }, lane);
     const answer = await lane.run(task);
     timer.stop();
     this.running -= 1;

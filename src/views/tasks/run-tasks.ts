@@ -1,6 +1,5 @@
 /** Sends tasks for views from the main thread to the scan service's workers. Each takes one *turn* on a worker. */
 import { Refusal } from '../../core/error-codes.js';
-import { FETCHED_PAYLOAD_BYTES } from '../../core/limits/limits.js';
 import type { Gain } from '../../api/view-gain.js';
 import type { SavedDefinition } from '../../engine/scan/plan/plan-resolved.js';
 import { CONTROL_CELLS } from '../../engine/scan/task.js';
@@ -32,7 +31,7 @@ export async function runFetchPasses(
 ): Promise<FetchTaskReply> {
   const control = new SharedArrayBuffer(CONTROL_CELLS * Int32Array.BYTES_PER_ELEMENT);
   const { bounds } = runner.settings;
-  const task: FetchTask = { kind: 'fetch', jobs, control, bounds, payloadBytesMax: FETCHED_PAYLOAD_BYTES };
+  const task: FetchTask = { kind: 'fetch', jobs, control, bounds };
   return (await runner.onTurn<FetchTaskReply>(task, compileMs, shard, Infinity, signal)).ok;
 }
 

@@ -6,11 +6,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { Adapter } from '../../../src/engine/codec/adapter.js';
 import { decodeUnpacked } from '../../../src/engine/codec/protobuf/any.js';
 import { compileProtoText } from '../../../src/engine/codec/protobuf/proto-text.js';
-import {
-  PAYLOAD_BYTES_CEILING,
-  UNPACKED_CONTAINERS_MAX,
-  UNPACKED_PAYLOAD_BYTES_MAX,
-} from '../../../src/core/limits/limits.js';
+import { PAYLOAD_BYTES_CEILING, UNPACKED_CONTAINERS_PER_MIB } from '../../../src/core/limits/limits.js';
 import { compileProgram } from '../../../src/engine/filter/compiled/program.js';
 import { beginStaged, gapsFor, stageBatch } from '../../support/codec/staged-batch.js';
 import { KERNEL_ENGINE } from '../../support/codec/walker-engines.js';
@@ -105,12 +101,12 @@ describe('the Anys of a payload', () => {
   const areUnpacked = (hex: string): boolean => decodeUnpacked(schema, Buffer.from(hex, 'hex'), limits) !== undefined;
 
   it('stay packed if there are too many', () => {
-    const anys = (more: number): string => sized(2, '').repeat(UNPACKED_CONTAINERS_MAX / 3 + more);
+    const anys = (more: number): string => sized(2, '').repeat(UNPACKED_CONTAINERS_PER_MIB / 3 + more);
     expect([areUnpacked(anys(-10)), areUnpacked(anys(0))]).toEqual([true, false]);
   });
 
-  it('stay packed if it is too large', () => {
-    const largest = sized(1, '') + '7800'.repeat(UNPACKED_PAYLOAD_BYTES_MAX / 2 - 1);
-    expect([areUnpacked(largest), areUnpacked(`${largest}7800`)]).toEqual([true, false]);
+  it('are unpacked in a payload of several MiB, which may have more of them', () => {
+    const padding = '7800'.repeat(2 ** 20);
+    expect(areUnpacked(sized(2, '').repeat(UNPACKED_CONTAINERS_PER_MIB / 2) + padding)).toBe(true);
   });
 });

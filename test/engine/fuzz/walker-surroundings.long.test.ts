@@ -3,7 +3,7 @@
  * around it and at whatever alignment it begins, and writes nowhere.
  */
 import { describe, expect, it } from 'vitest';
-import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
+import { ORDINARY_PAYLOAD_BYTES } from '../../../src/core/limits/limits.js';
 import { MALFORMED, NO_REASON } from '../../../src/core/record/verdict.js';
 import { FUZZ_SUITE, fuzzSample, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { WELL_FORMED_TEXTS } from '../../support/codec/json-texts.js';
@@ -15,7 +15,7 @@ import { RANDOM_PATHS } from '../../support/codec/walker-comparison.js';
 import { WALKER_ENGINES } from '../../support/codec/walker-engines.js';
 import { WalkerTrial } from '../../support/codec/walker-trial.js';
 
-const LIMITS = { maxPayloadBytes: PAYLOAD_BYTES_MAX, maxDepth: 64 };
+const LIMITS = { maxPayloadBytes: ORDINARY_PAYLOAD_BYTES, maxDepth: 64 };
 const ALIGNMENTS = Array.from({ length: 64 }, (_, alignment) => alignment);
 const SEED = fuzzSeed(43);
 const utf8 = new TextEncoder();
@@ -95,11 +95,11 @@ describe('a payload at an end of the memory', FUZZ_SUITE, () => {
   });
 
   releaseTest('may fill the last MiB of it, or more', () => {
-    const trial = new WalkerTrial(RANDOM_PATHS, { maxPayloadBytes: 2 * PAYLOAD_BYTES_MAX, maxDepth: 64 });
+    const trial = new WalkerTrial(RANDOM_PATHS, { maxPayloadBytes: 2 * ORDINARY_PAYLOAD_BYTES, maxDepth: 64 });
     const atEnd = { at: Infinity, before: 0, after: 0 };
     const document = (bytes: number) => utf8.encode(`{"a":"${'\\n'.repeat((bytes - 20) >> 1)}${'é'}","mode":[1]}`);
     for (const more of [-1, 0, 1, 64]) {
-      const length = PAYLOAD_BYTES_MAX + more;
+      const length = ORDINARY_PAYLOAD_BYTES + more;
       const payload = new Uint8Array(length).fill(0x20);
       payload.set(document(length - 8));
       expect(trial.check(payload, atEnd)).toBe(NO_REASON);

@@ -2,7 +2,7 @@
 import { gzipSync, inflateSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { compileSchema } from '../../../src/engine/codec/codecs.js';
-import { UNPACKED_PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
+import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
 import { GLUE_RECORDED, type GlueFormat } from '../../support/mock-glue.js';
 import { GLUE_HEAD_BYTES, glueFrame } from '../../support/rewrite/glue-frames.js';
 import { hashOfText, type Lists } from '../../support/rewrite/obvious-rewriter.js';
@@ -115,7 +115,7 @@ describe.each(PARTS)('a frame of JSON in the %s', (part, step) => {
   });
 
   it('is too large if it unpacks beyond the bound', () => {
-    const spaced = Buffer.from(`{}${' '.repeat(UNPACKED_PAYLOAD_BYTES_MAX)}`);
+    const spaced = Buffer.from(`{}${' '.repeat(PAYLOAD_BYTES_MAX)}`);
     expect(hiding(glueFrame(GLUE_ID, spaced, 'ZLIB'))).toBe('too_large');
   });
 

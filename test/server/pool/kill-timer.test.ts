@@ -1,9 +1,12 @@
 /** How long a slice may take, by the records that it has read. */
+import { gzipSync } from 'node:zlib';
 import { afterEach, expect, it, vi } from 'vitest';
 import { PROCESS_CLOCK } from '../../../src/core/clock.js';
+import { largeRecordBytes, resetLargeRecord } from '../../../src/core/large-record.js';
+import { unpackPayload } from '../../../src/engine/segment/compressed-payload.js';
 import { KillTimer } from '../../../src/server/pool/kill-timer.js';
 import { SliceControl } from '../../../src/engine/scan/control.js';
-import { CONTROL_CELLS, type SliceTask, type WorkerTask } from '../../../src/engine/scan/task.js';
+import { CONTROL_CELLS, type SliceTask } from '../../../src/engine/scan/task.js';
 
 const MIB = 2 ** 20;
 
@@ -20,11 +23,11 @@ it.each([
   const task = { kind: 'slice', control: new SharedArrayBuffer(4 * CONTROL_CELLS), bounds } as SliceTask;
   const kill = vi.fn<() => void>();
   const timer = new KillTimer(
-    task,
     { killAfterMs: 2000, compileMs: 7, payloadBytesMax: limit * MIB },
-    { kill, cpuMs: Date.now },
+    { kill, cpuMs: Date.now, largeRecordBytes },
   );
   for (const records of slices) {
+    resetLargeRecord();
     const control = new SliceControl({ ...task, clock: PROCESS_CLOCK });
     for (const size of records) control.countFrames(size * MIB);
   }
@@ -35,11 +38,22 @@ it.each([
   expect(timer.allowedMs).toBe(ms);
 });
 
+it('a compressed payload gives time for each MiB that it decompresses to', () => {
+  vi.useFakeTimers();
+  const kill = vi.fn<() => void>();
+  const times = { killAfterMs: 2000, compileMs: 0, payloadBytesMax: 16 * MIB };
+  const timer = new KillTimer(times, { kill, cpuMs: Date.now, largeRecordBytes });
+  resetLargeRecord();
+  unpackPayload(gzipSync(Buffer.alloc(2.5 * MIB)), 16 * MIB);
+  vi.advanceTimersByTime(6000);
+  expect([timer.allowedMs, kill.mock.calls.length]).toEqual([6000, 1]);
+});
+
 function timedTask(cpuMs: () => number) {
   vi.useFakeTimers();
   const kill = vi.fn<() => void>();
   const times = { killAfterMs: 2000, compileMs: 0, payloadBytesMax: MIB };
-  return { kill, timer: new KillTimer({ kind: 'topic' } as WorkerTask, times, { kill, cpuMs }) };
+  return { kill, timer: new KillTimer(times, { kill, cpuMs, largeRecordBytes: () => 0 }) };
 }
 
 it.each([10, 100, 1000])('a worker that gets one part in %i of a CPU has that many times as long', (parts) => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { QuickTasks } from '../../../src/cli/quick-tasks.js';
 import { HeapBudget, withinSmallHeap } from '../../../src/engine/codec/heap-budget.js';
-import { UNPACKED_CONTAINERS_MAX } from '../../../src/core/limits/limits.js';
+import { UNPACKED_CONTAINERS_PER_MIB } from '../../../src/core/limits/limits.js';
 import { withTimeLimit } from '../../../src/server/pool/own-thread.js';
 import type { ChunksTask, ScanState, SliceTask, WorkerTask } from '../../../src/engine/scan/task.js';
 import { packedForThread } from '../../../src/api/msgpack.js';
@@ -71,8 +71,8 @@ it.each(['slice', 'chunks'])('leaves the state of a %s task that it gives up as 
 });
 
 it('gives decoders their whole heap again after it has stopped one', () => {
-  expect(withTimeLimit(() => withinSmallHeap(neverEnd)!, NONE_IS_QUICK, SHORT_MS)(sliceOf({}))).toBeUndefined();
-  expect(() => new HeapBudget().addContainers(UNPACKED_CONTAINERS_MAX + 1)).not.toThrow();
+  expect(withTimeLimit(() => withinSmallHeap(1, neverEnd)!, NONE_IS_QUICK, SHORT_MS)(sliceOf({}))).toBeUndefined();
+  expect(() => new HeapBudget().addContainers(UNPACKED_CONTAINERS_PER_MIB + 1)).not.toThrow();
 });
 
 it('loads a library again if it was stopped while loading it', () => {

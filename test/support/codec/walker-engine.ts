@@ -4,7 +4,7 @@
  */
 import type { DecoderLimits, PayloadWalker } from '../../../src/engine/codec/walker.js';
 import { walkerMakers, type WriterSchema } from '../../../src/engine/codec/codecs.js';
-import { PAYLOAD_BYTES_MAX } from '../../../src/core/limits/limits.js';
+import { ORDINARY_PAYLOAD_BYTES } from '../../../src/core/limits/limits.js';
 import type { Path } from '../../../src/core/record/path.js';
 import type { EvaluationLimits } from '../../../src/engine/filter/ir.js';
 import { ValueTape } from '../../../src/core/record/value-tape.js';
@@ -42,7 +42,7 @@ export interface StagedRecord {
 /** The engine without a kernel. */
 export const ADAPTER_ENGINE: WalkerEngine = {
   name: 'adapter',
-  stage: new Uint8Array(PAYLOAD_BYTES_MAX),
+  stage: new Uint8Array(ORDINARY_PAYLOAD_BYTES),
   tape: new ValueTape(),
   makeWalker: (paths, limits) => walkerMakers().makeWalker('json', paths, limits),
   programInputs: (limits) => programInputs(cachedRegexEngine, limits),

@@ -8,7 +8,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { PayloadCodec } from '../../../src/core/codecs.js';
 import { Refusal } from '../../../src/core/error-codes.js';
-import { FETCHED_PAYLOAD_BYTES } from '../../../src/core/limits/limits.js';
 import { FAULT, NO_REASON, type Outcome, REASON_NAMES } from '../../../src/core/record/verdict.js';
 import { reasonOf, REJECTED, SELECTED, verdictOf } from '../../../src/core/record/verdict.js';
 import type { LoweredFilter, Predicate } from '../../../src/engine/filter/ir.js';
@@ -71,9 +70,6 @@ function runTrial(codec: PayloadCodec, seed: number, spread: Spread): void {
       return new Judged(...plain.judge(one, format, records, limits), records, maxPayloadBytes, judgePart);
     });
   const scanned = judgedWith(PAYLOAD_BYTES_MAX);
-  // A fetch has a higher limit on payloads (docs/contract/codecs.md). Below both limits, it must equal a scan.
-  const limitMatters = format === 'kafka' && scanned.some(({ hasTooLarge }) => hasTooLarge);
-  const judgedIn = { scan: scanned, fetch: limitMatters ? judgedWith(FETCHED_PAYLOAD_BYTES) : scanned };
   const firstFast = new Map<Judged, PassResult>();
 
   /** Runs the filters with these indexes in one pass, each with its `validate`. */
@@ -83,7 +79,7 @@ function runTrial(codec: PayloadCodec, seed: number, spread: Spread): void {
     return worker[way](entries, segment, bounds).map((result, at) => {
       const [index, validate] = pass[at]!;
       const isFast = validate === 'candidates';
-      const judged = judgedIn[way][index]!;
+      const judged = scanned[index]!;
       if (isFast && !firstFast.has(judged)) firstFast.set(judged, result);
       const problem = isFast ? judged.flawOfFast(result, firstFast.get(judged)!) : judged.flawOf(result);
       if (problem === undefined) return result;
@@ -138,7 +134,6 @@ function isAccepted(worker: TrialWorker, filter: FilterEntry): boolean {
 /** The oracle's outcomes for one filter, and what follows from them. */
 class Judged {
   readonly hasFaults: boolean;
-  readonly hasTooLarge: boolean;
   /** The first offset at which the filter stops with `all`, or the length of the log. */
   private readonly firstStop: number;
   private readonly filter: LoweredFilter;
@@ -159,7 +154,6 @@ class Judged {
     this.records = records;
     this.payloadBytesMax = payloadBytesMax;
     this.judgePart = judgePart;
-    this.hasTooLarge = outcomes.some((_, offset) => this.reasonAt(offset) === 'too_large');
     this.hasFaults = outcomes.some((outcome) => verdictOf(outcome) === FAULT);
     this.firstStop = [...records.keys()].find((offset) => this.policyAt(offset) === 'stop') ?? records.length;
   }
@@ -189,7 +183,6 @@ class Judged {
     // The result may lack those of the oracle's reasons that aren't evident, if it says that it didn't validate.
     const least = noResult();
     for (let offset = 0; offset < end; offset++) if (this.isEvident(offset)) countLeftOut(least, this.reasonAt(offset));
-    [result, wanted, least].forEach(countPackedAsMalformed);
     let unseen = 0;
     for (const reason of Object.keys({ ...wanted.leftOut, ...result.leftOut })) {
       const [low = 0, count = 0, high = 0] = [least, result, wanted].map(({ leftOut }) => leftOut[reason]);
@@ -260,12 +253,6 @@ class Judged {
     });
     return `offset ${offset} (reason: ${this.reasonAt(offset)}) ${record}`;
   }
-}
-
-/** Under `candidates`, a compressed payload that is no fault is counted as packed, where `all` says malformed. */
-function countPackedAsMalformed({ leftOut }: PassResult): void {
-  if (leftOut['packed'] !== undefined) leftOut['malformed'] = leftOut['packed'] + (leftOut['malformed'] ?? 0);
-  delete leftOut['packed'];
 }
 
 function differing(result: PassResult, wanted: PassResult): string | undefined {

@@ -89,8 +89,6 @@ export class InputReport {
   /** Counts records that were left out. With `-v` only keyless ones count, since type mismatches are then printed. */
   leaveOut(leftOut: LeftOut): void {
     this.hasSampledBroken ||= brokenOf(leftOut) > 0;
-    // Records with a Protobuf Any that can't be unpacked may match, unlike those that `--fast` skips, so exit with 2.
-    this.run.outcome.hasTrouble ||= 'packed' in leftOut;
     if (!this.run.question.isInverted) addLeftOut(this.leftOut, leftOut);
     else if (NO_KEY in leftOut) addLeftOut(this.leftOut, { [NO_KEY]: leftOut[NO_KEY]! });
   }

@@ -8,7 +8,6 @@
  * Invariants: the content of an `Any` never makes the payload unreadable, nor the `Any` null. Nested `Any`s share one
  * depth limit and one small memory budget.
  */
-import { UNPACKED_PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
 import { ANY_BYTES, TYPE_MEMBER } from '../../../core/record/any.js';
 import { Meaning } from '../../../core/record/meaning.js';
 import { TOO_DEEP } from '../../../core/record/verdict.js';
@@ -37,14 +36,13 @@ export function unpackingDecoder(schema: ProtobufSchema): PayloadDecoder {
   };
 }
 
-/** Decodes a payload and unpacks each `Any`. Returns undefined if the payload is too large for that. */
+/** Decodes a payload and unpacks each `Any`. Returns undefined if the payload has too many values for that. */
 export function decodeUnpacked(
   schema: ProtobufSchema,
   payload: Uint8Array,
   limits: DecoderLimits,
 ): Decoded | undefined {
-  if (payload.length > UNPACKED_PAYLOAD_BYTES_MAX) return undefined;
-  return withinSmallHeap(() => {
+  return withinSmallHeap(payload.length, () => {
     const decoded = protobufDecoder(schema)(payload, limits);
     if (!decoded.ok) return decoded;
     const { value, left } = new Unpacker(limits).message(decoded.value, withMaps(schema, limits.entryLists).root, 0);
@@ -52,9 +50,9 @@ export function decodeUnpacked(
   });
 }
 
-/** The packed parts of a payload that is too large to unpack. */
+/** The packed parts of a payload that has too many values to unpack. */
 export function allPacked({ root }: ProtobufSchema, { entryLists }: DecoderLimits): PackedParts {
-  const detail = 'the payload is too large, or has too many values, to unpack its google.protobuf.Any';
+  const detail = 'the payload has too many values to unpack its google.protobuf.Any';
   return (read) => {
     const access = findAnyAccessIn(root, read, entryLists);
     return access && { detail, isInside: access === 'inside' };

@@ -74,7 +74,7 @@ export class ProtobufKernelWalker extends KernelWalker {
     if (!hasAny(schema.root, bytes, start, end, this.limits.maxDepth)) return NO_REASON;
     const decoded = decodeUnpacked(schema, bytes.subarray(start, end), this.limits);
     this.packed = decoded?.ok === true ? decoded.packed : allPacked(schema, this.limits);
-    return decoded === undefined ? NO_REASON : this.adapt(decoded);
+    return decoded === undefined ? NO_REASON : this.adapt(decoded, end - start);
   }
 
   loadImage(): void {

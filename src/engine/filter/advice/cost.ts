@@ -6,7 +6,7 @@
  * rate, because the length and content of the values are unknown. Scores don't add up either: a scan with several
  * filters validates each payload only once.
  */
-import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_CEILING, PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
+import { ELEMENT_WORK_MAX, PAYLOAD_BYTES_CEILING, ORDINARY_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
 import { MATCH } from '../../../core/record/truth.js';
 import { computedEqualityOf, equalityOf, hasHazard } from '../compiled/equality.js';
 import {
@@ -225,7 +225,7 @@ export function payloadBytesMaxOf(root: Predicate): number {
   let tests = 0;
   forEachLeaf(root, (leaf) => (tests += elementTests(leaf)));
   const bytes = ELEMENT_WORK_MAX / Math.max(tests, 1);
-  if (bytes >= PAYLOAD_BYTES_MAX) return PAYLOAD_BYTES_CEILING;
+  if (bytes >= ORDINARY_PAYLOAD_BYTES) return PAYLOAD_BYTES_CEILING;
   // Round down to a power of two, because filters with the same limit can share one decoding.
   return 2 ** Math.floor(Math.log2(bytes));
 }

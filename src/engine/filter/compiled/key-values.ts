@@ -91,7 +91,7 @@ export function keyValues<Schema extends FamilySchema>(
     if ('detail' in bytes) return packedKeyFault(bytes);
     reader = ofUnpacked ??= keyReader(paths, limits, { ...setting, record: emptyRecord(deps.portable, keySlots) });
     reader.record.begin((key.unpacked = bytes), 0, 0, 0, 0, 0, undefined);
-    const reason = withinSmallHeap(() => reader.read(0, bytes.length)) ?? TOO_LARGE;
+    const reason = withinSmallHeap(bytes.length, () => reader.read(0, bytes.length)) ?? TOO_LARGE;
     record.needsGuards ||= reader.record.needsGuards;
     return faultOf(reason);
   };

@@ -38,7 +38,7 @@ const NO_SCHEMA = -1;
 /** A walker and one of its schemas, with the record that it walked last, the range of bytes, and the result. */
 export interface Walk {
   readonly walker: PayloadWalker;
-  /** The index of the schema if the walker is a `SchemaWalker`, or else NO_SCHEMA. */
+  /** The index of the schema if the walker is a `SchemaWalker`, 0 for a codec that a header names, or else NO_SCHEMA. */
   readonly schema: number;
   serial: number;
   start: number;
@@ -136,7 +136,7 @@ export class PayloadValues {
   private fill(walk: Walk): Reason {
     const { walker, schema } = walk;
     const { record, slots } = this;
-    if (schema !== NO_SCHEMA) (walker as SchemaWalker).chooseSchema(schema);
+    if (schema !== NO_SCHEMA) (walker as Partial<SchemaWalker>).chooseSchema?.(schema);
     const reason = walker.walk(record.bytes, walk.start, walk.end);
     if (reason !== NO_REASON) return reason;
     if (schema !== NO_SCHEMA && walker.packed !== undefined) record.needsGuards = true;

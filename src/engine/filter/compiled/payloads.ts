@@ -10,7 +10,7 @@
 import { groupBy } from '../../../core/group-by.js';
 import { withinSmallHeap } from '../../codec/heap-budget.js';
 import type { PackedParts, SchemaFinder, ValueRead } from '../../codec/schema-source.js';
-import { needsSchema, type PlainCodec } from '../../../core/codecs.js';
+import { isHeaderCodec, needsSchema, type PlainCodec } from '../../../core/codecs.js';
 import { compressionOf } from '../../../core/record/compression.js';
 import { comparePaths, type Path, pathKey } from '../../../core/record/path.js';
 import { PAYLOAD_SCHEMA_HEADERS, type SchemaHeaders } from '../../../core/record/schema-headers.js';
@@ -107,7 +107,9 @@ export function payloadSources<Schema extends FamilySchema>(
     if (codec === 'headers_only') continue;
     const paths = wantedPaths(readers);
     const slots = new Map(paths.map((path, slot) => [pathKey(path), slot]));
-    const isAlone = readers.length === filters.filter((filter) => plainCodecOf(filter) === codec).length;
+    const mayUseCodec = (filter: LoweredFilter): boolean =>
+      plainCodecOf(filter) === codec || (filter.codec === 'auto' && isHeaderCodec(codec));
+    const isAlone = readers.length === filters.filter(mayUseCodec).length;
     const plain = needsSchema(codec) ? null : plainReadings(codec, readers, paths, isAlone, setting);
     const readerGroups = groupBy(readers, (reader) => {
       const { maxPayloadBytes, maxDepth, isTyped } = limitsFor(reader, deps.limits);
@@ -127,19 +129,25 @@ export function payloadSources<Schema extends FamilySchema>(
         const named = readsSchemaReference(reader)
           ? new SchemaReading(reader, { ...parts, names: deps.makeNameReader(reader, finder) })
           : null;
+        const isAuto = reader.codec === 'auto';
         /** The serial number of the last record whose payload was compressed. */
         let compressedSerial = 0;
         const stored = (): Reason => {
           const { payloadStart: start, payloadEnd: end } = record;
           if (end - start > limits.maxPayloadBytes) return TOO_LARGE;
-          const reason = named === null ? readJson!(start, end) : named.read(start, end);
+          const inHeader = isAuto ? record.contentTypeName : undefined;
+          const reason = isHeaderCodec(inHeader)
+            ? named!.readWithoutSchema(walks.ofCodec(inHeader), start, end)
+            : named === null
+              ? readJson!(start, end)
+              : named.read(start, end);
           if (mayBeCompressed(codec, reason) && compressionOf(record.bytes, start, end) !== undefined) {
             compressedSerial = record.serial;
             record.needsGuards = true;
           }
           return reason;
         };
-        const reading = setting.isUnpacked ? () => withinSmallHeap(stored) ?? TOO_LARGE : stored;
+        const reading = setting.isUnpacked ? () => withinSmallHeap(record.payloadEnd, stored) ?? TOO_LARGE : stored;
         const contentType = reader.heedsHeaders ? (reader.codec as typeof codec) : null;
         const source = new SlotSource(values.slots, values.texts, reading, contentType, values);
         values.sources.push(source);
@@ -147,6 +155,9 @@ export function payloadSources<Schema extends FamilySchema>(
           const { bytes, payloadStart: datumStart, payloadEnd } = record;
           if (!record.hasHeaders() || source.isForeign) return null;
           const found = named === null ? { encoding: codec, datumStart, allows: ANY_BYTE } : named.format();
+          // Under `auto`, the header may name another codec than the one that the payload's bytes suggest.
+          const inHeader = isAuto ? record.contentTypeName : undefined;
+          if (inHeader !== undefined && inHeader !== 'raw' && inHeader !== found?.encoding) return null;
           return found && hasFormat(found, bytes, payloadEnd) ? found : null;
         };
         const isEncrypted = (read: ValueRead): boolean =>

@@ -19,6 +19,7 @@ import { MARK_RULED_OUT } from '../../../core/record/record-marks.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
 import {
   FAULT,
+  FOREIGN_CODEC,
   isDataFault,
   MALFORMED,
   MISSING_SCHEMA,
@@ -310,6 +311,8 @@ class RunnableFilter {
   readonly needsAllHeaders: boolean;
   readonly needsContentType: boolean;
   private readonly foreignPolicy: RecordPolicy;
+  /** True for `auto`. A payload in a format that Winnow lacks, such as BSON, may be a match, so it is a fault. */
+  private readonly acceptsAnyCodec: boolean;
   private readonly mismatchOutcome: Outcome;
   private readonly isQuickOnHeaders: boolean;
   /** A type mismatch is reported only if the record passes this test. Null if every mismatch is reported. */
@@ -332,6 +335,7 @@ class RunnableFilter {
     this.isQuickOnHeaders = isQuickOnHeaders(filter.root);
     this.needsContentType = filter.heedsHeaders && readsPayload(filter.root);
     this.foreignPolicy = filter.foreignPolicy;
+    this.acceptsAnyCodec = filter.codec === 'auto';
     this.mismatchOutcome = outcome(filter.mismatchPolicy === 'pass' ? FAULT : REJECTED, TYPE_MISMATCH);
   }
 
@@ -366,6 +370,8 @@ class RunnableFilter {
   /** Bad data is always a fault; the caller applies `fault_policy`. A record in another codec gets `foreign_policy`. */
   toFaultOutcome(reason: Reason): Outcome {
     if (reason === MISSING_SCHEMA_FAULT && this.foreignPolicy === 'pass') return outcome(FAULT, MISSING_SCHEMA);
+    if (reason === FOREIGN_CODEC && this.acceptsAnyCodec && this.foreignPolicy !== 'pass')
+      return outcome(FAULT, MALFORMED);
     return outcome(isDataFault(reason) || this.foreignPolicy === 'pass' ? FAULT : REJECTED, reason);
   }
 }
@@ -560,10 +566,8 @@ class FilterProgram implements InspectableProgram {
     const isCompressed = filter.payload?.isCompressed() === true;
     const unpacked = isCompressed ? this.unpacked?.evaluate(i) : undefined;
     if (unpacked !== undefined) return unpacked;
-    if (!this.isIgnorableFault(i, stored)) return stored;
-    // A text that is missing from compressed bytes may still be in the payload. So report the record as packed, and not
-    // as a malformed record that can't match.
-    return outcome(REJECTED, isCompressed ? PACKED : reasonOf(stored));
+    // A text that is missing from compressed bytes may still be in the payload.
+    return !isCompressed && this.isIgnorableFault(i, stored) ? outcome(REJECTED, reasonOf(stored)) : stored;
   }
 
   private isIgnorableFault(i: number, result: Outcome): boolean {

@@ -145,6 +145,11 @@ export class ProgramRecord {
     this.wholeSerial = this.serial + 1;
   }
 
+  /** The name of `contentType`, such as `avro`. */
+  get contentTypeName(): string | undefined {
+    return this.contentType < 0 ? undefined : CONTENT_TYPE_NAMES.get(this.contentType);
+  }
+
   /** The writer schema id in the headers, or −1 if there is none. The whole block must have been read. */
   get schemaId(): number {
     const { base, kinds, numbers, high } = this.headers.slots;

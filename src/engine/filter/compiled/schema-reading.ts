@@ -57,6 +57,8 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
   /** The encrypted fields of what was read, or null if it has none. */
   encrypted: EncryptedFields | null = null;
   private isLookedUp = false;
+  /** True after `readWithoutSchema`. */
+  private isSchemaless = false;
   /** The schema that was read with, or null for JSON, and where its datum begins. */
   private schema: Schema | null = null;
   private datumStart = 0;
@@ -81,7 +83,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
   /** Reads `record.bytes` at `start`…`end`. */
   read(start: number, end: number): Reason {
     const { record, readJson } = this.parts;
-    this.isLookedUp = false;
+    this.isLookedUp = this.isSchemaless = false;
     this.encrypted = null;
     if (readJson !== null) {
       if (this.isJsonOnly) return readJson(this.jsonStart(start, end), end);
@@ -92,6 +94,14 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
       record.expectHeaders();
     }
     return record.hasHeaders() ? this.readNamed(start, end) : MALFORMED;
+  }
+
+  /** Reads a payload that has no schema, whatever its headers and first bytes look like, such as CBOR. */
+  readWithoutSchema(reader: Reader, start: number, end: number): Reason {
+    this.isLookedUp = this.isSchemaless = true;
+    this.encrypted = this.schema = null;
+    this.id = NO_ID;
+    return this.parts.values.read(reader, start, end);
   }
 
   /**
@@ -150,6 +160,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
 
   /** True if the payload names a schema that is unavailable, and was read without it. The headers must be valid. */
   lacksSchemas(): boolean {
+    if (this.isSchemaless) return false;
     const { record, names } = this.parts;
     const { bytes, payloadStart: start, payloadEnd: end } = record;
     const isFrame = this.rules.findsSchemas === true && isLikelyGlueFrame(bytes, start, end);

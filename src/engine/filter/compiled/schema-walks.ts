@@ -8,6 +8,7 @@
 import type { SchemaFinder, ValueRead } from '../../codec/schema-source.js';
 import type { SchemaFamily } from '../../codec/value.js';
 import type { DecoderLimits, PayloadWalker } from '../../codec/walker.js';
+import type { HeaderCodec } from '../../../core/codecs.js';
 import { Refusal } from '../../../core/error-codes.js';
 import { SCHEMA_WALKERS_MAX } from '../../../core/limits/schema-limits.js';
 import type { Path } from '../../../core/record/path.js';
@@ -18,7 +19,7 @@ import { type Walk, walkBy } from './payload-values.js';
 
 export type WalkerMakers<Schema extends FamilySchema> = Pick<
   ProgramDeps<Schema>,
-  'makeSchemaWalker' | 'portable' | 'resolveSchema'
+  'makeWalker' | 'makeSchemaWalker' | 'portable' | 'resolveSchema'
 >;
 
 export class SchemaWalks<Schema extends FamilySchema> {
@@ -34,6 +35,7 @@ export class SchemaWalks<Schema extends FamilySchema> {
   /** Weak, so that a program keeps no schema alive that its worker has forgotten. */
   private discovered = new WeakMap<Schema, Walk | null>();
   private discoveredCount = 0;
+  private readonly byCodec: Partial<Record<HeaderCodec, Walk>> = {};
 
   constructor(
     filters: readonly LoweredFilter[],
@@ -86,6 +88,11 @@ export class SchemaWalks<Schema extends FamilySchema> {
     walk = walker && walkBy(walker, 0);
     this.discovered.set(writer, walk);
     return walk;
+  }
+
+  /** Returns the walk for a codec that a record's header names under `auto`. The codec counts as its only schema. */
+  ofCodec(codec: HeaderCodec): Walk {
+    return (this.byCodec[codec] ??= walkBy(this.makers.makeWalker(codec, this.paths, this.limits), 0));
   }
 
   /** Found on first use, because a program that only meets JSON never needs them. */

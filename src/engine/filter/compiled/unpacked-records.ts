@@ -4,6 +4,7 @@
  * This uses a second program without WebAssembly, which is compiled for the first such record. So filter languages that
  * don't decompress still see the stored bytes, and records that aren't compressed pay nothing.
  */
+import { releaseIfLarge } from '../../../core/large-record.js';
 import { FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { FAULT, isDataFault, type Outcome, reasonOf, SCHEMA_PENDING, verdictOf } from '../../../core/record/verdict.js';
 import type { ProgramDeps } from './deps.js';
@@ -51,6 +52,7 @@ export class UnpackedRecords {
     this.isUnpacked = payload instanceof Uint8Array;
     if ('detail' in payload) return;
     const whole = Buffer.concat([payload, bytes.subarray(headersStart, headersEnd)]);
+    releaseIfLarge(whole.length, () => (this.program = undefined));
     this.program ??= this.compile();
     this.program.topic = this.record.topic;
     this.program.partition = partition;

@@ -17,6 +17,7 @@ import type { PayloadDecoders, RecordDecoders } from '../../codec/schema-decoder
 import { MATCH, negate, NO_MATCH, type Truth, UNKNOWN } from '../../../core/record/truth.js';
 import {
   FAULT,
+  FOREIGN_CODEC,
   isDataFault,
   MALFORMED,
   MISSING_SCHEMA,
@@ -220,6 +221,9 @@ export class Evaluator {
     // For `cel`, a record that names no schema is a fault of the data, unless `foreign_policy` passes it.
     if (reason === MISSING_SCHEMA_FAULT && this.filter.foreignPolicy === 'pass') return outcome(FAULT, MISSING_SCHEMA);
     if (isDataFault(reason)) return outcome(FAULT, reason);
+    // `auto` is meant for every format, so a payload in a format that Winnow lacks is a fault of the data too.
+    if (reason === FOREIGN_CODEC && this.filter.codec === 'auto' && this.filter.foreignPolicy !== 'pass')
+      return outcome(FAULT, MALFORMED);
     const policy = reason === TYPE_MISMATCH ? this.filter.mismatchPolicy : this.filter.foreignPolicy;
     return outcome(policy === 'pass' ? FAULT : REJECTED, reason);
   }

@@ -11,10 +11,11 @@ import type { PayloadDecoders, RecordDecoders } from '../../codec/schema-decoder
 import type { PackedParts } from '../../codec/schema-source.js';
 import { childOf, type Decoded, Typed, type Value } from '../../codec/value.js';
 import type { DecoderLimits, NameRules } from '../../codec/walker.js';
-import { contentTypesOf } from '../../../core/codecs.js';
+import { contentTypesOf, type HeaderCodec, isHeaderCodec } from '../../../core/codecs.js';
 import { type Compression, compressionOf, isCompressedKey } from '../../../core/record/compression.js';
 import type { Diagnosis } from '../../../core/record/diagnosis.js';
 import { isLikelyGlueFrame } from '../../../core/record/glue-frame.js';
+import { reportRecordSize } from '../../../core/large-record.js';
 import { HEADER_MAP_ENTRIES_MAX } from '../../../core/limits/expression-limits.js';
 import { CONTENT_TYPE_KEY, CONTENT_TYPE_NAMES, type HeaderValue } from '../../../core/record/header-value.js';
 import { mayEndInWindow, WINDOW_BYTES, windowedTextEnd } from '../../../core/record/key-window.js';
@@ -144,6 +145,7 @@ export class RecordValues {
     this.payload = record.payload;
     this.#record = record;
     this.#storedBytes = record.payload?.length ?? 0;
+    reportRecordSize(this.#storedBytes + (record.key?.length ?? 0));
   }
 
   /** Like `find`, for an input of an expression. */
@@ -217,7 +219,7 @@ export class RecordValues {
     const { payload } = this;
     if (payload === null) return null;
     const read = (): Datum => this.#lookIntoPayload(payload);
-    return (this.#datum ??= this.isUnpacked ? (withinSmallHeap(read) ?? TOO_MANY_VALUES) : read());
+    return (this.#datum ??= this.isUnpacked ? (withinSmallHeap(payload.length, read) ?? TOO_MANY_VALUES) : read());
   }
 
   /** The payload's compression format. Undefined if it isn't compressed, or if the filter doesn't decompress. */
@@ -279,7 +281,7 @@ export class RecordValues {
     if (unpacked === undefined) return stored;
     if ('detail' in unpacked)
       return { ...stored, decoded: { ok: false, reason: packedKeyFault(unpacked), ...unpacked }, isPacked: true };
-    return { ...(withinSmallHeap(() => this.#readKey(unpacked, false)) ?? TOO_MANY_VALUES), unpacked };
+    return { ...(withinSmallHeap(unpacked.length, () => this.#readKey(unpacked, false)) ?? TOO_MANY_VALUES), unpacked };
   }
 
   /** Decodes a key. If that fails, tries again without a possible Kafka Streams window suffix. */
@@ -312,7 +314,7 @@ export class RecordValues {
 
   /** True if a payload without a schema is read as JSON. */
   get mayBeJson(): boolean {
-    return this.filter.codec === 'auto' || this.filter.codec === 'json';
+    return (this.filter.codec === 'auto' && this.#headerCodec === undefined) || this.filter.codec === 'json';
   }
 
   /** Returns the first encrypted field that one of `reads` touches. */
@@ -362,7 +364,12 @@ export class RecordValues {
 
   /** Checks the content type, then the size, then the schema. The decoder makes the remaining checks. */
   #lookIntoPayload(payload: Uint8Array): Datum {
-    if (this.#isForeign()) return { decoded: { ok: false, reason: FOREIGN_CODEC } };
+    if (this.#isForeign()) {
+      const detail = `the header ${CONTENT_TYPE_KEY} says ${this.#contentType}, which Winnow can't read`;
+      return { decoded: { ok: false, reason: FOREIGN_CODEC, ...(this.filter.codec === 'auto' && { detail }) } };
+    }
+    const codec = this.#headerCodec;
+    if (codec !== undefined) return { decoded: this.#decoders.ofCodec(codec)(payload, this.#limits), bytes: payload };
     if (readsSchemaReference(this.filter)) return this.#readerOf(payload, this.filter, this.#limits).read();
     return { decoded: this.#decoders.plain(payload, this.#limits), bytes: payload };
   }
@@ -379,11 +386,20 @@ export class RecordValues {
     });
   }
 
-  /** True if `agdx.ct` is an integer that names another codec than the filter's. */
+  /** The format that `agdx.ct` names, if that header is an integer. */
+  get #contentType(): string | undefined {
+    const header = this.#headers.get(CONTENT_TYPE_KEY);
+    return header?.kind === 'int' || header?.kind === 'uint' ? CONTENT_TYPE_NAMES.get(Number(header.value)) : undefined;
+  }
+
+  get #headerCodec(): HeaderCodec | undefined {
+    const name = this.#contentType;
+    return this.filter.codec === 'auto' && isHeaderCodec(name) ? name : undefined;
+  }
+
+  /** True if `agdx.ct` names a format that the filter's codec doesn't read. */
   #isForeign(): boolean {
-    const contentType = this.#headers.get(CONTENT_TYPE_KEY);
-    if (contentType === undefined || (contentType.kind !== 'int' && contentType.kind !== 'uint')) return false;
-    const name = CONTENT_TYPE_NAMES.get(Number(contentType.value));
+    const name = this.#contentType;
     return name !== undefined && !contentTypesOf(this.filter.codec).includes(name);
   }
 }
@@ -393,7 +409,8 @@ export function recordDecodersOf(decoders: PayloadDecoders): RecordDecoders {
   if ('plain' in decoders) return decoders;
   const isPlain = typeof decoders === 'function';
   const finder = createSchemaFinder(isPlain ? new Map() : decoders);
-  return { plain: isPlain ? decoders : decodeJson, ofPayloads: finder, ofKeys: finder };
+  const plain = isPlain ? decoders : decodeJson;
+  return { plain, ofCodec: () => plain, ofPayloads: finder, ofKeys: finder };
 }
 
 function withoutWindow(key: Uint8Array): Uint8Array {

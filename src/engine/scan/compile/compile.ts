@@ -24,7 +24,7 @@ import { type Problem, Refusal } from '../../../core/error-codes.js';
 import type { Kernel } from '../../../core/kernel.js';
 import { DECODED_SPECS_BYTES_MAX, PROGRAM_IDLE_MS, SCANS_CACHED_MAX } from '../../../core/limits/compiled-limits.js';
 import { SHARED_TOPICS_MAX } from '../../../core/limits/fetch-filter-limits.js';
-import { FETCHED_PAYLOAD_BYTES, PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
+import { PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import { ValueTape } from '../../../core/record/value-tape.js';
 import type { CompiledFilter } from '../../filter/dialect/compiled-filter.js';
@@ -193,13 +193,12 @@ export class ScanCompiler {
       return filter;
     });
     checkPatterns(filters);
-    const limits = { maxPayloadBytes: Math.max(this.limits.maxPayloadBytes, FETCHED_PAYLOAD_BYTES) };
     const { series = key } = spec;
     this.programs.deleteFetch(this.lastFetches.get(series) ?? key);
     this.lastFetches.set(series, key, 0);
     return this.programs.addFetch(key, programBytes(spec, results), () => ({
       schemas,
-      ...this.link(key, filters, schemas, limits),
+      ...this.link(key, filters, schemas),
     }));
   }
 
@@ -270,7 +269,7 @@ export class ScanCompiler {
       );
       program = this.programs.addScan(programKey, keys, programBytes(spec, results), () => ({
         results,
-        linked: this.link(programKey, filters, schemas, this.limits, spec.countBy),
+        linked: this.link(programKey, filters, schemas, spec.countBy),
       }));
     }
     list.compiled = { programKey, entries: new WeakMap([[program, entries]]) };
@@ -300,11 +299,10 @@ export class ScanCompiler {
     key: string,
     filters: readonly RunnableFilter[],
     schemas: SeenSchemas,
-    limits: EvaluationLimits,
     countBy?: FilterSetSpec['countBy'],
   ): LinkedFilters {
     const stages = new StageClock(this.clock);
-    const inputs = programInputs(this.patterns, limits, this.kernel, this.tape);
+    const inputs = programInputs(this.patterns, this.limits, this.kernel, this.tape);
     const lowered = filters.map(asJudged);
     const reader = countBy && createSlotReader(lowered[0]!, countBy);
     const timed: typeof inputs = {

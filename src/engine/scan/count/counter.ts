@@ -7,7 +7,7 @@
  *
  * Invariant: counts are exact. A full run is closed, and only the caller ever discards a row.
  */
-import { PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
+import { ORDINARY_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
 import type { FrameFormat } from '../../segment/formats.js';
 import type { Frame } from '../../segment/frame.js';
 import type { SchemaCache } from '../compile/schema-cache.js';
@@ -71,7 +71,7 @@ export class Counter implements MatchCounter {
 
   take(bytes: Uint8Array, frame: Frame, isAsStored: boolean): Counted {
     // The record may be too large to decode. Deliver it instead; the page reports that case.
-    if (frame.frameEnd - frame.frameStart > PAYLOAD_BYTES_MAX) return 'declined';
+    if (frame.frameEnd - frame.frameStart > ORDINARY_PAYLOAD_BYTES) return 'declined';
     const { slots } = this.parts;
     const row = isAsStored && slots !== undefined ? slots.current() : this.onlyRow;
     return row?.text === undefined ? this.takeDecoded(bytes, frame, row) : this.add(row, frame);

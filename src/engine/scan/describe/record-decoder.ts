@@ -131,7 +131,7 @@ export class RecordDecoder {
     if (!decoded.ok && unpacked !== undefined && isPlainText(unpacked, 0, unpacked.length))
       return { json: JSON.stringify(bufferOf(unpacked).toString()), isPlain: false, names };
     if (!decoded.ok) return { json: own, isPlain: own !== undefined, names };
-    const isReadAsJson = mayBeJson && writer === undefined;
+    const isReadAsJson = reading.mayBeJson && writer === undefined;
     return {
       json:
         (isReadAsJson ? jsonText(bytes.subarray(pastByteOrderMark(bytes))) : undefined) ??

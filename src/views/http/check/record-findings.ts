@@ -8,7 +8,6 @@
 import { withoutLists } from '../../../server/catalog/views/hiding.js';
 import { grantsToSearch } from '../../../core/access/advice.js';
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
-import { FETCHED_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
 import {
   type FieldLists,
   type GivenOptions,
@@ -35,8 +34,6 @@ const PATHS_MAX = 32;
 
 /** The field names at the start of a path, up to its first index: `a.b` of `a.b[0].c`. */
 const LEADING_NAMES = /^[A-Za-z_][\w-]*(\.[A-Za-z_][\w-]*)*(?=$|\[|\.\d)/;
-
-const VIEWS_READ_MORE = `This check reads payloads up to limits.max_payload_bytes, but the view's filter reads at least ${FETCHED_PAYLOAD_BYTES / 2 ** 20} MiB.`;
 
 type Filter = Omit<ValidateRequest, 'stream' | 'topic'> & GivenOptions<keyof FieldLists>;
 
@@ -92,7 +89,7 @@ export async function checkRecords(
         if (optional.includes(at)) return note('optional_field_absent', hint);
         return advisory.includes(at) ? note('no_record_fits', hint) : mistake('no_record_fits', hint);
       }),
-      ...faultFindings(first, whole, view !== undefined),
+      ...faultFindings(first, whole),
       // With `upsert`, a partition without matches still has tombstones.
       ...(view && tableForm !== 'upsert' ? whole.counts.idleFindings() : []),
       // If the sample is incomplete, drop the trial's `path_not_found` notes: the paths may well be right.
@@ -165,7 +162,7 @@ function presenceTest(
  * Reports the records that the filter can't evaluate. A few are only a note, since they are the producer's mistake.
  * `first` is the preview that stopped at the first such record, and `whole` the preview that went on.
  */
-function faultFindings(first: PreviewReply, whole: PreviewReply, isView: boolean): Finding[] {
+function faultFindings(first: PreviewReply, whole: PreviewReply): Finding[] {
   const { unjudged } = whole.funnel;
   const count = unjudged.reduce((sum, { records }) => sum + records, whole.fault ? 1 : 0);
   const total = whole.examined + (whole.fault ? 1 : 0);
@@ -175,9 +172,7 @@ function faultFindings(first: PreviewReply, whole: PreviewReply, isView: boolean
   const fault: NamedFault = { ...stop, reason };
   const others = unjudged.filter((one) => one.reason !== reason);
   const causes = [faultText(fault), ...others.map((one) => `${one.records} of them ${one.reason}`)].join('; ');
-  const isSomeLarge = isView && [fault, ...others].some((one) => one.reason === 'too_large');
-  const reach = isSomeLarge ? ` ${VIEWS_READ_MORE}` : '';
-  const fact = `The filter can't evaluate ${count} of ${total} recent records (${causes}).${reach}`;
+  const fact = `The filter can't evaluate ${count} of ${total} recent records (${causes}).`;
   const hint = `${fact} ${faultAdvice(fault)}`.trimEnd();
   if (causeOf(fault) === 'no_registry') return [mistake('registry_missing', hint)];
   // If a fault ended the sample early, the share of unreadable records is unknown.

@@ -12,7 +12,7 @@ import {
   FILTERS_PER_SLICE,
   TURN_SLICES_MAX,
 } from '../../../core/limits/fetch-filter-limits.js';
-import { DEADLINE_MS_DEFAULT, FETCHED_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
+import { DEADLINE_MS_DEFAULT } from '../../../core/limits/limits.js';
 import { acquire, refuseClientGone, refusePermit } from '../../../server/run/acquire.js';
 import type { RunnerOptions } from '../../../server/run/runner-options.js';
 import type { FetchJob, FetchTask, FetchTaskReply } from '../../tasks/fetch/fetch-task.js';
@@ -79,13 +79,7 @@ export class Turns {
   /** Runs the passes that readers own. */
   run(passes: readonly PlannedJob<FetchJob>[]): Promise<WorkerReply<FetchTaskReply>> {
     const jobs = passes.map(({ job }) => job);
-    return this.#run(passes, (control, bounds) => ({
-      kind: 'fetch',
-      jobs,
-      control,
-      bounds,
-      payloadBytesMax: FETCHED_PAYLOAD_BYTES,
-    }));
+    return this.#run(passes, (control, bounds) => ({ kind: 'fetch', jobs, control, bounds }));
   }
 
   /** Runs the passes that fill view logs. */
@@ -94,7 +88,7 @@ export class Turns {
     const slices = Math.min(Math.ceil(jobs[0]!.filters.length / FILTERS_PER_SLICE), TURN_SLICES_MAX);
     return this.#run(all, (control, { recordsMax, bytesMax, timeMaxMs }) => {
       const bounds = { recordsMax: slices * recordsMax, bytesMax: slices * bytesMax, timeMaxMs: slices * timeMaxMs };
-      return { kind: 'views', jobs, resultBytesMax: room, control, bounds, payloadBytesMax: FETCHED_PAYLOAD_BYTES };
+      return { kind: 'views', jobs, resultBytesMax: room, control, bounds };
     });
   }
 

@@ -23,8 +23,6 @@ declare module '../../../engine/scan/task.js' {
 export interface FetchTask extends Pick<SliceTask, 'control' | 'bounds'> {
   readonly kind: 'fetch';
   readonly jobs: readonly FetchJob[];
-  /** Always `FETCHED_PAYLOAD_BYTES`. */
-  readonly payloadBytesMax: number;
 }
 
 /** `last` is included. */

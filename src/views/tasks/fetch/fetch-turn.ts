@@ -8,6 +8,7 @@
  */
 import type { Clock } from '../../../core/clock.js';
 import type { Problem } from '../../../core/error-codes.js';
+import { largeRecordBytes } from '../../../core/large-record.js';
 import { SLOW_PASS_BYTES_PER_MS } from '../../../core/limits/fetch-filter-limits.js';
 import { CHECK_GO_ON, SliceControl } from '../../../engine/scan/control.js';
 import { problemFrom, type SliceRunner } from '../../../engine/scan/slice.js';
@@ -124,7 +125,7 @@ class Turn implements PassTurn {
   isOverdue(nowMs: number): boolean {
     if (nowMs <= this.#overdueAtMs) return false;
     // Allow extra time for large records: each filter that is stopped at one would later decode it again.
-    const decodingMs = this.control.largeRecordBytes / SLOW_PASS_BYTES_PER_MS;
+    const decodingMs = largeRecordBytes() / SLOW_PASS_BYTES_PER_MS;
     this.#overdueAtMs = this.#startedAtMs + this.#workMsMax + decodingMs + this.idleMs();
     return nowMs > this.#overdueAtMs;
   }

@@ -10,7 +10,7 @@
  */
 import { VIEW_FAULTS_MAX } from '../../../core/limits/broker-limits.js';
 import { AUTO_PACKED_BYTES_MIN, JOINED_SPAN_BYTES_MAX } from '../../../core/limits/fetch-filter-limits.js';
-import { PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
+import { ORDINARY_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
 import { OVERSIZED_BATCH } from '../../../core/record/fault-advice.js';
 import {
   FAULT,
@@ -93,7 +93,8 @@ export class FilterBatcher implements FilterResults {
       (this.faults ??= []).push({ offset: frame.offset, reason: REASON_NAMES[reason] });
     } else if (fate === 'stop' && !this.terms?.skips.includes(frame.offset)) {
       const size = frame.payloadEnd - frame.payloadStart;
-      const facts = reason === TOO_LARGE && size > PAYLOAD_BYTES_MAX && { detail: `the payload has ${size} bytes` };
+      const facts = reason === TOO_LARGE &&
+        size > ORDINARY_PAYLOAD_BYTES && { detail: `the payload has ${size} bytes` };
       return this.stop({ fault: { offset: frame.offset, reason: REASON_NAMES[reason], ...facts } });
     }
     this.drop(reason, 1);
@@ -121,7 +122,7 @@ export class FilterBatcher implements FilterResults {
       const listed = Math.min(last + 1 - first, VIEW_FAULTS_MAX);
       for (let at = 0; at < listed; at++) (this.faults ??= []).push({ offset: first + at, reason: 'too_large' });
       this.step(first + listed - 1);
-    } else if (terms?.skips.includes(first) || (count === 1 && this.output.dropsFaults)) {
+    } else if (terms?.skips.includes(first) || (count === 1 && this.output.dropsTooLarge)) {
       this.drop(TOO_LARGE, count);
       this.step(last, progress.examined + count);
     } else {

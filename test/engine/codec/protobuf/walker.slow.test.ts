@@ -7,7 +7,7 @@ import { compileProtobuf } from '../../../../src/engine/codec/protobuf/schema.js
 import {
   FILTERS_PER_SCAN_MAX,
   PAYLOAD_BYTES_CEILING,
-  PAYLOAD_BYTES_MAX,
+  ORDINARY_PAYLOAD_BYTES,
   PROTOBUF_PLAN_WORDS_MAX,
 } from '../../../../src/core/limits/limits.js';
 import { comparePaths, type Path } from '../../../../src/core/record/path.js';
@@ -318,7 +318,7 @@ describe('plans', () => {
       const schema = compileProtoText(`syntax = "proto3"; message M { M m = 5000; ${fields.join('')} }`, 'M');
       const walkerFor = (maxPayloadBytes: number) =>
         new CopyingWalker([], { maxPayloadBytes, maxDepth: 127 }, [schema]);
-      expect([PAYLOAD_BYTES_MAX, PAYLOAD_BYTES_CEILING].map(walkerFor).map(isOnKernel)).toEqual([true, false]);
+      expect([ORDINARY_PAYLOAD_BYTES, PAYLOAD_BYTES_CEILING].map(walkerFor).map(isOnKernel)).toEqual([true, false]);
     },
   );
 

@@ -1,6 +1,6 @@
 /** How much text a regex reads, by the size of its pattern. */
 import { expect, test } from 'vitest';
-import { PAYLOAD_BYTES_MAX } from '../../../../src/core/limits/limits.js';
+import { ORDINARY_PAYLOAD_BYTES } from '../../../../src/core/limits/limits.js';
 import { regexSteps } from '../../../../src/engine/filter/text/pattern-size.js';
 import { compileText, TEXT_YES } from '../../../../src/engine/filter/text/text.js';
 import { SliceControl } from '../../../../src/engine/scan/control.js';
@@ -20,7 +20,7 @@ test.each([
   ['\\b\\w+@\\w+\\.\\w+\\b', 'a@example.org'],
   ['[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}', '01234567-89ab-cdef-0123-456789abcdef'],
 ])('%s reads to the end of the largest payload', (pattern, ending) => {
-  const text = Buffer.from(ending.padStart(PAYLOAD_BYTES_MAX));
+  const text = Buffer.from(ending.padStart(ORDINARY_PAYLOAD_BYTES));
   expect(compileText('regex', pattern, true, cachedRegexEngine).match(text, 0, text.length)).toBe(TEXT_YES);
 });
 
@@ -35,6 +35,6 @@ test('a slice that is out of time ends after one evaluation of a large record', 
   nowMs = 11;
   control.countEvaluationOn(600);
   expect(control.isEnded).toBe(false);
-  control.countEvaluationOn(PAYLOAD_BYTES_MAX);
+  control.countEvaluationOn(ORDINARY_PAYLOAD_BYTES);
   expect(control.isEnded).toBe(true);
 });

@@ -18,7 +18,7 @@ import type { Walk } from '../payload-values.js';
 import type { Payload } from '../payloads.js';
 import type { ProgramRecord } from '../record.js';
 import { mayFault } from '../row-image.js';
-import type { PayloadFormat } from './payload-format.js';
+import { beginsLikeCodec, type PayloadFormat } from './payload-format.js';
 import { type Clause, clausesOf, type Wanted } from './clauses.js';
 import { CLAUSES_MAX, OBVIOUS_SEARCH_BYTES_MAX, PROBES_MAX } from './limits.js';
 import { COMPRESSION_PROBES, type Encoding, holdsSome, type Probe, probeOf, uuidProbesOf } from './probes.js';
@@ -130,6 +130,8 @@ export class FilterProbes {
     if (payloadEnd - payloadStart > this.payloadBytesMax) return false;
     const format = this.format();
     if (format === null) return false;
+    const { source } = this.payload;
+    if (!beginsLikeCodec(format, bytes, payloadStart, payloadEnd) && !source.isReady && !source.load()) return false;
     // The text may be in a key whose schema is unknown, or that is compressed.
     const mayBeBeside =
       fault === UNKNOWN_SCHEMA || this.hasCompressedKey() || headersEnd - headersStart > this.headerBytesMax;

@@ -2,7 +2,7 @@
  * Serializes a prefilter into its *image*, the bytes that the WebAssembly kernel reads. `workers/kernel/prefilter/` has
  * the layouts. A *probe* is a byte pattern to search for, and a *clause* is a list of probes of which one must occur.
  */
-import type { SchemaFamily } from '../../../codec/value.js';
+import { needsSchema } from '../../../../core/codecs.js';
 import { KEY_PREFIXES_MAX } from './limits.js';
 import { type Encoding, hidersOf, type Probe } from './probes.js';
 
@@ -15,7 +15,14 @@ const PREFIX = 56;
 const NAMES = 136;
 export const PREFIX_BYTES_MAX = NAMES - PREFIX;
 
-const FAMILY_CODES: Readonly<Record<SchemaFamily, number>> = { avro: 1, protobuf: 2 };
+const ENCODING_CODES: Readonly<Record<Encoding, number>> = {
+  text: 0,
+  avro: 1,
+  protobuf: 2,
+  json: 3,
+  cbor: 4,
+  msgpack: 5,
+};
 
 const TABLES = 16;
 const ESCAPES = 112;
@@ -44,8 +51,9 @@ export interface ApprovedFormat {
   readonly allows: readonly boolean[];
   /** One or two, from `clauseImage`. */
   readonly clauses: readonly Uint8Array[];
-  /** The schema to validate with, by its index in the walker's list. Without one, payloads are validated as JSON. */
-  readonly schema?: { readonly family: SchemaFamily; readonly index: number } | undefined;
+  readonly encoding: Encoding;
+  /** For Avro and Protobuf: the schema to validate with, by its index in the walker's list. */
+  readonly schema?: number | undefined;
 }
 
 /** A record key that starts with one of the `keyPrefixes` is searched as raw bytes, without decoding. */
@@ -74,11 +82,11 @@ export function prefilterImage(
     image.set([prefix.length, ...prefix], KEY_PREFIXES + at * KEY_PREFIX_BYTES);
   // Longest prefix first: the kernel takes the first format that fits, and one without a prefix may fit any payload.
   const ordered = approved.toSorted((one, other) => other.prefix.length - one.prefix.length);
-  for (const [index, { names, prefix, allows, clauses, schema }] of ordered.entries()) {
+  for (const [index, { names, prefix, allows, clauses, encoding, schema }] of ordered.entries()) {
     const at = HEAD_BYTES + index * FORMAT_BYTES;
     for (let byte = 0; byte < 256; byte++) if (allows[byte]) image[at + (byte >> 3)]! |= 1 << (byte & 7);
     words.set([placeOf(clauses[0]), placeOf(clauses[1]), prefix.length, names.length], at / 4 + 8);
-    if (schema !== undefined) words.set([FAMILY_CODES[schema.family], schema.index], at / 4 + 12);
+    if (!needsSchema(encoding) || schema !== undefined) words.set([ENCODING_CODES[encoding], schema ?? 0], at / 4 + 12);
     image.set(prefix, at + PREFIX);
     image.set(names, at + NAMES);
   }

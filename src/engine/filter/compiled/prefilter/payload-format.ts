@@ -20,6 +20,11 @@ export interface PayloadFormat {
   readonly allows: readonly boolean[];
 }
 
+const JSON_SPACE: readonly number[] = [0x20, 0x09, 0x0a, 0x0d];
+const OPEN_ARRAY = 0x5b;
+const OPEN_OBJECT = 0x7b;
+const QUOTE = 0x22;
+
 function bytesWhere(pattern: RegExp): boolean[] {
   return Array.from({ length: 256 }, (_, byte) => pattern.test(String.fromCharCode(byte)));
 }
@@ -42,4 +47,40 @@ export function hasFormat({ allows, datumStart }: PayloadFormat, bytes: Uint8Arr
   const first = bytes[datumStart]!;
   if (first !== GLUE_MARK || (allows !== NO_PREFIX && allows !== NEITHER_PREFIX_NOR_JSON)) return allows[first]!;
   return !isLikelyGlueFrame(bytes, datumStart, end);
+}
+
+/** True for Avro or Protobuf without a prefix. Any bytes may begin such a payload, so only validating it shows a fit. */
+export function isBareDatum({ schema, datumStart }: PayloadFormat, payloadStart: number): boolean {
+  return schema !== undefined && datumStart === payloadStart;
+}
+
+/**
+ * True if the payload's first bytes fit its codec: it begins with a schema's prefix, or like an object with a key. A
+ * payload that doesn't may hold a match in another encoding, such as base64 or Brotli, so it is never ruled out unread.
+ * `workers/kernel/prefilter/first-bytes.ts` has the same rule.
+ */
+export function beginsLikeCodec(format: PayloadFormat, bytes: Uint8Array, start: number, end: number): boolean {
+  const first = bytes[format.datumStart]!;
+  const byteAt = (at: number): number => (at < end ? bytes[at]! : -1);
+  let at = format.datumStart + 1;
+  switch (format.encoding) {
+    case 'json':
+      // One byte isn't enough: Brotli begins with `[` if it holds more than 64 KiB.
+      for (at -= 1; JSON_SPACE.includes(byteAt(at)) || byteAt(at) === OPEN_ARRAY;) at += 1;
+      if (byteAt(at++) !== OPEN_OBJECT) return false;
+      while (JSON_SPACE.includes(byteAt(at))) at += 1;
+      return byteAt(at) === QUOTE;
+    case 'cbor': {
+      // A map, whose length may follow in one or two bytes, and then a short text or a small integer.
+      const key = byteAt(at + (first === 0xb8 ? 1 : first === 0xb9 ? 2 : 0));
+      return ((first > 0xa0 && first <= 0xb9) || first === 0xbf) && (key >> 5 === 3 || key >> 5 === 0);
+    }
+    case 'msgpack': {
+      // A fixmap or a map 16, and then a fixstr or a str 8.
+      const key = byteAt(at + (first === 0xde ? 2 : 0));
+      return (first >> 4 === 8 || first === 0xde) && (key >> 5 === 5 || key === 0xd9);
+    }
+    default:
+      return !isBareDatum(format, start);
+  }
 }

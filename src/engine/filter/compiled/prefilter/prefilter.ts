@@ -10,6 +10,7 @@
  * A format is never approved if its schema could hide the wanted text, as an enum does. The same goes for the schemas
  * of keys, in which only `search` looks. With `validate: "all"`, the kernel rules out only valid records. It can't
  * validate Avro or Protobuf for that if an expression or a pattern could fault, or if a path may lead into an `Any`.
+ * With `candidates`, it rules out a record whose first bytes fit the codec, and validates a datum without a prefix.
  *
  * The prefilter may search only for what a match requires. Negations are unsafe, and so is a plain search for a
  * number's digits, or for `"op":"u"`, which a space would break. Escapes can hide a string too.
@@ -19,7 +20,7 @@ import { SoughtText } from '../../text/sought-text.js';
 import type { FamilySchema } from '../deps.js';
 import type { Walk } from '../payload-values.js';
 import { COUNT_MASK, type ProgramRecord } from '../record.js';
-import type { PayloadFormat } from './payload-format.js';
+import { isBareDatum, type PayloadFormat } from './payload-format.js';
 import type { FilterProbes } from './filter-probes.js';
 import {
   type ApprovedFormat,
@@ -140,8 +141,9 @@ export class PassPrefilter implements Prefilter {
     if (approved.has(key) || prefix.length > PREFIX_BYTES_MAX) return false;
     const choices = this.filters.map((filter, at) => filter.clausesIn(formats[at]!));
     if (choices.some((clauses) => clauses.length === 0)) return false;
-    const walk = this.validates && schema !== undefined ? this.validatingWalk(schema) : undefined;
-    if (this.validates && encoding !== 'json' && walk === undefined) return false;
+    const validates = this.validates || isBareDatum(formats[0]!, payloadStart);
+    const walk = validates && schema !== undefined ? this.validatingWalk(schema) : undefined;
+    if (validates && encoding !== 'json' && walk === undefined) return false;
     const plan = this.plans.get(schema ?? this) ?? { sample: [] };
     this.plans.set(schema ?? this, plan);
     if (plan.clauses === undefined) {
@@ -153,8 +155,7 @@ export class PassPrefilter implements Prefilter {
     }
     if (plan.clauses.length === 0) return false;
     const allows = formats[0]!.allows.map((_, byte) => formats.every((format) => format.allows[byte]));
-    const inKernel = schema && walk && { family: schema.family, index: walk.schema };
-    approved.set(key, { names, prefix, allows, clauses: plan.clauses, schema: inKernel });
+    approved.set(key, { names, prefix, allows, clauses: plan.clauses, encoding, schema: walk?.schema });
     this.validator ??= walk?.walker.validator;
     this.writeImage();
     return true;

@@ -1,5 +1,5 @@
 /** Warns about probable mistakes in a valid expression. Each warning has the position of the part that it is about. */
-import { FILTER_WARNINGS_MAX, PAYLOAD_BYTES_MAX } from '../../../../core/limits/limits.js';
+import { FILTER_WARNINGS_MAX, ORDINARY_PAYLOAD_BYTES } from '../../../../core/limits/limits.js';
 import { DEBEZIUM } from '../../../../core/record/change-feeds.js';
 import { byteOffset } from '../../../../core/text-place.js';
 import { isHeavyLeaf } from '../../advice/cost.js';
@@ -284,7 +284,7 @@ function costs({ root, origins }: LoweredCel): readonly CelWarning[] {
         'heavy',
         'This test costs more as the value grows. Payload tests run in written order, so put cheaper ones first.',
       );
-    const large = patternsOf(leaf).find((pattern) => subjectBytesMaxOf(pattern) < PAYLOAD_BYTES_MAX);
+    const large = patternsOf(leaf).find((pattern) => subjectBytesMaxOf(pattern) < ORDINARY_PAYLOAD_BYTES);
     if (large !== undefined) warn(leaf, 'shorter_texts', `This pattern is large. ${longTextHint(large)}`);
   });
   return findings;

@@ -6,7 +6,7 @@
  * filter that is merely unusual gets no warning.
  */
 import { CONTENT_TYPE_KEY, SCHEMA_ID_KEY } from '../../../../core/record/header-value.js';
-import { PAYLOAD_BYTES_MAX } from '../../../../core/limits/limits.js';
+import { ORDINARY_PAYLOAD_BYTES } from '../../../../core/limits/limits.js';
 import type { FilterWarning } from '../compiled-filter.js';
 import type { RegexEngine } from '../../text/regex.js';
 import { subjectBytesMaxOf } from '../../text/pattern-bound.js';
@@ -125,7 +125,7 @@ function warnOfPattern(
   const { kind, pattern, caseInsensitive } = match;
   const say = (reason: FilterWarning['reason'], hint: string): void =>
     warn({ pointer: match.patternSpot.pointer, reason, hint });
-  if (kind === 'regex' && subjectBytesMaxOf(pattern) < PAYLOAD_BYTES_MAX) {
+  if (kind === 'regex' && subjectBytesMaxOf(pattern) < ORDINARY_PAYLOAD_BYTES) {
     say(
       'shorter_texts',
       `This regex is large. ${longTextHint(pattern)} Shorten the pattern or lower its repeat counts.`,

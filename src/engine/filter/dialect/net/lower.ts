@@ -24,6 +24,7 @@ export function lowerNet(filter: NetNode, digest: string, options: FilterOptions
     digest,
     codec: options.codec,
     faultPolicy: options.faultPolicy,
+    ...(options.faultPolicy === 'drop' && { tooLargePolicy: 'stop' }),
     foreignPolicy: options.foreignPolicy,
     mismatchPolicy: options.mismatchPolicy,
     schemaRefs: options.schemaRefs,
