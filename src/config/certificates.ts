@@ -37,15 +37,17 @@ export function renewalFault(
   unixMs: number,
 ): { fault: string; untilMs: number } | undefined {
   // If a damaged block is the start of a CA certificate in use, that CA wasn't removed: the file is only half written.
-  const cut = file.damaged.find(
-    ({ base64 }) =>
-      base64.length >= TELLING_LENGTH && inUse.some(({ raw }) => raw.toString('base64').startsWith(base64)),
-  );
+  const cut = file.damaged.find((block) => inUse.some((certificate) => isStartOf(block, certificate)));
   if (cut) return { fault: `${file.title} is cut off in the certificate at line ${cut.line}.`, untilMs: Infinity };
   const stale = outOfDate(file, inUse, unixMs).find((one) => !inUse.some(({ raw }) => raw.equals(one.raw)));
   if (stale === undefined) return undefined;
   const startMs = Date.parse(stale.validFrom);
   return { fault: dateFault(file, stale, unixMs), untilMs: startMs > unixMs ? startMs : Infinity };
+}
+
+/** True if the block has the certificate, whole or cut off. */
+export function isStartOf({ base64 }: PemBlock, { raw }: X509Certificate): boolean {
+  return base64.length >= TELLING_LENGTH && raw.toString('base64').startsWith(base64);
 }
 
 /**

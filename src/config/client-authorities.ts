@@ -11,7 +11,7 @@
  * - A certificate that already has trust settings from the operator keeps them, even if they say to reject it.
  */
 import { X509Certificate } from 'node:crypto';
-import { type PemBlock, pemBlocks } from './pem.js';
+import { isCertificate, type PemBlock, pemBlocks } from './pem.js';
 
 const CLIENT_AUTH_OID = '1.3.6.1.5.5.7.3.2';
 
@@ -27,7 +27,7 @@ export interface ClientAuthorities {
 
 /** Takes the `ca` that `readTlsFiles` has returned. */
 export function trustIntermediates(pem: string, unixMs: number): ClientAuthorities {
-  const blocks = pemBlocks(pem);
+  const blocks = pemBlocks(pem).filter(isCertificate);
   const certificates = blocks.map(({ text }) => new X509Certificate(text));
   let changesAtMs = Infinity;
   const texts = blocks.map((block, index) => {

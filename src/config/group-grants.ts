@@ -17,25 +17,44 @@ const TABLE_FORM =
   'expected a table of names and roles, such as { "Team A" = "searcher:kafka/orders*" }, or in a variable the JSON ' +
   '{"Team A": "searcher:kafka/orders*"}';
 
+/** Stands for an invalid entry. That entry may have been meant to deny something, so it cancels all other grants. */
+const INVALID: Grant = joinGrants([]);
+
 /** Returns what a member of all these groups may do, with its `own` grant. A group that isn't in the table gives nothing. */
 export function grantOfGroups(table: GroupGrants, groups: readonly string[], own?: Grant): Grant {
-  return joinGrants([...new Set(groups)].flatMap((group) => table.get(group) ?? []).concat(own ?? []));
+  const grants = [...new Set(groups)].flatMap((group) => table.get(group) ?? []).concat(own ?? []);
+  return grants.includes(INVALID) ? INVALID : joinGrants(grants);
 }
 
 export function readGroupGrants(given: unknown, kind: 'group' | 'client' = 'group'): GroupGrants | SettingFault {
-  const table = typeof given === 'string' ? tableIn(given) : given;
-  if (typeof table !== 'object' || table === null || Array.isArray(table) || table instanceof Date) {
-    return { fault: TABLE_FORM };
+  const { table, faults } = usableGroupGrants(given, kind);
+  return faults.length === 0 ? table : { fault: faults[0]! };
+}
+
+/** Like {@link readGroupGrants}, but always returns a table. Callers that an invalid entry applies to get no rights. */
+export function usableGroupGrants(given: unknown, kind: 'group' | 'client'): { table: GroupGrants; faults: string[] } {
+  const written = typeof given === 'string' ? tableIn(given) : given;
+  const table = new Map<string, Grant>();
+  if (!isTable(written)) return { table, faults: [TABLE_FORM] };
+  const entries = Object.entries(written);
+  const faults = entries.length > GROUPS_MAX ? [`at most ${GROUPS_MAX} are allowed, given ${entries.length}`] : [];
+  for (const [index, [group, value]] of entries.entries()) {
+    const grant = index < GROUPS_MAX ? readEntry(value, kind) : INVALID;
+    if (isFault(grant)) faults.push(`${kind} ${shown(group)}: ${grant.fault}`);
+    for (const name of dottedNames(group, value)) table.set(name, isFault(grant) ? INVALID : grant);
   }
-  const entries = Object.entries(table);
-  if (entries.length > GROUPS_MAX) return { fault: `at most ${GROUPS_MAX} are allowed, given ${entries.length}` };
-  const grants = new Map<string, Grant>();
-  for (const [group, value] of entries) {
-    const grant = readEntry(value, kind);
-    if (isFault(grant)) return { fault: `${kind} ${shown(group)}: ${grant.fault}` };
-    grants.set(group, grant);
-  }
-  return grants;
+  return { table, faults };
+}
+
+function isTable(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Date);
+}
+
+/** Returns the names that an entry was meant for. TOML reads the bare key `data.eu` as a table in a table. */
+function dottedNames(name: string, value: unknown): string[] {
+  return isTable(value)
+    ? Object.entries(value).flatMap(([key, inner]) => dottedNames(`${name}.${key}`, inner))
+    : [name];
 }
 
 function tableIn(text: string): unknown {
@@ -49,7 +68,6 @@ function tableIn(text: string): unknown {
 function readEntry(value: unknown, kind: string): Grant | SettingFault {
   const texts: unknown[] = Array.isArray(value) ? value : [value];
   if (!texts.every((text) => typeof text === 'string')) {
-    // TOML reads the bare key `data.eu` as a table in a table.
     return { fault: 'expected roles and grants as strings, and quotes around a name with a dot' };
   }
   const words = texts.join(' ').match(/\S+/g);

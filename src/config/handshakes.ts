@@ -12,6 +12,7 @@ import { WALL_CLOCK } from '../core/clock.js';
 import { clientAddress } from '../core/dual-stack.js';
 import { onceForEach } from '../core/once-for-each.js';
 import { trustIntermediates } from './client-authorities.js';
+import { narrowAuthorities, Revocations } from './revocations.js';
 import { subjectOf } from './subject.js';
 
 /** What a client claims to be. It is only for the log. */
@@ -28,6 +29,9 @@ const CLAIM_MAX = { certificateBytes: 16 * 1024, subjectLength: 256 };
 
 /** Names both possible causes: OpenSSL has consumed the first bytes, so we can't tell which applies. */
 const NO_HANDSHAKE = ". The client doesn't use TLS, or a balancer sends a PROXY protocol header, which must be off";
+
+/** OpenSSL's name for this reason. */
+const REVOKED = 'CERT_REVOKED';
 
 export type OnHandshakeFault = (reason: string, client: TlsClient) => void;
 
@@ -46,6 +50,9 @@ export class Handshakes {
   readonly #onFault: OnHandshakeFault;
   /** Keyed by the local and remote address and port of the TCP connection (`endsOf`). */
   readonly #handshakes = new Map<string, Handshake>();
+  /** The open connections whose client certificate was accepted, each with its chain in DER. */
+  readonly #chains = new Map<TLSSocket, readonly Buffer[]>();
+  #revocations = new Revocations('');
   #context: SecureContextOptions = {};
   #contextChangesAtMs = Infinity;
 
@@ -61,6 +68,11 @@ export class Handshakes {
     server.on('secureConnection', (socket) => {
       const { handshake } = handshakeOf(socket);
       if (handshake === undefined || handshake.isOver) return void socket.destroy();
+      if (socket.authorized && !this.#admit(socket)) {
+        Object.assign(socket, { authorized: false, authorizationError: REVOKED });
+        if (options.rejectUnauthorized !== false) this.#fail(handshake, REVOKED);
+      }
+      if (handshake.isOver) return void socket.destroy();
       handshake.isOver = true;
       handshake.onReady(socket);
     });
@@ -75,12 +87,33 @@ export class Handshakes {
     });
   }
 
-  /** Sets the certificates for the handshakes that begin from now on. `context.ca` is as `readTlsFiles` returns it. */
+  /**
+   * Sets the certificates for the handshakes that begin from now on, and closes the connections of clients whose
+   * certificate was revoked or whose CA was removed. `context.ca` is as `readTlsFiles` returns it.
+   */
   use(context: SecureContextOptions): void {
-    const trusted = context.ca && trustIntermediates(context.ca.toString(), WALL_CLOCK.unixMs());
-    this.#server.setSecureContext(trusted ? { ...context, ca: trusted.ca } : context);
+    const ca = context.ca?.toString();
+    const trusted = ca === undefined ? undefined : trustIntermediates(ca, WALL_CLOCK.unixMs());
+    // For an empty text, Node would trust the public CAs.
+    this.#server.setSecureContext(trusted ? { ...context, ca: trusted.ca || [] } : context);
+    if (ca !== undefined && ca !== this.#context.ca?.toString()) {
+      this.#revocations = new Revocations(ca);
+      // A client may have hundreds of connections with one certificate.
+      const verdicts = new Map<string, boolean>();
+      for (const [socket, chain] of this.#chains) {
+        const key = Buffer.concat(chain).toString('latin1');
+        if (!verdicts.has(key)) verdicts.set(key, this.#revocations.admits(chain));
+        if (!verdicts.get(key)) socket.destroy();
+      }
+    }
     this.#context = context;
     this.#contextChangesAtMs = trusted ? trusted.changesAtMs : Infinity;
+  }
+
+  /** Applies the removals and revocations in a file of CAs that can't be loaded as a whole. */
+  narrow(faultyFile: string): void {
+    const { ca } = this.#context;
+    if (ca !== undefined) this.use({ ...this.#context, ca: narrowAuthorities(ca.toString(), faultyFile) });
   }
 
   /** Calls `onReady`, unless the handshake fails. Returns a function that closes the connection, and reports the cause. */
@@ -98,6 +131,17 @@ export class Handshakes {
       this.#fail(handshake, cause);
       socket.destroy();
     };
+  }
+
+  /** Takes a connection whose client certificate OpenSSL has verified. Returns false if that certificate is revoked. */
+  #admit(socket: TLSSocket): boolean {
+    const chain = new Set<Buffer>();
+    // A root is its own issuer.
+    for (let one = socket.getPeerCertificate(true); one?.raw && !chain.has(one.raw); one = one.issuerCertificate)
+      chain.add(one.raw);
+    this.#chains.set(socket, [...chain]);
+    socket.once('close', () => this.#chains.delete(socket));
+    return this.#revocations.isEmpty || this.#revocations.admits([...chain]);
   }
 
   /** Reports only a handshake's first failure. */

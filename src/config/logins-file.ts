@@ -24,7 +24,6 @@ import type { BrokerSettings, PasswordLogin } from './broker-url.js';
 import { followedTls } from './followed-tls.js';
 import type { ListenerSettings } from './listener-settings.js';
 import type { Renewals } from './renewals.js';
-import { hasOnlyComments } from './secret-file.js';
 import { absolutePath } from './setting.js';
 import { respelled, subjectOf } from './subject.js';
 import { type ReadFile, readLoginFile, readTlsFiles } from './tls-files.js';
@@ -89,21 +88,15 @@ function readLogins(
   const parsed = parseFile(content);
   if (typeof parsed === 'string') {
     const fault = `the file ${logins_file} ${parsed}`;
-    const keys = keysIn(content);
-    if (!keys.some(isOfEntry) && !hasOnlyComments(content.toString())) fail(OWNER, fault);
-    const named = new Set(keys.map((key) => key.replace(/^User:/, '')));
+    const named = new Set(keysIn(content).map((key) => key.replace(/^User:/, '')));
     const table = new Map([...before].filter(([subject]) => named.has(subject)));
     return { table, faults: [`${OWNER}: ${fault}`], outcome: 'Only removals took effect.' };
   }
-  const entries = Object.entries(parsed);
-  // If no key looks like an entry, the file was probably replaced by an unrelated TOML file. Refuse it, because loading
-  // it would remove every login and close every connection.
-  if (entries.length > 0 && !entries.some(([key]) => isOfEntry(key))) fail(OWNER, NO_SUBJECT);
   const table = new Map<string, MappedLogin>();
   const listed = new Set<string>();
   const faults: string[] = [];
   const ownUser = ownUserOf(broker);
-  for (const [key, value] of entries) {
+  for (const [key, value] of Object.entries(parsed)) {
     let subject: string | undefined;
     try {
       subject = readSubject(key);
@@ -138,7 +131,6 @@ function fail(owner: string, fault: string): never {
 function parseFile(content: Buffer): Record<string, unknown> | string {
   const text = savedText(content);
   if (typeof text !== 'string') return `${text.fault}.`;
-  // A file is empty for a moment while it is rewritten. Reading that as "no logins" would close every connection.
   if (text.trim() === '') return 'is empty. To list nobody, write a comment in it.';
   try {
     return parse(text);
@@ -159,14 +151,6 @@ function keysIn(content: Buffer): string[] {
     .split(/\r?\n/)
     .map((line) => parseFile(Buffer.from(line)));
   return lines.flatMap((line) => (typeof line === 'string' ? [] : Object.keys(line)));
-}
-
-/**
- * True if a top-level key is a subject, or a key of an entry such as `user`. The latter ends up at the top level when
- * only the subject's line is commented out.
- */
-function isOfEntry(key: string): boolean {
-  return key.includes('=') || MEMBERS.some((member) => member === key);
 }
 
 function readSubject(key: string): string {

@@ -45,6 +45,10 @@ export function isCertificate({ label = '' }: PemBlock): boolean {
   return /^(TRUSTED |X509 )?CERTIFICATE$/.test(label);
 }
 
+export function isRevocationList({ label }: PemBlock): boolean {
+  return label === 'X509 CRL';
+}
+
 export function isPrivateKey({ label = '' }: PemBlock): boolean {
   return label.endsWith('PRIVATE KEY');
 }

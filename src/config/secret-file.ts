@@ -2,13 +2,19 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
 import { savedText } from '../core/saved-text.js';
-import type { SettingFault } from './setting.js';
+import { isFault, type SettingFault } from './setting.js';
 
 /** The most that a Kubernetes Secret holds. */
 const SECRET_BYTES_MAX = 1024 * 1024;
 
 /** Returns the text without trailing line ends. Refuses an empty file: an empty secret would turn a feature off. */
 export function readSecretFile(path: unknown): string | SettingFault {
+  const content = readSecretBytes(path);
+  return isFault(content) ? content : secretIn(content, String(path));
+}
+
+/** Refuses anything but a regular file that is small enough for a secret. */
+export function readSecretBytes(path: unknown): Buffer | SettingFault {
   // A value that is not an absolute path may be the secret itself, so the error doesn't quote it.
   if (typeof path !== 'string' || !isAbsolute(path)) return { fault: 'expected the absolute path of a file' };
   const refused = (why: string): SettingFault => ({ fault: `the file ${path} ${why}` });
@@ -17,7 +23,7 @@ export function readSecretFile(path: unknown): string | SettingFault {
     // Reading a pipe could stall the service when it reloads its keys.
     if (!stats.isFile()) return refused('is not a regular file');
     if (stats.size > SECRET_BYTES_MAX) return refused(`has more than ${SECRET_BYTES_MAX} bytes`);
-    return secretIn(readFileSync(path), path);
+    return readFileSync(path);
   } catch (thrown) {
     const { code } = thrown as NodeJS.ErrnoException;
     // A path that doesn't exist may also be the secret itself, so the error doesn't quote it.
@@ -31,9 +37,4 @@ export function secretIn(content: Buffer, path: string): string | SettingFault {
   const text = savedText(content);
   if (typeof text !== 'string') return { fault: `the file ${path} ${text.fault}` };
   return text.trim() === '' ? { fault: `the file ${path} is empty` } : text.replace(/(?<![\r\n])[\r\n]+$/, '');
-}
-
-/** A file of keys or logins that has only comments lists nobody on purpose. An empty file may just be half written. */
-export function hasOnlyComments(text: string): boolean {
-  return text.includes('#') && text.replaceAll(/#.*/g, '').trim() === '';
 }

@@ -17,8 +17,17 @@ const RSA_BITS_MIN = 2048;
 /** As in `Example Intermediate CA`, `Example Issuing CA 2` and `example-sub-ca`. */
 const INTERMEDIATE_NAME = /intermediate|issuing|subordinate|\bsub[ -]?ca\b/i;
 
-/** `section` is that of the settings `tls_cert`, `tls_key` and `tls_ca`. Refuses if a file can't be used. */
-export function readServerTlsFiles(section: string, paths: ServerTls, read: ReadFile): TlsOptions {
+/**
+ * `section` is that of the settings `tls_cert`, `tls_key` and `tls_ca`. Refuses if a file can't be used, but first gives
+ * `onRefusal` the text of `tls_ca`, so that a mistake can't keep a removed CA alive.
+ */
+export function readServerTlsFiles(
+  section: string,
+  paths: ServerTls,
+  read: ReadFile,
+  onRefusal: (authorities: string) => void,
+): TlsOptions {
+  const owner = `${section}.tls_cert, tls_key and tls_ca`;
   let authorities: readonly X509Certificate[] = [];
   // The CAs are read before the certificate.
   const onPem = (file: PemFile): void => {
@@ -27,7 +36,12 @@ export function readServerTlsFiles(section: string, paths: ServerTls, read: Read
     read.onPem?.({ ...file, warnings: [...file.warnings, ...faults.map((fault) => `${file.title} ${fault}`)] });
   };
   const readFile: ReadFile = (owner, path, use) => read(owner, path, use);
-  return readTlsFiles(`${section}.tls_cert, tls_key and tls_ca`, paths, Object.assign(readFile, { onPem }));
+  try {
+    return readTlsFiles(owner, { ...paths, takesRevocations: true }, Object.assign(readFile, { onPem }));
+  } catch (thrown) {
+    if (paths.ca !== undefined) onRefusal(read(owner, paths.ca, 'ca').toString());
+    throw thrown;
+  }
 }
 
 /** `chain` starts with the server's certificate. Each fault continues a sentence that starts with the file's name. */

@@ -6,6 +6,7 @@
  *   certificate  [[version?, serial, algorithm, issuer, validity, subject, …], …]
  *   subject      [part, …]           written last to first, with `,`
  *   part         [[oid, value], …]   written with `+`
+ *   CRL          [[version?, algorithm, issuer, time, time?, [[serial, …], …]?, extensions?], …]
  *
  * Invariant: subjects that differ in a name, a value or their order never get the same text. Every separator in a value
  * is escaped, and bytes that aren't valid text are written in hex.
@@ -34,16 +35,48 @@ const TYPE_NAMES = new Map([
 ]);
 const EMAIL_OID = '1.2.840.113549.1.9.1';
 const TAGS = { utf8: 0x0c, printable: 0x13, teletex: 0x14, ia5: 0x16, general: 0x1b, bmp: 0x1e, version: 0xa0 };
+const [INTEGER, SEQUENCE] = [0x02, 0x30];
 const SUBJECT_AT = 4;
 const LONG_LENGTH = 0x80;
 
 /** Returns undefined if the subject is empty, or isn't in DER. Such a certificate names nobody. */
 export function subjectOf({ raw }: Pick<X509Certificate, 'raw'>): string | undefined {
+  return unlessBroken(() => nameText(certificateFields(raw)[SUBJECT_AT]));
+}
+
+/** Returns a certificate's issuer and serial number, by which a revocation list names it. Undefined if they aren't DER. */
+export function issuerAndSerialOf({ raw }: Pick<X509Certificate, 'raw'>): string | undefined {
+  return unlessBroken(() => {
+    const [serial, , issuer] = certificateFields(raw);
+    return `${nameText(issuer)} ${serial?.content.toString('hex')}`;
+  });
+}
+
+/** Returns what a revocation list (CRL) revokes, in the form of {@link issuerAndSerialOf}. Undefined if it is damaged. */
+export function parseRevocationList(base64: string): string[] | undefined {
+  return unlessBroken(() => {
+    const fields = inside(inside(elementAt(Buffer.from(base64, 'base64')))[0]);
+    const [, issuer, ...rest] = fields.slice(fields[0]!.tag === INTEGER ? 1 : 0);
+    const name = nameText(issuer);
+    const entries = rest.find(({ tag, content }) => tag === SEQUENCE && content.length > 0);
+    return entries ? inside(entries).map((entry) => `${name} ${inside(entry)[0]!.content.toString('hex')}`) : [];
+  });
+}
+
+/** Returns a certificate's fields from its serial number on. */
+function certificateFields(raw: Buffer): Element[] {
+  const fields = inside(inside(elementAt(raw))[0]);
+  return fields.slice(fields[0]!.tag === TAGS.version ? 1 : 0);
+}
+
+function nameText(name: Element | undefined): string {
+  const parts = inside(name).map((part) => inside(part).map(attributeText).join('+'));
+  return parts.toReversed().join(',');
+}
+
+function unlessBroken<T>(read: () => T): T | undefined {
   try {
-    const fields = inside(inside(elementAt(raw))[0]);
-    const subject = fields[fields[0]?.tag === TAGS.version ? SUBJECT_AT + 1 : SUBJECT_AT];
-    const parts = inside(subject).map((part) => inside(part).map(attributeText).join('+'));
-    return parts.toReversed().join(',');
+    return read();
   } catch (thrown) {
     if (thrown instanceof RangeError) return undefined;
     throw thrown;

@@ -11,8 +11,9 @@ import type { TlsOptions } from '../core/tls/options.js';
 import { type PemFile, shownSubject } from './certificates.js';
 import { convertToPem } from './client-file/key-stores.js';
 import { formatFault } from './pem-advice.js';
-import { blockName, isCertificate, isPrivateKey, type PemBlock, pemBlocks } from './pem.js';
+import { blockName, isCertificate, isPrivateKey, isRevocationList, type PemBlock, pemBlocks } from './pem.js';
 import { readBounded } from './read-bounded.js';
+import { parseRevocationList } from './subject.js';
 import { hashedFilesIn, systemAuthorities } from './system-authorities.js';
 import { type KeySource, LOGIN_FILE_BYTES_MAX, TLS_USES, type TlsSettings, type TlsUse } from './tls-settings.js';
 
@@ -63,24 +64,27 @@ function readPem(owner: string, settings: TlsSettings, use: TlsUse, read: ReadFi
   if (wanted[0]!.isEncrypted)
     fail(`has a key with a password. Use the file from: openssl pkey -in ${shellWord(path)} -out plain.key`);
 
-  const parsed = wanted.map(parse);
+  const parsed = wanted.map(parseBlock);
   const damaged = wanted.filter((_, place) => parsed[place] === undefined);
   const sound = wanted.filter((block) => !damaged.includes(block));
   const faults = damaged.map((block) => `has ${blockName(block)} cut off or damaged. Copy it again, or remove it.`);
   if (sound.length === 0 || (use === 'cert' && damaged.length > 0)) fail(faults[0]!);
+  const lists = use === 'ca' && settings.takesRevocations ? blocks.filter(isRevocationList) : [];
+  const damagedList = lists.find(({ base64 }) => parseRevocationList(base64) === undefined);
+  if (damagedList) fail(`has ${blockName(damagedList)} cut off or damaged. Copy it again.`);
 
   // One file may serve as both `cert` and `key`. `openssl ecparam` repeats a key's curve in a block of its own.
   const used = TLS_USES.flatMap((one) => (pathOf(settings[one] ?? '') === path ? blocksFor(one, blocks) : []));
   const needs = use === 'key' ? 'the first private key counts' : 'certificates count';
   for (const block of blocks)
-    if (!used.includes(block) && block.label !== 'EC PARAMETERS')
+    if (!used.includes(block) && !lists.includes(block) && block.label !== 'EC PARAMETERS')
       faults.push(`has ${blockName(block)}, which is ignored. Only ${needs} here.`);
   const certificates = parsed.filter((one) => one instanceof X509Certificate);
   for (const one of use === 'cert' ? certificates.slice(1) : [])
     if (!certificates.some((other) => other !== one && other.checkIssued(one)))
       faults.push(`has a further certificate, for ${shownSubject(one)}. Only the first and its issuers count.`);
   read.onPem?.({ path, title, use, certificates, damaged, warnings: faults.map((fault) => `${title} ${fault}`) });
-  return Buffer.from(sound.map((block) => block.text).join(''));
+  return Buffer.from([...sound, ...lists].map((block) => block.text).join(''));
 }
 
 function contentOf(owner: string, source: string | KeySource, use: TlsUse, read: ReadFile): Buffer {
@@ -105,7 +109,7 @@ function blocksFor(use: TlsUse, blocks: readonly PemBlock[]): PemBlock[] {
   return use === 'key' ? blocks.filter(isPrivateKey).slice(0, 1) : blocks.filter(isCertificate);
 }
 
-function parse(block: PemBlock): X509Certificate | KeyObject | undefined {
+export function parseBlock(block: PemBlock): X509Certificate | KeyObject | undefined {
   try {
     return isCertificate(block) ? new X509Certificate(block.text) : createPrivateKey(block.text);
   } catch {

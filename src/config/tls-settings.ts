@@ -13,6 +13,8 @@ export interface TlsSettings extends Readonly<Partial<Record<TlsUse, string | Ke
   readonly rules?: TlsRules;
   /** Without `ca`, the machine's CAs count beside Node's own. */
   readonly trustsSystem?: true;
+  /** Revocation lists in `ca` are kept, and not ignored. Only Winnow's own ports check them. */
+  readonly takesRevocations?: true;
 }
 
 /** What a Kafka client's file gives: a JKS, PKCS#12 or PEM file, a folder of CAs, or PEM itself. */

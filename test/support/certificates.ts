@@ -1,8 +1,9 @@
 /** Certificates from OpenSSL 3 or later. The `openssl` of macOS lacks some of these options. */
 import { execFileSync, spawnSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 /** Paths of PEM files. `both` has the key and the certificate. */
 export interface Identity {
@@ -45,6 +46,17 @@ export function issueIdentity(
   execFileSync('openssl', [...words, ...files, ...names, ...added], { stdio: 'pipe' });
   writeFileSync(both, Buffer.concat([readFileSync(key), readFileSync(cert)]));
   return { cert, key, both };
+}
+
+/** Returns the PEM of a revocation list from `openssl ca`. `options` go to that command. */
+export function revocationList(issuer: Identity, revoked: readonly Identity[], options = '-crldays 1'): string {
+  const cwd = dirname(issuer.cert);
+  const serials = revoked.map(({ cert }) => new X509Certificate(readFileSync(cert)).serialNumber);
+  const rows = serials.map((serial) => `R\t491231000000Z\t200101000000Z,keyCompromise\t${serial}\tunknown\t/CN=x\n`);
+  writeFileSync(join(cwd, 'index.txt'), rows.join(''));
+  writeFileSync(join(cwd, 'ca.cnf'), '[ca]\ndefault_ca = own\n[own]\ndatabase = index.txt\ndefault_md = sha256\n');
+  const words = ['ca', '-gencrl', '-config', 'ca.cnf', '-cert', issuer.cert, '-keyfile', issuer.key];
+  return execFileSync('openssl', [...words, ...options.split(' ')], { cwd, stdio: 'pipe' }).toString();
 }
 
 /** A newer OpenSSL refuses negative days, and takes dates instead. */

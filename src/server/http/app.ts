@@ -14,7 +14,7 @@ import swagger from '@fastify/swagger';
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest, type RouteOptions } from 'fastify';
 import { Refusal, refuse, type Problem } from '../../core/error-codes.js';
 import { refuseShutdown } from '../run/acquire.js';
-import { Guard, isGuarded } from './auth/access.js';
+import { Guard, isGuarded, refuseForwarded } from './auth/access.js';
 import { refuseForeignPage } from './auth/browsers.js';
 import { IdentityProvider } from './auth/identity-provider.js';
 import type { AppOptions, GaugeRounds } from './app-options.js';
@@ -113,6 +113,7 @@ export async function buildApp(
     refuseUntrusted(request, options.tls);
     refuseBadHeaders(request);
     refuseForeignPage(request.headers, options.config);
+    if (!HEALTH_CHECKS.includes(request.routeOptions.url)) refuseForwarded(request.raw, auth);
     // Refuse now, to avoid reading a body that no route will use.
     if (request.is404) refuseUnknown(routes, request, reply);
     if (options.runner().stopped.aborted) {

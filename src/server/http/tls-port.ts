@@ -34,6 +34,7 @@ const NO_CERTIFICATE =
 const CERTIFICATE_ADVICE: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: "It or its issuer's has expired. Renew it.",
   CERT_NOT_YET_VALID: "It isn't valid yet. Wait, or correct the clock of the service.",
+  CERT_REVOKED: "A revocation list in the service's http.tls_ca names it or its issuer. Get a new one.",
   INVALID_PURPOSE: 'Use one whose extended key usage has clientAuth.',
   UNABLE_TO_GET_ISSUER_CERT:
     "Its issuer is in the service's http.tls_ca, but is out of date, isn't a CA, or has an extended key usage without " +
@@ -67,7 +68,8 @@ export class TlsPort {
     this.#handshakes = new Handshakes({ requestCert, rejectUnauthorized: false }, createFaultLog(log));
     const secureOptions = constants.SSL_OP_NO_RENEGOTIATION | (requestCert ? constants.SSL_OP_NO_TICKET : 0);
     const use = (files: TlsOptions): void => this.#handshakes.use({ ...files, secureOptions });
-    this.#files = renewals.follow('http.tls_cert', (read) => readServerTlsFiles('http', paths, read), use);
+    const narrow = (authorities: string): void => this.#handshakes.narrow(authorities);
+    this.#files = renewals.follow('http.tls_cert', (read) => readServerTlsFiles('http', paths, read, narrow), use);
     use(this.#files.value);
   }
 

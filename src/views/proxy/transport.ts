@@ -84,13 +84,13 @@ export function createConnector({ broker, fetch_once }: ListenerSettings): Dial 
 }
 
 export function createAcceptor(settings: ListenerSettings, onFault: OnHandshakeFault, watch?: CertificateWatch): Greet {
-  const { tls, serverNames, logins_file, transfer_timeout } = settings;
+  const { tls, serverNames, transfer_timeout } = settings;
   if (tls === undefined) return (socket, onReady) => onReady(socket, {});
-  // Disable session tickets if server names or `kafka.logins_file` are used. Node reports no server name for a resumed
+  // Disable session tickets if server names or client certificates are used. Node reports no server name for a resumed
   // TLS 1.2 session, which would then reach the wrong broker. And a resumed session presents no certificate, so a
-  // client could keep its login after its certificate has expired.
+  // client would still get in after its certificate has expired or was revoked.
   const resumption =
-    serverNames !== undefined || logins_file !== '' ? { secureOptions: constants.SSL_OP_NO_TICKET } : {};
+    serverNames !== undefined || tls.ca !== undefined ? { secureOptions: constants.SSL_OP_NO_TICKET } : {};
   const handshakes = new Handshakes({ requestCert: tls.ca !== undefined, handshakeTimeout: transfer_timeout }, onFault);
   const use = ({ files, names }: { files: SecureContextOptions; names: CertifiedNames | undefined }): void => {
     handshakes.use({ ...files, ...resumption });
@@ -98,7 +98,7 @@ export function createAcceptor(settings: ListenerSettings, onFault: OnHandshakeF
   };
   const followed = new FollowedFiles(
     (read) => ({
-      files: readServerTlsFiles('kafka', tls, read),
+      files: readServerTlsFiles('kafka', tls, read, (authorities) => handshakes.narrow(authorities)),
       names: CertifiedNames.of(settings, read),
     }),
     use,

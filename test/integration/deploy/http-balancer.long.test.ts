@@ -9,7 +9,7 @@ import type { Readable } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { createGunzip } from 'node:zlib';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { issueIdentity, makeIdentity } from '../../support/certificates.js';
+import { issueIdentity, makeIdentity, revocationList } from '../../support/certificates.js';
 import { winnow } from '../../support/command.js';
 import { freePorts } from '../../support/free-ports.js';
 import { framesOfText, scanBody } from '../../support/http-service.js';
@@ -41,7 +41,13 @@ async function startBalancer(variables: Variables = {}) {
     await haproxy.expectReplica(at, 'DOWN');
     const own = { WINNOW_HTTP_TLS_CERT: OWN.cert, WINNOW_HTTP_TLS_KEY: OWN.key, WINNOW_HTTP_TLS_CA: tls.ca.cert };
     const place = { WINNOW_HTTP_HOST: REPLICA_HOSTS[at]!, WINNOW_HTTP_PORT: `${replicaPort}` };
-    const options = host.withWinnow({ ...TEST_SETTINGS, ...own, ...place, ...settings });
+    const options = host.withWinnow({
+      ...TEST_SETTINGS,
+      WINNOW_AUTH_ALLOW_ANONYMOUS: 'true',
+      ...own,
+      ...place,
+      ...settings,
+    });
     const replica = await serve(['winnow', 'serve'], options);
     onTestFinished(() => void replica.process.kill('SIGKILL'));
     await haproxy.expectReplica(at, 'UP');
@@ -174,6 +180,22 @@ it.each([
     // The second request resumes the TLS session.
     for (let round = 0; round < 2; round++)
       expect((await askSecurely(`${address}/stats`, { agent })).status).toBe(wanted[at]);
+  }
+});
+
+it('refuses a caller that CALLER_CRL revokes', async () => {
+  const revoked = issueIdentity(tls.folder, 'revoked', '/CN=revoked', tls.ca);
+  const list = join(tls.folder, 'callers.crl');
+  writeFileSync(list, revocationList(tls.ca, [revoked]));
+  const { address, haproxy } = await startBalancer({ CALLER_CRL: list });
+  for (const at of [0, 1]) await haproxy.expectReplica(at, 'DOWN');
+  for (const [identity, status] of [
+    [revoked, 403],
+    [tls.client, 503],
+  ] as const) {
+    const agent = new Agent(tls.showing(identity));
+    for (let round = 0; round < 2; round++)
+      expect((await askSecurely(`${address}/stats`, { agent })).status).toBe(status);
   }
 });
 

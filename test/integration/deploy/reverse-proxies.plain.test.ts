@@ -2,6 +2,7 @@
  * The HTTP contract's promises on refusals, cancellation, streams, ETags and large uploads, through each proxy of
  * docs/operating/reverse-proxy.md. The same tests without a proxy are the control.
  */
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:http2';
@@ -50,6 +51,7 @@ let service: TestService;
 beforeAll(async () => {
   writeFileSync(join(tls.folder, 'slow.ndjson'), `{"a":[${Array(300).fill(1)}]}\n`.repeat(20_000));
   service = await serviceWith({
+    WINNOW_AUTH_ALLOW_ANONYMOUS: 'true',
     WINNOW_STORES_DATA: tls.folder,
     WINNOW_CATALOG_FILE: join(tls.folder, 'catalog.db'),
     WINNOW_ADMISSION_SCANS_PER_SHARD: '1',
@@ -58,9 +60,9 @@ beforeAll(async () => {
 });
 afterAll(stopServices);
 
-async function behindHaproxy(isHttp2: boolean): Promise<Endpoint> {
+async function behindHaproxy(isHttp2: boolean, replica: TestService = service): Promise<Endpoint> {
   const [port] = (await freePorts(1)) as [number];
-  const replicas = { REPLICA_0: '127.0.0.1', REPLICA_1: '127.0.0.1', HTTP_PORT: `${service.port}` };
+  const replicas = { REPLICA_0: '127.0.0.1', REPLICA_1: '127.0.0.1', HTTP_PORT: `${replica.port}` };
   await startHaproxy(
     shippedConfig('http.cfg'),
     { ...replicas, HTTPS_PORT: `${port}`, SERVER_PEM: tls.server.both },
@@ -69,9 +71,9 @@ async function behindHaproxy(isHttp2: boolean): Promise<Endpoint> {
   return { address: `https://127.0.0.1:${port}`, ca: tls.ca.cert, isHttp2 };
 }
 
-async function behindNginx(location: string): Promise<Endpoint> {
+async function behindNginx(location: string, replica: TestService = service): Promise<Endpoint> {
   const [port] = (await freePorts(1)) as [number];
-  await startNginx(location.replace(':7373', `:${service.port}`), port);
+  await startNginx(location.replace(':7373', `:${replica.port}`), port);
   return { address: `http://127.0.0.1:${port}` };
 }
 
@@ -266,3 +268,23 @@ it("gets nginx's own 413 for a body over 1 MiB without the manual's lines", asyn
   const { status, headers } = await send(await NGINX_DEFAULTS.start(), 'POST', '/v1/scan', scanOfSize(MIB + 1));
   expect([status, headers['content-type']]).toEqual([413, 'text/html']);
 });
+
+it.each<[string, (replica: TestService) => Promise<Endpoint>]>([
+  ['HAProxy', (replica) => behindHaproxy(false, replica)],
+  ["nginx with the manual's lines", (replica) => behindNginx(NGINX_LINES, replica)],
+  ['nginx at its defaults', (replica) => behindNginx('location / { proxy_pass http://127.0.0.1:7373; }', replica)],
+])(
+  'behind %s, a service at its defaults answers only health checks, and one with keys serves',
+  async (_name, start) => {
+    const keyless = await serviceWith({});
+    const endpoint = await start(keyless);
+    const { status, text } = await send(endpoint, 'POST', '/v1/scan', scanBody());
+    expect([status, JSON.parse(text).detail]).toEqual([403, expect.stringContaining('auth.allow_anonymous')]);
+    expect((await send(endpoint, 'GET', '/readyz')).status).toBe(200);
+    expect((await send(keyless, 'POST', '/v1/scan', scanBody())).status).toBe(200);
+
+    const hash = createHash('sha256').update('key').digest('hex');
+    const guarded = await start(await serviceWith({ WINNOW_AUTH_KEYS: `a sha256:${hash} searcher:*/*` }));
+    expect((await send(guarded, 'POST', '/v1/scan', scanBody(), { authorization: 'Bearer key' })).status).toBe(200);
+  },
+);

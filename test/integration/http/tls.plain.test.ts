@@ -155,7 +155,7 @@ describe('a renewal', () => {
     }
   });
 
-  it('of the CA lets its clients in, and leaves an open connection of the old one a last request', async () => {
+  it('of the CA lets its clients in, and closes an open connection of the old one', async () => {
     const authorities = join(tls.folder, 'renewed.crt');
     copyFileSync(tls.ca.cert, authorities);
     const service = await serviceWith({ ...tls.oneWay, WINNOW_HTTP_TLS_CA: authorities });
@@ -163,8 +163,8 @@ describe('a renewal', () => {
     expect(await scan(service, old)).toMatchObject({ status: 200, headers: { connection: 'keep-alive' } });
     const ca = issueIdentity(tls.folder, 'next-ca', '/CN=ca');
     copyFileSync(ca.cert, authorities);
-    await service.renewFiles();
-    expect(await scan(service, old)).toMatchObject({ status: 200, headers: { connection: 'close' } });
+    const [open] = Object.values(old.agent.freeSockets).flat();
+    await Promise.all([closed(open!), service.renewFiles()]);
     expect((await scan(service, old)).status).toBe(403);
     expect((await scan(service, tls.showing(issueIdentity(tls.folder, 'new', '/CN=broker', ca)))).status).toBe(200);
   });

@@ -2,7 +2,8 @@
  * Authenticates callers and checks their scopes (docs/operating/access-control.md).
  *
  * Callers send an API key or a token as `Authorization: Bearer …`. If neither keys nor tokens are configured,
- * everything is allowed. That is the default on loopback; on other addresses it must be configured explicitly.
+ * everything is allowed. That is the default on loopback; on other addresses, and behind a reverse proxy, it must be
+ * configured explicitly.
  *
  * Invariants:
  * - A route that doesn't declare its access requires `admin`.
@@ -10,6 +11,7 @@
  * - A token is checked either as the provider's or as one of `auth.jwt_*`, never as both. Their issuers differ.
  * - Credentials are never logged or echoed.
  */
+import type { IncomingMessage } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Config } from '../../../config/load.js';
 import { askForRoute } from '../../../core/access/advice.js';
@@ -36,9 +38,27 @@ const BEARER_PATTERN = /^bearer +([A-Za-z0-9._~+/-]+=*)$/i;
 /** The shape of a JWT: three base64url parts. The third is empty in an unsigned token. */
 const TOKEN_PATTERN = /^[\w-]+\.[\w-]+\.[\w-]*$/;
 
+const PROXY_HEADER = /^(forwarded|via|x-real-ip|x-forwarded-(for|host|proto))$/;
+
 /** True if callers must authenticate. */
 export function isGuarded(auth: Config['auth']): boolean {
   return auth.keys.length > 0 || auth.jwt !== undefined || auth.oidc !== undefined;
+}
+
+/**
+ * Throws `forbidden` if a proxy has forwarded the request to a service without authentication, which would otherwise be
+ * open to all who reach that proxy. With nothing but `proxy_pass`, nginx adds no header, but speaks HTTP/1.0.
+ */
+export function refuseForwarded({ headers, httpVersion }: IncomingMessage, auth: Config['auth']): void {
+  if (isGuarded(auth) || auth.allow_anonymous) return;
+  const isLikeNginx = httpVersion === '1.0' && headers.connection === 'close';
+  const sign = isLikeNginx ? 'HTTP/1.0' : Object.keys(headers).find((name) => PROXY_HEADER.test(name));
+  if (sign === undefined) return;
+  refuse(
+    'forbidden',
+    `This service has no API keys, so it refuses a request that seems to come through a proxy (${sign}). Set auth.keys, ` +
+      'or set auth.allow_anonymous = true if the proxy controls who may call.',
+  );
 }
 
 interface GuardDeps {

@@ -3,7 +3,8 @@
  * (docs/operating/access-control.md "Renew certificates and keys").
  *
  * Invariants:
- * - An error in one of these settings doesn't block the others, and an invalid key doesn't keep a removed key alive.
+ * - An error in one of these settings doesn't block the others, and an invalid entry doesn't keep a removed one alive.
+ *   So a list that is empty, or has no valid entry, admits nobody.
  * - A file that is still being overwritten never widens rights.
  * - `auth.groups` and `auth.clients` are never used with another provider or claim than they were written for.
  * - A key is never used with another algorithm than it was meant for. As an HS256 secret, a public key would let
@@ -12,9 +13,10 @@
 import { FollowedFiles } from '../../../config/followed-files.js';
 import type { GivenSettings } from '../../../config/given.js';
 import { type ApiKey, keyLines, narrowedLastEntry, usableApiKeys } from '../../../config/grant.js';
+import { usableGroupGrants } from '../../../config/group-grants.js';
 import { type Config, HS256_BYTES_MIN } from '../../../config/load.js';
 import type { Renewals } from '../../../config/renewals.js';
-import { hasOnlyComments, readSecretFile, secretIn } from '../../../config/secret-file.js';
+import { readSecretBytes, secretIn } from '../../../config/secret-file.js';
 import { isFault, itemsOf, type SettingFault } from '../../../config/setting.js';
 import { SETTINGS } from '../../../config/settings.js';
 import type { WallClock } from '../../../core/clock.js';
@@ -22,7 +24,7 @@ import { refuse } from '../../../core/error-codes.js';
 import type { Logger } from '../log.js';
 import { isGuarded } from './access.js';
 import type { KeyRing } from './key-ring.js';
-import { TokenReader } from './tokens.js';
+import { NO_TOKEN_WORKS, TokenReader } from './tokens.js';
 
 type Secret = 'keys' | 'jwt_key';
 
@@ -34,7 +36,6 @@ const KEPT = {
 } as const;
 
 const LEFT_OUT = 'some keys are left out';
-const NOT_LOADED = 'Nothing was loaded, so the old keys still work.';
 const NOT_GUARDED = 'This service was started without keys. Restart it to switch authentication on.';
 
 export interface AccessDeps {
@@ -67,11 +68,7 @@ export class RenewedAccess {
   /** Reloads all four settings from the current configuration, and logs the result. Never rejects. */
   async reload(readGiven: () => Promise<GivenSettings>): Promise<void> {
     const { auth, renewals, log } = this.#deps;
-    const reading = readGiven().then((given) => {
-      // After a misspelt name, or in a file that isn't TOML, a setting would only look empty.
-      if (given.faults.length > 0) refuse('invalid_request', `configuration refused: ${given.faults.join('; ')}`);
-      return given;
-    });
+    const reading = readGiven();
     for (const name of ['keys', 'groups', 'clients', 'jwt_key'] as const) {
       if (name !== 'keys' && !(name === 'jwt_key' ? auth.jwt : auth.oidc)) continue;
       try {
@@ -96,23 +93,25 @@ export class RenewedAccess {
   async #reloadOne(name: keyof typeof KEPT, given: GivenSettings): Promise<string | undefined> {
     const { auth, keys, renewals, log } = this.#deps;
     const file = given.fileOf('auth', name);
-    const written =
-      file === undefined
-        ? (given.value('auth', name) ?? SETTINGS.auth[name].fallback)
-        : valueOrRefuse(name, readSecretFile(file));
+    const written = file === undefined ? given.value('auth', name) : valueOrRefuse(name, readSecretBytes(file));
+    // A setting whose name is misspelt would only look empty.
+    if (written === undefined && given.faults.length > 0)
+      refuse('invalid_request', `configuration refused: ${given.faults.join('; ')}`);
     if (name === 'groups' || name === 'clients') {
-      const table = valueOrRefuse(name, SETTINGS.auth[name].read(written));
+      const { table, faults } = usableGroupGrants(written ?? {}, name === 'groups' ? 'group' : 'client');
       // An empty table grants nothing and needs no check. So removing single sign-on takes effect at once.
       if (table.size > 0) this.#checkUnchanged(given, ['oidc_issuer', 'oidc_audience', 'oidc_groups_claim']);
       if (name === 'groups') keys.replaceGroups(table);
       else keys.replaceClients(table);
-      return void log.info({ [name]: table.size }, `rights of ${name} replaced`);
+      log.info({ [name]: table.size }, `rights of ${name} replaced`);
+      return describeFaults(name, faults, 'Callers that an invalid entry applies to have no rights now');
     }
-    if (name === 'jwt_key') this.#checkUnchanged(given, ['jwt_algorithm', 'jwt_issuer', 'jwt_audience']);
+    if (name === 'jwt_key' && written !== undefined)
+      this.#checkUnchanged(given, ['jwt_algorithm', 'jwt_issuer', 'jwt_audience']);
     let fault: string | undefined;
     if (file !== undefined) fault = await this.#follow(name, file);
-    else if (name === 'keys') fault = this.#useKeyList(written);
-    else fault = await this.#useTokenKey(valueOrRefuse(name, SETTINGS.auth.jwt_key.read(written, name)));
+    else if (name === 'keys') fault = this.#useKeyList(written ?? []);
+    else fault = await this.#useTokenKey(SETTINGS.auth.jwt_key.read(written ?? '', name));
     if (file === undefined) renewals.remove(`auth.${name}`);
     if (name === 'jwt_key') log.info({}, 'keys of tokens replaced');
     else if (isGuarded(auth)) log.info({ keys: this.#apiKeys.length }, 'API keys replaced');
@@ -129,7 +128,7 @@ export class RenewedAccess {
     const use = async (content: Buffer, mayBeTruncated: boolean): Promise<string | undefined> =>
       name === 'keys'
         ? this.#useKeysFile(content, file, mayBeTruncated)
-        : this.#useTokenKey(valueOrRefuse(name, secretIn(content, file)), file);
+        : this.#useTokenKey(secretIn(content, file), file);
     const files: FollowedFiles<Buffer> = new FollowedFiles(
       (read) => read(`auth.${name}`, file),
       async (content) => {
@@ -146,17 +145,11 @@ export class RenewedAccess {
   #useKeyList(written: unknown): string | undefined {
     const entries = [itemsOf(written)].flat().map(String);
     const { keys, faults } = usableApiKeys(entries, (index) => `entry ${index}`);
-    return this.#useKeys(keys, faults, entries.join());
+    return this.#useKeys(keys, faults);
   }
 
   #useKeysFile(content: Buffer, file: string, mayBeTruncated: boolean): string | undefined {
-    const text = content.toString();
-    if (text.trim() === '')
-      refuse(
-        'invalid_request',
-        `auth.keys: the file ${file} is empty. ${NOT_LOADED} To revoke every key, write a comment in it.`,
-      );
-    const lines = keyLines(text);
+    const lines = keyLines(content.toString());
     const last = lines.at(-1);
     // A half-written line could lack a key's denials. Only a last line without a newline can be half written.
     if (mayBeTruncated) lines[lines.length - 1] = narrowedLastEntry(lines, this.#apiKeys);
@@ -170,35 +163,40 @@ export class RenewedAccess {
       );
     }
     const decoded = secretIn(content, file);
-    return this.#useKeys(keys, isFault(decoded) ? [decoded.fault, ...faults] : faults, text);
+    return this.#useKeys(keys, isFault(decoded) ? [decoded.fault, ...faults] : faults);
   }
 
-  #useKeys(keys: readonly ApiKey[], faults: readonly string[] = [], text = ''): string | undefined {
-    // If the text doesn't look like a list of keys at all, keep the old keys instead of locking everybody out.
-    if (faults.length > 0 && !text.includes('sha256:') && !hasOnlyComments(text))
-      refuse('invalid_request', `auth.keys: ${faults[0]}. ${NOT_LOADED}`);
+  #useKeys(keys: readonly ApiKey[], faults: readonly string[] = []): string | undefined {
     // An empty list is no error: a service without keys gets SIGUSR2 too, to reload its certificates.
     if (keys.length > 0 && !isGuarded(this.#deps.auth)) refuse('invalid_request', NOT_GUARDED);
     this.#deps.keys.replace((this.#apiKeys = keys));
-    if (faults.length === 0) return undefined;
-    const more = faults.length === 1 ? '' : ` (and ${faults.length - 1} more)`;
-    return `auth.keys: ${faults[0]}${more}. ${keys.length === 0 ? 'No API key works now' : `Keys in use: ${keys.length}`}.`;
+    return describeFaults('keys', faults, keys.length === 0 ? 'No API key works now' : `Keys in use: ${keys.length}`);
   }
 
-  async #useTokenKey(key: string, keyFile?: string): Promise<string | undefined> {
+  async #useTokenKey(given: string | SettingFault, keyFile?: string): Promise<string | undefined> {
     const { auth, keys, clock } = this.#deps;
     const jwt = auth.jwt!;
-    if (jwt.algorithm === 'HS256' && key !== jwt.key) checkSecret(key);
+    const key = isFault(given) || jwt.algorithm !== 'HS256' || given === jwt.key ? given : checkSecret(given);
+    if (isFault(key)) {
+      keys.tokens = undefined;
+      return `auth.jwt_key: ${key.fault}. ${NO_TOKEN_WORKS}`;
+    }
     keys.tokens = await TokenReader.open({ ...jwt, key, keyFile }, clock, true);
     return keys.tokens.fault;
   }
 }
 
-function checkSecret(key: string): void {
+function checkSecret(key: string): string | SettingFault {
   if (Buffer.byteLength(key) < HS256_BYTES_MIN)
-    refuse('invalid_request', `auth.jwt_key: the secret must have at least ${HS256_BYTES_MIN} bytes`);
+    return { fault: `the secret must have at least ${HS256_BYTES_MIN} bytes` };
   if (/-----BEGIN (RSA )?(PUBLIC KEY|CERTIFICATE)/.test(key))
-    refuse('invalid_request', 'auth.jwt_key: a public key is no secret for HS256. A new algorithm needs a restart.');
+    return { fault: 'a public key is no secret for HS256. A new algorithm needs a restart' };
+  return key;
+}
+
+function describeFaults(name: string, faults: readonly string[], effect: string): string | undefined {
+  const more = faults.length > 1 ? ` (and ${faults.length - 1} more)` : '';
+  return faults.length === 0 ? undefined : `auth.${name}: ${faults[0]}${more}. ${effect}.`;
 }
 
 function valueOrRefuse<Value>(name: string, value: Value | SettingFault): Value {

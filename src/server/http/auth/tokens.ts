@@ -23,7 +23,6 @@ import {
 import type { Config } from '../../../config/load.js';
 import { HS256_BYTES_MIN } from '../../../config/load.js';
 import { blockName, pemBlocks } from '../../../config/pem.js';
-import { hasOnlyComments } from '../../../config/secret-file.js';
 import { readPattern, type GrantPattern } from '../../../core/access/grant-pattern.js';
 import { SCOPES, type Caller } from '../../../core/access/caller.js';
 import { ACTIONS, type Permission, permissionOn } from '../../../core/access/permission.js';
@@ -52,6 +51,8 @@ interface VerifyingKey {
   readonly key: CryptoKey | Uint8Array;
 }
 
+export const NO_TOKEN_WORKS = 'No token works now.';
+
 export class TokenReader {
   /** Says which of the configured keys are left out, if any. */
   readonly fault: string | undefined;
@@ -67,18 +68,17 @@ export class TokenReader {
   }
 
   /**
-   * Loads the usable keys. Throws `invalid_request`, never quoting the setting, if there is none, or if a JWK set has
-   * an invalid key at startup. A reload only skips invalid keys, because failing would keep a removed key alive.
+   * Loads the usable keys. At startup, throws `invalid_request`, never quoting the setting, if there is none or if a JWK
+   * set has an invalid key. A reload only skips invalid keys, because failing would keep a removed key alive.
    */
   static async open(config: JwtSettings, clock: WallClock, isRenewal = false): Promise<TokenReader> {
     const { keys, faults } = await readKeys(config);
     const owner = config.keyFile === undefined ? 'auth.jwt_key' : `auth.jwt_key: the file ${config.keyFile}`;
     const fault = faults.length === 0 ? undefined : `${owner}: ${faults.slice(0, KEYS_MAX).join('; ')}`;
-    if (keys.length === 0 && isRenewal && revokesAll(config))
-      return new TokenReader(config, keys, clock, `${owner}: every key is removed. Add one before the next start.`);
-    if (keys.length === 0 || (fault !== undefined && !isRenewal && isJwkSet(config.key)))
+    if (!isRenewal && (keys.length === 0 || (fault !== undefined && isJwkSet(config.key))))
       refuse('invalid_request', `configuration refused: ${fault}`);
-    return new TokenReader(config, keys, clock, fault && `${fault}. Only the other keys work.`);
+    const effect = keys.length === 0 ? NO_TOKEN_WORKS : 'Only the other keys work.';
+    return new TokenReader(config, keys, clock, fault && `${fault}. ${effect}`);
   }
 
   /**
@@ -221,11 +221,6 @@ async function readKeys({ algorithm, key: text }: JwtSettings): Promise<{ keys: 
     if (keys.length + faults.length === 0) faults.push(expected);
   }
   return { keys, faults };
-}
-
-/** True if all keys were removed on purpose, as opposed to a file that is half written or in another format. */
-function revokesAll({ key: text }: JwtSettings): boolean {
-  return isJwkSet(text) ? jwksIn(text).length === 0 : hasOnlyComments(text) || /^[ \t]*#[# \t]*-----BEGIN/m.test(text);
 }
 
 function isJwkSet(text: string): boolean {

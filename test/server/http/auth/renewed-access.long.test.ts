@@ -3,7 +3,7 @@ import { createHash, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SignJWT } from 'jose';
-import { afterAll, afterEach, expect, it } from 'vitest';
+import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { narrowedLastEntry, usableApiKeys } from '../../../../src/config/grant.js';
 import { givenIn, loadConfig } from '../../../../src/config/load.js';
 import { Renewals } from '../../../../src/config/renewals.js';
@@ -20,6 +20,8 @@ afterAll(removeFolders);
 
 const [OLD, NEW] = ['o'.repeat(32), 'n'.repeat(32)];
 const JWT = { WINNOW_AUTH_JWT_ALGORITHM: 'HS256', WINNOW_AUTH_JWT_ISSUER: 'i', WINNOW_AUTH_JWT_AUDIENCE: 'a' };
+const ignore = (): void => undefined;
+const SILENT = { debug: ignore, info: ignore, warn: ignore, error: ignore };
 const entry = (key: string, words = 'admin'): string =>
   `${key} sha256:${createHash('sha256').update(key).digest('hex')} ${words}`;
 const tokenOf = (secret: string): Promise<string> =>
@@ -59,7 +61,7 @@ it('follows the files of keys and of the token key, but takes no cut line and no
   writeFileSync(join(folder, 'keys'), `${entry('new')}\n${entry('old')}`);
   writeFileSync(join(folder, 'jwt'), publicKey);
   await service.renewFiles();
-  expect(await admits(...callers, await tokenOf(publicKey))).toEqual([false, true, false, true, false]);
+  expect(await admits(...callers, await tokenOf(publicKey))).toEqual([false, true, false, false, false]);
   expect(faults().sort()).toEqual([expect.stringContaining('no secret'), expect.stringContaining('no line end')]);
   expect(await metrics('new', 'renewal_failing')).toEqual([
     'winnow_renewal_failing{setting="auth.keys"} 1',
@@ -68,7 +70,7 @@ it('follows the files of keys and of the token key, but takes no cut line and no
 
   await reload(env);
   await service.renewFiles();
-  expect(await admits(...callers)).toEqual([true, true, false, true]);
+  expect(await admits(...callers)).toEqual([true, true, false, false]);
   expect(await metrics('old', 'renewal_failing')).toContain('winnow_renewal_failing{setting="auth.keys"} 0');
 });
 
@@ -158,7 +160,49 @@ it.each(['utf8', 'latin1', 'utf16le'] as const)('revokes the last key for a comm
   expect(await admits('a', '')).toEqual([false, false]);
 });
 
-it('revokes the last token key, but not for a file that is half written', async () => {
+it.each([
+  ['is empty', ''],
+  ['is empty', '\r\n'],
+  ['the hash must be', entry('b').replace('sha256:', '')],
+])('revokes the last key, by itself and at the signal, for a file that %s', async (fault, text) => {
+  const env = { WINNOW_AUTH_KEYS_FILE: join(newFolder(), 'keys') };
+  writeFileSync(env.WINNOW_AUTH_KEYS_FILE, `${entry('a')}\n`);
+  const { service, admits, reload, faults } = await started(env);
+  for (const renew of [() => service.renewFiles(), () => reload(env)]) {
+    writeFileSync(env.WINNOW_AUTH_KEYS_FILE, text);
+    await renew();
+    expect([await admits('a', ''), faults()]).toEqual([[false, false], [expect.stringContaining(fault)]]);
+    writeFileSync(env.WINNOW_AUTH_KEYS_FILE, `${entry('a')}\n`);
+    await renew();
+    expect(await admits('a', '')).toEqual([true, false]);
+    faults();
+  }
+});
+
+it('keeps the keys while their file is empty for only one periodic check', async () => {
+  const env = { WINNOW_AUTH_KEYS_FILE: join(newFolder(), 'keys') };
+  writeFileSync(env.WINNOW_AUTH_KEYS_FILE, `${entry('a')}\n`);
+  const { auth } = loadConfig('', env);
+  const [keys, renewals] = [new KeyRing(auth.keys), new Renewals(SILENT)];
+  await new RenewedAccess({ auth, keys, renewals, clock: WALL_CLOCK, log: SILENT }).start(givenIn('', env));
+  writeFileSync(env.WINNOW_AUTH_KEYS_FILE, '');
+  await renewals.check(true);
+  expect(keys.findKey('a')).toBeDefined();
+  await renewals.check(true);
+  expect(keys.findKey('a')).toBeUndefined();
+});
+
+it.each(['', '\n', 'short'])('revokes the secret of tokens for the file %j, which signs no token', async (text) => {
+  const file = join(newFolder(), 'jwt');
+  writeFileSync(file, OLD);
+  const { service, admits, faults } = await started({ ...JWT, WINNOW_AUTH_JWT_KEY_FILE: file });
+  writeFileSync(file, text);
+  await service.renewFiles();
+  expect(await admits(await tokenOf(OLD), await tokenOf(text || ' '))).toEqual([false, false]);
+  expect(faults()).toEqual([expect.stringContaining('No token works now')]);
+});
+
+it('revokes the last token key for any file that lacks it', async () => {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const [file, pem] = [join(newFolder(), 'jwt'), String(publicKey.export({ type: 'spki', format: 'pem' }))];
   const token = await new SignJWT({ scope: 'admin', iss: 'i', aud: 'a' })
@@ -171,8 +215,9 @@ it('revokes the last token key, but not for a file that is half written', async 
     WINNOW_AUTH_JWT_ALGORITHM: 'ES256',
     WINNOW_AUTH_JWT_KEY_FILE: file,
   });
-  for (const revoking of ['# nobody', `# ${pem}`, pem.replaceAll(/^/gm, '#'), '{"keys": []}']) {
-    for (const text of [pem, pem.slice(0, 60), '{"keys": [', revoking]) {
+  const commented = ['# nobody', `# ${pem}`, pem.replaceAll(/^/gm, '#')];
+  for (const revoking of [...commented, '', '{"keys": []}', '{"keys": [', pem.slice(0, 60)]) {
+    for (const text of [pem, revoking]) {
       writeFileSync(file, text);
       await service.renewFiles();
       expect(await admits(token, '')).toEqual([text !== revoking, false]);
@@ -194,7 +239,7 @@ it('revokes a key of a list or a JWK set beside a faulty one', async () => {
   expect(faults()).toEqual([expect.stringContaining('entry 0'), expect.stringContaining('key 0')]);
 });
 
-it('reloads each part that is right, and none if a name is misspelt', async () => {
+it('reloads each setting that is given, whatever else is wrong, and keeps one whose name is misspelt', async () => {
   const { admits, reload, faults } = await started({
     ...JWT,
     WINNOW_AUTH_KEYS: entry('old'),
@@ -202,26 +247,52 @@ it('reloads each part that is right, and none if a name is misspelt', async () =
   });
   const callers = ['old', 'new', await tokenOf(OLD), await tokenOf(NEW)];
   await reload({ ...JWT, WINNOW_AUTH_KEYS: 'broken', WINNOW_AUTH_JWT_KEY: NEW, WINNOW_HTTP_PORT: 'none' });
-  expect(await admits(...callers)).toEqual([true, false, false, true]);
-  await reload({ ...JWT, WINNOW_AUTH_KEYS: entry('new'), WINNOW_AUTH_JWT_KEY: 'short' });
-  expect(await admits(...callers)).toEqual([false, true, false, true]);
+  expect(await admits(...callers)).toEqual([false, false, false, true]);
   await reload({ ...JWT, WINNOW_AUTH_KEYS: entry('new'), WINNOW_AUTH_JWT_KEY: OLD, WINNOW_AUTH_JWT_ISSUER: 'other' });
-  await reload({ ...JWT, WINNOW_AUTH_JWT_KEY: OLD }, '[auth]\nkyes = []');
   expect(await admits(...callers)).toEqual([false, true, false, true]);
-  const parts = ['auth.keys:', 'at least 32 bytes', 'jwt_issuer has changed', 'kyes', 'kyes'];
+  await reload({ ...JWT, WINNOW_AUTH_JWT_KEY: OLD }, '[auth]\nkyes = []');
+  expect(await admits(...callers)).toEqual([false, true, true, false]);
+  await reload({ ...JWT, WINNOW_AUTH_KEYS: entry('new'), WINNOW_AUTH_JWT_KEY: 'short' });
+  expect(await admits(...callers)).toEqual([false, true, false, false]);
+  const parts = ['auth.keys:', 'jwt_issuer has changed', 'kyes', 'at least 32 bytes'];
   expect(faults()).toEqual(parts.map((part) => expect.stringContaining(part)));
 });
 
-it('reloads the table of groups although the keys are faulty, and keeps it if it is faulty itself', async () => {
-  const env = { WINNOW_AUTH_OIDC_ISSUER: 'https://login.example', WINNOW_AUTH_OIDC_AUDIENCE: 'winnow' };
-  const [keys, ignore] = [new KeyRing([]), () => {}];
-  const log = { debug: ignore, info: ignore, warn: ignore, error: ignore };
-  const { auth } = loadConfig('', env);
-  const access = new RenewedAccess({ auth, keys, renewals: new Renewals(log), clock: WALL_CLOCK, log });
-  for (const text of ['auth.keys = ["broken"]\nauth.groups.ops = "admin"', 'auth.groups.ops = "broken"']) {
-    await access.reload(async () => givenIn(text, env));
-    expect(keys.withRights({ groups: ['ops'] } as never).grant.scopes).toEqual(['admin']);
+it('revokes all tokens if their settings are removed', async () => {
+  const { admits, reload } = await started({ ...JWT, WINNOW_AUTH_KEYS: entry('a'), WINNOW_AUTH_JWT_KEY: OLD });
+  await reload({ WINNOW_AUTH_KEYS: entry('a') });
+  expect(await admits('a', await tokenOf(OLD))).toEqual([true, false]);
+});
+
+describe.each(['groups', 'clients'])('an invalid entry of auth.%s', (name) => {
+  async function reloaded(lines: string) {
+    const env = { WINNOW_AUTH_OIDC_ISSUER: 'https://login.example', WINNOW_AUTH_OIDC_AUDIENCE: 'winnow' };
+    const [keys, renewals] = [new KeyRing([]), new Renewals(SILENT)];
+    const { auth } = loadConfig('', env);
+    const access = new RenewedAccess({ auth, keys, renewals, clock: WALL_CLOCK, log: SILENT });
+    const everybody = name === 'groups' ? '' : '[auth.groups]\n';
+    for (const table of ['removed = "admin"\nnarrowed = "admin index"', lines])
+      await access.reload(async () => givenIn(`[auth.${name}]\n${table}\n${everybody}everybody = "index"`, env));
+    const scopesOf = (entryName: string, ...groups: string[]): readonly string[] => {
+      const caller = name === 'groups' ? { groups: [entryName, ...groups] } : { client: entryName, groups };
+      return keys.withRights(caller as never).grant.scopes;
+    };
+    return { scopesOf, fault: renewals.faults.get(`auth.${name}`) };
   }
+
+  it.each(['"broken"', '""', '7'])('keeps no removed right alive: %s', async (value) => {
+    const { scopesOf, fault } = await reloaded(`typo = ${value}\nnarrowed = "index"\nadded = "admin"`);
+    expect(['removed', 'narrowed', 'added'].map((one) => scopesOf(one))).toEqual([[], ['index'], ['admin']]);
+    expect(fault).toContain('"typo"');
+  });
+
+  it.each([
+    ['guests', 'guests = "deny:source:raed:kafka/payroll/*"'],
+    ['data.eu', 'data.eu = "deny:source:read:kafka/payroll/*"'],
+  ])("cancels all rights of %s, since it may be meant to deny some of another entry's", async (entryName, line) => {
+    const { scopesOf } = await reloaded(line);
+    expect([scopesOf(entryName, 'everybody'), scopesOf('other', 'everybody')]).toEqual([[], ['index']]);
+  });
 });
 
 it.each(['oidc_issuer', 'oidc_audience', 'oidc_groups_claim'])(
@@ -231,8 +302,8 @@ it.each(['oidc_issuer', 'oidc_audience', 'oidc_groups_claim'])(
       Object.entries({ oidc_issuer: 'https://login.example', oidc_audience: 'winnow', ...more })
         .map(([key, value]) => `auth.${key} = "${value}"`)
         .join('\n');
-    const [keys, ignore, faults] = [new KeyRing([]), () => {}, [] as object[]];
-    const log = { debug: ignore, info: ignore, warn: ignore, error: (fields: object) => void faults.push(fields) };
+    const [keys, faults] = [new KeyRing([]), [] as object[]];
+    const log = { ...SILENT, error: (fields: object) => void faults.push(fields) };
     const { auth } = loadConfig(settingsOf({}), {});
     const access = new RenewedAccess({ auth, keys, renewals: new Renewals(log), clock: WALL_CLOCK, log });
     const scopesAfter = async (text: string) => {
@@ -275,8 +346,6 @@ it('says which keys work after a faulty change of the file', async () => {
   writeFileSync(file, entry('a'));
   const { service, admits, faults } = await started({ WINNOW_AUTH_KEYS_FILE: file });
   for (const [text, admitted, message] of [
-    ['', [true, false], /old keys still work/],
-    ['other text\n', [true, false], /old keys still work/],
     [entry('a', 'admin index'), [true, false], /no new permissions until.*in use: 1/],
     [`${entry('a')}\n${entry('b')}`, [true, false], /doesn't work until.*in use: 1/],
     [entry('b', 'index'), [false, false], /doesn't work until.*No API key works/],

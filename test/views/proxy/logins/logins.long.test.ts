@@ -1,5 +1,5 @@
 /** Clients with certificates, a file of logins, and a mock broker that notes whose request it gets. */
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { ConnectionOptions, TLSSocket, TlsOptions } from 'node:tls';
 import { afterAll, describe, expect, test } from 'vitest';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../../../src/connectors/kafka/protocol/messages.js';
-import { type Identity, issueIdentity, makeIdentity } from '../../../support/certificates.js';
+import { type Identity, issueIdentity, makeIdentity, revocationList } from '../../../support/certificates.js';
 import { useSocketThread } from '../../../support/socket-thread.js';
 import { HOST, listenTo, loginOf, MockBroker, portOf, RawClient, reply, text, until } from '../relay/stage.js';
 
@@ -249,21 +249,21 @@ describe('a changed file', () => {
   });
 
   test.each([
-    ['is empty', ''],
-    ['not valid TOML', plain('billing') + plain('shop').slice(0, -3)],
-    ['whole subject', '[kafka]\nlisten = "here"'],
-  ])("leaves the old table in use if the fault is the whole file's: %s", async (fault, content) => {
-    const { clientOf, change, warnings } = await listen(await startBroker(), plain('billing'));
-    const client = clientOf(billing);
-    await whoIs(client);
-    await change(content);
-    expect(warnings).toContainEqual(expect.stringContaining(fault));
-    expect(await Promise.all([client, clientOf(billing), clientOf(shop)].map(whoIs))).toEqual([
-      'billing -',
-      'billing -',
-      undefined,
-    ]);
-  });
+    ['is empty', '', undefined],
+    ['whole subject', '[billing]\nsasl = "plain"', undefined],
+    ['not valid TOML', 'billing', undefined],
+    ['not valid TOML', plain('billing') + plain('shop').slice(0, -3), 'billing -'],
+  ])(
+    "keeps only the subjects that are still listed if the fault is the whole file's: %s",
+    async (fault, content, who) => {
+      const { clientOf, change, warnings } = await listen(await startBroker(), plain('billing'));
+      const client = clientOf(billing);
+      await whoIs(client);
+      await change(content);
+      expect(warnings).toContainEqual(expect.stringContaining(fault));
+      expect(await Promise.all([client, clientOf(billing), clientOf(shop)].map(whoIs))).toEqual([who, who, undefined]);
+    },
+  );
 
   test.each([
     ["missing.crt can't be read", byCertificate('billing', 'missing')],
@@ -352,7 +352,7 @@ describe('without the file', () => {
     expect(warnings).toContain('the user CN=billing,O=Example has reached kafka.user_connections_max');
   });
 
-  test('a renewed certificate and authority count for new connections, also for a session that is resumed', async () => {
+  test('a renewed authority counts for open, resumed and new connections, and so does a new certificate', async () => {
     const served = issueIdentity(folder, 'served', '/CN=old', issuer);
     const ca = join(folder, 'authority.crt');
     copyFileSync(issuer.cert, ca);
@@ -366,9 +366,32 @@ describe('without the file', () => {
     await renew();
     const resumed = clientOf(billing, { maxVersion: 'TLSv1.2', session: (open.socket as TLSSocket).getSession() });
     const later = clientOf(stranger);
-    expect(await Promise.all([open, resumed, later].map(whoIs))).toEqual(['- winnow', undefined, '- winnow']);
+    expect(await Promise.all([open, resumed, later].map(whoIs))).toEqual([undefined, undefined, '- winnow']);
     expect((later.socket as TLSSocket).getPeerCertificate().subject.CN).toBe('new');
   });
+
+  test.each(['TLSv1.2', 'TLSv1.3'] as const)(
+    'a revoked client of %s loses its connection, and no other does',
+    async (maxVersion) => {
+      const ca = join(folder, 'revoking.crt');
+      copyFileSync(issuer.cert, ca);
+      const { clientOf, renew, warnings } = await listen(await startBroker(), '', { logins_file: '', tls_ca: ca });
+      const open = [billing, shop].map((identity) => clientOf(identity, { maxVersion }));
+      expect(await Promise.all(open.map(whoIs))).toEqual(['- winnow', '- winnow']);
+      const session = (open[0]!.socket as TLSSocket).getSession();
+      appendFileSync(ca, revocationList(issuer, [billing]));
+      await renew();
+      await open[0]!.closed;
+      const later = [clientOf(billing, { maxVersion, session }), clientOf(billing), clientOf(shop)];
+      expect(await Promise.all([open[1]!, ...later].map(whoIs))).toEqual([
+        '- winnow',
+        undefined,
+        undefined,
+        '- winnow',
+      ]);
+      expect(warnings).toContain('the TLS handshake failed (CERT_REVOKED) for CN=billing,O=Example');
+    },
+  );
 
   test("new connections to the broker get Winnow's renewed pair and authority", async () => {
     const [broker, own, ca] = [await startBroker(), issued('mine'), join(folder, 'trusted.crt')];
