@@ -35,7 +35,7 @@ export function readServerTlsFiles(
     const faults = file.use === 'cert' ? findServerFaults(file.certificates, authorities) : [];
     read.onPem?.({ ...file, warnings: [...file.warnings, ...faults.map((fault) => `${file.title} ${fault}`)] });
   };
-  const readFile: ReadFile = (owner, path, use) => read(owner, path, use);
+  const readFile: ReadFile = (...file) => read(...file);
   try {
     return readTlsFiles(owner, { ...paths, takesRevocations: true }, Object.assign(readFile, { onPem }));
   } catch (thrown) {

@@ -69,7 +69,7 @@ export const SETTINGS = {
     tls_cert: path('file', { doc: 'The PEM certificate for [TLS](operating/deploy.md#tls). Empty turns TLS off.' }),
     tls_key: path('file', { doc: 'The PEM key for `http.tls_cert`.' }),
     tls_ca: path('file', {
-      doc: 'A PEM file of CAs and their revocation lists. If it is set, all requests but health checks need a client certificate from one of the CAs.',
+      doc: 'A PEM file of CAs and CRLs. If it is set, all requests but health checks need a client certificate from these CAs.',
     }),
     allowed_hosts: list(readAllowedHosts, {
       range: '`NAME`, `NAME:PORT`, `*.DOMAIN`',
@@ -272,9 +272,7 @@ export const SETTINGS = {
       range: `at most ${GROUPS_MAX}`,
       doc: 'A table like `auth.groups` that gives roles to [programs](operating/single-sign-on.md#programs-and-ci), by client id.',
     },
-    allow_anonymous: flag(false, {
-      doc: 'Allows listening beyond loopback, and requests through a reverse proxy, without keys or tokens.',
-    }),
+    allow_anonymous: flag(false, { doc: 'Serves beyond loopback or behind a proxy without keys or tokens.' }),
   },
   audit: {
     enabled: flag(true, { doc: 'Whether the service records who has read what.' }),
@@ -411,7 +409,7 @@ export const SETTINGS = {
     tls_cert: path('file', { doc: 'The PEM certificate that clients see. Empty turns TLS off.' }),
     tls_key: path('file', { doc: 'The PEM key for `kafka.tls_cert`.' }),
     tls_ca: path('file', {
-      doc: 'A PEM file of CAs and their revocation lists. If it is set, clients need a certificate from one of the CAs.',
+      doc: 'A PEM file of CAs and CRLs. If it is set, clients need a certificate from these CAs.',
     }),
     logins_file: path('file', {
       doc: 'A file that maps the subject of each client certificate to credentials for the broker. Unlisted clients are refused. Requires `kafka.tls_ca`.',
