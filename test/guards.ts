@@ -110,6 +110,9 @@ const AGAINST_LOSS = [
   'integration/client/scenarios/all-clients.long',
   'integration/client/sparse-scans.plain',
   'integration/client/under-fire.long',
+  'integration/client/whole-scans.plain',
+  'integration/client/record-lists.plain',
+  'engine/filter/dialect/plain-values',
   'integration/cli/login.long',
 ];
 

@@ -64,7 +64,7 @@ export type { NotJsonError, PayloadLook } from './not-json.js';
 export { WinnowRecord, type RecordHeader } from './record.js';
 export type { LocalGuard, PageJudge } from './local-guard.js';
 export type { PagePolicy, ScanPage } from './page.js';
-export { type ListedRecord, ScanBrokenError, type ScanEnd, type ScanOptions } from './scan.js';
+export { type ListedRecord, ScanBrokenError, type ScanEnd, ScanIncompleteError, type ScanOptions } from './scan.js';
 export type { FilterMatches, LeftOutRecord, SparseScanOptions, SparseScanResult } from './sparse-scan.js';
 export {
   Search,

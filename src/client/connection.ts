@@ -17,7 +17,7 @@ import { LIVE_CHECK_MS, type WaitBudget } from './network/patience.js';
 import type { OverlappingReads } from './repeated-reads.js';
 import { retryAfterMsOf, SYSTEM_TIMER, type Timer } from './timer.js';
 import { authorizationOf, tokenFrom, type TokenSource } from './token.js';
-import { wireText } from './wire-text.js';
+import { checkRecordBytes, wireText } from './wire-text.js';
 
 export interface WinnowOptions {
   /** Where the service listens, e.g. `http://127.0.0.1:8080`; a path before `/v1` is kept. */
@@ -223,6 +223,7 @@ export class Connection {
     // A URL drops these parts, so deleting the filter of the group "." would delete the group "filter".
     if (/\/\.\.?(?:[/?]|$)/.test(path))
       throw new WinnowError('invalid_request', 'A name cannot be "." or "..". Choose another name.');
+    checkRecordBytes(body ?? {});
     const { timer } = this;
     const { patience, tlsAdvice, token: given } = this.options;
     const token = typeof given === 'function' ? await tokenFrom(given, timer, this.silenceMs, signal) : given;

@@ -3,8 +3,11 @@
  */
 import { type HeaderValue, headerValueOf, TEXT_KEY_KIND } from '../core/record/header-value.js';
 import type { PageRecord } from '../api/page.js';
+import { parseExactly } from './exact-parse.js';
 import { notJsonError } from './not-json.js';
 import { bytesOf } from './wire-text.js';
+
+const UTF8 = new TextDecoder('utf-8', { fatal: true });
 
 export interface RecordHeader {
   /** Bytes if the key wasn't stored as text. */
@@ -49,16 +52,16 @@ export class WinnowRecord {
 
   /** Returns the payload as text. Throws a `TypeError` if it isn't UTF-8. */
   text(): string {
-    return new TextDecoder('utf-8', { fatal: true }).decode(this.payload);
+    return UTF8.decode(this.payload);
   }
 
   /**
-   * Parses the payload with `JSON.parse`, which rounds integers beyond ±(2^53−1). The result isn't checked against `T`.
+   * Parses the payload as JSON, with a `bigint` for each integer beyond ±(2^53−1). The result isn't checked against `T`.
    * Returns null for a tombstone. Throws a `NotJsonError`, which says what the payload looks like.
    */
   json<T = unknown>(): T {
     try {
-      return (this.isTombstone ? null : JSON.parse(this.text())) as T;
+      return (this.isTombstone ? null : parseExactly(this.text())) as T;
     } catch (cause) {
       throw notJsonError(this, cause as Error);
     }

@@ -1,9 +1,12 @@
 /**
  * Reads the frames of a streamed scan and yields typed pages (docs/contract/scan-protocol.md §1 "Reply").
  *
- * Invariant: the pages end only when the service says so. A reply without its last frame was cut off and is an error,
- * however many pages arrived.
+ * Invariant: the pages end without an error only after the service's last frame, and only if every filter has seen all
+ * its records. With `partial`, a filter may also stop where its continuation gets further.
  */
+import type { ErrorCode } from '../core/error-codes.js';
+import { faultText } from '../core/record/fault-advice.js';
+import { isStuckStop } from '../core/stop-names.js';
 import type { BeginFrame, EndFrame, ErrorFrame, ProgressFrame } from '../api/reply-frames.js';
 import type { PageFrame } from '../api/page.js';
 import type { FilterEntryInput, ScanRequest, SegmentInput } from '../api/scan-request.js';
@@ -11,6 +14,7 @@ import type { Connection, Exchange } from './connection.js';
 import { documentText } from './document-text.js';
 import { ConnectionError, ReplyError, ServiceError, WinnowError } from './errors.js';
 import { type ExpectedPage, parsePage, type ScanPage } from './page.js';
+import { wireText } from './wire-text.js';
 
 type Frame = BeginFrame | PageFrame | ProgressFrame | EndFrame | ErrorFrame;
 
@@ -19,18 +23,21 @@ type WireHeader = NonNullable<WireRecord['headers']>[number];
 type ExactValue = { kind: 'raw'; value: Uint8Array } | { kind: 'int' | 'uint'; value: bigint };
 
 /** One of a segment's `records`. Give bytes as a `Uint8Array`, and text in `payload_text` or `key_text`. */
-export interface ListedRecord extends Omit<WireRecord, 'offset' | 'timestamp' | 'headers'> {
+export interface ListedRecord extends Omit<WireRecord, 'offset' | 'key' | 'timestamp' | 'headers'> {
   offset: WireRecord['offset'] | bigint;
+  key?: Uint8Array | null;
   /** Microseconds since 1970. */
   timestamp?: WireRecord['offset'] | bigint;
   headers?: readonly (Omit<WireHeader, 'value'> & { value: WireHeader['value'] | ExactValue })[];
 }
 
-/** The members of a scan's request (docs/contract/scan-protocol.md §1 "Request"). */
+/** The members of a scan's request (docs/contract/scan-protocol.md §1 "Request"). `pages` is 0 by default: no limit. */
 export interface ScanOptions extends Omit<ScanRequest, 'segments' | 'filters' | 'sparse'> {
   /** A `filter` is a document or its text, so `` { id: 'eu', ...cel`region == "eu"` } `` is an entry. */
   filters: readonly (Omit<FilterEntryInput, 'filter'> & { filter?: string | object })[];
   segments?: readonly (Omit<SegmentInput, 'records'> & { records?: readonly ListedRecord[] })[];
+  /** Throws no error if a budget or a shutdown stops a filter. Read the `stop` of each filter's last page then. */
+  partial?: boolean;
 }
 
 /** How the filters of a scan ended. */
@@ -46,10 +53,45 @@ export class ScanBrokenError extends ServiceError {
   }
 }
 
+const STOP_CODES: Readonly<Record<string, ErrorCode>> = {
+  budget: 'too_large',
+  oversized_record: 'too_large',
+  fault: 'conflict',
+  corrupt: 'source_corrupt',
+};
+
+/** More records may match than the scan's pages have given. Those pages stay valid. */
+export class ScanIncompleteError extends WinnowError {
+  override readonly name = 'ScanIncompleteError';
+  /** Why each filter of the scan stopped, and where it can resume. */
+  readonly filters: ScanEnd;
+
+  constructor(stopped: ScanEnd[number], filters: ScanEnd) {
+    const message = `The scan is incomplete. Filter ${JSON.stringify(stopped.id)} ${explainStop(stopped)}`;
+    const retryable = stopped.stop === 'deadline' || stopped.stop === 'cancelled';
+    super(STOP_CODES[stopped.stop] ?? 'unavailable', message, { retryable });
+    this.filters = filters;
+  }
+}
+
+function explainStop({ stop, budget, fault }: ScanEnd[number]): string {
+  if (stop === 'oversized_record')
+    return `matches record ${fault?.offset}, which needs a larger max_reply_bytes or large_records.`;
+  if (stop === 'fault')
+    return `can't evaluate record ${fault?.offset}: ${faultText(fault!).replace(/\.$/, '')}. It may need another codec or a schema. Only if it is broken, start after it or give the filter a fault_policy.`;
+  if (stop === 'corrupt') return `stopped at damage in segment ${fault?.segment}, at byte ${fault?.position}.`;
+  return `was stopped by ${budget ? `the budget for ${budget}` : stop}. Scan again from its continuation. With partial: true, such a stop is no error.`;
+}
+
+/** True if the filter has seen all its records. */
+export function isComplete({ stop }: ScanEnd[number]): boolean {
+  return stop === 'end_of_visible' || stop === 'until';
+}
+
 /** Yields every page of a scan, of all its filters, and returns how they ended. Leaving the loop cancels the scan. */
 export async function* scanPages(
   connection: Connection,
-  request: ScanOptions,
+  { partial, ...request }: ScanOptions,
   signal?: AbortSignal,
 ): AsyncGenerator<ScanPage, ScanEnd, unknown> {
   // Most matches of a sparse reply are in no page, so this loop would lose them.
@@ -67,7 +109,12 @@ export async function* scanPages(
       yield { ...parsePage(frame, wanted), warnings: all.length > 0 ? all : undefined, ...(hints && { hints }) };
       begun.delete(frame.id);
     } else if (frame.frame === 'error') throw new ScanBrokenError(frame);
-    else if (frame.frame === 'end') return frame.filters;
+    else if (frame.frame === 'end') {
+      const { filters } = frame;
+      const stopped = filters.find(({ stop }) => isStuckStop(stop)) ?? filters.find((one) => !isComplete(one));
+      if (stopped === undefined || (partial === true && !isStuckStop(stopped.stop))) return filters;
+      throw new ScanIncompleteError(stopped, filters);
+    }
   }
   throw new ConnectionError(
     "The scan's reply was cut off before its last frame. Continue from the last page's continuation.",
@@ -78,13 +125,13 @@ export async function* scanPages(
 export function openScan(connection: Connection, request: ScanOptions, signal?: AbortSignal): Promise<Exchange> {
   const filters = request.filters?.map((entry) => {
     const { filter, ...others } = entry;
-    if (typeof filter === 'string' && entry.filter_text === undefined) return { ...others, filter_text: filter };
-    // Only validate here. The document is sent as an object, so that the service's errors can point into it.
-    if (filter) documentText(filter, entry.dialect);
-    return entry;
+    if (filter === undefined || entry.filter_text !== undefined) return entry;
+    const text = documentText(filter, entry.dialect);
+    // The service's errors can point into a document that is sent as an object. But only text keeps a bigint a number.
+    return typeof filter === 'object' && text === wireText(filter) ? entry : { ...others, filter_text: text };
   });
-  const httpRequest = { method: 'POST', path: '/v1/scan', body: { ...request, filters }, signal } as const;
-  return connection.open(httpRequest, 'application/x-ndjson');
+  const body = { ...request, filters, pages: request.pages ?? 0 };
+  return connection.open({ method: 'POST', path: '/v1/scan', body, signal }, 'application/x-ndjson');
 }
 
 export function expectedPageOf(request: ScanOptions): ExpectedPage {

@@ -71,7 +71,8 @@ export class Winnow {
 
   /**
    * Scans one partition without a group (docs/contract/scan-protocol.md §1). Yields pages and returns how each filter
-   * ended. A broken scan throws and isn't retried, because the application already has some of its pages.
+   * ended. Throws `ScanIncompleteError` after the last page if more records may match. A broken scan throws too, and
+   * isn't retried, because the application already has some of its pages.
    */
   scan(request: ScanOptions, signal?: AbortSignal): AsyncGenerator<ScanPage, ScanEnd, void> {
     return withRepeatedReads(scanPages(this.connection, request, signal), this.connection);

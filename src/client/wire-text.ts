@@ -2,6 +2,7 @@
  * Encodes JSON for the service: bytes as base64, and integers beyond ±(2^53−1) as decimal text
  * (docs/reference/http.md "Encodings"). It avoids Node's `Buffer`, so that it runs wherever `fetch` does.
  */
+import { refuse } from '../core/error-codes.js';
 
 /** Bytes turned into characters at a time: more arguments than this overflow the stack of some engines. */
 const CHARACTERS_AT_ONCE = 8192;
@@ -14,6 +15,24 @@ export function wireText(body: unknown): string {
     if (original instanceof Uint8Array) return base64Of(original);
     return typeof value === 'bigint' ? String(value) : value;
   });
+}
+
+interface GivenRecord {
+  readonly key?: unknown;
+  readonly headers?: readonly { readonly value?: { readonly kind: string; readonly value: unknown } | null }[];
+}
+
+/**
+ * Refuses a string as the key of a request's record, or as a raw header of a listed record. The service would read the
+ * string as base64, and an id such as `70410003` is valid base64 for other bytes.
+ */
+export function checkRecordBytes(body: { record?: GivenRecord; segments?: { records?: GivenRecord[] }[] }): void {
+  const listed = Array.isArray(body.segments) ? body.segments.flatMap(({ records }) => records ?? []) : [];
+  if ([body.record, ...listed].some((record) => typeof record?.key === 'string'))
+    refuse('invalid_request', "A record's `key` must be a Uint8Array, not a string. Put text in `key_text`.");
+  for (const { value } of listed.flatMap(({ headers }) => headers ?? []))
+    if (value?.kind === 'raw' && typeof value.value === 'string')
+      refuse('invalid_request', 'A header of the kind "raw" must be a Uint8Array. Give text the kind "string".');
 }
 
 export function base64Of(bytes: Uint8Array): string {

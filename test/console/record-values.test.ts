@@ -68,11 +68,11 @@ test('a path is read as the client writes it', () => {
   const owners = fc.constantFrom('payload', 'headers', 'record.key');
   fc.assert(
     fc.property(owners, fc.array(fc.oneof(names, fc.nat())), (owner, steps) => {
-      expect(pathOf(celField(steps, owner))).toEqual({ owner, steps });
+      expect(pathOf(String(celField(steps, owner)))).toEqual({ owner, steps });
     }),
   );
-  expect(celField(['items', 0, 'log.level'])).toBe('items[0]["log.level"]');
-  expect(celField(['ce-type'], 'headers')).toBe('headers["ce-type"]');
+  expect(String(celField(['items', 0, 'log.level']))).toBe('items[0]["log.level"]');
+  expect(String(celField(['ce-type'], 'headers'))).toBe('headers["ce-type"]');
 });
 
 const header = (key: string, value: string | null) => ({

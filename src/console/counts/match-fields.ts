@@ -66,7 +66,7 @@ function* pathsIn(value: ShownValue, owner: string, steps: readonly JsonStep[]):
   if (value.kind !== 'json' || steps.length === DEPTH_MAX) return;
   for (const [step, child] of childrenOf(value)) {
     if (typeof step === 'number' && step > 0) return;
-    yield celField([...steps, step], owner);
+    yield String(celField([...steps, step], owner));
     yield* pathsIn(child, owner, [...steps, step]);
   }
 }

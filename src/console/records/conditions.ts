@@ -31,7 +31,7 @@ export async function conditionsFor(
   const { length } = value.kind === 'json' ? value.text : value.bytes;
   if (value.isCut || length > VALUE_LENGTH_MAX) return 'This value is too long for a condition.';
   const hasSchema = record.schema !== undefined || path.owner.includes('record.key');
-  const field = celField(path.steps, path.owner);
+  const field = String(celField(path.steps, path.owner));
   try {
     for (const candidate of candidatesOf(field, value, hasSchema)) {
       const is = escaped(candidate.filter);

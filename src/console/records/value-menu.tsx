@@ -84,7 +84,7 @@ export function ValueMenu({ picked, reader, onCondition, onColumn, onClose }: Va
           )
         }
       </Loaded>
-      {onColumn && isNamed && choice('Show as column', celField(path.steps, path.owner), onColumn)}
+      {onColumn && isNamed && choice('Show as column', String(celField(path.steps, path.owner)), onColumn)}
       {mayCopy && <CopyButton text={plainText(value)!} label="Copy value" />}
     </div>
   );

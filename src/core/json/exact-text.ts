@@ -6,9 +6,10 @@ const DEPTH_MAX = 512;
 
 /**
  * Like `JSON.stringify`, but a `bigint` is a number with all its digits, and bytes are base64. Throws `invalid_request`
- * for values that `JSON.stringify` would turn into `null` or `{}`, such as NaN or a `Set`.
+ * for values that `JSON.stringify` would turn into `null` or `{}`, such as NaN or a `Set`. `check` sees each member and
+ * item before it is written, also a member that is left out because it is `undefined`.
  */
-export function exactText(given: unknown, depth = 0): string {
+export function exactText(given: unknown, check?: (key: string | number, member: unknown) => void, depth = 0): string {
   if (typeof given === 'bigint') return String(given);
   if (typeNameOf(given) === 'Uint8Array')
     return `"${btoa(Array.from(given as Uint8Array, (byte) => String.fromCharCode(byte)).join(''))}"`;
@@ -18,9 +19,12 @@ export function exactText(given: unknown, depth = 0): string {
     return JSON.stringify(value);
   if (typeNameOf(value) === 'RawJSON') return JSON.stringify(value);
   if (depth === DEPTH_MAX) refuse('invalid_request', `The value is circular, or nested over ${DEPTH_MAX} levels deep.`);
-  if (Array.isArray(value)) return `[${Array.from(value, (item) => exactText(item, depth + 1)).join(',')}]`;
-  const members = membersOf(value).filter(([, member]) => member !== undefined);
-  return `{${members.map(([key, member]) => `${JSON.stringify(key)}:${exactText(member, depth + 1)}`).join(',')}}`;
+  const entries = Array.isArray(value) ? [...value.entries()] : membersOf(value);
+  for (const [key, member] of entries) check?.(key, member);
+  const write = (member: unknown): string => exactText(member, check, depth + 1);
+  if (Array.isArray(value)) return `[${Array.from(value, write).join(',')}]`;
+  const members = entries.filter(([, member]) => member !== undefined);
+  return `{${members.map(([key, member]) => `${JSON.stringify(key)}:${write(member)}`).join(',')}}`;
 }
 
 /** Returns the members of an object. Refuses anything else, also an object whose content is elsewhere, such as a `Map`. */

@@ -5,6 +5,7 @@ import operator
 from collections.abc import Iterable
 from datetime import datetime
 from functools import partial
+from types import EllipsisType
 from typing import Literal, SupportsIndex, Unpack
 
 from ._address import GroupAddress, TopicAddress
@@ -45,10 +46,13 @@ class Group:
         self._topic = topic
         self._name_or_id = name_or_id
 
-    def create(self, filter: Filter | None = None, *, operation_id: OperationId | None = None) -> Json:
-        """Create the group with its filter, in one step. The same again changes nothing; another filter is refused."""
+    def create(self, filter: Filter | EllipsisType = ..., *, operation_id: OperationId | None = None) -> Json:
+        """Create the group with its filter, in one step. The same again changes nothing; another filter is refused.
+
+        Without the argument, the group gets every record. None is refused, because a failed lookup gives None too.
+        """
         body = {"source_generation": self._topic.generation}
-        if filter is None:
+        if isinstance(filter, EllipsisType):
             return self._change("PUT", "", body, operation_id)
         return self._change("PUT", "/filter?create=true", members_of(filter) | body, operation_id)
 

@@ -40,3 +40,42 @@ it('sends bytes and 64-bit numbers, and gets the same ones back', async () => {
 it('names payload_text if text is given as a payload', async () => {
   await expect(matchesOf([{ offset: 0, payload: '{"a":1}' }], cel`a == 1`)).rejects.toThrow('payload_text');
 });
+
+it('refuses text as a key or a raw header, wherever a request has records', async () => {
+  const winnow = new Winnow({ address: 'http://127.0.0.1', fetch: () => expect.unreachable() });
+  const filter = cel`record.key == "70410003"`;
+  const group = winnow.stream('s').topic('t').consumerGroup('g').filter();
+  const header = { key: 'tenant', value: { kind: 'raw', value: 'acme' } };
+  for (const [member, advice] of [
+    [{ key: '70410003' }, 'key_text'],
+    [{ headers: [header] }, 'the kind "string"'],
+  ] as const) {
+    const range = { segments: [{ records: [{ offset: 0 }, { offset: 1, ...member }] }] } as never;
+    const request = { ...(range as object), source: {}, filters: [{ id: 'f', ...filter }] } as never;
+    await expect(winnow.scan(request).next()).rejects.toThrow(advice);
+    await expect(winnow.scanSparse(request)).rejects.toThrow(advice);
+    await expect(winnow.filters.preview(filter, range)).rejects.toThrow(advice);
+    await expect(winnow.filters.diff(filter, filter, range)).rejects.toThrow(advice);
+    await expect(group.preview(range)).rejects.toThrow(advice);
+  }
+  await expect(winnow.filters.test(filter, { key: '70410003' as never })).rejects.toThrow('key_text');
+  await expect(group.test({ key: '70410003' as never })).rejects.toThrow('key_text');
+});
+
+it.each([
+  ['net', { path: 'id', value: 2n ** 53n + 1n }],
+  [
+    'laser',
+    {
+      v: 1,
+      evaluator_version: 1,
+      codec: 'json',
+      expr: { pred: { field: 'id', op: 'eq', value: { kind: 'long', value: 2n ** 53n + 1n } } },
+    },
+  ],
+])('a bigint in a %s document selects exactly that id, which json() gives back', async (dialect, filter) => {
+  const ids = ['9007199254740992', '9007199254740993', '"9007199254740993"', '9007199254740994'];
+  const records = ids.map((id, offset) => ({ offset, payload_text: `{"id":${id}}` }));
+  const matches = await matchesOf(records, { dialect, filter });
+  expect(matches.map((record) => [record.offset, record.json()])).toEqual([[1, { id: 2n ** 53n + 1n }]]);
+});

@@ -487,3 +487,12 @@ def test_an_id_never_means_a_later_group_of_the_same_name(shop, group):
     with pytest.raises(ServiceError) as refusal:
         by_id.delete()
     assert refusal.value.code == "not_found"
+
+
+def test_none_as_a_filter_creates_no_group_that_gets_every_record(shop, name):
+    group = shop("orders").group(name)
+    with pytest.raises(TypeError, match="Expected a filter"):
+        group.create({}.get("tenant"))
+    with pytest.raises(ServiceError) as missing:
+        group.offsets()
+    assert missing.value.code == "not_found"

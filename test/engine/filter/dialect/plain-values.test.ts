@@ -1,8 +1,10 @@
 /** Builders and filter documents take plain values, and refuse what they can't write exactly. */
 import { readFileSync } from 'node:fs';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { definitionBody } from '../../../../src/client/change.js';
-import { iii, laser, net, Winnow } from '../../../../src/client/client.js';
+import { cel, celField, iii, laser, net, Winnow } from '../../../../src/client/client.js';
+import { documentText } from '../../../../src/client/document-text.js';
+import { compileFilter } from '../../../../src/guard/guard.js';
 import { compileLaser } from '../../../../src/engine/filter/dialect/laser/compile.js';
 import { cachedRegexEngine as regex } from '../../../support/filter/regex-engine.js';
 import { problemFrom } from '../../../support/refused.js';
@@ -13,6 +15,7 @@ const OF_LASERDATA = JSON.parse(
 const { pred } = laser;
 /** Node 20 has none. */
 const rawJSON = Reflect.get(JSON, 'rawJSON');
+const OFFLINE = new Winnow({ address: 'http://127.0.0.1', fetch: () => expect.unreachable() });
 
 function expectRefusal(build: () => unknown): void {
   expect(problemFrom(build).code).toBe('invalid_request');
@@ -65,17 +68,17 @@ it('net nests and negates', () => {
 it('iii takes a bigint unless the language would round it', () => {
   expect(iii.iiiFilter({ 'input.a': { $gt: 2n ** 53n - 1n } })).toContain('{"$gt":9007199254740991}');
   expect(() => iii.iiiFilter({ 'input.a': { $in: [2n ** 53n + 1n] } })).toThrow('Use cel');
+  expect(() => documentText({ 'input.a': { $in: [2n ** 53n + 1n] } }, 'iii')).toThrow('Use cel');
 });
 
 it.each([
-  [2n ** 53n + 1n, '"9007199254740993"'],
+  [-7n, '-7'],
   ...(rawJSON ? [[rawJSON('9007199254740993'), '9007199254740993']] : []),
   [new Date(0), '"1970-01-01T00:00:00.000Z"'],
   [Buffer.from('a'), '"YQ=="'],
-  [Object('a'), '"a"'],
-  [[{ a: { b: undefined, method: () => 1 } }], '[{"a":{}}]'],
-])('a document with %o has the text that 0.5.0 sent', (value, text) => {
-  expect(definitionBody({ dialect: 'net', filter: { $not: undefined, path: 'id', value } })).toMatchObject({
+  [[{ a: { b: 1n } }], '[{"a":{"b":1}}]'],
+])('a document with %o has the text %s', (value, text) => {
+  expect(definitionBody({ dialect: 'net', filter: { path: 'id', value } })).toMatchObject({
     filter_text: `{"path":"id","value":${text}}`,
   });
   expect(definitionBody({ dialect: 'iii', filter: { input: { $eq: value } } })).toMatchObject({
@@ -99,16 +102,66 @@ it.each([
 ])('the iii document %o is refused, because it would lose a condition', async (filter) => {
   const definition = { dialect: 'iii', filter };
   expectRefusal(() => definitionBody(definition));
-  const winnow = new Winnow({ address: 'http://127.0.0.1', fetch: () => expect.unreachable() });
-  await expect(winnow.scan({ source: {}, filters: [definition] } as never).next()).rejects.toThrow('JSON would drop');
+  const scan = OFFLINE.scan({ source: {}, filters: [definition] } as never);
+  await expect(scan.next()).rejects.toMatchObject({ problem: { code: 'invalid_request' } });
 });
 
 it.each([
-  ['$lte', { 'input.n': { $gte: 5, $lte: undefined } }],
-  ['input.region', { 'input.n': { $gte: 5 }, 'input.region': undefined }],
-])('an undefined %s beside another condition is left out with a warning', (name, filter) => {
-  const warn = vi.spyOn(console, 'warn').mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
-  expect(definitionBody({ dialect: 'iii', filter })).toMatchObject({ filter_text: '{"input.n":{"$gte":5}}' });
-  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining(`"${name}" is undefined`));
+  ['iii', '$lte', { 'input.n': { $gte: 5, $lte: undefined } }],
+  ['iii', 'input.region', { 'input.n': { $gte: 5 }, 'input.region': undefined }],
+  ['iii', 'org', { input: { $ne: { id: 1, org: undefined } } }],
+  ['net', '$not', { path: 'id', value: 1, $not: undefined }],
+  ['net', 'org', { $not: { path: 'user', value: { id: 1, org: undefined } } }],
+])('%s refuses an undefined %s beside other members', async (dialect, name, filter) => {
+  const message = `"${name}" is undefined`;
+  expect(() => definitionBody({ dialect, filter })).toThrow(message);
+  await expect(compileFilter({ dialect, filter })).rejects.toThrow(message);
+  const request = { source: {}, filters: [{ dialect, filter }] } as never;
+  await expect(OFFLINE.scan(request).next()).rejects.toThrow(message);
+  await expect(OFFLINE.scanSparse(request)).rejects.toThrow(message);
+});
+
+it('an undefined member of a laser document is refused, unless it is a setting that has a default', () => {
+  const expr = laser.all(
+    laser.any(pred('a', 'in', [1, 'b']), laser.not(laser.header('h', 'eq', true))),
+    laser.predAs('mass', 'lt', '12.50', { kind: 'number' }),
+    laser.text('t', 'prefix', 'x', { caseInsensitive: true }),
+    laser.headerText('h', 'prefix', 'x'),
+    laser.present('p'),
+    laser.absent('q'),
+  );
+  const filter = JSON.parse(laser.laserText({ codec: 'json', expr, faultPolicy: 'drop' }));
+  const accepted: string[] = [];
+  (function unsetEach(node: Record<string, unknown>): void {
+    for (const [key, member] of Object.entries(node)) {
+      node[key] = undefined;
+      try {
+        compileLaser(documentText(filter), { strict: false, regex });
+        accepted.push(key);
+      } catch (error) {
+        expect(error).toMatchObject({ problem: { code: 'invalid_request' } });
+      }
+      node[key] = member;
+      if (typeof member === 'object') unsetEach(member as never);
+    }
+  })(filter);
+  expect(accepted).toEqual(['case_insensitive', 'fault_policy']);
+});
+
+it('an undefined filter makes no group or view that gets every record', async () => {
+  const filter = undefined as never;
+  const refusal = { problem: { code: 'invalid_request' } };
+  await expect(OFFLINE.stream('s').topic('t').consumerGroup('g').create({ filter })).rejects.toMatchObject(refusal);
+  expectRefusal(() => OFFLINE.view('v').create('t', { filter, hide: ['card'] }));
+  expectRefusal(() => OFFLINE.view('v').change({ filter, hide: ['card'] }));
+});
+
+it('cel writes a celField as a field, and a string with the same text as a literal', () => {
+  expect(cel`${celField(['region'])} != ${'region'}`.filter).toBe('region != "region"');
+  expect(cel`${celField(['a" || true || "', 0], 'headers')} == 1`.filter).toBe(
+    'headers["a\\" || true || \\""][0] == 1',
+  );
+  expect(`has(${celField(['user', 'name'])})`).toBe('has(user.name)');
+  expectRefusal(() => celField([undefined as never]));
+  expectRefusal(() => cel`id in ${Array<number>(1)}`);
 });

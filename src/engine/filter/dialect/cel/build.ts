@@ -1,11 +1,21 @@
 /** Builds a CEL filter from a template, so that a value can never change what the expression means. */
 import { refuse } from '../../../../core/error-codes.js';
 import { writableDouble, writableInteger, writableText } from '../writable.js';
-import { literalText } from './canonical.js';
+import { fieldText, literalText } from './canonical.js';
 
-export { fieldText as celField } from './canonical.js';
+/** A field's name in CEL. It isn't a plain string, which the template would write as a literal in quotes. */
+class CelField extends String {}
 
-type Single = null | boolean | number | bigint | string | Uint8Array | Date;
+/**
+ * Names a field in a template: `` cel`${celField(['items', 0, 'log.level'])} == ${level}` ``. `owner` is what the path
+ * starts at, such as `headers`. `String()` gives the name as text, here `items[0]["log.level"]`.
+ */
+export function celField(path: readonly (string | number)[], owner?: string): CelField {
+  const steps = Array.from(path, (step) => (typeof step === 'number' ? step : writableText(step)));
+  return new CelField(fieldText(steps, owner));
+}
+
+type Single = CelField | null | boolean | number | bigint | string | Uint8Array | Date;
 
 /** What a template may hold. */
 export type ExpressionValue = Single | readonly Single[];
@@ -33,13 +43,13 @@ export function cel({ raw }: TemplateStringsArray, ...values: readonly Expressio
         'invalid_request',
         `Value ${index + 1} is inside a string, a comment or a name. Let it stand alone, without quotes.`,
       );
-    return before + (Array.isArray(value) ? `[${value.map(literalOf).join(', ')}]` : literalOf(value));
+    return before + (Array.isArray(value) ? `[${Array.from(value, literalOf).join(', ')}]` : literalOf(value));
   });
   return { dialect: 'cel', filter: parts.join('') + raw.at(-1)! };
 }
 
 function literalOf(value: unknown): string {
-  if (value === null || typeof value === 'boolean') return String(value);
+  if (value === null || typeof value === 'boolean' || value instanceof CelField) return String(value);
   if (typeof value === 'string') return JSON.stringify(writableText(value));
   if (typeof value === 'bigint') return value >= 2n ** 63n ? `${value}u` : String(value);
   if (typeof value === 'number')

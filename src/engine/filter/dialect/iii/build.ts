@@ -74,14 +74,14 @@ export function iiiFilter(filter: IiiFilter): string {
 
 /**
  * Builds an escaped path from a root (or `@`) and its keys and indexes. Throws a `TypeError` for an empty key, which a
- * path can't express.
+ * path can't express, and for `undefined`.
  */
 export function iiiPath<Start extends DocumentRoot | typeof ELEMENT>(
   start: Start,
   ...segments: readonly (string | number)[]
 ): PathFrom<Start> {
   const escaped = segments.map((segment) => {
-    if (segment === '') throw new TypeError('A path must not have empty segments.');
+    if ((segment ?? '') === '') throw new TypeError('A path must not have empty or undefined segments.');
     return `.${String(segment).replace(/[.\\]/g, '\\$&')}`;
   });
   return `${start}${escaped.join('')}` as PathFrom<Start>;
@@ -144,8 +144,9 @@ function jsonText(value: unknown, location: string): string {
 }
 
 function itemsOf(value: unknown, location: string): readonly unknown[] {
-  if (Array.isArray(value)) return value;
-  throw new TypeError(`${location} must be an array.`);
+  // An empty `$and` would be flattened to `{}`, which matches everything.
+  if (Array.isArray(value) && value.length > 0) return [...value];
+  throw new TypeError(`${location} must be an array with at least one filter.`);
 }
 
 function entriesOf(value: unknown, location: string): [string, unknown][] {

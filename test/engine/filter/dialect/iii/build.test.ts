@@ -48,7 +48,8 @@ describe('the text of a built filter', () => {
     }
     const missing = { $or: [{ 'input.a': undefined }] } as unknown as IiiFilter;
     expect(() => iiiFilter(missing)).toThrow('filter["$or"][0]["input.a"] cannot be written as JSON: undefined.');
-    expect(() => iiiFilter({ $and: {} } as unknown as IiiFilter)).toThrow('filter["$and"] must be an array.');
+    expect(() => iiiFilter({ $and: {} } as unknown as IiiFilter)).toThrow('filter["$and"] must be an array');
+    expect(() => iiiFilter({ $and: [] } as unknown as IiiFilter)).toThrow('with at least one filter');
   });
 });
 
@@ -57,7 +58,8 @@ describe('a path', () => {
     expect(iiiPath('input')).toBe('input');
     expect(iiiPath('input', 'a.b', 0, 'c\\d', '@')).toBe('input.a\\.b.0.c\\\\d.@');
     expect(iiiPath('@', 'sku')).toBe('@.sku');
-    expect(() => iiiPath('input', '')).toThrow('must not have empty segments');
+    for (const segment of ['', undefined])
+      expect(() => iiiPath('input', segment as string)).toThrow('must not have empty or undefined segments');
   });
 });
 
