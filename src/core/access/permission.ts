@@ -77,6 +77,13 @@ export function isRuledOut(permissions: readonly Permission[], action: Action, r
   return permissions.some((one) => one.isDenied && one.action === action && covers(one, resource));
 }
 
+/** Returns the topics that the permissions forbid to read, by itself and through any group. */
+export function deniedTopics(permissions: readonly Permission[]): GrantPattern[] {
+  return permissions.flatMap((one) =>
+    one.isDenied && one.action === 'source:read' && one.group === null ? one.topics : [],
+  );
+}
+
 function covers({ topics, group }: Permission, resource: Resource): boolean {
   if (resource === undefined) return matchesAll(topics.head) && matchesAll(topics.tail) && group === null;
   return isGranted([topics], resource.stream, resource.topic) && (group === null || group === resource.group);

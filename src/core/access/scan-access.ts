@@ -7,6 +7,7 @@
  *   needs `filter:read`, which is checked once the catalog has returned its owner.
  * - A group needs `source:read` on that group.
  * - A stored segment named by its path always needs a grant on the store. A role has only the files of its topics.
+ *   The worker that opens a file checks the denials against its real path (`engine/source/files/links.ts`).
  * - A whole partition is located from the source, not from a path that the caller chooses. So for a group,
  *   `source:read` is enough to read it from a store or a broker.
  * - The listener's broker always needs a `broker:` grant. Its ACLs decide who reads there, and keys get `source:read`
@@ -26,7 +27,7 @@ import {
 import { type Caller, mayDo, type PermissionCheck, refuseDenied } from './caller.js';
 import { type Grant, hasRoles, partsOf } from './grant.js';
 import { type GrantPattern, isGranted, isHeadGranted, matchesAll, matchesParts } from './grant-pattern.js';
-import { isPermitted, isRuledOut, type Resource } from './permission.js';
+import { deniedTopics, isPermitted, isRuledOut, type Resource } from './permission.js';
 
 /** The group name used to check filters that have no group. No real group has an empty name. */
 const NO_GROUP = '';
@@ -266,8 +267,7 @@ function isFileOfRole({ streams }: Grant, { grant: { permissions } }: Caller, pa
   }
   // This file may be of any topic.
   return (
-    streams.some(({ head, tail }) => matchesAll(head) && matchesAll(tail)) &&
-    !permissions.some(({ action, isDenied, group }) => isDenied && action === 'source:read' && group === null)
+    streams.some(({ head, tail }) => matchesAll(head) && matchesAll(tail)) && deniedTopics(permissions).length === 0
   );
 }
 

@@ -6,7 +6,8 @@ import type { ColumnDeps } from '../../engine/scan/columns/worker-columns.js';
 import { readBlockFile } from './block-file.js';
 import type { BlockLocation } from './block-store.js';
 import { MemoryReader } from './memory-blocks.js';
-import { isForbidden, namedFileOf, type StoreRoots } from './origin.js';
+import type { StoreRoots } from '../../engine/source/files/file-topics.js';
+import { isForbidden, namedFileOf } from './origin.js';
 
 /** The settings that a worker gets when it starts. */
 export interface ColumnSetup {

@@ -11,6 +11,7 @@ import { DEFAULT_SHARD } from '../admission/shard.js';
 import type { Audit } from '../audit/audit.js';
 import { type Caller, mayDo, maySeeView, permit, type PermissionCheck } from '../../core/access/caller.js';
 import { storesBehindLinks } from '../../core/access/grant.js';
+import { deniedTopics } from '../../core/access/permission.js';
 import { grantOnRegistry } from '../../core/access/registry-access.js';
 import { isRestricted } from '../../core/access/scan-access.js';
 import { domainDigest } from '../../core/digest.js';
@@ -171,7 +172,7 @@ export class RequestTrace implements OpenRequest {
     this.callerNow = now;
     this.audit.isCalledBy(caller);
     this.rights = {
-      stores: storesBehindLinks(caller.grant),
+      stores: { paths: storesBehindLinks(caller.grant), deniedTopics: deniedTopics(caller.grant.permissions) },
       consumes: (group) => mayDo(caller, 'offset:store', group),
       isRestricted: (place) => isRestricted({ ...this, caller: now() ?? caller }, place),
       readsFilterOf: (group) => mayDo(now() ?? caller, 'filter:read', group),

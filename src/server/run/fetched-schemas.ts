@@ -7,6 +7,7 @@
  * Invariant: no worker waits for the registry. If the registry is down, the request fails; an outage never decides
  * whether a record matches.
  */
+import type { SchemaList } from '../../api/schema-list.js';
 import type { Clock } from '../../core/clock.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { SCHEMAS_BYTES_MAX, SCHEMAS_PER_SCAN_MAX } from '../../core/limits/limits.js';
@@ -26,8 +27,11 @@ export interface WaitLimits {
   readonly signals: readonly AbortSignal[];
 }
 
-/** The schemas that a caller may name. */
-export type OwnSchemas = NonNullable<SchemaAnswers['limit']> & { readonly owns: SubjectTest };
+/** The schemas that a caller may name. `folder` is the whole schema folder, and `folderIds` the caller's part of it. */
+export type OwnSchemas = NonNullable<SchemaAnswers['limit']> & {
+  readonly owns: SubjectTest;
+  readonly folder: SchemaList;
+};
 
 const TOO_SLOW = {
   code: 'unavailable',

@@ -46,7 +46,8 @@ export async function checkNamedSchemas(
   for (const id of ids) {
     if (own.folderIds.includes(id)) continue;
     if (!rights.mayUseRegistry(registry)) refuse('forbidden', CLOSED_REGISTRY, { given: id });
-    if (await (registry.fetched?.isOwn(id, own.owns, patience) ?? own.owns([]))) continue;
+    const isInFolder = own.folder.schemas.some((schema) => schema.id === id);
+    if (!isInFolder && (await (registry.fetched?.isOwn(id, own.owns, patience) ?? own.owns([])))) continue;
     refuse(
       'forbidden',
       `Your API key or token may name only the schemas of its own topics, and ${id} is none of them. Leave the id ` +

@@ -1,16 +1,19 @@
 /**
- * Decides whether a caller may follow a symlink that stays inside a store (docs/operating/access-control.md "Grants").
+ * Decides whether a caller may read the place that a path in a store really leads to (docs/operating/access-control.md
+ * "Grants").
  *
  * The caller's grants were checked against the requested path. If that resolves to another path, they must cover it
- * too.
+ * too. Whatever the path, the file must not belong to a topic that the caller is denied.
  */
 import { relative, sep } from 'node:path';
 import { storeGrantFor } from '../../../core/access/advice.js';
+import { refuseDenied } from '../../../core/access/caller.js';
 import { type GrantPattern, isGranted } from '../../../core/access/grant-pattern.js';
 import { refuse } from '../../../core/error-codes.js';
+import { findTopicsOfFile, type StoreRoots } from './file-topics.js';
 
-/** A caller's `store:` grants. Undefined if nothing limits it. */
-export type StoreGrants = readonly GrantPattern[] | undefined;
+/** A caller's `store:` grants, and the topics that it is denied. Undefined if nothing limits the caller. */
+export type StoreGrants = Readonly<Record<'paths' | 'deniedTopics', readonly GrantPattern[]>> | undefined;
 
 /**
  * Kubernetes keeps the files of a volume in a folder such as `..2026_01_31_08_00_00.1`, and links to them through `..data`.
@@ -34,7 +37,7 @@ export function checkLink(
   if (
     grants === undefined ||
     resolvedPath === requestedPath.replace(VOLUME_FOLDERS, '') ||
-    isGranted(grants, store, resolvedPath)
+    isGranted(grants.paths, store, resolvedPath)
   )
     return;
   refuse(
@@ -43,4 +46,11 @@ export function checkLink(
       `the link's target, and ${storeGrantFor(store, '')}* covers all.`,
     { field },
   );
+}
+
+/** Throws `forbidden` if the file at the absolute `path` may belong to a denied topic. The refusal names no topic. */
+export function checkDenials(grants: StoreGrants, path: string, stores: StoreRoots): void {
+  if (grants === undefined || grants.deniedTopics.length === 0) return;
+  if (findTopicsOfFile(path, stores).some(({ stream, topic }) => isGranted(grants.deniedTopics, stream, topic)))
+    refuseDenied('source:read');
 }

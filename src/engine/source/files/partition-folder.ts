@@ -22,7 +22,8 @@ import type { StoreLayout, StoreRoot } from '../../../core/store-root.js';
 import { FileFolder } from './file-folder.js';
 import type { FrameCursor } from '../frame-cursor.js';
 import { isInGap, withGaps } from './iggy-gaps.js';
-import { checkLink, nameInStore, type StoreGrants } from './links.js';
+import type { StoreRoots } from './file-topics.js';
+import { checkDenials, checkLink, nameInStore, type StoreGrants } from './links.js';
 import { listLog } from './kafka/list-log.js';
 import type {
   FoundTopic,
@@ -44,6 +45,8 @@ import { attempt, fileSeen, folderUnder, isNotFound } from './stored-file.js';
 export interface OpenStore extends StoreRoot {
   readonly name: string;
   readonly grants?: StoreGrants;
+  /** All stores, since several may contain a folder. */
+  readonly all: StoreRoots;
 }
 
 /** The input of a listing: the wanted records, the progress of earlier calls, and when to stop. */
@@ -274,7 +277,7 @@ function checkTopicLinkTarget(
     checkLinkTarget(store, layout, { ...topic, partition }, join(real, basename(pathOf(partition))), field);
 }
 
-/** Throws `forbidden` if links have led from a partition to a folder `real` that the caller may not read. */
+/** Throws `forbidden` if the caller may not read the folder `real`, to which a partition's name has led. */
 function checkLinkTarget(
   store: OpenStore,
   layout: StoreLayout,
@@ -283,6 +286,7 @@ function checkLinkTarget(
   field: string,
 ): void {
   const { name, stream = name, grants } = store;
+  checkDenials(grants, join(real, fileNameOf(0)), store.all);
   if (grants === undefined || real === join(store.folder, folderOf(store, layout, wanted))) return;
   // In every layout, grants call a partition `STREAM/TOPIC/PARTITION/`.
   let reached = `${nameInStore(store.folder, real)}/`;
@@ -291,7 +295,7 @@ function checkLinkTarget(
   const topic = `${wanted.stream}/${wanted.topic}/`;
   const asked = `${topic}${wanted.partition}/`;
   // A caller that got here without a grant on the partition reads through a group, which covers the whole topic.
-  if (reached.startsWith(topic) && !isGranted(grants, name, asked)) return;
+  if (reached.startsWith(topic) && !isGranted(grants.paths, name, asked)) return;
   checkLink(grants, name, asked, reached, field);
 }
 

@@ -7,7 +7,7 @@ import { isAbsolute, join } from 'node:path';
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import { STORE_PATH_BYTES_MAX } from '../../../core/limits/limits.js';
 import type { StoreRoot } from '../../../core/store-root.js';
-import { checkLink, nameInStore, type StoreGrants } from './links.js';
+import { checkDenials, checkLink, nameInStore, type StoreGrants } from './links.js';
 import type { FoundTopic, PartitionListing, PartitionName, TopicName } from './listed-partition.js';
 import {
   listPartitionFolder,
@@ -88,7 +88,10 @@ export class Stores {
   open(store: string, path: string, field: string, before?: OpenedBefore, grants?: StoreGrants): SegmentSource {
     const root = this.#rootOf(store, `${field}/store`);
     checkStorePath(path, `${field}/path`);
+    // This comes first, so that the reply doesn't show which files a denied topic has.
+    if (grants?.deniedTopics.length) checkDenials(grants, join(realRootOf(root.folder, field), path), this.#roots);
     const source = openUnder(root.folder, path, `${field}/path`, (realRoot, real) => {
+      checkDenials(grants, real, this.#roots);
       if (real !== join(realRoot, path)) checkLink(grants, store, path, nameInStore(realRoot, real), `${field}/path`);
     });
     if (before === undefined) return source;
@@ -104,7 +107,7 @@ export class Stores {
 
   #opened(name: string, field: string): OpenStore {
     const root = this.#rootOf(name, field);
-    return { ...root, name, folder: realRootOf(root.folder, field) };
+    return { ...root, name, folder: realRootOf(root.folder, field), all: this.#roots };
   }
 
   #rootOf(store: string, field: string): StoreRoot {

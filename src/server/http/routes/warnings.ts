@@ -33,10 +33,13 @@ export async function runValidation(call: ViewCall, filter: Filter, source: Sour
   const request = { ...filter, ...(stream !== '' && { stream }) };
   if (topic === undefined) return runner().validate(request, trace, trace.disconnected);
   const { caller } = trace;
-  const grant = caller && grantOnRegistry(caller.grant, runner().registries.choose(request, trace.rights));
+  const registry = runner().registries.choose(request, trace.rights);
+  const grant = caller && grantOnRegistry(caller.grant, registry);
   const mayRead =
     caller === undefined ||
-    (grant !== undefined && mayReadTopic({ ...caller, grant }, { stream, topic, group }, runner().logs));
+    (grant !== undefined &&
+      mayReadTopic({ ...caller, grant }, { stream, topic, group }, runner().logs) &&
+      (await trace.rights!.ownSchemas(registry))?.owns([`${topic}-value`]) !== false);
   const base = await baseForWarnings(call, { stream, topic });
   return runner().validate({ ...request, topic }, trace, trace.disconnected, mayRead, base);
 }

@@ -16,6 +16,12 @@ const KEYS = {
   role: 'searcher:kafka/shared searcher:kafka/other*',
   'any-stream': 'scan stream:*/* broker:kafka/shared',
   topic: 'scan stream:kafka/orders broker:kafka/orders',
+  cluster: 'searcher:kafka/*',
+  'of-store': 'searcher:data/orders',
+  'with-files': 'scan stream:data/orders store:data/*',
+  'with-export': 'owner:kafka/orders filter:read:*/*/*',
+  'other-stream': 'searcher:kafka/orders owner:shop/*',
+  denied: 'searcher:*/* deny:source:read:kafka/orders-hr/*',
 };
 type Key = keyof typeof KEYS;
 const WINNOW_AUTH_KEYS = Object.entries(KEYS)
@@ -23,6 +29,7 @@ const WINNOW_AUTH_KEYS = Object.entries(KEYS)
   .join(',');
 
 const [OWN, FOREIGN, OF_NO_TOPIC, OWN_FILE, OTHER_FILE, UNKNOWN] = [101, 102, 103, 104, 105, 106];
+const [FOREIGN_RECORD, FOREIGN_FILE] = [107, 108];
 const FOREIGN_GUID = '00000000-0000-4000-8000-000000000012';
 
 const schemaOf = (id: number): string =>
@@ -37,6 +44,8 @@ beforeAll(async () => {
   registry.add(OWN, schemaOf(OWN), [], undefined, { subject: 'orders-value' });
   registry.add(FOREIGN, schemaOf(FOREIGN), [], undefined, { subject: 'orders-hr-value', guid: FOREIGN_GUID });
   registry.add(OF_NO_TOPIC, schemaOf(OF_NO_TOPIC), [], undefined, { subject: 'com.example.R' });
+  registry.add(FOREIGN_RECORD, schemaOf(FOREIGN_RECORD), [], undefined, { subject: 'orders-hr-com.example.R' });
+  writeFileSync(join(folder, `${FOREIGN_FILE}.orders-hr.avsc`), schemaOf(FOREIGN_FILE));
   writeFileSync(join(folder, `${OWN_FILE}.orders.avsc`), schemaOf(OWN_FILE));
   writeFileSync(join(folder, `${OTHER_FILE}.avsc`), schemaOf(OTHER_FILE));
 });
@@ -178,14 +187,37 @@ describe('with only a folder', () => {
   });
 });
 
-describe('without private bases', () => {
-  const stage = new Stage({ env: () => ({ WINNOW_AUTH_KEYS, WINNOW_SCHEMAS_REGISTRY_URL: registry.url }) });
+describe('without views', () => {
+  const settings = { WINNOW_AUTH_KEYS, WINNOW_SCHEMAS_FOLDER: folder };
+  const stage = new Stage({ env: () => ({ ...settings, WINNOW_SCHEMAS_REGISTRY_URL: registry.url }) });
+  beforeAll(() => stage.broker.add('orders', { partitions: 1 }));
+  const shows = async (key: Key, id: number): Promise<boolean> => {
+    const replies = [];
+    for (const [route, body] of requestsFor('orders', id)) replies.push(await reply(stage, key, route, body));
+    return replies.join().includes(`marker_${id}`);
+  };
+  const shown = (key: Key, ids: number[]) => Promise.all(ids.map((id) => shows(key, id)));
+  const FOREIGN_IDS = [FOREIGN, FOREIGN_RECORD, FOREIGN_FILE];
 
-  it("a key for a topic names any schema, but a key for a view doesn't", async () => {
-    stage.broker.add('orders', { partitions: 1 });
-    await new Winnow({ address: stage.service.address, token: 'owner' }).view('shared').create('orders', cel`true`);
-    const validate = (key: Key) => reply(stage, key, 'filters/validate', requestsFor('orders', FOREIGN)[0]![1]);
-    expect(await validate('topic')).toContain(`marker_${FOREIGN}`);
-    expect(await validate('view')).toContain('"forbidden"');
+  it('a key for the whole cluster names any schema', async () => {
+    expect(await shown('cluster', FOREIGN_IDS)).toEqual([true, true, true]);
+  });
+
+  it.each(['topic', 'of-store', 'with-files', 'with-export', 'other-stream', 'denied'] as const)(
+    "the key %s gets its own and shared schemas, and another topic's on no route",
+    async (key) => {
+      expect(await shown(key, [OWN, OF_NO_TOPIC, OWN_FILE, OTHER_FILE])).toEqual([true, true, true, true]);
+      expect(await shown(key, FOREIGN_IDS)).toEqual([false, false, false]);
+      expect(JSON.parse(await reply(stage, key, 'schemas')).schemas).toMatchObject([
+        { id: OWN_FILE },
+        { id: OTHER_FILE },
+      ]);
+    },
+  );
+
+  it("a denied topic's schema isn't shown under the name of another stream", async () => {
+    const validate = { dialect: 'cel', filter_text: 'marker == 1', stream: 'elsewhere', topic: 'orders-hr' };
+    expect(await reply(stage, 'owner', 'filters/validate', validate)).toContain(`marker_${FOREIGN}`);
+    expect(await reply(stage, 'denied', 'filters/validate', validate)).not.toContain(`marker_${FOREIGN}`);
   });
 });

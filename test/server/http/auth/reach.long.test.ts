@@ -19,7 +19,33 @@ const KEYS = {
   grantedMover: 'offset:store:shop/*/g store:other/shop/*',
   volumeReader: 'scan stream:shop/* store:volume/..data/shop/*',
   kafkaReader: 'scan stream:kafka/* store:kafka/kafka/shop*',
+  denied: `scan index stream:*/* store:*/* filter:read:*/*/* ${['hr/pay', 'mixed/pay', 'inner/loans', '1/2'].map((topic) => `deny:source:read:${topic}/*`).join(' ')}`,
 };
+
+/** Folders in the store `mixed`. The store `inner` is its folder `broker-1`. */
+const DENIED_FOLDERS = [
+  'pay-0',
+  'pay-12.5b0e7c1a-delete',
+  'pay-0/old',
+  'broker-1/pay-0',
+  'broker-1/loans-0',
+  'hr/pay/3',
+  'archive/hr/pay/3',
+  'streams/1/topics/2/partitions/0',
+  'pay',
+  'pay/2026/01',
+  'hr/pay/2026/01',
+];
+const OPEN_FOLDERS = [
+  'payments-0',
+  'pay-slips-0',
+  'loans-0',
+  'hr/pay-2026/0',
+  'shop/pay/0',
+  'streams/2/topics/1/partitions/2',
+  '1/3/2',
+  'logs',
+];
 
 const root = mkdtempSync(join(tmpdir(), 'winnow-reach-'));
 let made: Awaited<ReturnType<typeof newCatalog>>;
@@ -89,16 +115,21 @@ beforeAll(async () => {
   link('kafka/shop-alias-0', 'shop-0');
   link('data/shop/broken', 'nowhere');
   link('data/shop/outside', '../../other/shop/named');
+  for (const folder of [...DENIED_FOLDERS, ...OPEN_FOLDERS]) writeLog(`mixed/${folder}`, '{"n":7}');
   made = await newCatalog();
   const keys = Object.entries(KEYS).map(
     ([name, grants]) => `${name} sha256:${createHash('sha256').update(name).digest('hex')} ${grants}`,
   );
-  const stores = ['data', 'other', 'volume', 'kafka'].map((name) => [
+  const stores = ['data', 'other', 'volume', 'kafka', 'mixed'].map((name) => [
     `WINNOW_STORES_${name.toUpperCase()}`,
     join(root, name),
   ]);
   service = await serviceWith(
-    { ...Object.fromEntries(stores), WINNOW_AUTH_KEYS: keys.join(',') },
+    {
+      ...Object.fromEntries(stores),
+      WINNOW_STORES_INNER: join(root, 'mixed/broker-1'),
+      WINNOW_AUTH_KEYS: keys.join(','),
+    },
     { catalog: made.catalog },
   );
   for (const topic of ['orders', 'marked', 'named', 'topic', 'partition', 'alias', 'moved']) {
@@ -165,9 +196,37 @@ it('a key with only offset:store names no log but that of its group, or a grante
   ]).toEqual([200, 200, 200]);
 });
 
-describe('a link in a store', () => {
-  const file = (store: string, path: string) => ({ segments: [{ store, path }] });
+const file = (store: string, path: string) => ({ segments: [{ store, path }] });
 
+describe('a denied topic', () => {
+  it.each([
+    ...DENIED_FOLDERS.map((folder) => ['orders', file('mixed', `${folder}/${FILE}`)] as const),
+    ['orders', file('inner', `pay-0/${FILE}`)],
+    ['orders', file('data', 'shop/file.log')],
+    ['orders', file('data', `shop/topic/0/${FILE}`)],
+    ['topic', { store: 'data' }],
+    ['partition', { store: 'data' }],
+  ])('is read by no path or link, on no route: %s %j', async (topic, place) => {
+    for (const { method, path, body } of readsOf(topic, place)) {
+      // The key without a denial goes first, so that whatever it leaves in a cache is there.
+      expect((await as('operator', method, path, body)).status, path).toBe(200);
+      expect((await as('denied', method, path, body)).text, path).toContain('is denied source:read');
+    }
+  });
+
+  it("doesn't show which of its files exist", async () => {
+    expect((await as('denied', 'POST', '/v1/scan', scanOf('orders', file('mixed', 'pay-99/none.log')))).status).toBe(
+      403,
+    );
+  });
+
+  it.each(OPEN_FOLDERS)('leaves the folder %s open', async (folder) => {
+    const { text } = await as('denied', 'POST', '/v1/scan', scanOf('orders', file('mixed', `${folder}/${FILE}`)));
+    expect(JSON.parse(text).records).toHaveLength(1);
+  });
+});
+
+describe('a link in a store', () => {
   it.each([
     ['orders', file('data', 'shop/file.log')],
     ['orders', file('data', `shop/topic/0/${FILE}`)],
