@@ -8,6 +8,7 @@ import { copyBytes } from '../../core/copy-bytes.js';
 import { refuse } from '../../core/error-codes.js';
 import { FRAME_BYTES_MAX } from '../../core/limits/limits.js';
 import { locateSegments } from '../../engine/scan/plan/query.js';
+import { isWholeObject } from '../../engine/segment/ndjson/recognise.js';
 import type { SchemaInput } from '../../api/scan-request.js';
 import { SharedBuffer } from './buffer-pool.js';
 import type { ByteChunks } from './bytes.js';
@@ -105,7 +106,7 @@ export function chunkOf(records: readonly PartedLine[], firstOffset: number): Li
   return new LineChunk(Buffer.concat(pieces), firstOffset, lines, starts);
 }
 
-/** An unfinished line waits for its end. It counts if a sealed stream ends, but not if the stream fails. */
+/** An unfinished line waits for its end. When the stream ends, it counts if the stream is sealed or it is a whole object. */
 export async function* lineChunks(
   source: ByteChunks,
   baseOffset: number,
@@ -170,7 +171,8 @@ export async function* lineChunks(
     open.push(Buffer.from(bytes.subarray(end)));
     openBytes += bytes.length - end;
   }
-  if (isSealed) yield* chunksOf(open);
+  const last = Buffer.concat(open);
+  if (isSealed || isWholeObject(last.subarray(hasMark(last, 0) ? MARK_BYTES : 0))) yield* chunksOf([last]);
 }
 
 /** `head` is the start of the record, if that may be a document with records inside. */

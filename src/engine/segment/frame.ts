@@ -115,7 +115,7 @@ export interface ReaderOptions {
   readonly partitionId: number;
   /** `ndjson`: offset of the first non-blank line, 0…2^53−1. */
   readonly baseOffset: number;
-  /** `ndjson`: a last line without a newline is a record only in a sealed segment. */
+  /** `ndjson`: in a sealed segment, any last line without a newline is a record. */
   readonly sealed: boolean;
   /**
    * `ndjson`: reads lines as `winnow grep` shows them. Blank lines take an offset too, a byte order mark is dropped

@@ -86,7 +86,8 @@ describe('golden segments', () => {
       '{"open":true}',
     ]);
     expect(drained.offsets).toEqual([7, 8, 9, 10, 11]);
-    expect(drain('ndjson', golden('ndjson'), { sealed: false }).ending).toBe('torn 13');
+    expect(drain('ndjson', golden('ndjson'), { sealed: false }).offsets).toHaveLength(5);
+    expect(drain('ndjson', golden('ndjson').subarray(0, -1), { sealed: false }).ending).toBe('torn 12');
   });
 });
 

@@ -3,8 +3,8 @@
  *
  * A frame is a line without its `\n` or `\r\n`. Its offset is the base offset plus the number of non-blank lines before
  * it. It has no headers, and its timestamp is 0. A line with only JSON white space is blank. A last line without a
- * newline is a record in a sealed segment, and torn (not yet visible) in an unsealed one. A line longer than
- * FRAME_BYTES_MAX is corrupt.
+ * newline is a record in a sealed segment. In an unsealed one it is torn (not yet visible), unless it is a whole JSON
+ * object. A line longer than FRAME_BYTES_MAX is corrupt.
  *
  * With the WebAssembly kernel, `workers/kernel/lines.ts` finds most lines. This reader gets those that it stops at.
  */
@@ -23,6 +23,7 @@ import {
   type FrameStatus,
   type ReaderOptions,
 } from '../frame.js';
+import { isWholeObject } from './recognise.js';
 
 // PERF: takes 80 ns for a line of 600 bytes. The typed array's own indexOf takes 800.
 const findByte = Buffer.prototype.indexOf;
@@ -111,7 +112,8 @@ class NdjsonReader implements FrameReader {
     }
     if (lineBytes === 0) return FRAME_END;
     if (lineBytes > FRAME_BYTES_MAX) return corrupt(frame, 'length');
-    if (!this.#sealed) return FRAME_TORN;
+    // A command that numbers the lines reads such a line itself, because it goes on at the byte after the last line.
+    if (!this.#sealed && (this.numbersLines || !isWholeObject(bytes.subarray(lineStart, end)))) return FRAME_TORN;
     return textStart === end ? FRAME_END : this.#take(bytes, lineStart, end, false, frame);
   }
 

@@ -1,6 +1,4 @@
-/**
- * Detects from a segment's first bytes whether it contains lines of text.
- */
+/** Detects whether a segment contains lines of text, and whether a line without a newline is complete. */
 import type { SegmentHead } from '../head.js';
 
 /** JSON text has no control characters but white space. */
@@ -11,4 +9,25 @@ export function isText({ bytes }: SegmentHead): boolean {
     if (byte < 0x20 && byte !== 0x0a && byte !== 0x0d && byte !== 0x09) return false;
   }
   return bytes.length > 0;
+}
+
+const [QUOTE, BACKSLASH, OPEN_BRACE, CLOSE_BRACE] = Buffer.from('"\\{}');
+const SPACE = 0x20;
+
+/**
+ * True if the line is one JSON object with its closing brace, so that a writer can only add the newline. Other values
+ * may be the start of a longer line, as `12` is of `123`, and `[1]` of `[1] started`. It doesn't validate the object.
+ */
+export function isWholeObject(line: Uint8Array): boolean {
+  const start = line.findIndex((byte) => byte > SPACE);
+  const second = line.find((byte, at) => at > start && byte > SPACE);
+  if (line[start] !== OPEN_BRACE || (second !== QUOTE && second !== CLOSE_BRACE)) return false;
+  for (let at = start, depth = 0, isInString = false; at < line.length; at++) {
+    const byte = line[at];
+    if (byte === QUOTE) isInString = !isInString;
+    else if (isInString) at += Number(byte === BACKSLASH);
+    else if (byte === OPEN_BRACE) depth += 1;
+    else if (byte === CLOSE_BRACE && --depth === 0) return line.subarray(at + 1).every((rest) => rest <= SPACE);
+  }
+  return false;
 }
