@@ -10,7 +10,7 @@ export type SearchFieldCounts = NonNullable<SearchProgress['field_counts']>[numb
 
 type Topics = NonNullable<SearchProgress['topics']>;
 
-/** Caps the distinct counts, which a live search could grow for ever. `winnow grep` has the same limit. */
+/** Caps the distinct counts, which a live search could grow for ever. */
 const COUNTS_MAX = 100_000;
 
 /** Far more values than a top list shows, so that dropping the rest barely affects the counts that are shown. */

@@ -1,15 +1,25 @@
 /** The counts of `--count-by` and `--every`, as they are printed. */
+import { getHeapStatistics } from 'node:v8';
 import { stringOf } from '../../../core/json/text-at.js';
 import { COMMAND_TALLY, type TallyBounds } from '../../../engine/scan/count/limits.js';
-import type { Row } from '../../../engine/scan/count/row-text.js';
+import { copyText, type Row } from '../../../engine/scan/count/row-text.js';
 import { byTimeAndCount, RowTally } from '../../../engine/scan/count/tally.js';
 import { shown } from '../../terminal-text.js';
 
 const ESCAPES: Readonly<Record<string, string>> = { '\t': '\\t', '\n': '\\n', '\r': '\\r', '\\': '\\\\' };
 const MISSING = '(missing)';
 
+/** The heap that COMMAND_TALLY needs when it is full and sorted. It is Node's default with 16 GiB of memory or more. */
+const FULL_HEAP_BYTES = 4 * 2 ** 30;
+
+/** With a smaller heap, the counts become approximate before the command runs out of memory. */
+function boundsForHeap(): TallyBounds {
+  const share = Math.min(getHeapStatistics().heap_size_limit / FULL_HEAP_BYTES, 1);
+  return { values: COMMAND_TALLY.values * share, characters: COMMAND_TALLY.characters * share };
+}
+
 export class Tally extends RowTally {
-  constructor(hasIntervals: boolean = false, bounds: TallyBounds = COMMAND_TALLY) {
+  constructor(hasIntervals: boolean = false, bounds: TallyBounds = boundsForHeap()) {
     super(hasIntervals, bounds);
   }
 
@@ -17,18 +27,15 @@ export class Tally extends RowTally {
   rows(): { count: number; row: Row; label: string }[] {
     const tallied = this.tallied();
     const hasFractions = tallied.some(({ startMs = 0 }) => startMs % 1000 !== 0);
-    const rows = tallied.map(({ startMs, values }) =>
-      this.hasIntervals ? [timeJson(startMs, hasFractions), ...values] : values,
-    );
-    const columns = rows[0]?.map((_, at) => new Set(rows.map((row) => row[at]))) ?? [];
-    return rows
-      .map((row, index) => ({
-        row,
-        label: row.map((json, at) => labelOf(json, columns[at]!)).join('\t'),
-        of: tallied[index]!,
-      }))
-      .toSorted((a, b) => byTimeAndCount(a.of, b.of) || (a.label < b.label ? -1 : 1))
-      .map(({ of, row, label }) => ({ count: of.count, row, label }));
+    const rows = tallied.map(({ count, startMs, values }) => {
+      const row = this.hasIntervals ? [timeJson(startMs, hasFractions), ...values] : values;
+      return { count, startMs, row, label: '' };
+    });
+    tallied.length = 0;
+    const columns = rows[0]?.row.map((_, at) => new Set(rows.map(({ row }) => row[at]))) ?? [];
+    // PERF: V8 compares copies several times as fast as substrings.
+    for (const one of rows) one.label = copyText(one.row.map((json, at) => labelOf(json, columns[at]!)).join('\t'));
+    return rows.sort((a, b) => byTimeAndCount(a, b) || (a.label < b.label ? -1 : 1));
   }
 }
 

@@ -29,8 +29,8 @@ export interface TallyBounds {
 /** The most rows from one record. Paths into different lists multiply, so a small record could give billions. */
 export const RECORD_ROWS: TallyBounds = { values: 10_000, characters: 4 * MIB };
 
-/** The table of counts on the command line. It takes up to about 50 MB of memory. */
-export const COMMAND_TALLY: TallyBounds = { values: 100_000, characters: 16 * MIB };
+/** The table of counts on the command line. It holds 4 million UUIDs, which take 2 GB of memory to sort. */
+export const COMMAND_TALLY: TallyBounds = { values: 4_000_000, characters: 160 * MIB };
 
 /** The table of counts of one search over HTTP. It is smaller: many searches each send all their rows once a second. */
 export const REPLY_TALLY: TallyBounds = { values: 10_000, characters: MIB };

@@ -16,7 +16,7 @@ export interface TalliedRow {
 }
 
 /** Oldest first, and then most frequent first. Records without a time come last. */
-export function byTimeAndCount(a: TalliedRow, b: TalliedRow): number {
+export function byTimeAndCount(a: Omit<TalliedRow, 'values'>, b: typeof a): number {
   return a.startMs === b.startMs ? b.count - a.count : (a.startMs ?? Infinity) - (b.startMs ?? Infinity);
 }
 
@@ -46,13 +46,14 @@ export class RowTally {
 
   /** In no certain order. */
   tallied(): TalliedRow[] {
-    const counted = Array.from(this.entries, ([text, { count }]) => ({ count, text }));
-    if (this.missing.count > 0) counted.push(this.missing);
-    return counted.map(({ count, text }) => {
+    const parse = (text: string, count: number): TalliedRow => {
       const row = rowOfText(text);
       if (!this.hasIntervals) return { count, startMs: undefined, values: row };
       return { count, startMs: row[0] === undefined ? undefined : Number(row[0]), values: row.slice(1) };
-    });
+    };
+    const rows = Array.from(this.entries, ([text, { count }]) => parse(text, count));
+    if (this.missing.count > 0) rows.push(parse(this.missing.text, this.missing.count));
+    return rows;
   }
 
   private addText(text: string, count: number): void {
