@@ -3,7 +3,7 @@
  *
  * Invariants:
  * - The loop ends without an error only at the end of the range or at `limit`, and only if everything that was skipped
- *   has been reported to `onProblem`.
+ *   has been reported to `onProblem`, or was skipped because of `read_to_end: false`.
  * - Payloads stay JSON text, so no number in them is rounded.
  * - The sums in `progress` cover exactly what lies before its continuation. A request is repeated only before its
  *   first frame.
@@ -130,6 +130,9 @@ export class Search implements AsyncIterable<SearchRecord> {
       if (!isDone)
         throw new SearchIncompleteError('unavailable', `It stopped early (${stop}). Pass on its continuation.`);
       if (this.unreportedProblem !== undefined) throw errorOf(this.unreportedProblem);
+      const acceptsGaps = this.options.onProblem !== undefined || given.read_to_end === false;
+      if (stop === 'end_of_range' && !is_complete && !acceptsGaps)
+        throw new SearchIncompleteError('conflict', 'The service has not read all of the range.');
       return;
     }
   }

@@ -10,6 +10,8 @@ export interface TimeOrder {
   lateUs: number;
   /** The offset of the last record that is older than `until`, or −1. */
   lastOlder: number;
+  /** True if the broker set the time of the last batch that was read: in Iggy always, in Kafka with LogAppendTime. */
+  isBrokerTime: boolean;
 }
 
 /**

@@ -12,7 +12,6 @@ import { domainDigest } from '../core/digest.js';
 import { refuse } from '../core/error-codes.js';
 import { readSearchToken, writeSearchToken } from '../api/continuation.js';
 import { Cursor, type SavedCursor } from './cursor/cursor.js';
-import type { KeySpread } from './latest/seen-keys.js';
 import { needsLossWarning } from './miss-warnings.js';
 import type { Partitions } from './partitions.js';
 import { replyOf, type SearchQuery } from './query.js';
@@ -31,15 +30,13 @@ export interface SavedTopic {
   readonly isNew?: true;
   /** The version of the view that the name stood for. */
   readonly view: string | undefined;
-  /** Absent in tokens of version 0.4.0. The keys are then compared between the partitions again. */
-  readonly keySpread?: KeySpread | undefined;
   readonly loss?: Loss | undefined;
   readonly keyChoice?: KeyChoice | undefined;
   /** One saved cursor per partition. Empty if the topic's partitions aren't known. */
   readonly rows: readonly SavedCursor[];
 }
 
-type OwnMembers = Pick<SavedTopic, 'view' | 'keySpread' | 'loss' | 'keyChoice' | 'rows'>;
+type OwnMembers = Pick<SavedTopic, 'view' | 'loss' | 'keyChoice' | 'rows'>;
 
 type Saved = Omit<SearchPosition<never>, 'topics'> & { readonly binding: string } & (
     | OwnMembers
@@ -57,23 +54,15 @@ export function writePosition(
   return writeSearchToken(keys[0]!, deflateRawSync(JSON.stringify(saved), { level: 1 }));
 }
 
-function ownMembersOf({ view, keySpread, loss, keyChoice, rows }: OwnMembers): OwnMembers {
-  return { view, keySpread, loss, keyChoice, rows };
+function ownMembersOf({ view, loss, keyChoice, rows }: OwnMembers): OwnMembers {
+  return { view, loss, keyChoice, rows };
 }
 
-function savedTopicOf({ topic, allCursors }: Partitions, keepsLoss: boolean): SavedTopic {
-  const { name, isNew, place, keySpread, loss, hasMatch } = topic;
-  const rows = allCursors.map((cursor) => cursor.save());
+function savedTopicOf({ topic, cursors }: Partitions, keepsLoss: boolean): SavedTopic {
+  const { name, isNew, place, loss, hasMatch } = topic;
+  const rows = cursors.map((cursor) => cursor.save());
   const keyChoice = topic.keyChoice && { ...topic.keyChoice, ...(hasMatch && { hasMatch }) };
-  return {
-    name,
-    ...(isNew && { isNew }),
-    view: place.view?.version,
-    keySpread,
-    ...(keepsLoss && { loss }),
-    keyChoice,
-    rows,
-  };
+  return { name, ...(isNew && { isNew }), view: place.view?.version, ...(keepsLoss && { loss }), keyChoice, rows };
 }
 
 /** Throws `invalid_request` for a token that we didn't sign, and `conflict` for that of another search. */

@@ -94,7 +94,7 @@ export const RECORD_BYTES_GUESS = 256;
 export const STRETCH_RECORDS = 4096;
 
 /**
- * To catch out-of-order records, a search reads past `until` for STRETCH_RECORDS records, or for this many bytes if
+ * A search that needn't read to the end reads past `until` for STRETCH_RECORDS records, or for this many bytes if
  * that comes first: two batches of Kafka's largest default size. It always reads LOOK_AHEAD_RECORDS_MIN records, so
  * that one huge record doesn't end the check.
  */
@@ -107,9 +107,15 @@ export const LOOK_AHEAD_RECORDS_MIN = 16;
  */
 export const JITTER_US = 1_000_000;
 
-/** How far a search reads past `until` once it has seen out-of-order times: about a second per partition. */
+/** How far a quick search reads past `until` once it has seen out-of-order times: about a second per partition. */
 export const DISORDER_RECORDS = 250_000;
 export const DISORDER_BYTES = 64 * MIB;
+
+/**
+ * How long a search or `winnow scan` waits for open transactions. Kafka Streams commits every 100 ms, and most other
+ * producers within a second. A stuck transaction stays open for a minute or more, which is too long to wait.
+ */
+export const TRANSACTION_WAIT_MS = 3000;
 
 /** How often a live search asks whether a transaction is open. Most end within a second, and then hide nothing. */
 export const HELD_BACK_POLL_MS = 5000;

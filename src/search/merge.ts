@@ -25,7 +25,7 @@ export class Merge {
   readonly #query: SearchQuery;
   readonly #room: Room;
   readonly #histogram: Histogram | undefined;
-  readonly #topics: Pick<TopicSet, 'cursors'>;
+  readonly #topics: Pick<TopicSet, 'active'>;
   /** The cursors from which `#sorted` was made. Undefined if one of them has changed since. */
   #sortedFrom: readonly Cursor[] | undefined;
   #sorted: Cursor[] = [];
@@ -37,7 +37,7 @@ export class Merge {
   /** The rank of the last match that was delivered. */
   #lastRank = AT_ONCE;
 
-  constructor(query: SearchQuery, room: Room, topics: Pick<TopicSet, 'cursors'>) {
+  constructor(query: SearchQuery, room: Room, topics: Pick<TopicSet, 'active'>) {
     this.#query = query;
     this.#room = room;
     this.#topics = topics;
@@ -49,7 +49,7 @@ export class Merge {
   }
 
   get partitions(): number {
-    return this.#topics.cursors.length;
+    return this.#topics.active.length;
   }
 
   /** How many more matches the limit allows. */
@@ -169,7 +169,7 @@ export class Merge {
    * `apply` keep the order. After any other change, such as a failure or a new partition, they are sorted again.
    */
   get #queue(): Cursor[] {
-    const { cursors } = this.#topics;
+    const cursors = this.#topics.active;
     if (cursors === this.#sortedFrom) return this.#sorted;
     for (const cursor of cursors) cursor.watch(this.#onChange);
     for (const cursor of this.#told) if (cursor.state !== 'failed') this.#told.delete(cursor);

@@ -10,11 +10,11 @@ import { expressionEntry } from '../engine/scan/plan/expression-entry.js';
 import type { Warning } from '../api/warnings.js';
 import { keyMissWarnings } from './by-key/choice-warnings.js';
 import type { Cursor } from './cursor/cursor.js';
-import { namesOf } from './latest/key-warnings.js';
 import type { InnerSearch, SearchEnd, SearchQuery } from './query.js';
-import type { SearchedTopic } from './searched-topic.js';
+import { namesOf, type SearchedTopic } from './searched-topic.js';
 
 export const RECORDS_DELETED = 'records_deleted';
+export const RECORDS_WITHOUT_TIME = 'records_without_time';
 
 /** Each probe costs a fetch, and a producer that writes no timestamps seldom writes to only one partition. */
 const PROBED_PARTITIONS_MAX = 4;
@@ -77,7 +77,7 @@ function lossWarning(lossy: readonly TopicCursors[]): Warning {
 
 function timeWarning(topics: readonly SearchedTopic[]): Warning {
   const hint = `The newest records of ${namesOf(topics)} have no time, so a time range skips them. Search without one.`;
-  return { pointer: '', reason: 'records_without_time', hint };
+  return { pointer: '', reason: RECORDS_WITHOUT_TIME, hint };
 }
 
 /**

@@ -4,18 +4,21 @@
  *
  * Invariant: a partition that can't be measured gets a problem, and never an empty range, unless the filter rules it out.
  */
+import { setTimeout as pause } from 'node:timers/promises';
 import { type Bounds, type NumberRange, offsetsWithin } from '../core/bounds.js';
-import { WALL_CLOCK } from '../core/clock.js';
+import { PROCESS_CLOCK, WALL_CLOCK } from '../core/clock.js';
 import { asRefusal, type Problem, Refusal } from '../core/error-codes.js';
 import { LOOKUP_ANSWER_MS_MAX } from '../core/limits/status-limits.js';
 import { areOfTwoLogs } from '../core/log-identity.js';
 import { changeOf, kafkaIdentityAt, type LogState, type ReaderPosition } from '../core/same-log.js';
+import { refuseClientGone } from '../server/run/acquire.js';
 import type { FindEnds, LogCall } from '../server/run/logs/log.js';
 import type { Logs } from '../server/run/logs/logs.js';
 import { tryRequest } from '../connectors/remote/retries.js';
 import { LeaderWait } from './chunks/leader-wait.js';
 import { Cursor } from './cursor/cursor.js';
 import type { End } from './cursor/end.js';
+import { POLL_MS } from './limits.js';
 import { changeProblem, isOfPartition, isTemporary } from './problems.js';
 import type { SearchQuery } from './query.js';
 import type { FindRanges, LogRanges, PartitionRange, SearchedLog } from '../server/samples/ranges.js';
@@ -53,16 +56,8 @@ export class Partitions {
     for (const cursor of cursors) deps.onPlaced(cursor);
   }
 
-  /** The cursors of the partitions that are being searched, by partition number. */
+  /** By partition number. */
   get cursors(): readonly Cursor[] {
-    const chosen = this.topic.keyPartitions;
-    return chosen === undefined
-      ? this.allCursors
-      : this.allCursors.filter(({ partition }) => chosen.includes(partition));
-  }
-
-  /** Like `cursors`, plus the partitions that a search with `key` skips for now. */
-  get allCursors(): readonly Cursor[] {
     if (this.#sorted.length < this.#cursors.size)
       this.#sorted = [...this.#cursors.values()].sort((a, b) => a.partition - b.partition);
     return this.#sorted;
@@ -79,7 +74,7 @@ export class Partitions {
     // A search from the start needs no measuring, which can take a pass over the log and fail at corrupt data.
     const isFromStart = order !== 'newest' && sinceUs === undefined && offsets === undefined;
     // A continuation token of version 0.3.0 has ranges, but doesn't say what lies after them, so measure again.
-    const unknown = this.allCursors.filter(({ isHeldBack }) => isHeldBack === undefined);
+    const unknown = this.cursors.filter(({ isHeldBack }) => isHeldBack === undefined);
     if (this.#cursors.size > 0 && unknown.length === 0) return;
     if (log.lacksIndex === true && isFromStart) return this.#add(place.partitions?.[0] ?? 0, 'open');
     // Files are often an excerpt, so missing old records are reported only for a folder searched with `since`.
@@ -128,12 +123,39 @@ export class Partitions {
       const wasIdle = keepsOlder && range.start === visibleEnd;
       if (range.lostBeforeUs !== undefined && isWantedBefore && !wasIdle) this.#noteLoss(range.lostBeforeUs);
     }
-    cursor.noteHeldBack(range.isHeldBack === true && visibleEnd < Math.min(last, possible.end));
+    cursor.noteHeldBack(this.#hiddenEndOf(range));
     const cut = cursor.range!.end;
     if (offsetsEach < Infinity) cursor.lookAhead(end, end);
     // A live search doesn't start its look-ahead here, but reads on until it meets a record from `until` on.
     else if (this.#query.follow !== true && cut !== 'open')
       cursor.lookAhead(Math.max(cut, start, possible.start), Math.min(visibleEnd, last, possible.end));
+  }
+
+  /** Returns where the wanted records end that an open transaction hides, or undefined if it hides none. */
+  #hiddenEndOf(range: PartitionRange): number | undefined {
+    const { visibleEnd = range.end, heldBack = 0 } = range;
+    const end = Math.min(visibleEnd + heldBack, this.#query.offsets?.end ?? Infinity, this.#possibleIn(range).end);
+    return end > visibleEnd ? end : undefined;
+  }
+
+  /**
+   * Waits until the hidden records are visible, and adds them to the ranges. It doesn't wait for records that were written
+   * later, because a busy producer always has a transaction open.
+   */
+  async awaitTransactions(find: FindRanges, untilMs: number): Promise<void> {
+    const hidden = (): Cursor[] => this.cursors.filter((one) => one.isHeldBack === true && one.problem === undefined);
+    while (hidden().length > 0) {
+      const found = await find(this.#logOf(hidden()), { wantsVisibleEnd: true }).catch(asRefusal);
+      for (const range of found instanceof Refusal ? [] : found.partitions) {
+        if (!('start' in range)) continue;
+        const [cursor, possible] = [this.#cursor(range.partition), this.#possibleIn(range)];
+        const { start = 0, end = Infinity } = this.#query.offsets ?? {};
+        cursor.noteHeldBack(cursor.hiddenEnd ?? Math.min(range.end + (range.heldBack ?? 0), end, possible.end));
+        if (range.end >= cursor.hiddenEnd!) cursor.reveal(Math.max(start, possible.start));
+      }
+      if (hidden().length === 0 || PROCESS_CLOCK.nowMs() + POLL_MS > untilMs) return;
+      await pause(POLL_MS, undefined, { signal: this.#deps.call.signal }).catch(refuseClientGone);
+    }
   }
 
   /** Counts a partition whose oldest records were deleted. A view omits the time, which may be a hidden record's. */
@@ -168,7 +190,7 @@ export class Partitions {
   #add(partition: number, end: End): void {
     const cursor = this.#cursor(partition);
     cursor.measure(0, end);
-    cursor.noteHeldBack(false);
+    cursor.noteHeldBack(undefined);
   }
 
   /** Extends the ranges to the current end offsets, adds new partitions, and resumes those that are reachable again. */
@@ -185,7 +207,7 @@ export class Partitions {
     if (cursors.length === 0 || place.isolation === 'uncommitted' || log.neverHoldsBack === true) return;
     const found = await find(this.#logOf(cursors), { wantsVisibleEnd: true }).catch(asRefusal);
     for (const range of found instanceof Refusal ? [] : found.partitions)
-      if ('start' in range) this.#cursor(range.partition).noteHeldBack(range.isHeldBack === true);
+      if ('start' in range) this.#cursor(range.partition).noteHeldBack(this.#hiddenEndOf(range));
   }
 
   async #moveEnds(find: FindRanges): Promise<void> {

@@ -50,14 +50,19 @@ interface SearchOptions {
   offsets: Optional<{ start: number; end: number }>;
   /** Narrows each partition's range further, to this many offsets from where the search starts reading. */
   offsetsEach: number;
-  /** Filters only the records with this key, and first reads the partitions that common clients hash it to. */
+  /** Filters only the records with this key, and reads the partitions that common clients hash it to first. */
   key: string;
-  /** True for a search that another search runs. It samples no keys, and doesn't explain missing matches. */
+  /** True for a search that another search runs. It samples no keys, waits for no transaction, and explains nothing. */
   isInner: boolean;
   /** Goes on with new records after the range. */
   follow: boolean;
-  /** Looks for records before `until` up to the end of every partition, whatever their order. */
+  /**
+   * Looks for records before `until` up to the end of every partition. By default it does so unless the broker sets the
+   * times. With false, it stops after a stretch of later records, and the search is then incomplete.
+   */
   readsToEnd: boolean;
+  /** How long to wait for open transactions that hide records. Default TRANSACTION_WAIT_MS. */
+  transactionWaitMs: number;
   /** The most matches. */
   limit: number;
   /** Default: none. Times count from the request's arrival. After `leaderWaitMs` it waits for no new leader. */
@@ -79,7 +84,7 @@ interface SearchOptions {
    */
   countBy: { readonly rows: RowSpec; readonly isUnordered?: boolean; take(run: CountedRun): void };
   wantsHistogram: boolean;
-  /** Judges only each key's last record in its partition, within the range. The budgets don't cover finding those. */
+  /** Judges only each key's latest record in its topic, within the range. The budgets don't cover finding those. */
   latest: boolean;
   /** What `latest` may read for the keys, in all partitions. A search that needs more fails. Default: no bound. */
   keyBudgets: { readonly examined: number; readonly bytes: number };
@@ -104,8 +109,10 @@ export interface PartitionReport extends OfTopic {
   readonly read?: { readonly start: number; readonly end: number };
   /** The offsets in `read` that were deleted before the search got to them. */
   readonly deleted?: number;
-  /** Set if times are out of order, and the search has stopped looking: these offsets may hold more of its time range. */
+  /** Set if the search has stopped looking past `until`: these offsets may hold more of its time range. */
   readonly unread?: { readonly start: number; readonly end?: number };
+  /** With `unread`: true if the times that were read are out of order, so that more matches are likely. */
+  readonly isDisordered?: boolean;
   readonly problem?: Problem;
 }
 
@@ -152,7 +159,7 @@ export interface SearchStatus {
   readonly heldBack: readonly number[];
   /** Set if the ranges and totals leave out the partitions and offsets that the filter rules out. */
   readonly isNarrowed?: true;
-  /** What `key` and `latest` have found out and, at the end, what the search couldn't have found. */
+  /** What `key` has found out and, at the end, what the search couldn't have found. */
   readonly warnings?: readonly Warning[];
 }
 
@@ -211,6 +218,19 @@ export type SearchEvent =
 
 /** Runs another search for the same caller. It is cancelled when the outer search ends. */
 export type InnerSearch = (query: SearchQuery) => AsyncGenerator<SearchEvent, void, void>;
+
+/**
+ * True if records that a transaction hides may change the result of a search that stopped like this. The first few
+ * matches of an oldest-first search don't depend on them.
+ */
+export function needsHiddenRecords(stop: SearchEnd['stop'], query: Pick<SearchQuery, 'order' | 'latest'>): boolean {
+  return stop === 'end_of_range' || (stop === 'limit' && beginsAtEnd(query));
+}
+
+/** True if the first match already depends on the partitions' last records. */
+export function beginsAtEnd({ order, latest }: Pick<SearchQuery, 'order' | 'latest'>): boolean {
+  return order === 'newest' || latest === true;
+}
 
 /** Says what a search needs of its matches. Counting up to a limit needs their offsets, to know where to go on. */
 export function replyOf({ countsOnly, limit }: SearchQuery): 'records' | 'offsets' | 'count' {

@@ -26,12 +26,12 @@ import { CONTINUATION_FIELD, readPosition, writePosition } from './continuation.
 import type { Cursor } from './cursor/cursor.js';
 import type { WindowRead } from './cursor/span.js';
 import { eventBytesOf } from './event-weight.js';
-import { keyWarnings } from './latest/key-warnings.js';
 import { LatestRecords } from './latest/latest.js';
 import { BUSY_START_MS_MAX, EVENT_BYTES, PROGRESS_MS, TASKS_AT_ONCE, WINDOW_BYTES_LEAST } from './limits.js';
 import { hasNews, Merge } from './merge.js';
 import { missWarnings } from './miss-warnings.js';
 import { BROKER_FIELD, isOfPartition, isTemporary, whenFree } from './problems.js';
+import { beginsAtEnd } from './query.js';
 import type { FoundRecord, InnerSearch, SearchEnd, SearchEvent, SearchQuery, SearchStatus } from './query.js';
 import { logOf } from '../server/samples/ranges.js';
 import { type GiveUp, PROCESS_ROOMS, Room, type Rooms } from './room.js';
@@ -73,6 +73,7 @@ export async function* search(
     const { begin, token } = await whenFree(PROCESS_CLOCK.nowMs() + BUSY_START_MS_MAX, stop.signal, async () => {
       const checked = await scans.check(earlier?.scanToken, stop.signal).catch(pointAtContinuation);
       await topics.open(earlier?.topics);
+      if (earlier === undefined && beginsAtEnd(query)) await topics.awaitTransactions();
       await topics.mark();
       return checked;
     }).catch((thrown: unknown) => {
@@ -155,15 +156,14 @@ class Search {
     const { query, stop, topics, latest, room, innerSearch, continuation } = this.#parts;
     let ending: Pick<SearchEnd, 'stop' | 'problem' | 'sampledForHints'>;
     try {
-      do {
-        if (latest !== undefined) yield* this.#findLatest(latest);
-        // Send the warnings first, because a client may stop reading at the first match.
-        if (this.#status.warnings) yield { kind: 'progress', ...this.#status, waiting: 0, continuation };
-        ending = { stop: yield* this.#untilStop() };
-      } while (ending.stop === 'end_of_range' && topics.widenWhereKeyIsMissed());
+      if (latest !== undefined) yield* this.#findLatest(latest);
+      // Send the warnings first, because a client may stop reading at the first match.
+      if (this.#status.warnings) yield { kind: 'progress', ...this.#status, waiting: 0, continuation };
+      do ending = { stop: yield* this.#untilStop() };
+      while (ending.stop === 'end_of_range' && (await this.#findMore()));
       const misses = await missWarnings(query, topics.all, ending.stop, innerSearch);
       const hints = this.#parts.scans.hintsAfter(this.#status.totals, ending.stop === 'end_of_range');
-      this.#warnings = [...this.#warnings, ...misses, ...hints.map(hintWarning)];
+      this.#warnings = [...misses, ...hints.map(hintWarning)];
       if (hints.length > 0) ending = { ...ending, sampledForHints: hints[0]!.records };
     } catch (thrown) {
       if (stop.signal.aborted) ending = { stop: 'cancelled' };
@@ -191,19 +191,23 @@ class Search {
   async *#findLatest(latest: LatestRecords): AsyncGenerator<SearchEvent, void, void> {
     const { topics, continuation } = this.#parts;
     const startedAtMs = PROCESS_CLOCK.nowMs();
-    const onRead = async (cursor: Cursor): Promise<void> => {
-      const { problem } = cursor;
-      if (problem?.code === 'unavailable') await topics.lookUpRanges(cursor, problem);
-    };
     for (const partitions of topics.all) {
-      for await (const keysRead of latest.find(partitions, onRead)) {
+      const cursor = partitions.cursors.find(({ needsWindow }) => needsWindow);
+      for await (const keysRead of latest.find(partitions)) {
         if (PROCESS_CLOCK.nowMs() < this.#progressAtMs) continue;
         yield { kind: 'progress', ...this.#status, waiting: 0, keysRead, continuation };
         this.#progressAtMs = PROCESS_CLOCK.nowMs() + PROGRESS_MS;
       }
+      if (cursor?.problem?.code === 'unavailable') await topics.lookUpRanges(cursor, cursor.problem);
     }
     this.#parts.deadlineAtMs += PROCESS_CLOCK.nowMs() - startedAtMs;
-    this.#warnings = keyWarnings(topics.all.map(({ topic }) => topic));
+    topics.activateAll();
+  }
+
+  /** When all active partitions are read: adds those that `key` has postponed, or else what transactions have hidden. */
+  async #findMore(): Promise<boolean> {
+    const { query, topics } = this.#parts;
+    return topics.activateAll() || (!beginsAtEnd(query) && (await topics.awaitTransactions()));
   }
 
   /**

@@ -2,7 +2,6 @@
 import type { Problem } from '../core/error-codes.js';
 import type { Log } from '../server/run/logs/log.js';
 import type { KeyEncoding } from '../core/record/key-encoding.js';
-import type { KeySpread } from './latest/seen-keys.js';
 import type { OfTopic, SearchTotals } from './query.js';
 import type { SearchedLog } from '../server/samples/ranges.js';
 import { noTotals } from './totals.js';
@@ -14,14 +13,15 @@ export interface Loss {
   readonly wholeFromUs: number;
 }
 
-/** What a search with `key` reads of the topic (`by-key/key-choice.ts`). It is kept in the continuation. */
-export type KeyChoice =
-  | { readonly partitions: readonly number[]; readonly of: number; readonly hasMatch?: true }
-  /**
-   * Why all partitions are read. `unusual`: sampled keys aren't where common clients put them. `missed`: the key's
-   * usual partitions had no match. Any other value is the encoding of the topic's keys, which the given key lacks.
-   */
-  | { readonly why: 'unusual' | 'missed' | 'plain text' | KeyEncoding };
+/** What a search with `key` knows of the topic (`by-key/key-choice.ts`). It is kept in the continuation. */
+export interface KeyChoice {
+  /** The partitions that are read first, while the others wait, and the number of all. */
+  readonly partitions?: readonly number[];
+  readonly of?: number;
+  /** The encoding of the topic's keys, if the given key has another. The last two occur only in tokens up to 0.9.0. */
+  readonly why?: 'plain text' | KeyEncoding | 'unusual' | 'missed';
+  readonly hasMatch?: true;
+}
 
 export class SearchedTopic {
   readonly name: string;
@@ -37,8 +37,6 @@ export class SearchedTopic {
   isNew = false;
   /** Set if the topic's partitions couldn't be looked up. */
   problem: Problem | undefined;
-  /** With `latest`: set once the keys of its partitions have been compared. */
-  keySpread: KeySpread | undefined;
   loss: Loss | undefined;
   keyChoice: KeyChoice | undefined;
   /** With `key` and `latest`: the key's newest record, if that is a tombstone. */
@@ -54,13 +52,21 @@ export class SearchedTopic {
 
   /** With `key`: the only partitions that are read for now. Undefined for all. */
   get keyPartitions(): readonly number[] | undefined {
-    return this.keyChoice && 'partitions' in this.keyChoice ? this.keyChoice.partitions : undefined;
+    return this.keyChoice?.partitions;
   }
 
-  /** True if the topic has had a match. With `keyPartitions`, that includes earlier replies of a continued search. */
+  /** True if the topic has had a match. With a `keyChoice`, that includes earlier replies of a continued search. */
   get hasMatch(): boolean {
-    return this.totals.matched > 0 || (this.keyChoice !== undefined && 'hasMatch' in this.keyChoice);
+    return this.totals.matched > 0 || this.keyChoice?.hasMatch === true;
   }
+}
+
+/** Every `progress` event repeats the warnings, so they must stay short. */
+const NAMED_TOPICS_MAX = 5;
+
+export function namesOf(topics: readonly SearchedTopic[]): string {
+  const names = topics.slice(0, NAMED_TOPICS_MAX).map(({ name }) => name);
+  return names.join(', ') + (topics.length > names.length ? ` and ${topics.length - names.length} more` : '');
 }
 
 export function compareTopics(a: SearchedTopic, b: SearchedTopic): number {

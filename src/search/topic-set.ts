@@ -15,6 +15,7 @@ import { cursorsOf, type SavedTopic } from './continuation.js';
 import { type Cursor, heldBackOf } from './cursor/cursor.js';
 import { HELD_BACK_POLL_MS, MARKS_AT_ONCE, NEW_TOPICS_POLL_MS, PARTITIONS_MAX } from './limits.js';
 import { POLL_MS, POLL_MS_PER_SCANNED_PARTITION, POLL_MS_PER_TOPIC, TIME_LOOKUPS_MAX, TOPICS_MAX } from './limits.js';
+import { TRANSACTION_WAIT_MS } from './limits.js';
 import { Partitions, RECREATED } from './partitions.js';
 import { whenFree } from './problems.js';
 import type { SearchProblem, SearchQuery, SearchStatus, TopicReport } from './query.js';
@@ -34,6 +35,8 @@ export class TopicSet {
   all: readonly Partitions[] = [];
   /** By topic, then by partition. */
   cursors: readonly Cursor[] = [];
+  /** The cursors that are read now. A search with `key` postpones the partitions that are unlikely to have it. */
+  active: readonly Cursor[] = [];
   views: readonly RemoteView[] = [];
   /** The problems of whole topics that have yet to be delivered. */
   readonly untold: SearchProblem[] = [];
@@ -55,6 +58,7 @@ export class TopicSet {
   #heldBackDueAtMs = 0;
   #topicsDueAtMs = 0;
   #awaitsTopics = false;
+  #hasAwaitedTransactions = false;
 
   constructor(runner: Runner, log: Log, query: SearchQuery, scans: WindowScans, call: SearchCall) {
     this.#runner = runner;
@@ -78,8 +82,7 @@ export class TopicSet {
 
   /** True if all that may match was read and delivered. */
   get isWhole(): boolean {
-    const isNarrowed = this.all.some(({ topic }) => topic.keyPartitions !== undefined);
-    return this.isKnown && !isNarrowed && this.cursors.every(({ isWhole }) => isWhole);
+    return this.isKnown && this.cursors.every(({ isWhole }) => isWhole);
   }
 
   /** The pause between two calls of {@link grow}, so that an idle live search uses little CPU. */
@@ -98,7 +101,6 @@ export class TopicSet {
     const found = await (saved === undefined ? finder?.first() : finder?.again(saved.map(({ name }) => name)));
     const topics = (found ?? [new SearchedTopic(query.log, this.#log)]).map((topic, at) => {
       topic.isNew = saved?.[at]!.isNew === true;
-      topic.keySpread = saved?.[at]!.keySpread;
       topic.loss = saved?.[at]!.loss;
       topic.keyChoice = saved?.[at]!.keyChoice;
       return this.#partitionsOf(topic, saved === undefined ? [] : cursorsOf(saved[at]!, topic, query));
@@ -121,14 +123,22 @@ export class TopicSet {
     this.#keep(this.all);
   }
 
-  /**
-   * With `key`: where the key's usual partitions had no match, adds the topic's others. True if there was such a topic.
-   */
-  widenWhereKeyIsMissed(): boolean {
-    const missed = this.all.filter(({ topic }) => topic.keyPartitions !== undefined && !topic.hasMatch);
-    for (const { topic } of missed) topic.keyChoice = { why: 'missed' };
+  /** With `key`: goes on to the partitions that were postponed. Returns false if there are none. */
+  activateAll(): boolean {
+    const narrowed = this.all.filter(({ topic }) => topic.keyPartitions !== undefined);
+    for (const { topic } of narrowed) topic.keyChoice = topic.hasMatch ? { hasMatch: true } : {};
     this.applyKeyChoices();
-    return missed.length > 0;
+    return narrowed.length > 0;
+  }
+
+  /** Waits once for the open transactions that hide records. Returns true if there may be more to read now. */
+  async awaitTransactions(): Promise<boolean> {
+    const { isInner, transactionWaitMs = TRANSACTION_WAIT_MS } = this.#query;
+    if (isInner === true || this.#hasAwaitedTransactions || heldBackOf(this.cursors).length === 0) return false;
+    this.#hasAwaitedTransactions = true;
+    const untilMs = Math.min(PROCESS_CLOCK.nowMs() + transactionWaitMs, this.#call.leaderDeadlineAtMs);
+    await this.#each(this.all, (one, find) => one.awaitTransactions(find, untilMs));
+    return true;
   }
 
   status(): Pick<SearchStatus, 'totals' | 'heldBack' | 'topics'> {
@@ -248,6 +258,7 @@ export class TopicSet {
     if (cursors.length > PARTITIONS_MAX) refuseMoreThan(PARTITIONS_MAX, 'partitions');
     this.all = all;
     this.cursors = cursors;
+    this.active = cursors.filter(({ topic, partition }) => topic.keyPartitions?.includes(partition) !== false);
     this.views = all.flatMap(({ topic }) => topic.place.view ?? []);
   }
 

@@ -150,12 +150,11 @@ it.each([
   });
 });
 
-it('says that --latest has found a key in several partitions', async () => {
+it('counts a key once with --latest if it is in several partitions', async () => {
   addTopic('moved', '{}');
   onTestFinished(() => void broker.topics.delete('moved'));
   broker.log('moved', 1).append(['{}'], { each: { key: 'k' } });
-  const error = expect.stringContaining('1 key is in several partitions of moved');
-  expect(await grep('-c true @/moved --latest')).toEqual({ code: 0, out: '2\n', error });
+  expect(await grep('-c true @/moved --latest')).toEqual({ code: 0, out: '1\n', error: '' });
 });
 
 it('suggests --latest on a terminal that counts a compacted topic', async () => {

@@ -129,6 +129,7 @@ const OF_STORES: [string, string, string][] = [
     `${folder}/kafka/states-0`,
     'disk/states/0',
   ],
+  [`--until ${START_MS + 5} --no-read-to-end`, `${folder}/kafka/states-0`, 'disk/states/0'],
   ['--json --raw', `${folder}/kafka/states-0`, 'disk/states/0'],
   ['--json', `${IGGY}/streams/0/topics/0/partitions/0`, 'iggy/0/0/0'],
 ];

@@ -29,9 +29,9 @@ it.each([
   expect(await winnow(['grep', flag, text], line)).toMatchObject({ code: 2, error: expect.stringContaining('line 1') });
 });
 
-it('only notes such a line if it lacks the text, and says nothing to a search for ASCII', async () => {
+it('exits with 2 for any such line, whose encoding is unknown, but says nothing to a search for ASCII', async () => {
   const error = expect.stringContaining("line 2 isn't UTF-8, so only ASCII is found");
-  expect(await winnow(['grep', '-F', 'Jürgen'], OLD)).toEqual({ code: 1, out: '', error });
+  expect(await winnow(['grep', '-F', 'Jürgen'], OLD)).toEqual({ code: 2, out: '', error });
   expect(await winnow(['grep', '-F', 'nobody'], OLD)).toEqual({ code: 1, out: '', error: '' });
 });
 

@@ -22,7 +22,9 @@ async function run(program: Program, options: Pick<WinnowOptions, 'overlappingRe
     }
     await timer.sleep(900);
     const totals = { matched: 12, examined: 12 };
-    yield Buffer.from(`${JSON.stringify({ frame: 'end', stop: 'end_of_range', partitions: [], totals })}\n`);
+    yield Buffer.from(
+      `${JSON.stringify({ frame: 'end', stop: 'end_of_range', is_complete: true, partitions: [], totals })}\n`,
+    );
   }
   const fetch = async () => new Response(ReadableStream.from(frames()));
   const winnow = new Winnow({ address: 'http://127.0.0.1', fetch, timer, ...options });

@@ -5,8 +5,8 @@ import { buildSearchQuery } from '../../src/console/search/question.js';
 import { SearchReader } from '../../src/console/search/reading.js';
 import { statusOfReading } from '../../src/console/search/status.js';
 
-test('a key in several partitions makes the status a warning', async () => {
-  const warnings = [{ pointer: '', reason: 'key_in_several_partitions', hint: '1 key is in several partitions.' }];
+test('a warning of the search makes the status a warning', async () => {
+  const warnings = [{ pointer: '', reason: 'records_deleted', hint: 'Matches may be gone.' }];
   const totals = { examined: 2, matched: 0, broken: 0, deleted: 0, left_out: {} };
   const end = { frame: 'end', stop: 'end_of_range', is_complete: true, totals, partitions: [], warnings };
   const winnow = new Winnow({

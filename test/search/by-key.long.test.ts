@@ -1,4 +1,4 @@
-/** A search with `key` reads few partitions, and never says "no match" for a key that is there. */
+/** A search with `key` finds every record of the key, and those in its usual partitions first. */
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { cel } from '../../src/client/client.js';
 import { usualPartitions } from '../../src/search/by-key/partitioners.js';
@@ -49,6 +49,8 @@ beforeAll(() => {
   write('orders', usualOf('gone').at(-1)!, 'gone', null);
   write('orders', usualOf('moved')[0]!, 'moved', { state: 'open' });
   write('orders', unusualOf('moved'), 'moved', { state: 'paid' });
+  write('orders', usualOf('erased')[0]!, 'erased', { state: 'open' });
+  write('orders', unusualOf('erased'), 'erased', null);
   write('orders', usualOf('k7')[0]!, 'other', { n: 7 });
   fill('orders', KEYS);
   fill('quoted', 0, (n) => `"k${n}"`);
@@ -58,10 +60,12 @@ beforeAll(() => {
 describe.each([{}, { max_examined: 50 }, { order: 'newest', limit: 1 }])('in replies with %o', (budgets) => {
   const find = (members: object) => search({ ...sourceOf('orders'), ...budgets, ...members });
 
-  it('reads only the usual partitions for a hit, and says so', async () => {
-    const found = await find({ key: 'k7' });
-    expect(found).toMatchObject({ values: [{ n: 7 }], read: usualOf('k7'), isComplete: false });
-    expect(found.reasons).toEqual(['partitions_skipped']);
+  it('finds the records in other partitions too, after a hit in the usual ones', async () => {
+    const found = await find({ key: 'moved' });
+    expect(found).toMatchObject({ isComplete: true, reasons: [] });
+    expect(found.values).toEqual(
+      ['open', 'paid'].map((state) => ({ state }))['order' in budgets ? 'toReversed' : 'slice'](),
+    );
   });
 
   it.each([
@@ -70,17 +74,27 @@ describe.each([{}, { max_examined: 50 }, { order: 'newest', limit: 1 }])('in rep
     ['the latest of such a key', { key: 'k', latest: true }, [], 'key_not_found'],
     ['a match that only another partition has', { key: 'moved', filter_text: 'state == "paid"' }, [{ state: 'paid' }]],
     ['a deleted key', { key: 'gone', latest: true }, [], 'key_deleted'],
+    ['a key that was deleted elsewhere', { key: 'erased', latest: true }, [], 'key_deleted'],
+    ['the latest of a key that has moved', { key: 'moved', latest: true }, [{ state: 'paid' }]],
+    ['the latest of a key that is only elsewhere', { key: 'stray', latest: true }, [{ n: -1 }]],
     ['an old state', { key: 'twice', latest: true, filter_text: 'state == "open"' }, []],
     ['a later state elsewhere', { key: 'moved', latest: true, filter_text: 'state == "paid"' }, [{ state: 'paid' }]],
   ])('reads all for %s', async (_, members, values, ...reasons) => {
     const found = await find(members);
-    expect(found).toMatchObject({ values, isComplete: true, reasons: ['all_partitions_read', ...reasons] });
+    expect(found).toMatchObject({ values, isComplete: true, reasons });
     expect(found.read).toHaveLength(PARTITIONS);
   });
 
   it("gives a key's latest value, whichever client wrote it", async () => {
     expect(await find({ key: 'twice', latest: true })).toMatchObject({ values: [{ state: 'paid' }] });
   });
+});
+
+it('has read only the usual partitions at its first match, and is not complete there', async () => {
+  const { records, end } = await stage.search({ ...sourceOf('orders'), key: 'k7', limit: 1 });
+  const begun = end.partitions.filter(({ read }) => read!.end > read!.start).map(({ partition }) => partition);
+  expect([records.length, end.is_complete]).toEqual([1, false]);
+  expect(usualOf('k7')).toEqual(expect.arrayContaining(begun));
 });
 
 it('takes the filter of any language, and inverts only that', async () => {
@@ -140,6 +154,13 @@ it('refuses the continuation of another key', async () => {
   expect(await stage.refusal({ ...sourceOf('orders'), key: 'k8', continuation })).toHaveProperty('code', 'conflict');
 });
 
+it('chooses among the partitions of a view by time', async () => {
+  await stage.winnow.view('states').create('orders', cel`has(state) || payload == null`);
+  const valuesOf = async (more: object) => (await search({ ...sourceOf('states'), latest: true, ...more })).values;
+  expect(await valuesOf({})).toEqual([{ state: 'paid' }, { state: 'paid' }]);
+  expect([await valuesOf({ key: 'moved' }), await valuesOf({ key: 'erased' })]).toEqual([[{ state: 'paid' }], []]);
+});
+
 it("finds no key of a view's rejected records, nor one that it hides", async () => {
   await stage.winnow.view('even').create('orders', cel`n % 2 == 0`);
   await stage.winnow.view('keyless').create('orders', { ...cel`true`, hide: ['record.key'] });
@@ -158,15 +179,13 @@ it.each(['directly', 'through a service'])('is --key in a command that reads %s'
       ? [`kafka://${stage.broker.address}/orders`]
       : ['kafka/orders', '--address', stage.service.address];
   const grep = (...words: string[]) => winnow(['grep', 'true', ...input, ...words]);
-  expect(await grep('--key', 'twice', '--latest')).toMatchObject({
-    code: 0,
-    out: '{"state":"paid"}\n',
-    error: expect.stringContaining('covers only partitions'),
-  });
+  for (const words of [['--latest'], ['--newest', '-m', '1']])
+    expect(await grep('--key', 'moved', ...words)).toEqual({ code: 0, out: '{"state":"paid"}\n', error: '' });
+  expect(await grep('--key', 'moved', '-c')).toEqual({ code: 0, out: '2\n', error: '' });
   expect(await grep('--key', 'k', '-c')).toMatchObject({
     code: 1,
     out: '0\n',
-    error: expect.stringContaining('the others are read too'),
+    error: expect.stringContaining('No record with exactly this key'),
   });
   const { error } = await grep('--key', 'gone', '--latest');
   expect(error).toMatch(/deleted from orders: .*tombstone, at offset \d+ of partition/);
@@ -221,14 +240,13 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8])('finds every key, however producers have place
   }
   for (let turn = 0; turn < 12; turn++) {
     const key = random.pick([...written.keys()]);
-    const { places, read, isComplete } = await search({
+    const { places, isComplete } = await search({
       ...sourceOf(topic),
       key,
       ...random.pick([{}, { max_examined: 200 }]),
     });
-    const inRead = written.get(key)!.filter((place) => read.includes(Number.parseInt(place)));
-    expect(places.length, key).toBeGreaterThan(0);
-    expect(places.toSorted(), key).toEqual(inRead.toSorted());
-    expect(isComplete, key).toBe(read.length === count);
+    expect([places.toSorted(), isComplete], key).toEqual([written.get(key)!.toSorted(), true]);
+    const latest = await search({ ...sourceOf(topic), key, latest: true });
+    expect(latest.places, key).toEqual(written.get(key)!.slice(-1));
   }
 });

@@ -4,7 +4,6 @@ import { forEachRow } from '../../src/engine/scan/pages/plain-page.js';
 import { KeyTable } from '../../src/search/latest/key-table.js';
 import { KEPT_OFFSETS } from '../../src/search/latest/latest.js';
 import { KeyAccount, PROCESS_KEY_MEMORY } from '../../src/search/latest/memory.js';
-import { SeenKeys } from '../../src/search/latest/seen-keys.js';
 import { STEP_NUMBERS } from '../../src/search/latest/sort-in-steps.js';
 import type { SearchEnd, SearchEvent, SearchQuery } from '../../src/search/query.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../support/fuzz-mode.js';
@@ -54,8 +53,13 @@ function latestOf(records: readonly ModelRecord[]): ModelRecord[] {
   return records.filter((one) => one.key !== undefined && byKey.get(one.key) === one && one.isTombstone !== true);
 }
 
-function warningsOf({ end }: Searched): string[] {
-  return (end.warnings ?? []).map(({ hint }) => hint);
+/** Of each key's last records in the partitions, returns the newest. Among equal times, the last partition wins. */
+function latestOfTopic(ranges: readonly ModelRecord[][]): (ModelRecord & { partition: number })[] {
+  const byKey = new Map<string | undefined, ModelRecord & { partition: number }>();
+  for (const [partition, records] of ranges.entries())
+    for (const last of new Map(records.map((record) => [record.key, record])).values())
+      if (last.timeMs >= (byKey.get(last.key)?.timeMs ?? 0)) byKey.set(last.key, { ...last, partition });
+  return [...byKey.values()].filter(({ key, isTombstone }) => key !== undefined && isTombstone !== true);
 }
 
 async function inSteps(random: Seeded, query: SearchQuery): Promise<Searched[]> {
@@ -71,7 +75,7 @@ async function inSteps(random: Seeded, query: SearchQuery): Promise<Searched[]> 
     expect(step.end.problem).toBeUndefined();
     steps.push(step);
   }
-  expect(steps.at(-1)!.end.isComplete).toBe(true);
+  expect(steps.at(-1)!.end.isComplete).toBe(steps.at(-1)!.end.heldBack.length === 0);
   return steps;
 }
 
@@ -87,7 +91,7 @@ async function trial(random: Seeded, place: 'broker' | 'kafka'): Promise<void> {
     untilUs: random.chance(0.3) ? (2100 + random.below(500)) * 1000 : undefined,
   };
   const ranges = partitions.map((partition) => inRange(partition, query));
-  const latest = ranges.flatMap((records, partition) => latestOf(records).map((one) => ({ ...one, partition })));
+  const latest = latestOfTopic(ranges);
   const matches = latest.filter(({ value }) => value !== BROKEN && value.includes('free') === query.isInverted);
 
   const steps = await inSteps(random, { ...query, limit: random.pick([20, undefined]) });
@@ -95,9 +99,10 @@ async function trial(random: Seeded, place: 'broker' | 'kafka'): Promise<void> {
   expect(steps.flatMap(({ problems }) => problems)).toHaveLength(latest.filter(({ value }) => value === BROKEN).length);
   const keyless = steps.reduce((sum, { end }) => sum + (end.totals.leftOut['no_key'] ?? 0), 0);
   expect(keyless).toBe(ranges.flat().filter(({ key }) => key === undefined).length);
-  const keys = ranges.flatMap((records) => [...new Set(records.flatMap(({ key }) => key ?? []))]);
-  const split = new Set(keys.filter((key, at) => keys.indexOf(key) < at)).size;
-  expect(warningsOf(steps.at(-1)!)).toEqual(split === 0 ? [] : [expect.stringMatching(`^${split} keys? `)]);
+  for (const key of ['k0', 'k1', 'k2']) {
+    const { records } = await stage.search({ ...query, key });
+    expect(records.map(placeOf), key).toEqual(matches.filter((one) => one.key === key).map(placeOf));
+  }
 
   expect((await stage.search({ ...query, countsOnly: true })).end.totals.matched).toBe(matches.length);
   const counted: string[] = [];
@@ -173,34 +178,36 @@ describe('a topic that changes', () => {
 });
 
 describe('a key in several partitions', () => {
-  const SPLIT = [expect.stringContaining('2 keys are in several partitions')];
-
+  /** `b` is newest in the first partition, `a` is deleted in the second, and `c` has two records of one time. */
   function splitQuery(): SearchQuery {
-    const log = stage.topic(['abc', 'bd', 'abe'].map((keys) => write(new ModelPartition(), keys)));
+    const record = (key: string, timeMs: number, isTombstone = false) => ({ key, timeMs, value: '{}', isTombstone });
+    const log = stage.topic([
+      new ModelPartition().append([record('a', 10), record('b', 50), record('c', 20), record('d', 60)]),
+      new ModelPartition().append([record('a', 30, true), record('b', 90), record('b', 40), record('c', 20)]),
+    ]);
     return { log, filter: cel('true'), latest: true };
   }
 
-  it('is told before the first match, and by a continuation that reads no keys', async () => {
+  it.each([true, false])('has one latest record, also in a continuation (offsets kept: %s)', async (areKept) => {
     const query = splitQuery();
-    const kinds: string[] = [];
-    const first = await stage.search({ ...query, limit: 1 }, (event) => {
-      if (event.kind === 'records' || 'warnings' in event) kinds.push(event.kind);
-    });
-    expect(kinds[0]).toBe('progress');
-    const keyBudgets = { examined: 0, bytes: 0 };
+    const first = await stage.search({ ...query, limit: 1 });
+    if (!areKept) forgetOffsets();
+    const keyBudgets = areKept ? { examined: 0, bytes: 0 } : undefined;
     const rest = await stage.search({ ...query, keyBudgets, continuation: first.end.continuation });
-    expect([warningsOf(first), warningsOf(rest), rest.end.isComplete]).toEqual([SPLIT, SPLIT, true]);
+    expect([...first.records, ...rest.records].map(placeOf)).toEqual(['1:3', '0:1', '0:3']);
+    expect([rest.end.isComplete, rest.end.warnings]).toEqual([true, undefined]);
   });
 
-  it('is found if its other partition can only be read by a continuation', async () => {
-    const log = stage.topic(['abc', 'ab'].map((keys) => write(new ModelPartition(), keys)));
-    const query = { log, filter: cel('true'), latest: true };
-    stage.down = [2];
+  it.each(['at the start', 'later'])('gives no match while one partition is unreachable %s', async (when) => {
+    const query = splitQuery();
+    if (when === 'later') stage.onFetch = () => void (stage.down = [2]);
+    else stage.down = [2];
     const first = await stage.search(query);
-    expect([first.records.length, warningsOf(first)]).toEqual([3, []]);
-    stage.down = [];
+    expect([first.records, first.end.isComplete]).toEqual([[], false]);
+    expect(first.end.partitions[0]!.problem!.detail).toContain('Partition 1 may have the latest record');
+    Object.assign(stage, { down: [], onFetch() {} });
     const rest = await stage.search({ ...query, continuation: first.end.continuation });
-    expect([rest.records.length, warningsOf(rest)]).toEqual([2, SPLIT]);
+    expect([rest.records.map(placeOf), rest.end.isComplete]).toEqual([['1:3', '0:1', '0:3'], true]);
   });
 
   it('is not one that two topics have', async () => {
@@ -209,28 +216,7 @@ describe('a key in several partitions', () => {
     });
     const log = stage.cluster({ one: topic(), two: topic() });
     const found = await stage.search({ log, topics: { names: ['*'] }, filter: cel('true'), latest: true });
-    expect([found.records.length, warningsOf(found)]).toEqual([4, []]);
-  });
-
-  it('is not looked for at the price of failing, and the search says so', async () => {
-    const { bytesMax } = PROCESS_KEY_MEMORY;
-    onTestFinished(() => void (PROCESS_KEY_MEMORY.bytesMax = bytesMax));
-    // One page of keys, the first slots of their table, and the offsets.
-    PROCESS_KEY_MEMORY.bytesMax = 65_536 + 2048 + 100;
-    const found = await stage.search(splitQuery());
-    expect([found.records.length, warningsOf(found)]).toEqual([8, [expect.stringContaining('Not all keys')]]);
-  });
-
-  it('is told apart from 300,000 others, whose memory is given up when the search needs it', () => {
-    const memory = { bytesMax: 8_000_000, usedBytes: 0 };
-    const account = new KeyAccount(memory);
-    const seen = new SeenKeys(account);
-    const add = (key: Buffer): void => seen.add(key, 0, key.length);
-    for (let n = 0; n < 300_000; n++) add(Buffer.from(`customer-${n}`));
-    add(Buffer.from('customer-7'));
-    expect(seen).toMatchObject({ splitKeys: 1, isPartial: false });
-    account.take(memory.bytesMax);
-    expect(seen).toMatchObject({ splitKeys: 1, isPartial: true });
+    expect(found.records).toHaveLength(4);
   });
 });
 
@@ -238,8 +224,11 @@ it('fails before any match if the keys outgrow their memory', async () => {
   const { bytesMax } = PROCESS_KEY_MEMORY;
   onTestFinished(() => void (PROCESS_KEY_MEMORY.bytesMax = bytesMax));
   PROCESS_KEY_MEMORY.bytesMax = 200_000;
-  const partition = new ModelPartition().fill(3000, (n) => ({ key: String(n).padEnd(100), value: '{}', timeMs: 1 }));
-  expect(await stage.search(queryOf(partition))).toMatchObject({
+  // Each partition alone would fit.
+  const partitions = [0, 1, 2, 3].map((id) =>
+    new ModelPartition().fill(500, (n) => ({ key: `${id} ${n}`.padEnd(100), value: '{}', timeMs: 1 })),
+  );
+  expect(await stage.search({ log: stage.topic(partitions), filter: cel('true'), latest: true })).toMatchObject({
     records: [],
     end: { stop: 'failed', problem: { code: 'too_large' } },
   });
@@ -251,7 +240,7 @@ it.each([
   [3, Infinity, 'too_large'],
   [Infinity, 10, 'too_large'],
 ])('reads the keys of all partitions within %d records and %d bytes, or fails', async (examined, bytes, code) => {
-  const log = stage.topic(['abc', 'abc'].map((keys) => write(new ModelPartition(), keys)));
+  const log = stage.topic(['abc', 'def'].map((keys) => write(new ModelPartition(), keys)));
   const { records, end } = await stage.search({
     log,
     filter: cel('true'),
@@ -271,14 +260,15 @@ it('tells keys apart that are so many that some hashes are equal', () => {
     bytes: new Uint8Array(words.buffer),
     ends: Uint32Array.from(offsets, (at) => 8 * (at + 1)),
     offsets,
+    timesUs: offsets,
     keyless: 0,
   };
-  table.add(keys);
-  table.add(keys);
+  table.add(keys, 0);
+  table.add(keys, 0);
   const steps = table.offsets();
   let [step, pauses] = [steps.next(), 0];
   for (; step.done !== true; step = steps.next()) pauses += 1;
-  expect(Buffer.from(step.value.buffer).equals(Buffer.from(offsets.buffer))).toBe(true);
+  expect(Buffer.from(step.value[0]!.buffer).equals(Buffer.from(offsets.buffer))).toBe(true);
   expect(pauses).toBeGreaterThan(count / STEP_NUMBERS);
 });
 
@@ -308,7 +298,7 @@ describe('a cancel while the keys are read', () => {
     const sorting = vi.spyOn(KeyTable.prototype, 'offsets').mockImplementation(function* () {
       setImmediate(() => cancel.abort());
       for (; steps < 100; steps++) yield;
-      return Float64Array.of(0);
+      return [Float64Array.of(0)];
     });
     onTestFinished(() => sorting.mockRestore());
     let last;

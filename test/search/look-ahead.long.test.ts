@@ -1,4 +1,4 @@
-/** A search with `until` finds the records that are out of order, or says that it may not have. */
+/** A search with `until` finds the records that are out of order, however late they are. A quick one says that it may not have. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -27,9 +27,16 @@ const usAt = (second: number): number => at(second).timeMs * 1000;
 const offsetsOf = ({ records }: Pick<Searched, 'records'>): number[] =>
   records.map(({ offset }) => offset).toSorted((a, b) => a - b);
 
+/** Appends `count` records. Each batch of 100 has one time, which is its first offset in seconds. */
+function typed(partition: ModelPartition, setter: 'broker' | 'producer', count: number): ModelPartition {
+  const first = partition.end;
+  partition.isLogAppendTime = setter === 'broker';
+  return partition.fill(count, (n) => at(first + n - (n % 100)));
+}
+
 describe.each(ORDERS)('a search for the %s', (order) => {
-  it('of an ordered partition keeps its range and totals, and fetches only a stretch more', async () => {
-    const partition = new ModelPartition().fill(30_000, at);
+  it('of a partition with broker times keeps its range and totals, and fetches only a stretch more', async () => {
+    const partition = typed(new ModelPartition(), 'broker', 30_000);
     const query = { log: stage.topic([partition]), filter: ALL, order, sinceUs: usAt(1000), untilUs: usAt(3000) };
     const { end } = await stage.search({ ...query, budgets: { examined: 2000 } });
     const range = { start: 1000, end: 3000 };
@@ -39,6 +46,59 @@ describe.each(ORDERS)('a search for the %s', (order) => {
     const withLookAhead = stage.fetchedBytes;
     await stage.search({ ...query, log: stage.topic([partition]), offsets: { end: 3000 } });
     expect(withLookAhead - stage.fetchedBytes).toBeLessThan(1.5 * STRETCH_RECORDS * bytesEach);
+  });
+
+  it.each(['broker', 'kafka'] as const)('finds a late record behind any number of ordered ones: %s', async (place) => {
+    const partition = new ModelPartition()
+      .fill(30_000, at)
+      .append([at(7.5)])
+      .fill(100, (n) => at(30_000 + n));
+    const query = { log: stage.topic([partition], place), filter: ALL, order, sinceUs: usAt(7), untilUs: usAt(9) };
+    const found = await stage.search(query);
+    expect([offsetsOf(found), found.end.isComplete]).toEqual([[7, 8, 30_000], true]);
+    const quick = await stage.search({ ...query, readsToEnd: false });
+    expect([offsetsOf(quick), quick.end.isComplete]).toEqual([[7, 8], false]);
+    expect(quick.end.partitions).toMatchObject([{ unread: { end: 30_101 }, isDisordered: false }]);
+  });
+
+  describe.each(['broker', 'kafka'] as const)('in a topic whose timestamp type was changed: %s', (place) => {
+    const search = (partition: ModelPartition, more = {}) =>
+      stage.search({ log: stage.topic([partition], place, 1000), filter: ALL, order, untilUs: usAt(1), ...more });
+
+    it('finds a late record from before the broker set the times', async () => {
+      const partition = typed(new ModelPartition(), 'producer', 20_000).append([at(0)]);
+      expect(offsetsOf(await search(typed(partition, 'broker', 10_000))).at(-1)).toBe(20_000);
+    });
+
+    it.each([undefined, 'commit'] as const)('finds one from after that, with the ending %s', async (ending) => {
+      const partition = typed(typed(new ModelPartition(), 'broker', 20_000), 'producer', 100);
+      partition.append([at(0)]).append([at(50_000)], ending, LATER_MS);
+      expect(offsetsOf(await search(partition)).at(-1)).toBe(20_100);
+    });
+
+    it('finds one between two changes only with `readsToEnd`', async () => {
+      const changedTwice = (): ModelPartition => {
+        const partition = typed(typed(new ModelPartition(), 'broker', 20_000), 'producer', 100).append([at(0)]);
+        return typed(partition, 'broker', 100).append([at(50_000)], 'commit', LATER_MS);
+      };
+      expect(offsetsOf(await search(changedTwice())).at(-1)).toBe(99);
+      expect(offsetsOf(await search(changedTwice(), { readsToEnd: true })).at(-1)).toBe(20_100);
+    });
+
+    it("reads to the end once it has seen the broker's clock go back", async () => {
+      const partition = typed(new ModelPartition(), 'broker', 1000).append([at(500)]);
+      typed(typed(partition, 'broker', 20_000).append([at(0)]), 'broker', 100);
+      expect(offsetsOf(await search(partition)).at(-1)).toBe(21_001);
+    });
+  });
+
+  it("doesn't read all of an Iggy partition, whose times the server sets", async () => {
+    const log = stage.topic([new ModelPartition().fill(30_000, at)], 'iggy');
+    const { end } = await stage.search({ log, filter: ALL, order, untilUs: usAt(10), budgets: { bytes: 1_000_000 } });
+    expect(end).toMatchObject({ isComplete: true, totals: { matched: 10 } });
+    const whole = { log, filter: ALL, order, untilUs: usAt(10), budgets: { bytes: 1_000_000 }, readsToEnd: true };
+    const stopped = (await stage.search(whole)).end;
+    expect([stopped.stop, stopped.shareExamined! < 1]).toEqual(['budget', true]);
   });
 
   it('takes neither markers nor aborted records for the ends of the range, or for disorder', async () => {
@@ -54,10 +114,16 @@ describe.each(ORDERS)('a search for the %s', (order) => {
     expect([records.length, end.totals.examined, end.isComplete]).toEqual([899, 899, true]);
   });
 
-  it('stops early and is complete despite jitter that leaves `until` alone', async () => {
+  it('stops early if it is quick, despite jitter that leaves `until` alone', async () => {
     const partition = new ModelPartition().fill(30_000, (n) => at((n ^ 1) / 100));
-    const { end } = await stage.search({ log: stage.topic([partition]), filter: ALL, order, untilUs: usAt(1) });
-    expect(end).toMatchObject({ isComplete: true, totals: { matched: 100 } });
+    const { end } = await stage.search({
+      log: stage.topic([partition]),
+      filter: ALL,
+      order,
+      untilUs: usAt(1),
+      readsToEnd: false,
+    });
+    expect(end).toMatchObject({ isComplete: false, totals: { matched: 100 }, partitions: [{ isDisordered: false }] });
     expect(stage.fetchedBytes).toBeLessThan(partition.batches[0]!.bytes.length * 150);
   });
 
@@ -110,7 +176,7 @@ describe.each(['broker', 'kafka'] as const)('a live search: %s', (place) => {
   });
 });
 
-describe('disorder, with more after it than a search looks at', () => {
+describe('disorder, with more after it than a quick search looks at', () => {
   const LARGE = `"${'x'.repeat(500_000)}"`;
   const until = new Date(at(50).timeMs);
   let [topic, last] = ['', 0];
@@ -124,13 +190,14 @@ describe('disorder, with more after it than a search looks at', () => {
   it('makes grep exit with 2, and its advice finds the rest', async () => {
     const grep = (...words: string[]) =>
       winnow(['grep', '-n', '--until', until.toISOString(), ...words, 'true', join(stage.folder, `${topic}-0`)]);
-    const first = await grep();
+    const first = await grep('--no-read-to-end');
     expect(first).toMatchObject({ code: 2, out: '0:{}\n2:{}\n' });
-    const advice = /out of order.*add (\S+)\.$/m.exec(first.error)![1]!;
-    expect(await grep(advice)).toEqual({ code: 0, out: `0:{}\n2:{}\n${last}:{}\n`, error: '' });
+    expect(first.error).toContain('leave out --no-read-to-end');
+    for (const words of [[], ['--read-to-end']])
+      expect(await grep(...words)).toEqual({ code: 0, out: `0:{}\n2:{}\n${last}:{}\n`, error: '' });
   });
 
-  it('makes the client throw, and `read_to_end` finds the rest', async () => {
+  it('makes the client throw, and the default finds the rest', async () => {
     const { address } = await serviceWith({ WINNOW_STORES_DATA: stage.folder });
     onTestFinished(stopServices);
     const options = { source: { stream: 'data', topic }, store: 'data', filter: celFilter`true`, until };
@@ -138,15 +205,14 @@ describe('disorder, with more after it than a search looks at', () => {
     const read = async (search: AsyncIterable<{ offset: number }>) => {
       for await (const { offset } of search) offsets.push(offset);
     };
-    const first = new Winnow({ address }).search({ ...options, order: 'newest' });
+    const quick = { ...options, order: 'newest', read_to_end: false } as const;
+    const first = new Winnow({ address }).search(quick);
     await expect(read(first)).rejects.toThrow('"read_to_end": true');
     expect(first.summary).toMatchObject({ stop: 'end_of_range', is_complete: false, partitions: [{ unread: {} }] });
-    await read(new Winnow({ address }).search({ ...options, order: 'newest', read_to_end: true }));
+    await read(new Winnow({ address }).search({ ...options, order: 'newest' }));
     expect(offsets).toEqual([2, 0, last, 2, 0]);
     // Its match may not be the newest.
-    await expect(read(new Winnow({ address }).search({ ...options, order: 'newest', limit: 1 }))).rejects.toThrow(
-      'out of order',
-    );
+    await expect(read(new Winnow({ address }).search({ ...quick, limit: 1 }))).rejects.toThrow('out of order');
   });
 });
 
@@ -167,7 +233,7 @@ function randomPartition(random: Seeded): ModelPartition {
   return partition;
 }
 
-/** The records that the contract makes a search look at, if it stays within the bound for disorder. */
+/** The records that the contract makes a quick search look at, if it stays within the bound for disorder. */
 function lookedAt(records: readonly ModelRecord[], sinceUs: number, untilUs: number): readonly ModelRecord[] {
   const first = records.findIndex(({ timeMs }) => timeMs * 1000 >= sinceUs);
   let [highestUs, inARow] = [0, 0];
@@ -186,7 +252,8 @@ async function trial(random: Seeded, place: 'broker' | 'kafka'): Promise<void> {
   const since = random.below(40);
   const [sinceUs, untilUs] = [usAt(since), usAt(since + 1 + random.below(30))];
   const order = random.pick(ORDERS);
-  const query: SearchQuery = { log: stage.topic([partition], place), filter: ALL, order, sinceUs, untilUs };
+  const readsToEnd = random.pick([undefined, false]);
+  const query: SearchQuery = { log: stage.topic([partition], place), filter: ALL, order, sinceUs, untilUs, readsToEnd };
   const steps: Searched[] = [];
   while (steps.at(-1)?.end.stop !== 'end_of_range') {
     const budgets = { examined: random.pick([300, undefined]), bytes: random.pick([20_000, 200_000, undefined]) };
@@ -197,19 +264,21 @@ async function trial(random: Seeded, place: 'broker' | 'kafka'): Promise<void> {
   const found = steps.flatMap(({ records }) => records.map(({ offset }) => offset));
   const inRange = (records: readonly ModelRecord[]): number[] =>
     records.filter(({ timeMs }) => timeMs * 1000 >= sinceUs && timeMs * 1000 < untilUs).map(({ offset }) => offset);
-  const { range, unread } = end.partitions[0]!;
+  const { range, unread, isDisordered } = end.partitions[0]!;
   const wanted = inRange(partition.records);
   expect(order === 'newest' ? found.toReversed() : found).toEqual(wanted.filter((offset) => offset < range!.end!));
   const missed = inRange(lookedAt(partition.records, sinceUs, untilUs)).filter((offset) => offset >= range!.end!);
   expect(missed.filter((offset) => offset < (unread?.start ?? Infinity))).toEqual([]);
-  expect(end.isComplete).toBe(unread === undefined);
-  if (order === 'oldest') expect(unread).toBeUndefined();
+  expect(end.isComplete).toBe(unread === undefined && end.heldBack.length === 0);
+  if (unread === undefined) expect(found).toHaveLength(wanted.length);
+  if (readsToEnd === undefined) expect(unread).toBeUndefined();
+  if (order === 'oldest') expect(isDisordered).not.toBe(true);
   expect(end.heldBack).toEqual(partition.stableEnd < partition.end ? [0] : []);
 }
 
 describe('a search of a long random partition, in random steps', FUZZ_SUITE, () => {
   it.each(['broker', 'kafka'] as const)(
-    'gives every record of the time range within its look-ahead, or says where more may be: %s',
+    'gives every record of the time range or, if it is quick, says where more may be: %s',
     async (place) => {
       for (let round = 0; round < fuzzScale(8, 500); round++) {
         const seed = fuzzSeed(1) + round;

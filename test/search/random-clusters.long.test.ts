@@ -102,7 +102,8 @@ async function trial(random: Seeded, place: 'broker' | 'iggy', sharedOrder?: Sea
     expect(figuresOf(totals)).toEqual(figuresOf(end.totals));
     expect(reports.at(-1)).toMatchObject({ topic, heldBack: end.heldBack });
   }
-  expect(steps.at(-1)!.end.isComplete).toBe(true);
+  const { isComplete, topics: ended } = steps.at(-1)!.end;
+  expect(isComplete).toBe(ended!.every(({ heldBack }) => heldBack.length === 0));
 }
 
 describe('a search of a random cluster', FUZZ_SUITE, () => {

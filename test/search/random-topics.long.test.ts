@@ -102,7 +102,7 @@ async function trial(
       .map(placeOf)
       .toSorted(),
   );
-  expect(end.isComplete).toBe(gaps.length === 0);
+  expect(end.isComplete).toBe(gaps.length + heldBack.length === 0);
   for (const step of steps) expect(step.end.heldBack).toEqual(heldBack);
   expect(end.partitions.reduce((sum, { deleted = 0 }) => sum + deleted, 0)).toBe(total('deleted'));
   if (query.countsOnly === true) expect(found).toEqual([]);

@@ -254,17 +254,17 @@ describe('a continuation', () => {
         const name = String.fromCodePoint(...Array.from({ length: 255 }, () => 32 + random.below(95)));
         const topic = new SearchedTopic({ source: { stream: 'main', topic: name } });
         topic.loss = { partitions: PARTITIONS_MAX, wholeFromUs: large() };
-        return { topic, allCursors: [] as Cursor[] };
+        return { topic, cursors: [] as Cursor[] };
       });
       for (let partition = 0; partition < PARTITIONS_MAX; partition++) {
-        const { topic, allCursors } = topics[partition % TOPICS_MAX]!;
+        const { topic, cursors } = topics[partition % TOPICS_MAX]!;
         const [start, read, counted, end] = [large(), large(), large(), large()].toSorted((a, b) => a - b);
         const identity = `iggy@${large()}=${random.below(2 ** 32).toString(16)}-${large()}/${random.below(2 ** 32)}`;
         const [records, bytes] = [random.below(DISORDER_RECORDS), random.below(DISORDER_BYTES)];
         const ahead: SavedLookAhead = [end! + records, large(), records, bytes, large(), large(), -large(), 0];
         const offsets = [start!, end! - start!, read! - start!, counted! - read!] as const;
         const saved: SavedCursor = [partition, ...offsets, large(), 0, identity, null, ahead];
-        allCursors.push(Cursor.restore(topic, saved, { untilUs: large() }));
+        cursors.push(Cursor.restore(topic, saved, { untilUs: large() }));
       }
       const query = { log: stage.topic([]), topics: { names: ['*'] }, filter: ALL };
       const token = writePosition([new Uint8Array(32)], query, { scanToken: '', topics });

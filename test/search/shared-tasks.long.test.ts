@@ -123,14 +123,14 @@ it('skips partitions that are empty or have only older records, but for a look a
   expect([scans(), stage.fetchedBytes]).toEqual([1 + 4 * 2, 4 * older[0]!.batches.at(-1)!.bytes.length]);
 });
 
-it.each(ORDERS)('fetches little more for a short range than the look-ahead has to see (%s)', async (order) => {
+it.each(ORDERS)('fetches little more for a short range than the quick look-ahead has to see (%s)', async (order) => {
   const value = JSON.stringify({ text: 'x'.repeat(180) });
   const partitions = Array.from({ length: 4 }, () =>
     new ModelPartition().fill(9000, (n) => ({ timeMs: n + 1, value })),
   );
-  const range = { sinceUs: 2001e3, untilUs: 2101e3 };
+  const range = { sinceUs: 2001e3, untilUs: 2101e3, readsToEnd: false };
   const { end } = await stage.search({ log: stage.topic(partitions), filter: cel('false'), order, ...range });
-  expect(end).toMatchObject({ isComplete: true, totals: { examined: 400 } });
+  expect(end).toMatchObject({ isComplete: false, totals: { examined: 400 } });
   const needed = partitions[0]!.batches.filter(({ first }) => first >= 2000 && first < 2100 + STRETCH_RECORDS);
   const neededBytes = partitions.length * needed.reduce((sum, { bytes }) => sum + bytes.length, 0);
   expect(stage.fetchedBytes / neededBytes).toBeLessThan(1.05);

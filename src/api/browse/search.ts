@@ -89,7 +89,9 @@ export const SearchRequestSchema = Type.Object(
     order: Type.Optional(words(['oldest', 'newest'], 'Which records come first. Default `oldest`.')),
     since: time('Only records of this time or later, in microseconds.'),
     until: time('Only records before this time, in microseconds.'),
-    read_to_end: flag('Look for records before `until` up to the end of every partition, however late they are.'),
+    read_to_end: flag(
+      'Look for records before `until` up to the end of every partition, however late they are. By default a search does so unless the broker sets the times. With false it stops soon after `until`, and is then not complete.',
+    ),
     offsets: Type.Optional(
       Type.Object(
         { start: Type.Optional(Uint53), end: Type.Optional(Uint53) },
@@ -101,10 +103,10 @@ export const SearchRequestSchema = Type.Object(
       Type.String({
         maxLength: KEY_CHARACTERS_MAX,
         description:
-          'Only the records whose key is this text. Other partitions than its usual ones are read only if those have no match.',
+          'Only the records whose key is this text. Its usual partitions are read first, and the others afterwards.',
       }),
     ),
-    latest: flag('Evaluate only the last record of each key in its partition, within the range.'),
+    latest: flag('Evaluate only the latest record of each key in its topic, within the range.'),
     select: paths('Send only the values at these paths, instead of the payload, key and headers.'),
     count_by: paths('Send no records. Count the matches for each combination of the values at these paths.'),
     every_ms: Type.Optional(
@@ -137,7 +139,7 @@ const UNREAD_MEMBER = {
   unread: Type.Optional(
     Type.Object(
       { start: Uint53, end: Type.Optional(Uint53) },
-      { description: 'Times are out of order, so these offsets may hold more records of the time range.' },
+      { description: 'These offsets were not read, and may hold more matches.' },
     ),
   ),
 };
@@ -249,7 +251,7 @@ const STATUS_MEMBERS = {
   ...HELD_BACK_MEMBER,
   warnings: Type.Optional(
     Type.Array(WarningsSchema.items, {
-      description: "What the search couldn't have found, and what `key` and `latest` have found out about the keys.",
+      description: "What the search couldn't have found, and what `key` has found out about the keys.",
     }),
   ),
   continuation: Type.String(),

@@ -9,7 +9,6 @@ import type { SearchOptions, SearchProblem, SearchRecord, SearchSummary } from '
 import { objectText } from '../../core/json/object-text.js';
 import { NO_KEY } from '../../core/record/verdict.js';
 import { KEY_ENCODING } from '../../search/by-key/choice-warnings.js';
-import { SPLIT_KEYS, UNCOMPARED_KEYS } from '../../search/latest/key-warnings.js';
 import { messageOf } from '../command-output.js';
 import type { CompactedTopics } from './compacted-topics.js';
 import type { Findings } from './replies.js';
@@ -112,17 +111,13 @@ function lengthOf(range: SearchSummary['partitions'][number]['range']): number {
 /** True if the filter evaluated the whole range. With `latest`, it evaluates nothing if no record has a key. */
 function isRead(summary: SearchSummary): boolean {
   const { examined, left_out } = summary.totals;
-  return summary.is_complete && !isHeldBack(summary) && left_out[NO_KEY] !== examined;
+  return summary.is_complete && left_out[NO_KEY] !== examined;
 }
 
 /** True if the items are all that match, and every count is right. */
 function isExact({ totals, counts_approximate = false, counts_undecoded = 0, warnings = [] }: SearchSummary): boolean {
-  const hasKeyDoubt = warnings.some(({ reason }) => [SPLIT_KEYS, UNCOMPARED_KEYS, KEY_ENCODING].includes(reason));
+  const hasKeyDoubt = warnings.some(({ reason }) => reason === KEY_ENCODING);
   return totals.broken === 0 && !counts_approximate && counts_undecoded === 0 && !hasKeyDoubt;
-}
-
-function isHeldBack(summary: SearchSummary): boolean {
-  return [summary, ...(summary.topics ?? [])].some(({ held_back }) => held_back?.length);
 }
 
 /** Says why there may be more matches than were given. */
@@ -135,7 +130,7 @@ function incompletenessNotes(summary: SearchSummary): string[] {
     : 'The search has not reached its end. More records may match.';
   return [
     hasMore(summary) && early,
-    isHeldBack(summary) && 'An open transaction hides the newest records. Search again when it has ended.',
+    summary.partitions.some(({ unread }) => unread) && 'Late records from before until may be missing.',
     totals.deleted > 0 && `Offsets that were deleted before they could be read: ${totals.deleted}.`,
     unjudged > 0 && `Records that the filter couldn't evaluate, and that may be what you look for: ${unjudged}.`,
     keyless > 0 && `Records that have no key, and that latest leaves out: ${keyless}.`,

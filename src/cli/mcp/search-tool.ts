@@ -44,12 +44,15 @@ const INPUT = z.object({
     .optional()
     .describe('From this time on: 2026-01-31T14:30Z, or how long ago: 15m, 2h, 7d. Lines of a file have no such time.'),
   until: z.string().optional().describe('Before this time, written like since.'),
-  read_to_end: z.boolean().optional().describe('With until: also find records that were written much later. Slower.'),
+  read_to_end: z
+    .boolean()
+    .optional()
+    .describe('Leave it out. With until, false is faster, but may miss records that were written late.'),
   key: z
     .string()
     .optional()
     .describe(
-      "Only records with this Kafka key, as text. Far faster than record.key. With latest: the key's present value.",
+      "Only records with this Kafka key, as text. Finds them sooner than record.key. With latest: the key's present value.",
     ),
   latest: z
     .boolean()
@@ -90,7 +93,7 @@ export const SEARCH: Tool<typeof INPUT> = {
       order,
       ...(since !== undefined && { since: timeOf(since, 'since') }),
       ...(until !== undefined && { until: timeOf(until, 'until') }),
-      ...(read_to_end && { read_to_end }),
+      ...(read_to_end !== undefined && { read_to_end }),
       ...(key !== undefined && { key }),
       ...(latest && { latest }),
       ...(select && { select }),

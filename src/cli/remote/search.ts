@@ -11,11 +11,11 @@ import { rowText } from '../../engine/scan/count/row-text.js';
 import { noMisses } from '../../engine/scan/count/row.js';
 import type { CountedRun } from '../../engine/scan/pages/plain-page.js';
 import type { RowSpec } from '../../engine/scan/plan/spec.js';
-import { RECORDS_DELETED } from '../../search/miss-warnings.js';
 import type { SearchQuery, SearchStatus, SearchTotals } from '../../search/query.js';
 import type { Warning } from '../../api/warnings.js';
 import { reconnectTimeoutMsOf, waitingText } from '../search/grep/reconnect.js';
 import type { GrepEvent, GrepLog } from '../search/grep/search.js';
+import { noteMisses } from '../search/grep/notes.js';
 import type { GrepRun } from '../search/grep/shared.js';
 import { warningLines } from '../warnings.js';
 import { badRecordOf, matchOf } from './payloads.js';
@@ -82,7 +82,7 @@ export class RemoteSearch {
       ...(question.isInverted && { invert: true }),
       ...(sinceUs !== undefined && { since: new Date(sinceUs / 1000) }),
       ...(untilUs !== undefined && { until: new Date(untilUs / 1000) }),
-      ...(question.readsToEnd && { read_to_end: true }),
+      ...(question.readsToEnd !== undefined && { read_to_end: question.readsToEnd }),
       ...(order && { order }),
       ...(follow && { follow }),
       ...(question.key !== undefined && { key: question.key }),
@@ -110,7 +110,7 @@ export class RemoteSearch {
 
   private async warn(warning: Warning): Promise<void> {
     const { printer, question, outcome } = this.run;
-    outcome.hasLoss ||= warning.reason === RECORDS_DELETED;
+    noteMisses(outcome, [warning]);
     if (!this.markReported(warning.hint, warning.position)) return;
     for (const line of warningLines(warning, question.filter.filter_text)) await printer.message(line);
   }

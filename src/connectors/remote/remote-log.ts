@@ -117,10 +117,10 @@ export interface Range {
   /** With `wantsIdentity`: the log's identity, if it is derived from the partition's last record, as in Iggy. */
   readonly identity?: string;
   /**
-   * With `wantsVisibleEnd`: the end regardless of `untilUs`, and whether an open transaction hides records after it.
+   * With `wantsVisibleEnd`: the end regardless of `untilUs`, and how many offsets after it an open transaction hides.
    */
   readonly visibleEnd?: number;
-  readonly isHeldBack?: boolean;
+  readonly heldBack?: number;
   /**
    * With `wantsLoss`, if all records before `start` are deleted: the time of the record at `start`, or 0 if unknown.
    */

@@ -93,8 +93,6 @@ function statusOfRecords(reading: SearchReader, whyFull: string | undefined, ove
   const found = counted(matches, 'match', 'matches');
   if (phase === 'ended' && reading.deleted === 0 && listIncompletenessWarnings(reading).length > 0)
     return { text: `${found} so far in ${counted(examined, 'record')}.`, tone: 'warn' };
-  if (phase === 'ended' && progress?.warnings?.some(({ reason }) => reason === 'partitions_skipped'))
-    return { text: `${found} in ${counted(examined, 'record')}.`, tone: 'plain' };
   if (reading.isComplete) {
     const ofTopics = progress?.topics ? ` of ${counted(progress.topics.length, 'topic')}` : '';
     if (matches > 0)

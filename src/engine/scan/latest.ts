@@ -9,6 +9,8 @@ import type { FrameFormat } from '../segment/formats.js';
 import { recordKeyStart } from '../segment/kafka/stored-record.js';
 import { type SliceKeys, TOMBSTONE } from './task.js';
 
+type RecordPlace = Readonly<Record<'offset' | 'timeUs', number>>;
+
 /** The first pass: copies the keys out of a slice's records. */
 export class KeyCollector {
   readonly #format: FrameFormat;
@@ -16,13 +18,14 @@ export class KeyCollector {
   #used = 0;
   readonly #ends: number[] = [];
   readonly #offsets: number[] = [];
+  readonly #timesUs: number[] = [];
   #keyless = 0;
 
   constructor(format: FrameFormat) {
     this.#format = format;
   }
 
-  add(bytes: Uint8Array, headersStart: number, headersEnd: number, marks: number, offset: number): void {
+  add(bytes: Uint8Array, headersStart: number, headersEnd: number, marks: number, record: RecordPlace): void {
     if ((marks & MARK_KEY_LAST) === 0) return void (this.#keyless += 1);
     const start = recordKeyStart(bytes, headersStart, headersEnd);
     const end = this.#used + headersEnd - start;
@@ -34,7 +37,8 @@ export class KeyCollector {
     copyChunk(bytes, start, headersEnd - start, this.#bytes, this.#used);
     this.#used = end;
     this.#ends.push(end);
-    this.#offsets.push((marks & MARK_NULL_PAYLOAD) === 0 ? offset : TOMBSTONE);
+    this.#offsets.push((marks & MARK_NULL_PAYLOAD) === 0 ? record.offset : TOMBSTONE);
+    this.#timesUs.push(record.timeUs);
   }
 
   /** Refuses records of a format that has no keys. */
@@ -47,6 +51,7 @@ export class KeyCollector {
       bytes: this.#bytes.slice(0, this.#used),
       ends: new Uint32Array(this.#ends),
       offsets: new Float64Array(this.#offsets),
+      timesUs: new Float64Array(this.#timesUs),
       keyless: this.#keyless,
     };
   }

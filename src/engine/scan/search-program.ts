@@ -32,7 +32,7 @@ export class SearchProgram implements Program {
   readonly #mask: OffsetMask | undefined;
   /** True if a rejected record at or after `sinceUs` only has to update its run, so rows can be counted in bulk. */
   readonly #needsOnlyRuns: boolean;
-  readonly #order: TimeOrder = { lowestUs: Infinity, highestUs: 0, lateUs: 0, lastOlder: -1 };
+  readonly #order: TimeOrder = { lowestUs: Infinity, highestUs: 0, lateUs: 0, lastOlder: -1, isBrokerTime: false };
   #outside = 0;
   /** How many records of the last `select` (0 or 1) or `skipRejected` were passed on to the filter. */
   #judged = 0;
@@ -47,6 +47,7 @@ export class SearchProgram implements Program {
     this.#readsOnlyTimes = readsOnlyTimes === true;
     this.#sinceUs = sinceUs;
     this.#untilUs = untilUs;
+    this.#order.isBrokerTime = format === 'iggy';
     this.#histogram = bucketUs === undefined ? undefined : new Histogram(bucketUs);
     this.#keys = readsOnlyKeys === true ? new KeyCollector(format) : undefined;
     this.#key = spec.onlyKey === undefined ? undefined : new KeyTest(spec.onlyKey, format);
@@ -100,7 +101,7 @@ export class SearchProgram implements Program {
     record.timeUs = entry!.timestampHigh * 2 ** 32 + entry!.timestampLow;
     this.#judged = this.#isInside() ? 1 : 0;
     if (this.#judged === 0) return;
-    this.#keys?.add(bytes, headersStart, headersEnd, marks ?? 0, record.offset);
+    this.#keys?.add(bytes, headersStart, headersEnd, marks ?? 0, record);
     const isOther = this.#key?.holds(bytes, headersStart, headersEnd, marks ?? 0) === false;
     if (this.#keys !== undefined || isOther || this.#mask?.has(record.offset) === false) this.#judged = 0;
     else this.#program.begin(bytes, payloadStart, payloadEnd, headersStart, headersEnd, marks, entry);
@@ -133,7 +134,8 @@ export class SearchProgram implements Program {
   }
 
   /** Call it once, at the end of the slice. The scan goes on at `nextOffset`. */
-  timesBelow(nextOffset: number, work: number): ExaminedTimes {
+  timesBelow(nextOffset: number, work: number, isLogAppendTime: boolean): ExaminedTimes {
+    this.#order.isBrokerTime ||= isLogAppendTime;
     if (this.#record.offset < nextOffset) this.#countRecord();
     return {
       runs: this.#runs,

@@ -337,7 +337,7 @@ export class SliceRunner {
       ...(sparse && { sparse: sparse.result(refused) }),
       ...(searching && {
         times: {
-          ...searching.timesBelow(table.wantsFrom(0), control.work),
+          ...searching.timesBelow(table.wantsFrom(0), control.work, this.cursor.isLogAppendTime),
           ...(sampled?.has(0) && { hints: sampled.get(0) }),
         },
       }),

@@ -243,6 +243,7 @@ export interface SliceKeys {
   /** Where each key ends in `bytes`. The next one starts there. */
   readonly ends: Uint32Array;
   readonly offsets: Float64Array;
+  readonly timesUs: Float64Array;
   /** How many records had no key. */
   readonly keyless: number;
 }

@@ -64,6 +64,8 @@ export interface BatchReader {
   readonly hasUncheckedOffsets?: boolean;
   /** True if `write` runs the prefilter, the kernel's quick test that rules records out. If not, the cursor runs it. */
   readonly sifts?: boolean;
+  /** True if the last batch that was read has Kafka's timestamp type LogAppendTime. */
+  readonly isLogAppendTime?: boolean;
 
   /** Reads the prefix in `bytes[0, end)`, where `end` ≥ prefixBytes unless the segment is shorter. OK or CORRUPT. */
   readPrefix(bytes: Uint8Array, end: number, batch: Batch): FrameStatus;

@@ -137,6 +137,10 @@ export class BatchFeed {
     return this.#isUnpacked;
   }
 
+  get isLogAppendTime(): boolean {
+    return this.#reader.isLogAppendTime === true;
+  }
+
   /** Highest offset that the segment's prefix announces; −1 if there is none. */
   get announcedOffset(): number {
     return this.#reader.announcedOffset;

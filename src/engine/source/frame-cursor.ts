@@ -204,6 +204,11 @@ export class FrameCursor {
     return this.#feed !== null;
   }
 
+  /** True if the last batch that was read has Kafka's timestamp type LogAppendTime. */
+  get isLogAppendTime(): boolean {
+    return this.#feed?.isLogAppendTime === true;
+  }
+
   /** True if a cursor that is opened here would have to check and unpack the current batch again. */
   get isInBatch(): boolean {
     return this.#feed?.isInBatch === true;

@@ -1,7 +1,7 @@
 """Runs a search, and goes from one continuation to the next (docs/contract/search.md).
 
 The iteration ends without an error only at the end of the range or at `limit`, and only if `on_problem` has heard of
-all that was skipped.
+all that was skipped, or `read_to_end=False` has allowed the skipping.
 """
 
 from collections import Counter
@@ -131,14 +131,14 @@ class SearchRun:
         if self.summary.left_out:
             counts = counts_text(self.summary.left_out)
             logger.warning("The search left out records that it couldn't evaluate: %s.", counts)
-        by_topic = {name: topic.held_back for name, topic in self.summary.topics.items() if topic.held_back}
-        if held_back := self.summary.held_back or by_topic:
-            logger.warning("An open transaction hid the newest records of the partitions %s.", held_back)
         for part in (last, *last.get("topics", ()), *last["partitions"]):
             if problem := part.get("problem"):
                 raise SearchIncompleteError(problem["detail"], problem["code"], problem["retryable"])
         if self._unheard:
             raise self._unheard
+        accepts_gaps = self.on_problem or self.body.get("read_to_end") is False
+        if last["stop"] == "end_of_range" and not last["is_complete"] and not accepts_gaps:
+            raise SearchIncompleteError("The service has not read all of the range.", "conflict")
         self.has_succeeded = True
 
 

@@ -27,7 +27,7 @@ class TopicSet:
         *,
         since: datetime | None = None,
         until: datetime | None = None,
-        read_to_end: bool = False,
+        read_to_end: bool | None = None,
         partitions: Iterable[int] | None = None,
         latest: bool = False,
         invert: bool = False,
@@ -43,8 +43,9 @@ class TopicSet:
 
         Args:
             since, until: The half-open range of the records' times.
-            read_to_end: With `until`, look for late records up to the end of each partition.
-            latest: Evaluate only the last record of each key in its partition.
+            read_to_end: With `until`, whether to look for late records up to the end of each partition. By default it
+                does, unless the broker sets the times. False is quicker, but may miss records without an error.
+            latest: Evaluate only the latest record of each key.
             invert: Select the records that the filter rejects.
             limit: The most matches of the whole search.
             follow: Go on with new records.
@@ -71,7 +72,7 @@ class TopicSet:
         each: str | Iterable[str] = (),
         since: datetime | None = None,
         until: datetime | None = None,
-        read_to_end: bool = False,
+        read_to_end: bool | None = None,
         partitions: Iterable[int] | None = None,
         latest: bool = False,
         invert: bool = False,
@@ -110,7 +111,7 @@ class TopicSet:
         filter: Filter,
         since: datetime | None,
         until: datetime | None,
-        read_to_end: bool,
+        read_to_end: bool | None,
         partitions: Iterable[int] | None,
         latest: bool,
         invert: bool,
@@ -123,7 +124,7 @@ class TopicSet:
             **self._members,
             "since": None if since is None else instant_of(since),
             "until": None if until is None else instant_of(until),
-            "read_to_end": read_to_end or None,
+            "read_to_end": read_to_end,
             "partitions": None if partitions is None else list(partitions),
             "latest": latest or None,
             "invert": invert or None,

@@ -40,6 +40,10 @@ impl Body {
         self
     }
 
+    pub(crate) fn is_false(&self, name: &str) -> bool {
+        self.0.get(name) == Some(&Value::Bool(false))
+    }
+
     pub(crate) fn set(&mut self, name: &str, value: impl Into<Value>) {
         match value.into() {
             Value::Null => self.0.remove(name),

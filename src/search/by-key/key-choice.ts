@@ -1,9 +1,9 @@
 /**
  * Chooses the partitions that a search with `key` reads first (docs/contract/search.md §9): those that common Kafka
  * clients hash the key to. It samples the keys at both ends of each partition's range. If a sampled key isn't where one
- * of those clients would put it, the search reads all partitions.
+ * of those clients would put it, the search reads all partitions together.
  *
- * Invariant: the choice only saves time. A topic without a match in the chosen partitions is searched in all others.
+ * Invariant: the choice only brings the first match sooner. The other partitions are read afterwards.
  */
 import { asRefusal } from '../../core/error-codes.js';
 import { type KeyEncoding, keyEncodingOf } from '../../core/record/key-encoding.js';
@@ -17,7 +17,7 @@ const SAMPLED_OFFSETS = 16;
 /** The time limit for sampling. A broker sends whole batches of up to 1 MiB, and a partial sample is enough. */
 const SAMPLE_MS_MAX = 2000;
 
-/** A topic with at most this many offsets per partition is read whole. That is just as fast, and misses nothing. */
+/** A topic with at most this many offsets per partition is read at once. That is just as fast. */
 const FEW_OFFSETS = 64;
 
 interface KeySample {
@@ -25,7 +25,7 @@ interface KeySample {
   isUsual: boolean;
 }
 
-/** Sets each topic's `keyChoice`. It stays unset if the whole topic is read and there is no reason to report. */
+/** Sets each topic's `keyChoice`. It stays unset if the key's encoding fits, and nothing else was found out. */
 export async function chooseByKey(
   query: SearchQuery,
   all: readonly TopicCursors[],
@@ -39,9 +39,10 @@ export async function chooseByKey(
     new Map(all.map(({ topic, cursors }) => [topic.name, cursors.length])),
     search,
   );
-  // Skip partitions only in a search of one topic. With several, the skipped partitions would be read too late to keep
-  // the results in time order, and most topics have no match anyway.
-  const isOnlyTopic = all.length === 1;
+  // The matches of postponed partitions come out of order. Among several topics, that would be most matches. And the
+  // newest matches up to a limit would be the wrong ones if a postponed partition had a newer record.
+  const needsNewest = query.order === 'newest' && query.limit !== undefined && query.latest !== true;
+  const mayPostpone = all.length === 1 && !needsNewest;
   for (const { topic, cursors } of all) {
     const sample = samples.get(topic.name);
     if (sample === undefined) continue;
@@ -52,8 +53,8 @@ export async function chooseByKey(
     const savesTime = partitions.length < cursors.length && offsets > FEW_OFFSETS * cursors.length;
     if (!sample.encodings.has(keyEncodingOf(key))) topic.keyChoice = { why: encoding ?? 'plain text' };
     // A view that hides or hashes keys doesn't show the keys by which the producers chose the partitions.
-    else if (isOnlyTopic && isWholeTopic && savesTime && topic.place.view?.hidesFields !== true)
-      topic.keyChoice = sample.isUsual ? { partitions, of: cursors.length } : { why: 'unusual' };
+    else if (mayPostpone && isWholeTopic && savesTime && topic.place.view?.hidesFields !== true)
+      topic.keyChoice = sample.isUsual ? { partitions, of: cursors.length } : {};
   }
 }
 

@@ -1,6 +1,7 @@
 /**
  * Finds the only record that a search with `key` and `latest` filters: of the key's last records in each partition, the
- * one with the highest timestamp. It reads backwards and stores no other keys, so their number doesn't matter.
+ * one with the highest timestamp. Among equal timestamps, the highest partition wins. It reads backwards and stores no
+ * other keys, so their number doesn't matter.
  */
 import { type Problem, Refusal } from '../../core/error-codes.js';
 import { refuseClientGone } from '../../server/run/acquire.js';
@@ -20,8 +21,10 @@ export async function* keepLatestOfKey(
   { topic, cursors }: TopicCursors,
   search: InnerSearch,
 ): Steps<void> {
-  const open = cursors.filter(({ latestDigest, problem }) => latestDigest === undefined && problem === undefined);
-  if (open.length === 0) return;
+  if (cursors.every(({ latestDigest, problem }) => (latestDigest ?? problem) !== undefined)) return;
+  const open = cursors.filter(
+    ({ latestDigest, problem, needsWindow }) => needsWindow || (latestDigest ?? problem) === undefined,
+  );
   const lookup = new KeyLookup(query, topic, search);
   const newest = yield* lookup.newestIn(cursors.map(({ partition }) => partition));
   // Any partition that can't be read may have a newer record than the others.
@@ -46,18 +49,22 @@ class KeyLookup {
   }
 
   /**
-   * A newest-first search may miss a newer record that is followed by many older ones, as after a backfill. A search
-   * with `since` is exact, so the other partitions are searched again from the found record's timestamp on.
+   * Finds a record in the key's likely partitions, or else in the others. A search with `since` is exact, so it then
+   * searches the remaining partitions only from that record's timestamp on. That includes partitions that it has searched
+   * already, because a newest-first search may miss a newer record that is followed by many older ones, as after a backfill.
    */
   async *newestIn(partitions: readonly number[]): Steps<FoundRecord | undefined> {
-    let newest = yield* this.#firstBackwards(partitions);
-    let others = partitions.filter((partition) => partition !== newest?.partition);
-    while (newest !== undefined && others.length > 0) {
-      const sinceUs = Math.max(timestampOf(newest) + 1, this.#query.sinceUs ?? 0);
-      const later = yield* this.#firstBackwards(others, sinceUs);
+    const likely = this.#topic.keyPartitions ?? partitions;
+    let newest = yield* this.#firstBackwards(likely);
+    let others = newest === undefined ? partitions.filter((partition) => !likely.includes(partition)) : partitions;
+    newest ??= yield* this.#firstBackwards(others);
+    others = others.filter((partition) => partition !== newest?.partition);
+    while (newest !== undefined) {
+      const later = yield* this.#firstBackwards(others, timestampOf(newest) || this.#query.sinceUs);
       if (later === undefined) break;
       const last = yield* this.#firstBackwards([later.partition]);
-      if (last !== undefined && timestampOf(last) > timestampOf(newest)) newest = last;
+      if (last !== undefined && (timestampOf(last) - timestampOf(newest) || last.partition - newest.partition) > 0)
+        newest = last;
       others = others.filter((partition) => partition !== later.partition);
     }
     return newest;
@@ -65,7 +72,7 @@ class KeyLookup {
 
   async *#firstBackwards(partitions: readonly number[], sinceUs = this.#query.sinceUs): Steps<FoundRecord | undefined> {
     const { key, untilUs, offsets, outage, keyBudgets, mayRead } = this.#query;
-    if (this.problem !== undefined || (sinceUs ?? -1) >= (untilUs ?? Infinity)) return undefined;
+    if (this.problem !== undefined || partitions.length === 0) return undefined;
     const events = this.#search({
       log: { ...this.#topic.place, partitions },
       filter: expressionEntry('true'),

@@ -87,6 +87,7 @@ export class Cursor {
   #latest: LatestOffsets | undefined;
   #latestDigest: string | undefined;
   #isHeldBack: boolean | undefined;
+  #hiddenEnd: number | undefined;
   /** True if the look-ahead hit corrupt data, so the range itself is read first. */
   #isAheadPostponed = false;
   /** True once a search with `follow` stops waiting here, because both the records and the clock passed `until`. */
@@ -101,7 +102,7 @@ export class Cursor {
     this.key = `${partition} ${topic.name}`;
     this.isNewest = order === 'newest';
     this.#times = new UnreadTimes(this.isNewest);
-    this.#ahead = untilUs === undefined ? undefined : new LookAhead(untilUs, readsToEnd === true);
+    this.#ahead = untilUs === undefined ? undefined : new LookAhead(untilUs, readsToEnd);
   }
 
   static restore(topic: SearchedTopic, saved: SavedCursor, query: CursorQuery): Cursor {
@@ -156,6 +157,11 @@ export class Cursor {
     return this.#isHeldBack;
   }
 
+  /** Where the hidden records end that the search wants. A continuation doesn't keep it. */
+  get hiddenEnd(): number | undefined {
+    return this.#hiddenEnd;
+  }
+
   /** With `latest`: the offsets of each key's last record, the only ones to filter. A continuation has their digest. */
   get latest(): LatestOffsets | undefined {
     return this.#latest;
@@ -185,7 +191,7 @@ export class Cursor {
   /** True if all that may match was read and delivered. */
   get isWhole(): boolean {
     const isRead = this.#held.next === undefined && !this.#hasUnread && this.#ahead?.isSure !== false;
-    return isRead && this.#problem === undefined && this.#deleted === 0;
+    return isRead && this.#problem === undefined && this.#deleted === 0 && this.#isHeldBack !== true;
   }
 
   /**
@@ -219,12 +225,17 @@ export class Cursor {
     return this.#held.next?.rank ?? this.#times.reached;
   }
 
-  /** How many offsets its range has, and how many of them were delivered and examined. Undefined without an end. */
+  /**
+   * How many offsets it has to read, and how many of them were delivered and examined. That includes the offsets of the
+   * look-ahead, which may be most of the partition. Undefined without an end.
+   */
   get progress(): { readonly all: number; readonly delivered: number; readonly examined: number } | undefined {
-    const [start, end] = [this.#start, this.#end];
+    const [start, end, ahead] = [this.#start, this.#end, this.#ahead];
     if (!this.#isMeasured || end === 'open') return undefined;
-    const covered = (offset: number): number => (this.isNewest ? end - offset : offset - start);
-    return { all: end - start, delivered: covered(this.#next), examined: covered(this.#counted) };
+    const checked = Math.max((ahead?.at ?? 0) - end, 0);
+    const unchecked = ahead?.wantsMore === true && ahead.end !== 'open' ? ahead.end - ahead.at : 0;
+    const covered = (offset: number): number => checked + (this.isNewest ? end - offset : offset - start);
+    return { all: end - start + checked + unchecked, delivered: covered(this.#next), examined: covered(this.#counted) };
   }
 
   /** The most that the look-ahead's next window needs to read. Only in the state `looking ahead`. */
@@ -234,7 +245,7 @@ export class Cursor {
 
   /** An offset that the cursor's next window is sure to include. */
   get wantedOffset(): number {
-    if (this.#looksAhead) return this.#ahead!.at;
+    if (this.#looksAhead) return this.#ahead!.next;
     return this.isNewest ? this.#read - 1 : this.#read;
   }
 
@@ -244,7 +255,7 @@ export class Cursor {
    */
   nextSpan(offsets: number): Span {
     const [read, counted, ahead] = [this.#read, this.#counted, this.#ahead];
-    if (this.#looksAhead) return this.#span('ahead', ahead!.at, ahead!.end);
+    if (this.#looksAhead) return this.#span('ahead', ahead!.next, ahead!.end);
     if (!this.isNewest) return this.#span('oldest', read, this.readsAgain ? counted : this.#end);
     return this.#span('newest', Math.max(read - offsets, this.readsAgain ? counted : this.#start), read);
   }
@@ -273,8 +284,23 @@ export class Cursor {
     this.#identity = identity;
   }
 
-  noteHeldBack(isHeldBack: boolean): void {
-    this.#isHeldBack = isHeldBack;
+  /** An open transaction hides wanted records up to `hiddenEnd`. Undefined if none does. */
+  noteHeldBack(hiddenEnd: number | undefined): void {
+    [this.#isHeldBack, this.#hiddenEnd] = [hiddenEnd !== undefined, hiddenEnd];
+  }
+
+  /**
+   * The transactions have ended, so the hidden records from `wantedFrom` on are read too. In a newest-first search, call
+   * it before the first window.
+   */
+  reveal(wantedFrom: number): void {
+    const end = laterEnd(this.#end, this.#hiddenEnd ?? 0);
+    const start = Math.min(Math.max(this.#start, wantedFrom), limitOf(end));
+    if (this.#ahead?.hasBegun === true) this.#ahead.grow(end);
+    else if (this.isNewest || this.#start === this.#end) this.#setRange(start, end);
+    else this.#end = end;
+    this.noteHeldBack(undefined);
+    this.#onChange?.();
   }
 
   /** A time index has said that all records below `offset` have at least this rank. */
@@ -347,6 +373,7 @@ export class Cursor {
   /** Takes in a window of the look-ahead. If that has a record from before `until`, the range grows to include it. */
   advanceAhead(span: Span, read: WindowRead): void {
     const { from, to } = span;
+    if (from > this.#ahead!.at) return this.#ahead!.noteLastBatch(read);
     // Offsets deleted meanwhile may have held such records too. Extend the range over them, so they are reported.
     const deletedEnd = Math.min(from + sumOf(read.pages, 'skipped_offsets'), to);
     const end = read.times.reduce((most, { order }) => Math.max(most, order.lastOlder + 1), deletedEnd);
@@ -381,7 +408,7 @@ export class Cursor {
       ...this.topic.label,
       ...(this.#isMeasured && { range: rangeOf(start, end), read }),
       ...(this.#deleted > 0 && { deleted: this.#deleted }),
-      ...(ahead?.hasGivenUp === true && { unread: rangeOf(ahead.at, ahead.end) }),
+      ...(ahead?.hasGivenUp === true && { unread: rangeOf(ahead.at, ahead.end), isDisordered: !ahead.hasSeenOrder }),
       ...(this.#problem && { problem: this.#problem }),
     };
   }

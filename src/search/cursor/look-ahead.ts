@@ -10,7 +10,11 @@
  *   offset  0      1      2      3      4      5
  *   time    11:58  11:59  12:07  11:59  12:00  12:01
  *
- * Invariant: a partition counts as complete only if it was checked to its end, or showed no out-of-order timestamps.
+ * By default it reads to the end of the partition, unless the broker sets the times. A topic's timestamp type can be
+ * changed, so the batches have to show that: a stretch of ordered broker times after the cut, and a broker time in the
+ * partition's last batch. The *quick* look-ahead (`readsToEnd: false`) gives up after any stretch of ordered times.
+ *
+ * Invariant: a partition counts as complete only if it was checked to its end, or only broker times remain.
  */
 import { latenessOf } from '../../core/time-order.js';
 import type { ExaminedTimes } from '../../engine/scan/task.js';
@@ -37,7 +41,9 @@ const SAVED_WITHOUT_CUT = -1;
 
 export class LookAhead {
   readonly #untilUs: number;
-  readonly #readsToEnd: boolean;
+  /** By default it is undefined, until a time turns up that a producer has set. */
+  #readsToEnd: boolean | undefined;
+  #hasSeenBrokerTime = false;
   #hasBegun = false;
   #at = 0;
   #end: End = 0;
@@ -55,7 +61,7 @@ export class LookAhead {
   /** The highest time that was read in the range or, backwards, the lowest. */
   #edgeUs: number | undefined;
 
-  constructor(untilUs: number, readsToEnd: boolean) {
+  constructor(untilUs: number, readsToEnd: boolean | undefined) {
     this.#untilUs = untilUs;
     this.#readsToEnd = readsToEnd;
   }
@@ -65,9 +71,14 @@ export class LookAhead {
     return this.#hasBegun;
   }
 
-  /** The next offset to look at. */
+  /** The offsets below this one were checked. */
   get at(): number {
     return this.#at;
+  }
+
+  /** The next offset to look at. */
+  get next(): number {
+    return this.checksLastBatch ? limitOf(this.#end) - 1 : this.#at;
   }
 
   /** The end of the visible log, beyond which it can't look. */
@@ -85,16 +96,25 @@ export class LookAhead {
 
   /** True if no record older than `until` is to be expected from the offset `at` on. */
   get isSure(): boolean {
-    if (this.#at >= limitOf(this.#end)) return true;
+    return this.#at >= limitOf(this.#end);
+  }
+
+  /** True if older records may still follow, but the look-ahead was blocked, or is quick and has seen enough. */
+  get hasGivenUp(): boolean {
+    const isSpent = this.hasSeenOrder || this.#records >= DISORDER_RECORDS || this.#bytes >= DISORDER_BYTES;
+    return !this.isSure && (this.#isBlocked || (this.#readsToEnd === false && isSpent));
+  }
+
+  /** True after a long stretch of times that are in order and past `until`. */
+  get hasSeenOrder(): boolean {
     const [records, bytes, highestUs] = [this.#records, this.#bytes, this.#highestUs];
     const isLong = records >= STRETCH_RECORDS || (bytes >= LOOK_AHEAD_BYTES && records >= LOOK_AHEAD_RECORDS_MIN);
     return isLong && this.#trustsOrder && highestUs !== undefined && highestUs - this.#lateUs >= this.#untilUs;
   }
 
-  /** True if older records may still follow, but the look-ahead has reached its limit or was blocked. */
-  get hasGivenUp(): boolean {
-    const isSpent = !this.#readsToEnd && (this.#records >= DISORDER_RECORDS || this.#bytes >= DISORDER_BYTES);
-    return !this.isSure && (isSpent || this.#isBlocked);
+  /** True if the next scan reads only the partition's last offset, to see whether the broker still sets the times. */
+  get checksLastBatch(): boolean {
+    return this.#readsToEnd === undefined && this.#hasSeenBrokerTime && this.#end !== 'open' && this.hasSeenOrder;
   }
 
   get wantsMore(): boolean {
@@ -108,14 +128,13 @@ export class LookAhead {
   get wanted(): { readonly records: number; readonly bytes: number } {
     const [records, bytes] = [this.#records, this.#bytes];
     const upTo = (recordsMax: number, bytesMax: number) => ({ records: recordsMax - records, bytes: bytesMax - bytes });
-    if (this.#readsToEnd) return upTo(Infinity, Infinity);
     const isNear = this.#trustsOrder && records < STRETCH_RECORDS && bytes < LOOK_AHEAD_BYTES;
     if (isNear && (records > 0 || this.#highestUs === undefined)) return upTo(STRETCH_RECORDS, LOOK_AHEAD_BYTES);
-    return upTo(DISORDER_RECORDS, DISORDER_BYTES);
+    return this.#readsToEnd === false ? upTo(DISORDER_RECORDS, DISORDER_BYTES) : upTo(Infinity, Infinity);
   }
 
   get #trustsOrder(): boolean {
-    return this.#lateUs <= JITTER_US && !this.#readsToEnd && !this.#isBlocked;
+    return this.#lateUs <= JITTER_US && this.#readsToEnd !== true && !this.#isBlocked;
   }
 
   begin(cut: number, end: End): void {
@@ -142,7 +161,14 @@ export class LookAhead {
     }
   }
 
-  /** Applies the result of a look-ahead scan. */
+  /** Applies the result of the scan that `checksLastBatch` has asked for. */
+  noteLastBatch({ reached, times }: WindowRead): void {
+    const { isBrokerTime = false, lastOlder = -1 } = times.at(-1)?.order ?? {};
+    if (isBrokerTime && lastOlder < 0) this.#at = reached;
+    else this.#readsToEnd = true;
+  }
+
+  /** Applies the result of any other look-ahead scan. */
   advance({ isOpenEnded }: Span, { reached, stop, pages, times, resume }: WindowRead): void {
     for (const { order } of times) {
       const before = this.#highestUs;
@@ -150,6 +176,8 @@ export class LookAhead {
       this.#lateUs = Math.max(this.#lateUs, order.lateUs, stepBackUs);
       this.#highestUs = Math.max(before ?? order.highestUs, order.highestUs);
     }
+    this.#hasSeenBrokerTime = times.at(-1)?.order.isBrokerTime === true;
+    if (!this.#hasSeenBrokerTime) this.#readsToEnd ??= true;
     const hasOlder = times.some(({ order }) => order.lastOlder >= 0);
     this.#at = reached;
     this.#records = hasOlder ? 0 : this.#records + sumOf(pages, 'examined');

@@ -13,6 +13,7 @@ import { problemDocument } from '../../api/problem.js';
 import type { SearchFrame, SearchRequest } from '../../api/browse/search.js';
 import type { Warning } from '../../api/warnings.js';
 import { viewCaveat } from '../../search/latest/view-caveat.js';
+import { needsHiddenRecords } from '../../search/query.js';
 import type { PartitionReport, SearchEnd, SearchStatus, SearchTotals, TopicReport } from '../../search/query.js';
 
 /** The most topics or partitions that a message names. The frame lists them all. */
@@ -72,17 +73,27 @@ export function codecProblem(totals: SearchTotals): Problem | undefined {
 }
 
 /**
- * Returns a problem for each partition whose timestamps are out of order, so that it may have more records of the time
- * range. Returns none if the search stopped early, as at its deadline, and has to be continued anyway.
+ * Returns a problem for each partition that may have more matches, because its timestamps are out of order or a
+ * transaction is open. Returns none if the search stopped early, as at its deadline, and has to be continued anyway.
  */
-export function unreadProblems({ stop, partitions }: SearchEnd, requestId: string): SearchFrame<'problem'>[] {
-  return (stop === 'end_of_range' || stop === 'limit' ? partitions : []).flatMap(({ topic, partition, unread }) => {
-    if (unread === undefined) return [];
-    const detail =
-      `The times in partition ${partition} are out of order, so it may have more records of the time range from offset ` +
-      `${unread.start} on. To be sure, search again with "read_to_end": true.`;
-    const problem = problemDocument({ code: 'conflict', detail }, requestId);
-    return { frame: 'problem', ...(topic !== undefined && { topic }), partition, unread, problem };
+export function unreadProblems(end: SearchEnd, request: SearchRequest, requestId: string): SearchFrame<'problem'>[] {
+  const { stop, partitions } = end;
+  const heldBack = new Map((end.topics ?? [{ ...end, topic: undefined }]).map((one) => [one.topic, one.heldBack]));
+  const reports = stop === 'end_of_range' || stop === 'limit' ? partitions : [];
+  return reports.flatMap(({ topic, partition, range, unread = { start: range?.end ?? 0 }, isDisordered }) => {
+    const problems: Problem[] = [];
+    if (isDisordered === true) {
+      const detail =
+        `The times in partition ${partition} are out of order, so it may have more records of the time range from offset ` +
+        `${unread.start} on. To be sure, search again with "read_to_end": true.`;
+      problems.push({ code: 'conflict', detail });
+    }
+    if (needsHiddenRecords(stop, request) && heldBack.get(topic)!.includes(partition)) {
+      const detail = `An open transaction hides the newest records of partition ${partition}. Search again when it has ended.`;
+      problems.push({ code: 'unavailable', detail });
+    }
+    const place = { frame: 'problem', ...(topic !== undefined && { topic }), partition, unread } as const;
+    return problems.map((problem) => ({ ...place, problem: problemDocument(problem, requestId) }));
   });
 }
 
@@ -137,7 +148,7 @@ export function lastFrame(end: SearchEnd, requestId: string): SearchFrame<'end' 
 }
 
 export function partitionsOf(reports: readonly PartitionReport[], requestId: string): SearchFrame<'end'>['partitions'] {
-  return reports.map(({ problem, ...report }) =>
+  return reports.map(({ problem, isDisordered: _isDisordered, ...report }) =>
     problem === undefined ? report : { ...report, problem: problemDocument(inRequest(problem), requestId) },
   );
 }

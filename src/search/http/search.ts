@@ -204,7 +204,7 @@ class SearchReply {
       case 'end': {
         const last = lastFrame(event, trace.requestId);
         if (last.frame === 'error') trace.outcome = last.problem.code;
-        yield* unreadProblems(event, trace.requestId);
+        yield* unreadProblems(event, this.request, trace.requestId);
         this.audit.end(event);
         return yield this.statusLine(last);
       }

@@ -1,4 +1,4 @@
-/** For a search with `latest`: the offset of each key's last record in a partition. Scans filter only these. */
+/** For a search with `latest`: the offsets of the keys' latest records that are in one partition. Scans filter only these. */
 import { bytesDigest } from '../../core/digest.js';
 import { type Problem, Refusal } from '../../core/error-codes.js';
 
@@ -16,7 +16,7 @@ export class LatestOffsets {
   readonly #offsets: Float64Array;
 
   /** They must ascend. */
-  constructor(offsets: Float64Array) {
+  constructor(offsets: Float64Array = new Float64Array()) {
     this.#offsets = offsets;
     this.digest = bytesDigest('winnow.latest', [bytesOf(offsets)]).slice(0, DIGEST_LENGTH);
   }

@@ -1,24 +1,25 @@
 /**
  * Finds each key's latest record for a search with `latest`.
  *
- * Before the search filters anything, an inner search reads the keys, one partition at a time. Only the offset of each
- * key's last record is kept. The main search then filters just those, so order, limits and counts work as usual.
+ * Before the search filters anything, an inner search reads the keys, one partition at a time. Of a key's last records
+ * in each partition, the one with the highest timestamp is its latest. Only the offsets of those records are kept. The
+ * main search then filters just those, so order, limits and counts work as usual.
  *
  * Invariants:
- * - A partition gives matches only if all keys of its range were read.
+ * - A topic gives matches only if the keys of all its partitions were read. Any of them may replace a record elsewhere.
  * - If a latest record is deleted before the main search reads it, its partition gets a problem.
  * - A continuation token has a digest of the offsets, and resumes only if they are still the same.
- * - A topic's `keySpread` (keys in several partitions) covers every partition that gives matches, also on resuming.
  * - Cancelling takes effect within one slice of a scan, or one step of sorting.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Problem, Refusal, refuse } from '../../core/error-codes.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { NO_KEY } from '../../core/record/verdict.js';
+import type { SliceKeys } from '../../engine/scan/task.js';
 import { refuseClientGone } from '../../server/run/acquire.js';
 import type { Cursor } from '../cursor/cursor.js';
 import { rangeOf } from '../cursor/end.js';
-import { PARTITIONS_MAX } from '../limits.js';
+import { TOPICS_MAX } from '../limits.js';
 import type { TopicCursors } from '../miss-warnings.js';
 import { isOfPartition } from '../problems.js';
 import type { InnerSearch, SearchEnd, SearchQuery } from '../query.js';
@@ -26,9 +27,8 @@ import { keepLatestOfKey } from '../by-key/latest-of-key.js';
 import { addTotals } from '../totals.js';
 import { KeyTable } from './key-table.js';
 import { LatestOffsets, RECORDS_REMOVED } from './latest-offsets.js';
-import { OVER_BUDGET, problemOf } from './latest-problems.js';
+import { OVER_BUDGET, problemOf, problemOfTopic } from './latest-problems.js';
 import { KeyAccount, PROCESS_KEY_MEMORY } from './memory.js';
-import { SeenKeys } from './seen-keys.js';
 
 /**
  * Each round of `#readKeys` reads what was written during the round before. The last round reads records that are too
@@ -39,8 +39,11 @@ const ROUNDS_MAX = 4;
 /** Caches the offsets of 4 million keys, so that a continuation needn't read the keys again. */
 const KEPT_BYTES_MAX = 32 * 1024 * 1024;
 
-/** The cache of offset lists, by their digests. */
-export const KEPT_OFFSETS: RecentlyUsed<LatestOffsets> = new RecentlyUsed(PARTITIONS_MAX, KEPT_BYTES_MAX);
+/** The cache of each topic's offset lists, by the digests of all its partitions. */
+export const KEPT_OFFSETS: RecentlyUsed<readonly (LatestOffsets | undefined)[]> = new RecentlyUsed(
+  TOPICS_MAX,
+  KEPT_BYTES_MAX,
+);
 
 /** Now and then it yields how many records' keys were read so far. */
 type Steps<Result> = AsyncGenerator<number, Result, void>;
@@ -50,7 +53,11 @@ interface KeysRead {
   end: number;
   keyless: number;
   identity: string | undefined;
+  /** In a continuation: the digest of the partition's own last records, which is what tokens up to 0.9.0 have. */
+  ownDigest?: string;
 }
+
+type PartitionKeys = KeysRead & { readonly latest: LatestOffsets };
 
 export class LatestRecords {
   // oxlint-disable-next-line no-unused-private-class-members -- The rule overlooks the `yield` that reads it.
@@ -74,65 +81,73 @@ export class LatestRecords {
     this.#left = { examined: Infinity, bytes: Infinity, ...query.keyBudgets };
   }
 
-  /**
-   * Gives each cursor of a topic its `latest` or a problem, and the topic its `keySpread`. `onRead` is awaited after each
-   * of those cursors.
-   */
-  async *find({ topic, cursors }: TopicCursors, onRead: (cursor: Cursor) => Promise<void>): Steps<void> {
+  /** Gives each cursor of a topic its `latest` or a problem. */
+  async *find({ topic, cursors }: TopicCursors): Steps<void> {
     if (this.#query.key !== undefined) return yield* keepLatestOfKey(this.#query, { topic, cursors }, this.#search);
-    const fresh = cursors.filter((cursor) => cursor.latestDigest === undefined && cursor.needsWindow);
-    const known = cursors.filter((cursor) => cursor.latestDigest !== undefined);
-    const all = [...fresh, ...known];
-    const seen = new SeenKeys(this.#account);
-    try {
-      for (const cursor of all) {
-        seen.isLastPartition = cursor === all.at(-1);
-        const isFresh = cursor.latestDigest === undefined;
-        // If a partition is first read in a continuation, the others' keys are read again to compare it with them.
-        const isCompared = all.length > 1 && (isFresh || topic.keySpread === undefined);
-        if (!cursor.needsWindow) {
-          if (isCompared && !isFresh) yield* this.#compare(cursor, seen);
-          continue;
-        }
-        yield* this.#findIn(cursor, isCompared ? seen : undefined);
-        if (isFresh && cursor.problem === undefined) topic.keySpread = undefined;
-        seen.isPartial ||= isCompared && !isFresh && cursor.problem !== undefined;
-        await onRead(cursor);
-      }
-      topic.keySpread ??= { splitKeys: seen.splitKeys, isPartial: seen.isPartial };
-    } finally {
-      seen.close();
+    if (!cursors.some(({ needsWindow }) => needsWindow)) return;
+    const kept = KEPT_OFFSETS.get(digestsOf(cursors));
+    if (kept !== undefined) {
+      this.#account.take(bytesOf(kept));
+      return cursors.forEach((cursor, at) => kept[at] && cursor.judgeOnly(kept[at]));
     }
+    // A continuation also needs the keys of the partitions that it has finished.
+    const all = cursors.filter((cursor) => cursor.state !== 'caught up' || cursor.latestDigest !== undefined);
+    const found = yield* this.#findIn(all);
+    for (const [at, cursor] of all.entries()) {
+      if (!('code' in found)) this.#apply(cursor, found[at]!);
+      else if (cursor.needsWindow) cursor.fail(found);
+    }
+    if (cursors.some(({ problem }) => problem !== undefined)) return;
+    const [digests, lists] = [digestsOf(cursors), cursors.map(({ latest }) => latest)];
+    if (bytesOf(lists) <= KEPT_BYTES_MAX) KEPT_OFFSETS.set(digests, lists, bytesOf(lists) + digests.length);
   }
 
   close(): void {
     this.#account.giveBack();
   }
 
-  /** Finds one partition's latest offsets. Records without a key are counted once, not again in a continuation. */
-  async *#findIn(cursor: Cursor, seen: SeenKeys | undefined): Steps<void> {
-    const { latestDigest } = cursor;
-    const kept = latestDigest === undefined || seen !== undefined ? undefined : KEPT_OFFSETS.get(latestDigest);
-    if (kept !== undefined) {
-      this.#account.take(kept.bytes);
-      return cursor.judgeOnly(kept);
-    }
-    const table = new KeyTable(this.#account, seen);
+  /** Finds the latest offsets of each of a topic's partitions. */
+  async *#findIn(cursors: readonly Cursor[]): Steps<PartitionKeys[] | Problem> {
+    const failed = cursors.find(({ problem }) => problem !== undefined);
+    if (failed !== undefined) return problemOfTopic(failed.problem!, failed.partition, cursors.length);
+    const reads: KeysRead[] = [];
+    let ofTopic: KeyTable | undefined;
     try {
-      const read = yield* this.#readKeys(cursor, table);
-      if ('code' in read) return cursor.fail(read);
-      const latest = new LatestOffsets(yield* this.#inTurns(table.offsets()));
-      if (latest.bytes <= KEPT_BYTES_MAX) KEPT_OFFSETS.set(latest.digest, latest, latest.bytes);
-      if (latestDigest !== undefined && latest.digest !== latestDigest) return cursor.fail(RECORDS_REMOVED);
-      cursor.judgeOnly(latest);
-      if (latestDigest !== undefined) return;
-      cursor.identify(read.identity ?? cursor.identity);
-      cursor.measure(read.start, read.end);
-      cursor.lookAhead(read.end, read.end);
-      if (read.keyless > 0) addTotals(cursor.topic.totals, { leftOut: { [NO_KEY]: read.keyless } });
+      for (const [index, cursor] of cursors.entries()) {
+        const table = new KeyTable(this.#account);
+        ofTopic ??= table;
+        try {
+          const read = yield* this.#readKeys(cursor, (keys) => table.add(keys, index));
+          if ('code' in read) return problemOfTopic(read, cursor.partition, cursors.length);
+          if (cursor.latestDigest !== undefined && cursor.needsWindow) {
+            const own = new LatestOffsets((yield* this.#inTurns(table.offsets()))[index]);
+            this.#account.giveBack(own.bytes);
+            read.ownDigest = own.digest;
+          }
+          reads.push(read);
+          if (table !== ofTopic) yield* this.#inTurns(ofTopic.absorb(table));
+        } finally {
+          if (table !== ofTopic) table.close();
+        }
+      }
+      const lists = yield* this.#inTurns(ofTopic!.offsets());
+      return reads.map((read, index) => ({ ...read, latest: new LatestOffsets(lists[index]) }));
     } finally {
-      table.close();
+      ofTopic?.close();
     }
+  }
+
+  /** Records without a key are counted once, not again in a continuation. */
+  #apply(cursor: Cursor, { latest, ownDigest, start, end, keyless, identity }: PartitionKeys): void {
+    const { latestDigest } = cursor;
+    if (latestDigest !== undefined && cursor.needsWindow && ![latest.digest, ownDigest].includes(latestDigest))
+      return cursor.fail(RECORDS_REMOVED);
+    cursor.judgeOnly(latest);
+    if (latestDigest !== undefined) return;
+    cursor.identify(identity ?? cursor.identity);
+    cursor.measure(start, end);
+    cursor.lookAhead(end, end);
+    if (keyless > 0) addTotals(cursor.topic.totals, { leftOut: { [NO_KEY]: keyless } });
   }
 
   /** Lets the event loop run between the steps. Otherwise a cancellation couldn't be noticed. */
@@ -144,27 +159,17 @@ export class LatestRecords {
     }
   }
 
-  /** Reads the keys of a finished partition, only to detect keys that are in several partitions. */
-  async *#compare(cursor: Cursor, seen: SeenKeys): Steps<void> {
-    const table = new KeyTable(this.#account, seen);
-    try {
-      if (cursor.problem !== undefined || 'code' in (yield* this.#readKeys(cursor, table))) seen.isPartial = true;
-    } finally {
-      table.close();
-    }
-  }
-
   /**
-   * Reads a partition's keys into `table`. If the offsets have gaps, compaction may just have removed a key's record in
+   * Passes a partition's keys to `take`. If the offsets have gaps, compaction may just have removed a key's record in
    * favour of one beyond the range's end. So unless that end was given, it also reads what was written meanwhile.
    */
-  async *#readKeys(cursor: Cursor, table: KeyTable): Steps<KeysRead | Problem> {
+  async *#readKeys(cursor: Cursor, take: (keys: SliceKeys) => void): Steps<KeysRead | Problem> {
     const { filter, schemas, checkOwner, sinceUs, untilUs, offsets: asked = {}, mayRead } = this.#query;
     const read: KeysRead = { start: Infinity, end: 0, keyless: 0, identity: undefined };
     const takeKeys: SearchQuery['takeKeys'] = (slices, { identity }) => {
       read.identity = identity;
       for (const keys of slices) {
-        table.add(keys);
+        take(keys);
         read.keyless += keys.keyless;
         this.#keysRead += keys.ends.length + keys.keyless;
       }
@@ -191,7 +196,6 @@ export class LatestRecords {
       const { start, end } = ending.partitions[0]!.read!;
       read.start = Math.min(read.start, start);
       read.end = end;
-      cursor.noteHeldBack(cursor.isHeldBack === true || ending.heldBack.length > 0);
       if (ending.totals.examined === end - start) break;
       offsets = { start: end };
     }
@@ -215,6 +219,14 @@ export class LatestRecords {
     this.#left.examined -= end.totals.examined;
     this.#left.bytes -= end.totals.examinedBytes;
     if (end.stop === 'budget' || this.#left.examined < 0 || this.#left.bytes < 0) throw new Refusal(OVER_BUDGET);
-    return end.isComplete ? end : refuseClientGone();
+    return end.stop === 'end_of_range' ? end : refuseClientGone();
   }
+}
+
+function digestsOf(cursors: readonly Cursor[]): string {
+  return cursors.map(({ latestDigest }) => latestDigest).join();
+}
+
+function bytesOf(lists: readonly (LatestOffsets | undefined)[]): number {
+  return lists.reduce((sum, list) => sum + (list?.bytes ?? 0), 0);
 }

@@ -1,9 +1,10 @@
 /** Limits the memory for record keys, which all searches with `latest` in the process share. */
+import { getHeapStatistics } from 'node:v8';
 import { refuse } from '../../core/error-codes.js';
 
 const MIB = 1024 * 1024;
 
-/** Enough for a partition with 3 million UUIDs as keys, or for 25 million keys in many partitions. */
+/** Enough for a topic with 3 million UUIDs as keys. */
 const KEYS_BYTES_MAX = 256 * MIB;
 
 export interface KeyMemory {
@@ -13,10 +14,17 @@ export interface KeyMemory {
 
 export const PROCESS_KEY_MEMORY: KeyMemory = { bytesMax: KEYS_BYTES_MAX, usedBytes: 0 };
 
+/**
+ * A command has the machine to itself, so it may take half as much as Node's heap, whose size follows the machine's
+ * memory. The most is 2 GiB, which the addresses in a `KeyTable` can reach, and which holds 25 million UUIDs.
+ */
+export function raiseKeyMemoryForCommand(): void {
+  const mib = Math.min(Math.floor(getHeapStatistics().heap_size_limit / 2 / MIB), 2048);
+  PROCESS_KEY_MEMORY.bytesMax = Math.max(mib * MIB, KEYS_BYTES_MAX);
+}
+
 /** Tracks how much of the shared `KeyMemory` one search uses. */
 export class KeyAccount {
-  /** Called to free memory that the search can do without, before `take` would throw. */
-  onShortage: (() => void) | undefined;
   readonly #memory: KeyMemory;
   #bytes = 0;
 
@@ -24,16 +32,11 @@ export class KeyAccount {
     this.#memory = memory;
   }
 
-  hasRoomFor(bytes: number): boolean {
-    return this.#memory.usedBytes + bytes <= this.#memory.bytesMax;
-  }
-
   /** Call it before allocating. It refuses what doesn't fit. */
   take(bytes: number): void {
-    if (!this.hasRoomFor(bytes)) this.onShortage?.();
     const { bytesMax, usedBytes } = this.#memory;
     if (this.#bytes + bytes > bytesMax) {
-      const detail = `The keys need more than ${bytesMax / MIB} MiB, so their latest records can't be found. Search fewer partitions, a shorter time range, or one key with --key or \`key\`.`;
+      const detail = `The keys need more than ${bytesMax / MIB} MiB, so their latest records can't be found. Search a shorter time range, or one key with --key or \`key\`. If each key stays in one partition, you can also search fewer partitions.`;
       refuse('too_large', detail, { field: '/latest', limit: bytesMax });
     }
     if (usedBytes + bytes > bytesMax)

@@ -133,7 +133,7 @@ export class Sample<Answer extends RangeRead> {
 
   /** Lists a partition whose newest records an open transaction hides, if its range says so. */
   noteHeldBack(origin: Origin, range: PartitionRange | PartitionProblem): void {
-    if ('start' in range && range.isHeldBack === true) this.heldBack.push(origin);
+    if ('start' in range && (range.heldBack ?? 0) > 0) this.heldBack.push(origin);
   }
 
   /** Notes that there are records for which no budget is left. */

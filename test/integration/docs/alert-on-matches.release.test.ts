@@ -102,7 +102,7 @@ it('each match counts once, with no reader and with three', SLOW, async () => {
 });
 
 it('a count that fails or is cut off gives no rate, and the next good one does', SLOW, async () => {
-  const { recipe, base, view, expectRate, expectNoRate } = await follow();
+  const { base, view, expectRate, expectNoRate } = await follow();
   const [topic, address] = [base.name, ['--address', scene.httpAddress]];
   const manage = async (verb: string, ...options: string[]): Promise<void> =>
     expect(await winnow(['view', verb, view.name, ...options, ...address])).toMatchObject({ code: 0 });
@@ -114,8 +114,6 @@ it('a count that fails or is cut off gives no rate, and the next good one does',
   await scene.official.produce({ topic, records: [{ value: OTHER }], transaction: topic });
   await writeMatches({ name: topic, partitions: [0] }, 5);
   await expectNoRate('open transaction');
-  const lenient = `sed 's/ && ! grep [^;]*//' count-matches.sh > lenient.sh; bash lenient.sh ${view.name}`;
-  expect((await recipe.run(lenient, `cat ${view.name}.prom`)).out).toMatch(/^view_matches_5m\S+ 0\n/);
   await scene.official.endTransaction(topic, 'commit');
   await eventually(() => expectRate(1));
 

@@ -67,9 +67,41 @@ it('says so if there are no records, or an open transaction hides some', async (
   expect(await search()).toMatchObject({ code: 1, error: expect.stringContaining('payments: there are no records.') });
   await client.produce({ topic: 'payments', partition: 1, transaction: 'open', records: [{ value: '{}' }] });
   expect(await search()).toMatchObject({
-    code: 1,
+    code: 2,
     error: expect.stringContaining('an open transaction hides the newest records of partition 1'),
   });
+});
+
+it('finds the present states after the topic got another partition', async () => {
+  await client.createTopic('states', {}, 1);
+  const write = (partition: number, key: string, value: string | null) =>
+    client.produce({ topic: 'states', partition, records: [{ key, value }] });
+  for (const key of ['a', 'b', 'c']) await write(0, key, `"${key} open"`);
+  await client.grow('states', 2);
+  await write(1, 'a', '"a paid"');
+  await write(1, 'b', null);
+  const latest = async (...words: string[]) =>
+    (await winnow(['grep', 'true', `kafka://${broker.address}/states`, '--latest', ...words])).out;
+  expect([await latest(), await latest('--key', 'a')]).toEqual(['"c open"\n"a paid"\n', '"a paid"\n']);
+});
+
+it('finds a late record that was written after the broker had stopped setting the times', async () => {
+  await client.createTopic('readings', { 'message.timestamp.type': 'LogAppendTime' }, 1);
+  const write = (count: number, timestamp: number) =>
+    client.produce({
+      topic: 'readings',
+      partition: 0,
+      records: Array.from({ length: count }, () => ({ value: '{}', timestamp })),
+    });
+  const hourAgo = Date.now() - 3.6e6;
+  await write(10_000, hourAgo);
+  await client.configureTopic('readings', 'message.timestamp.type', 'CreateTime');
+  const count = async () =>
+    (await winnow(['grep', '-c', 'true', `kafka://${broker.address}/readings`, '--until', '30m'])).out;
+  expect(await count()).toBe('0\n');
+  await write(1, hourAgo);
+  await write(1, Date.now());
+  expect(await count()).toBe('1\n');
 });
 
 it('tells of an open transaction also with a match, in grep, scan and preview', async () => {
@@ -82,7 +114,11 @@ it('tells of an open transaction also with a match, in grep, scan and preview', 
     ['preview', '--where', 'true'],
   ]) {
     const { code, out, error } = await winnow([...words, `kafka://${broker.address}/quotes`]);
-    expect([code, out + error]).toEqual([0, expect.stringContaining('an open transaction hides the newest')]);
+    // A preview reads only a sample anyway.
+    expect([code, out + error]).toEqual([
+      words[0] === 'preview' ? 0 : 2,
+      expect.stringContaining('an open transaction hides the'),
+    ]);
   }
 });
 
@@ -98,7 +134,7 @@ it('names the partitions with an open transaction to a search over HTTP that fou
     const reply = await fetch(`${service.address}/v1/search`, { method: 'POST', headers, body });
     return JSON.parse((await reply.text()).trim().split('\n').at(-1)!);
   };
-  expect(await lastFrame()).toMatchObject({ frame: 'end', is_complete: true, held_back: [1] });
+  expect(await lastFrame()).toMatchObject({ frame: 'end', is_complete: false, held_back: [1] });
   const uncommitted = await lastFrame({ isolation: 'uncommitted' });
   expect([uncommitted.totals.examined, uncommitted.held_back]).toEqual([1, undefined]);
 });

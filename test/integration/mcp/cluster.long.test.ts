@@ -95,7 +95,7 @@ describe('with the settings of a service that has a listener and a catalog', () 
     expect(replies.at(-1)).toMatchObject({ is_complete: false, text: expect.stringContaining('part-bad') });
   });
 
-  it('says that a topic is compacted, and counts its latest records unless a key has moved', async () => {
+  it('says that a topic is compacted, and counts its latest records also if a key has moved', async () => {
     stage.broker.add('states', { partitions: 2, cleanup: 'compact' });
     stage.broker.log('states').append(['{"tier":"gold"}', '{"tier":"free"}'], { each: { key: 'a' } });
     const given = { topics: ['states'], count_by: ['tier'] };
@@ -105,9 +105,27 @@ describe('with the settings of a service that has a listener and a catalog', () 
       notes: [],
       untrusted_data: [{ count: 1, values: { tier: 'free' } }],
     });
-    stage.broker.log('states', 1).append(['{"tier":"gold"}'], { each: { key: 'a' } });
-    const notes = [expect.stringContaining('1 key is in several partitions')];
-    expect(await host.call('search', { ...given, latest: true })).toMatchObject({ is_complete: false, notes });
+    stage.broker.log('states', 1).append(['{"tier":"gold"}'], { each: { key: 'a', timestamp: Date.now() + 1 } });
+    expect(await host.call('search', { ...given, latest: true })).toMatchObject({
+      is_complete: true,
+      untrusted_data: [{ count: 1, values: { tier: 'gold' } }],
+    });
+  });
+
+  it('finds a late record before `until`, and calls a quick search incomplete', async () => {
+    stage.broker.add('late');
+    const seconds = [1, ...Array.from({ length: 20_000 }, (_, n) => 100 + n), 2];
+    for (let at = 0; at < seconds.length; at += 1000)
+      stage.broker
+        .log('late')
+        .appendRecords(seconds.slice(at, at + 1000).map((second) => ({ value: '{}', timestamp: second * 1000 })));
+    stage.broker.findsTimes = true;
+    const given = { topics: ['late'], until: '1970-01-01T00:01Z' };
+    expect(await host.call('search', given)).toMatchObject({ is_complete: true, totals: { matched: 2 } });
+    expect(await host.call('search', { ...given, read_to_end: false })).toMatchObject({
+      is_complete: false,
+      notes: [expect.stringContaining('Late records')],
+    });
   });
 
   it("gives one key's present value, or says that it was deleted", async () => {

@@ -84,13 +84,11 @@ def test_an_interval_that_would_be_rounded_or_guessed_is_refused(users, every):
         users.count(ALL, every=every)
 
 
-def test_latest_warns_once_and_before_the_first_match_of_a_key_in_several_partitions(proxy, values, caplog):
+def test_latest_gives_a_key_in_several_partitions_once(proxy, values):
     search = values.search(ALL, latest=True)
-    next(search)
-    assert [warning["reason"] for warning in search.summary.warnings] == ["key_in_several_partitions"]
-    assert len(list(search)) == 149
-    assert len(proxy.requests) > 1
-    assert caplog.text.count("key_in_several_partitions") == 1
+    keys = [match["key_text"] for match in search]
+    assert sorted(keys) == sorted({match["key_text"] for match in values.search(ALL)})
+    assert (len(proxy.requests) > 2, search.summary.warnings) == (True, [])
 
 
 def test_each_of_several_topics_has_its_sums(proxy):
@@ -110,7 +108,7 @@ def test_a_problem_names_its_topic(winnow):
         list(winnow.topic_set("shop", "odd", store="data").search(ALL))
 
 
-def test_an_open_transaction_in_one_of_several_topics_is_logged(proxy, caplog):
+def test_an_open_transaction_in_one_of_several_topics_is_in_the_summary(proxy):
     def hold_back(reply):
         *frames, end = reply.body.splitlines(keepends=True)
         end = json.loads(end)
@@ -119,7 +117,6 @@ def test_an_open_transaction_in_one_of_several_topics_is_logged(proxy, caplog):
 
     proxy.faults = [hold_back]
     assert proxy.client.topic_set("shop", "orders", store="data").count(ALL).summary.topics["orders"].held_back == [1]
-    assert "{'orders': [1]}" in caplog.text
 
 
 def test_a_pattern_that_fits_no_topic_is_not_an_empty_result(winnow):

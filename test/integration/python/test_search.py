@@ -34,6 +34,20 @@ def test_a_search_keeps_to_its_time_range_and_order(users):
     assert list(users.search(cel("true"), until=yesterday, read_to_end=True)) == []
 
 
+@pytest.mark.parametrize("read_to_end", [None, True, False])
+def test_an_incomplete_end_raises_unless_the_search_was_quick(proxy, read_to_end):
+    def cut_short(reply):
+        reply.body = reply.body.replace(b'"is_complete":true', b'"is_complete":false')
+
+    proxy.faults = [cut_short]
+    search = proxy.orders.search(cel("n > 100"), read_to_end=read_to_end)
+    if read_to_end is False:
+        assert (list(search), search.summary.is_complete) == ([], False)
+    else:
+        with pytest.raises(SearchIncompleteError):
+            list(search)
+
+
 @pytest.mark.parametrize(("limit", "count"), [(None, 10), (7, 7)])
 def test_a_search_goes_through_continuations(proxy, limit, count):
     proxy.added = {"max_examined": 3}

@@ -201,12 +201,16 @@ describe("the client's counts", () => {
     ]);
   });
 
-  it('come with a warning if `latest` finds a key in several partitions', async () => {
-    for (const partition of [0, 1]) stage.write('moved', partition, { tier: partition }, { key: 'a', partition });
-    const search = stage.winnow.search({ ...CLUSTER, ...one('moved'), filter: cel`true`, latest: true });
-    const warnings = [{ reason: 'key_in_several_partitions', hint: expect.stringContaining('1 key is in several') }];
-    for await (const { offset } of search) expect([offset, search.warnings]).toMatchObject([0, warnings]);
-    expect(search.summary).toMatchObject({ totals: { matched: 2 }, warnings });
+  it('have a key that is in several partitions once, with its newest record', async () => {
+    for (const partition of [0, 1]) stage.write('moved', 5 - partition, { tier: partition }, { key: 'a', partition });
+    const search = stage.winnow.search({
+      ...CLUSTER,
+      ...one('moved'),
+      filter: cel`true`,
+      latest: true,
+      count_by: ['tier'],
+    });
+    expect((await search.finish()).counts).toEqual([{ count: 1, values_json: { tier: '0' } }]);
   });
 
   it('are those of the example', async () => {

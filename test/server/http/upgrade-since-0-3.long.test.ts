@@ -133,19 +133,14 @@ it.each([
 
 const ONE = { source: { stream: 'kafka', topic: 'users' } };
 const BOTH = { source: { stream: 'kafka' }, topics: ['users', 'teams'] };
-/** 0.4.0 didn't compare the keys of partitions, so its continuations don't tell that `b` is in two. */
-const SPLIT_KEY = { warnings: [{ reason: 'key_in_several_partitions' }] };
+/** The key `b` is in two partitions, and its older record at `users-1:1` no longer comes. */
+const SPLIT_KEY = { is_complete: true };
 
 describe.each(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'])('release %s', (release) => {
   it.each([
     ['latest', { ...ONE, latest: true }, 'users-0:2 users-1:2 users-0:3 users-0:4', SPLIT_KEY],
     ['topics', { ...BOTH, limit: 4 }, 'users-0:0 users-1:0 teams-0:1 users-0:1', { stop: 'limit' }],
-    [
-      'latest of topics',
-      { ...BOTH, latest: true },
-      'users-1:1 teams-0:2 users-0:2 users-1:2 users-0:3 users-0:4',
-      SPLIT_KEY,
-    ],
+    ['latest of topics', { ...BOTH, latest: true }, 'teams-0:2 users-0:2 users-1:2 users-0:3 users-0:4', SPLIT_KEY],
   ])('goes on with its search for %s', async (name, members, places, last) => {
     const continuation = continuationOf(release, name);
     const found = await search('users', { store: 'kafka', filter_text: 'true', continuation, ...members });
@@ -156,7 +151,7 @@ describe.each(['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'])('release %
 /** These continuations also hold the partitions that the key has chosen, and what retention had taken. */
 describe.each(['0.8.0', '0.9.0'])('release %s', (release) => {
   it.each([
-    ['key', 'accounts', { key: 'account-7' }, 'accounts-3:28 accounts-3:55', 'partitions_skipped'],
+    ['key', 'accounts', { key: 'account-7' }, 'accounts-3:28 accounts-3:55', undefined],
     ['key in a small topic', 'users', { key: 'b' }, 'users-1:1 users-0:4', undefined],
     ['deleted records', 'trimmed', { order: 'newest', since: { timestamp: 1e6 } }, 'trimmed-0:5', 'records_deleted'],
   ])('goes on with its search for %s, and keeps its warning', async (name, topic, members, places, reason) => {

@@ -5,6 +5,7 @@ import { fileNameOf, offsetsNamed } from '../../../src/engine/source/files/segme
 import { kafkaBatch, type KafkaBatchInput, sealBatch } from '../kafka/kafka-writer.js';
 import { encodeIggySegment } from '../segment/iggy-frames.js';
 
+const LOG_APPEND_TIME = 1 << 3;
 const TRANSACTIONAL = 1 << 4;
 const CONTROL = 1 << 5;
 
@@ -40,6 +41,8 @@ export class ModelPartition {
   readonly epochs = [{ epoch: 0, first: 0 }];
   /** That of the batches that are appended from now on. */
   codec: KafkaBatchInput['codec'];
+  /** The timestamp type of the batches that are appended from now on. The records of such a batch need one time. */
+  isLogAppendTime = false;
   private folder: string | undefined;
   private written = 0;
 
@@ -85,7 +88,7 @@ export class ModelPartition {
       records: inputs,
       ...(this.codec && { codec: this.codec }),
       producerId,
-      attributes: ending ? TRANSACTIONAL : 0,
+      attributes: (ending ? TRANSACTIONAL : 0) | (this.isLogAppendTime ? LOG_APPEND_TIME : 0),
     });
     new DataView(bytes.buffer, bytes.byteOffset).setBigInt64(
       35,
@@ -107,13 +110,19 @@ export class ModelPartition {
       baseOffset: last,
       records: [{ ...marker, timestamp: markerMs }],
       producerId,
-      attributes: TRANSACTIONAL | CONTROL,
+      attributes: TRANSACTIONAL | CONTROL | (this.isLogAppendTime ? LOG_APPEND_TIME : 0),
     });
     new DataView(control.buffer, control.byteOffset).setInt32(12, this.epoch);
     new DataView(control.buffer, control.byteOffset).setBigInt64(35, BigInt(markerMs));
     const times = [{ offset: last, timeMs: markerMs }];
     this.batches.push({ first: last, last, bytes: sealBatch(control), records: [], times });
     if (ending === 'abort') this.aborted.push({ producerId, firstOffset: first, lastOffset: last });
+    return this;
+  }
+
+  /** Makes the records of the open transactions visible. Only a broker shows that, because no marker is written. */
+  commitOpen(): this {
+    this.openFrom = Infinity;
     return this;
   }
 

@@ -143,7 +143,8 @@ export class SearchStage {
 
   events(query: SearchQuery, signal = new AbortController().signal): AsyncGenerator<SearchEvent, void, void> {
     const asker = { shard: 'default', arrivedAtMs: PROCESS_CLOCK.nowMs(), requestId: 'test' };
-    return search(this.runtime.runner, query, asker, signal, this.rooms);
+    // The transactions of a model stay open unless a test ends them, so waiting for them would only take time.
+    return search(this.runtime.runner, { transactionWaitMs: 0, ...query }, asker, signal, this.rooms);
   }
 
   /** Runs a search to its end. It is cancelled once `onEvent` returns true. */

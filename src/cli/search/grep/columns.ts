@@ -71,6 +71,11 @@ export class Columns {
     return this.columns.some(({ isSeen }) => !isSeen);
   }
 
+  /** True if some values couldn't be read or counted. `unseenLines` says which. */
+  get hasMisses(): boolean {
+    return this.misses.some(({ packed, cut }) => packed + cut > 0);
+  }
+
   /** Returns undefined if the payload is needed and doesn't decode. With `takesText`, plain text counts as a string. */
   async payloadOf(
     found: GrepMatch,

@@ -18,7 +18,7 @@ const REMOTE_FLAGS = [
   ['--fixed-strings', '--file', '--ignore-case', '--invert-match', '--max-count', '--count', '--follow'],
   ['--select', '--count-by', '--every', '--csv', '--verbatim', '--json', '--raw'],
   ['--files-with-matches', '--with-filename', '--line-number', '--quiet', '--color'],
-  ['--key', '--latest', '--newest', '--since', '--until', '--read-to-end', '--reconnect-timeout'],
+  ['--key', '--latest', '--newest', '--since', '--until', '--read-to-end', '--no-read-to-end', '--reconnect-timeout'],
   ['--strict', '--no-messages', '--validate', '--fast', ...CODEC_FLAGS],
 ].flat();
 
@@ -58,7 +58,7 @@ Expressions and paths may also name record.key, record.time, record.topic, recor
 record.offset, record.size and headers.NAME. --hash takes its secret from WINNOW_VIEWS_HASH_SECRET.
 
 Exit code: 0 if a record was selected, 1 if none was, 2 if a record, file, topic or partition couldn't
-be read, or if times out of order may hide a match.`;
+be read, or if matches may be missing for another reason, such as an open transaction.`;
 
 /** Adds the command to the program. */
 export function register(program: Command): void {
@@ -147,7 +147,11 @@ export function register(program: Command): void {
       '--time-field <path>',
       'for JSON lines: the field that --since, --until and --every read; default: time',
     ),
-    new Option('--read-to-end', 'with --until: look for older records up to the end, however late they were written'),
+    new Option('--read-to-end', 'with --until: look for late records up to the end, even if the broker sets the times'),
+    new Option(
+      '--no-read-to-end',
+      'with --until: stop soon after that time, and exit with 2 if records are left unread',
+    ),
     new Option('--byte-rate <size>', 'fetch at most this much a second from each address, such as 20MiB'),
     new Option(
       '--reconnect-timeout <duration>',

@@ -143,7 +143,7 @@ export class LineReading {
 
   /**
    * Yields the chunks once the first records have shown whether they have times. A pipe may first bring only a startup
-   * banner, so such chunks are buffered. With only `--until` none is, because that also prints lines without times.
+   * banner, so such chunks are buffered.
    */
   private async *withTimes(chunks: AsyncIterable<LineChunk>): LineChunks {
     const { selection } = this;
@@ -164,27 +164,24 @@ export class LineReading {
       if (!isKnown) {
         left.bytes -= chunk.bytes.length;
         const mayBeBanner = example === undefined && left.lines > 0 && left.bytes > 0;
-        if (mayBeBanner && (options.since ?? options.every) !== undefined) continue;
-        await this.reportNoTimes(example);
-        isKnown = true;
+        if (mayBeBanner) continue;
+        this.refuseNoTimes(example);
       }
       yield* held.splice(0);
     }
-    if (held.length > 0) await this.reportNoTimes(undefined);
+    if (held.length > 0) this.refuseNoTimes(undefined);
   }
 
-  /** Refuses `--since` and `--every`, and warns of `--until`. `example` is the first JSON object, if there is one. */
-  private async reportNoTimes(example: string | undefined): Promise<void> {
-    const { options, question, printer, timePath } = this.run;
+  /** Refuses `--since`, `--until` and `--every`. `example` is the first JSON object, if there is one. */
+  private refuseNoTimes(example: string | undefined): never {
+    const { options, question, timePath } = this.run;
     const json = hidesFields(question.filter) ? undefined : example;
     const lack =
       example === undefined
         ? 'the first lines are no JSON objects.'
         : `the first records have ${noTimeText(json, timePath!)}. ${timeAdvice(json)}`;
-    if ((options.since ?? options.every) !== undefined) {
-      this.reports.dropCount();
-      refuse('invalid_request', `${options.since ? '--since' : '--every'} needs the times of the records, and ${lack}`);
-    }
-    await printer.message(`${this.reports.whole.origin.name}: --until has no effect without times, and ${lack}`);
+    const flag = (['since', 'until', 'every'] as const).find((name) => options[name] !== undefined);
+    this.reports.dropCount();
+    refuse('invalid_request', `--${flag} needs the times of the records, and ${lack}`);
   }
 }

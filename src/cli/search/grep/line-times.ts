@@ -22,6 +22,9 @@ const LOG_TIME = /^(\d{4})[-/](\d\d)[-/](\d\d)[T ]([\d:]{8})(?:[.,](\d+))? ?(?:Z
 const ACCESS_TIME = /^\[?(\d\d)\/(\w{3})\/(\d{4}):([^\]]+)\]?$/;
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 
+/** A time of day at the end of a JSON string. A zone such as `+01:00` has only one colon. */
+const ENDS_WITHOUT_ZONE = /:\d\d:\d\d([.,]\d+)? ?\]?"$/;
+
 const FORMS = '2026-01-31 08:00:00.123 (also with UTC or +01:00), 31/Jan/2026:08:00:00 +0000, or a count since 1970';
 
 /** Returns undefined if no option asks for times. */
@@ -41,6 +44,13 @@ export function timeUsAt(json: string | undefined, path: Path): number | undefin
   const value = textAt(json, path) ?? '';
   const time = timeOf(value.startsWith('"') ? stringOf(value) : value);
   return time && Number(time.nanos / 1000n);
+}
+
+/** Says that the payload's time is read as UTC, if that time has no zone and the machine has another zone. */
+export function zoneNote(json: string | undefined, path: Path, timeUs: number): string | undefined {
+  const value = textAt(json, path)!;
+  if (!ENDS_WITHOUT_ZONE.test(value) || new Date(timeUs / 1000).getTimezoneOffset() === 0) return undefined;
+  return `times such as ${shown(value)} have no zone, and are read as UTC. If they are local times, give --since and --until as the log writes them, and not as how long ago.`;
 }
 
 /** A time without a zone is in UTC, as in the options. */

@@ -8,8 +8,8 @@ import { randomUUID } from 'node:crypto';
 import { Refusal, refuse } from '../../../core/error-codes.js';
 import type { CountedRun } from '../../../engine/scan/pages/plain-page.js';
 import { Outage } from '../../../search/outage.js';
-import { ALL_PARTITIONS, KEY_ENCODING } from '../../../search/by-key/choice-warnings.js';
-import { RECORDS_DELETED } from '../../../search/miss-warnings.js';
+import { KEY_ENCODING } from '../../../search/by-key/choice-warnings.js';
+import { needsHiddenRecords } from '../../../search/query.js';
 import type { SearchEnd, SearchEvent, SearchProblem, SearchQuery, SearchStatus } from '../../../search/query.js';
 import { tornText } from '../../faults.js';
 import type { Input, TopicInput } from '../../input/list.js';
@@ -17,6 +17,7 @@ import type { InputReports } from './input-reports.js';
 import { prepareHints } from './log-hints.js';
 import { exampleIn } from './sampling.js';
 import { reconnectTimeoutMsOf, waitingText } from './reconnect.js';
+import { noteMisses } from './notes.js';
 import { foundOf, type GrepLog, type GrepMatch, refuseEarly } from './search.js';
 import type { Selection } from './selection.js';
 import type { GrepRun } from './shared.js';
@@ -35,8 +36,8 @@ export class LogReading {
   private readonly input: Input | TopicInput;
   private readonly selection: Selection;
   private readonly reports: InputReports;
-  /** Which topics are read, and from which end. */
-  private readonly scope: Pick<SearchQuery, 'topics' | 'order'>;
+  /** Which topics and records are read, and from which end. */
+  private readonly scope: Pick<SearchQuery, 'topics' | 'order' | 'latest'>;
   private readonly outage: Outage;
   private readonly printedNotes = new Set<string>();
   private shown = NOTHING_SHOWN;
@@ -51,7 +52,7 @@ export class LogReading {
     const timeoutMs = reconnectTimeoutMsOf(run.options);
     this.outage = new Outage(timeoutMs, (problem) => run.printer.message(waitingText(problem, timeoutMs)));
     const topics = input.kind === 'topic' ? input.topics : undefined;
-    this.scope = { topics, order: run.options.newest === true ? 'newest' : 'oldest' };
+    this.scope = { topics, order: run.options.newest === true ? 'newest' : 'oldest', latest: run.options.latest };
   }
 
   /** How many matches are still buffered in the merge of partitions. */
@@ -89,7 +90,7 @@ export class LogReading {
     const rows = selection.countedRows;
     const countBy = rows && { rows, take: (run: CountedRun) => selection.takeRun(run) };
     const limit = selection.limit === Infinity ? undefined : selection.limit;
-    const query = { ...this.scope, follow, latest: options.latest, countsOnly, countBy, limit, outage: this.outage };
+    const query = { ...this.scope, follow, countsOnly, countBy, limit, outage: this.outage };
     this.shown = NOTHING_SHOWN;
     const { signal } = selection;
     // Ask for no hints when searching several topics, because it is normal that some of them lack a field.
@@ -127,7 +128,7 @@ export class LogReading {
   /** Says at once why the search takes long, so that the user can stop it. */
   private async explainSlowSearch(status: SearchStatus, log: GrepLog, tookMs: number): Promise<void> {
     const { run, printedNotes } = this;
-    const ofKey = (status.warnings ?? []).filter(({ reason }) => reason === ALL_PARTITIONS || reason === KEY_ENCODING);
+    const ofKey = (status.warnings ?? []).filter(({ reason }) => reason === KEY_ENCODING);
     for (const note of [...ofKey.map(({ hint }) => hint), slowSearchNote(run, log, status, tookMs)]) {
       if (note === undefined || printedNotes.has(note) || run.options.quiet === true) continue;
       printedNotes.add(note);
@@ -177,21 +178,24 @@ export class LogReading {
   private async takeEnd(end: SearchEnd, countsOnly: boolean): Promise<SearchEnd> {
     this.run.status.isNarrowed ||= end.isNarrowed === true;
     this.run.outcome.hasMetLimit ||= end.stop === 'limit';
-    this.run.outcome.hasLoss ||= end.warnings?.some(({ reason }) => reason === RECORDS_DELETED) === true;
+    noteMisses(this.run.outcome, end.warnings);
     const unsure = end.partitions.filter(({ unread }) => unread !== undefined);
-    for (const { topic, totals, problem } of end.topics ?? [{ ...end, topic: undefined }]) {
+    for (const { topic, totals, problem, heldBack } of end.topics ?? [{ ...end, topic: undefined }]) {
       const report = this.reports.of(topic);
       report.isUnread = topic !== undefined && problem !== undefined && totals.examined === 0;
       if (countsOnly) this.selection.takeCount(topic, totals.matched);
       report.leaveOut(totals.leftOut);
       if (totals.torn_bytes !== undefined) await report.say(tornText(totals.torn_bytes));
       await report.reportGaps();
+      this.run.outcome.hasTrouble ||= heldBack.length > 0 && needsHiddenRecords(end.stop, this.scope);
       await report.reportUnread(unsure.filter((one) => one.topic === topic).map(({ partition }) => partition));
     }
     // `--latest` or `--key` failed, so no record was evaluated, and a count of 0 would mislead.
     if (end.problem?.field === '/latest' || end.problem?.field === '/key') this.reports.dropCount();
     if (end.problem !== undefined) throw new Refusal(end.problem);
     if (end.stop !== 'end_of_range' && end.stop !== 'limit') refuseEarly(end.stop);
+    // A service of another version may know of other reasons.
+    if (end.stop === 'end_of_range' && !end.isComplete && !this.run.outcome.hasTrouble) refuseEarly('incomplete');
     return end;
   }
 }

@@ -7,6 +7,8 @@
 import { hidesFields } from '../../../core/options/filter-options.js';
 import type { HintLine } from '../../../engine/filter/advice/hints.js';
 import { readsPayload } from '../../../engine/filter/ir.js';
+import { RECORDS_DELETED, RECORDS_WITHOUT_TIME } from '../../../search/miss-warnings.js';
+import type { Warning } from '../../../api/warnings.js';
 import { figure } from '../../terminal-text.js';
 import type { GrepRun } from './shared.js';
 import { isOfOneRecord, textOffer } from './question.js';
@@ -24,8 +26,16 @@ type Note = string | HintLine;
 const isHint = (note: Note): note is HintLine => typeof note !== 'string';
 const textOf = (note: Note): string => (isHint(note) ? note.text : note);
 
+/** Records what the warnings of a search mean for the command's outcome. */
+export function noteMisses(outcome: GrepRun['outcome'], warnings: readonly Warning[] = []): void {
+  outcome.hasLoss ||= warnings.some(({ reason }) => reason === RECORDS_DELETED);
+  outcome.hasTrouble ||= warnings.some(({ reason }) => reason === RECORDS_WITHOUT_TIME);
+}
+
+/** Makes the exit code 2 if a note says that the result may be incomplete. */
 export async function notesOf(run: GrepRun): Promise<string[]> {
   const exact = await exactNotes(run);
+  run.outcome.hasTrouble ||= (run.tally?.error ?? 0) > 0 || run.columns?.hasMisses === true || run.sample.hasUndecoded;
   const notes = exact.map(textOf);
   const isExplained = exact.filter(isHint).some(({ kind }) => kind === 'mismatch') || notes.includes(HINT_WITHHELD);
   const needsAdvice = run.outcome.hasMismatch && run.options.messages && !isExplained;

@@ -106,10 +106,11 @@ export class GrepPrinter {
     this.line(this.isNamed(origin) ? `${this.nameText(origin.name)}:${count}` : String(count));
   }
 
-  tally(tally: Tally): void {
+  async tally(tally: Tally): Promise<void> {
     for (const { count, row, label } of tally.rows()) {
       if (this.options.csv === true) this.csv([String(count), ...row]);
       else this.line(`${count}\t${label}`);
+      if (this.isFull) await this.flush();
     }
   }
 

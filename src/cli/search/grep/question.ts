@@ -24,7 +24,7 @@ export interface GrepQuery {
   readonly isInverted: boolean;
   readonly sinceUs: number | undefined;
   readonly untilUs: number | undefined;
-  readonly readsToEnd: boolean;
+  readonly readsToEnd: boolean | undefined;
   readonly key: string | undefined;
 }
 
@@ -73,7 +73,7 @@ export function parseGrepQuery(argument: string, options: GrepArguments, listed?
     isInverted,
     sinceUs,
     untilUs,
-    readsToEnd: options.readToEnd === true,
+    readsToEnd: options.readToEnd,
     key: options.key,
   };
 }

@@ -157,17 +157,19 @@ export class InputReport {
   async reportUnread(unsure: readonly number[]): Promise<void> {
     if (unsure.length === 0) return;
     const place = this.origin.hasPartitions ? ` in ${partitionsText(unsure)}` : '';
+    const advice = this.run.options.readToEnd === false ? 'leave out --no-read-to-end' : 'add --read-to-end';
     this.run.outcome.isCutShort = true;
     await this.trouble(
-      `Times are out of order${place}, so more records from before --until may follow where the search stopped. To be sure, add --read-to-end.`,
+      `More records from before --until may follow where the search stopped${place}. To be sure, ${advice}.`,
     );
   }
 
   async noteHeldBack(partitions: readonly number[]): Promise<void> {
     const news = partitions.filter((partition) => !this.heldBack.has(partition));
-    if (news.length === 0 || this.run.options.quiet === true) return;
+    if (news.length === 0) return;
     for (const partition of news) this.heldBack.add(partition);
     this.run.outcome.isHeldBack = true;
+    if (this.run.options.quiet === true && this.run.status.selected > 0) return;
     await this.say(`an open transaction hides the newest records of ${partitionsText(news)}`);
   }
 

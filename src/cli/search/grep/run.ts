@@ -8,6 +8,7 @@ import { schemeOf } from '../../../config/remote-url.js';
 import { refuse } from '../../../core/error-codes.js';
 import { defaultWorkers } from '../../../server/pool/processors.js';
 import { PATIENCE_MS } from '../../../server/pool/worker-demand.js';
+import { raiseKeyMemoryForCommand } from '../../../search/latest/memory.js';
 import { byteRateOf } from '../../admin/byte-rate.js';
 import { countOf, EXIT_TROUBLE, STANDARD_OUTPUT } from '../../command-output.js';
 import { localAdviser } from '../../faults.js';
@@ -61,7 +62,10 @@ export async function runGrep(
   const list = new InputList(remote ? [] : files, options, { takesBrokers: true });
   const { stores, registries } = list;
   const brokers = withByteRate(list.brokers, options);
-  const given = options.newest === true ? list.byTopic() : list.inputs;
+  const given = (options.newest ?? options.latest) === true ? list.byTopic() : list.inputs;
+  if (options.latest === true && given.filter(({ kind }) => kind === 'file').length > 1)
+    refuse('invalid_request', "--latest can't compare the keys of separate files. Name their partitions' folders.");
+  if (options.latest === true) raiseKeyMemoryForCommand();
   const hasTopic = given.some(({ kind }) => kind === 'topic');
   const bytes = given.reduce((sum, input) => sum + (input.kind === 'file' ? unpackedBytesOf(input) : 0), 0);
   const bytesEach = isQuick(question) ? BYTES_PER_THREAD_IF_QUICK : BYTES_PER_THREAD;
@@ -124,11 +128,14 @@ export async function runGrep(
     if (options.follow === true) await Promise.all(greps.map((one) => one.read()));
     else await readInTurns(greps, Math.max(FILES_AHEAD, workers));
     status.unprinted = undefined;
-    if (run.tally !== undefined) run.printer.tally(run.tally);
+    if (run.tally !== undefined) await run.printer.tally(run.tally);
     await run.printer.flush();
-    if (!quiet) for (const note of [...(await notesOf(run)), ...run.lastNotes]) await run.printer.message(note);
+    // With -q, one match settles it, unless a hidden record may have replaced that match.
+    const isSettled = quiet && status.selected > 0 && !(options.latest === true && run.outcome.isHeldBack);
+    const notes = isSettled ? [] : await notesOf(run);
+    if (!quiet) for (const note of [...notes, ...run.lastNotes]) await run.printer.message(note);
     status.end(stopText(run), hasTopic || remote !== undefined);
-    if (run.outcome.hasTrouble && !(quiet && status.selected > 0)) return EXIT_TROUBLE;
+    if (run.outcome.hasTrouble && !isSettled) return EXIT_TROUBLE;
     return status.selected > 0 ? 0 : 1;
   });
 }

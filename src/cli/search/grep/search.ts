@@ -122,7 +122,7 @@ export class GrepSearch {
     filter: GivenFilter = EVERY_RECORD,
   ): AsyncGenerator<GrepMatch, void, void> {
     const { untilUs = Infinity } = this.question;
-    const question = { ...part, filter, isInverted: false, untilUs: undefined, readsToEnd: false, isInner: true };
+    const question = { ...part, filter, isInverted: false, untilUs: undefined, isInner: true };
     for await (const event of this.log(log, question, signal))
       for (const record of event.kind === 'records' ? event.records : [])
         if (timestampOf(record) < untilUs) yield foundOf(record, log);

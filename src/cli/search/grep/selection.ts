@@ -12,7 +12,7 @@ import { TOO_LARGE_DECODED } from '../../faults.js';
 import { troubleText } from '../../input/trouble.js';
 import { isTooLarge } from '../payloads.js';
 import type { InputReports } from './input-reports.js';
-import { noTimeText, timeUsAt } from './line-times.js';
+import { noTimeText, timeUsAt, zoneNote } from './line-times.js';
 import { faultOf, noteMissingSchema } from './record-faults.js';
 import type { GrepMatch, GrepResult } from './search.js';
 import type { GrepRun } from './shared.js';
@@ -26,6 +26,7 @@ export class Selection {
   private readonly reports: InputReports;
   private readonly stopping = new AbortController();
   private selected = 0;
+  private hasCheckedZone = false;
 
   constructor(run: GrepRun, reports: InputReports) {
     this.run = run;
@@ -158,6 +159,11 @@ export class Selection {
     const { options, question, payloads, outcome } = this.run;
     const { sinceUs, untilUs } = question;
     if ((sinceUs ?? untilUs) === undefined) return true;
+    if (timeUs !== undefined && !this.hasCheckedZone) {
+      this.hasCheckedZone = true;
+      const note = zoneNote((await payloads.readable(found)).json, this.timePath!, timeUs);
+      if (note !== undefined) await this.reports.whole.say(note);
+    }
     if (timeUs === undefined) {
       const { json } = await payloads.readable(found);
       const fault = { reason: 'no_time', detail: noTimeText(json, this.timePath!, options.timeField) };

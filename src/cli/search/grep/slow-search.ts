@@ -27,7 +27,7 @@ export function slowSearchNote(run: GrepRun, log: GrepLog, status: SearchStatus,
   const mayNarrow = question.key === undefined && !question.isInverted && log.partitions === undefined;
   const [, key = undefined, quoted = key] = (mayNarrow && !/\|\||\?|!\s*\(/.test(text) && KEY_TEST.exec(text)) || [];
   if (quoted !== undefined)
-    return `To read only the partitions that usually hold this key, add --key ${shellWord(quoted)}`;
+    return `To read the partitions that usually hold this key first, add --key ${shellWord(quoted)}`;
   const leftMs = tookMs < OPENING_MS ? 0 : tookMs / (status.shareExamined || 1) - tookMs;
   const { hasLongRoundTrip, byteRate } = remote ? {} : search.engine.runner.logs.of(log);
   return hasLongRoundTrip === true && byteRate === undefined && leftMs > LONG_WAIT_MS ? DISTANT : undefined;

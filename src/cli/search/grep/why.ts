@@ -32,6 +32,8 @@ export function suspectsIn({ dialect, filter, regex }: Payloads): readonly Suspe
 
 export class WhySample {
   readonly records: GrepMatch[] = [];
+  /** Set by a hint that says that payloads or keys weren't decoded, and so may hide a match. */
+  hasUndecoded = false;
   private bytes = 0;
 
   get isFull(): boolean {
@@ -109,7 +111,9 @@ export class WhySample {
       const { decoded, compression } = reading;
       if (decoded?.ok !== false || decoded.reason !== MALFORMED || compression !== undefined) continue;
       const asLatin1 = Buffer.from(found.payload!.toString('latin1'));
-      if (!isPlainText(asLatin1, 0, asLatin1.length))
+      const isText = isPlainText(asLatin1, 0, asLatin1.length);
+      this.hasUndecoded ||= !isText || isWide;
+      if (!isText)
         return "binary payloads that don't decode were searched as they are stored. They may need another --codec, or be compressed in a format without a mark, such as Brotli, bare deflate or an LZ4 block.";
       if (isWide) return "some payloads aren't UTF-8, and may be in Windows-1252. Only ASCII is found there.";
     }
@@ -174,6 +178,7 @@ export class WhySample {
       bytes += found.payload?.length ?? 0;
     }
     const lines = selectHints(hints, records.length < examined ? records.length : 'all', hasSelected);
+    this.hasUndecoded ||= Boolean(name);
     if (name)
       lines.unshift({
         text: `it seems that a key names schema ${name}, which isn't at hand; give --schema-registry URL`,

@@ -64,7 +64,7 @@ export async function scanInputs(files: readonly string[], scan: InputsScan, out
       for (const line of [...sink.report.summaryLines(localAdviser(filter, deps)), ...hints])
         output.error(name === undefined ? line : `${shown(name)}: ${line}`);
       left = sink.left;
-      hasTrouble ||= sink.report.failureText !== undefined;
+      hasTrouble ||= sink.report.isIncomplete || hints.includes(DOCKER_PARTS);
     }
     if (options.count === true) output.out(String(limit - left));
     if (payloads.trouble !== undefined) output.error(payloads.trouble);

@@ -3,11 +3,13 @@
  *
  * Invariant: the report's counts are the sums over all pages, so examined = matched + rejected + unevaluated + dropped.
  */
+import { setTimeout as pause } from 'node:timers/promises';
 import { type Problem, Refusal } from '../../../core/error-codes.js';
 import { brokenOf } from '../../../core/record/fault-advice.js';
 import type { FilterEnd, ScanStatus } from '../../../server/run/sink.js';
 import { splitDeliveredRecord } from '../../../engine/scan/describe/record-decoder.js';
 import { type PlainPage, recordsOf } from '../../../engine/scan/pages/plain-page.js';
+import { POLL_MS, TRANSACTION_WAIT_MS } from '../../../search/limits.js';
 import type { LeftOut } from '../../../api/page.js';
 import {
   addLeftOut,
@@ -37,16 +39,19 @@ export class ScanReport {
   examinedBytes = 0;
   nextScanOffset: number | undefined;
   tornBytes = 0;
-  /** How many of the newest offsets an open transaction hides, as the last page reported. */
-  heldBack: number | undefined;
-  /** True if a record has reached `--until`. */
-  isCutByTime = false;
+  /** The offsets that were deleted before they were read. */
+  deleted = 0;
   /** Why the scan failed. Undefined if it reached the end or `--limit`. */
   failureText: string | undefined;
   /** The record that stopped the filter, if any. */
   fault: FilterEnd['fault'];
   /** Byte position of the damage that ended the scan, if any. */
   damagePosition: number | undefined;
+
+  /** True if matches may be missing. */
+  get isIncomplete(): boolean {
+    return this.failureText !== undefined || this.deleted > 0;
+  }
 
   /** Returns the summary. Its first line accounts for every examined record. */
   summaryLines(advise: Adviser = SERVICE_ADVISER): string[] {
@@ -64,12 +69,7 @@ export class ScanReport {
       lines.push('  The codec may be wrong. With --validate all and the fault policy stop, the scan says why.');
     if (this.unvalidated > 0) lines.push(`${figure(this.unvalidated)} of the rejected records were not validated`);
     if (this.tornBytes > 0) lines.push(tornText(this.tornBytes));
-    if (this.heldBack !== undefined) {
-      const offsets = this.heldBack === 1 ? 'offset' : `${figure(this.heldBack)} offsets`;
-      lines.push(`an open transaction hides the newest ${offsets}`);
-    }
-    if (this.isCutByTime)
-      lines.push('stopped at the first record from --until on; winnow grep also finds older ones after it');
+    if (this.deleted > 0) lines.push(`${figure(this.deleted)} offsets were deleted before they were read`);
     if (this.failureText !== undefined) lines.push(withAdvice(this.failureText, this.fault, advise));
     return lines;
   }
@@ -82,15 +82,36 @@ export class ScanReport {
 export async function readToTheEnd(engine: LocalEngine, reading: SourceRead, sink: PageSink): Promise<void> {
   try {
     if (sink.left === 0) return;
-    const { end, failure } = await readAll(engine, reading, sink);
-    if (failure === undefined) sink.end(end!);
-    else sink.fail(failure.problem);
+    await readVisible(engine, reading, sink);
+    const { last, left } = sink;
+    if (last?.stop !== 'until' || left === 0) return;
+    const { findLateMatch } = await import('./late-match.js');
+    sink.report.failureText = await findLateMatch(engine, reading.query, last.next_scan_offset);
   } catch (thrown) {
     // A scan takes several requests. Report an error the same way at the start of a later request as in its middle.
     if (!(thrown instanceof Refusal) || sink.report.examined === 0) throw thrown;
     sink.fail(thrown.problem);
   } finally {
     await sink.drained();
+  }
+}
+
+/** When the command stops waiting for open transactions. All its inputs share one wait. */
+let transactionDeadlineAtMs: number | undefined;
+
+/** Reads on while an open transaction hides records, but waits only for those that it hid at first. */
+async function readVisible(engine: LocalEngine, reading: SourceRead, sink: PageSink): Promise<void> {
+  for (let { query } = reading, hiddenEnd: number | undefined; ; await pause(POLL_MS)) {
+    const { end, failure } = await readAll(engine, { ...reading, query }, sink);
+    if (failure !== undefined) return sink.fail(failure.problem);
+    sink.end(end!);
+    const { stop, frontier = -1, held_back: heldBack = 0, continuation } = end!;
+    hiddenEnd ??= frontier + 1 + heldBack;
+    if (stop !== 'end_of_visible' || sink.left === 0 || frontier + 1 >= hiddenEnd) return;
+    transactionDeadlineAtMs ??= engine.clock.nowMs() + TRANSACTION_WAIT_MS;
+    if (engine.clock.nowMs() >= transactionDeadlineAtMs)
+      return sink.fail({ detail: `an open transaction hides the records from offset ${frontier + 1} on` });
+    query = { ...query, filters: [{ ...query.filters[0]!, start: { continue: continuation } }] };
   }
 }
 
@@ -152,8 +173,7 @@ export class PageSink implements ReadSink {
     report.examinedBytes += page.examined_bytes;
     if (page.next_scan_offset !== undefined) report.nextScanOffset = page.next_scan_offset + shift;
     report.tornBytes += page.torn_bytes ?? 0;
-    report.heldBack = page.held_back;
-    report.isCutByTime = page.stop === 'until';
+    report.deleted += page.skipped_offsets ?? 0;
     this.left -= page.matched + page.unevaluated_count;
     const printing = this.print(page, shift, this.printing).then(() => {
       if (this.printing === printing) this.printing = undefined;

@@ -20,7 +20,7 @@ import { topicOfPath } from '../../input/topic.js';
 import { type CompilingEngine, type LocalDeps, withLocalEngine } from '../../local-engine.js';
 import { printFilterWarnings } from '../../warnings.js';
 import type { Payloads } from '../payloads.js';
-import { collectHints } from './hints.js';
+import { collectHints, DOCKER_PARTS } from './hints.js';
 import { PageSink, readToTheEnd } from './pages.js';
 import { NdjsonPrinter, type RecordPrinter, TablePrinter } from './print.js';
 import { ProgressLine } from '../progress-line.js';
@@ -87,8 +87,9 @@ export async function runScanCommand(
   report.failureText ??= payloads?.trouble;
   if (options.count === true) output.out(String(report.matched + report.unevaluated));
   for (const line of report.summaryLines(localAdviser(filter, deps))) output.error(line);
-  for (const line of await collectHints(file, options, query, report)) output.error(line);
-  if (report.failureText !== undefined) return EXIT_TROUBLE;
+  const hints = await collectHints(file, options, query, report);
+  for (const line of hints) output.error(line);
+  if (report.isIncomplete || hints.includes(DOCKER_PARTS)) return EXIT_TROUBLE;
   return report.matched + report.unevaluated > 0 ? EXIT_MATCHED : EXIT_NONE;
 }
 
@@ -116,9 +117,10 @@ function fileLocation(file: string, options: ScanArguments): InputSource {
 }
 
 function queryFor(records: Records, options: ScanArguments, filter: GivenFilter): ScanQuery {
+  const offset = countOf(options.from ?? '0', '--from');
   return {
     ...queryOf(records, { id: 'filter', ...filter }),
-    start: options.from === undefined ? 'first' : { offset: countOf(options.from, '--from') },
+    start: offset === 0 ? 'first' : { offset },
     untilUs: untilOf(options),
   };
 }

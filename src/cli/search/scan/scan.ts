@@ -2,8 +2,8 @@
  * `winnow scan FILE --where EXPRESSION` scans a segment file, or a partition on a Kafka broker, and prints the matching
  * records and exact counts. It uses the same runner as the service and follows continuations to the end.
  *
- * Exit codes, as in grep: 0 some record matched, 1 none did, 2 the scan couldn't finish (a fault under the policy
- * `stop`, damage, an invalid filter).
+ * Exit codes, as in grep: 0 some record matched, 1 none did, 2 matches may be missing (a fault under the policy
+ * `stop`, damage, an open transaction, an invalid filter).
  */
 import { type Command, Option } from 'commander';
 import { SCAN_THREADS_MAX } from '../reader/limits.js';
@@ -23,7 +23,7 @@ Examples:
 scan evaluates records as a view or group does: by default it stops at the first
 that it can't read. To search past such records, use winnow grep.
 
-Exit code: 0 if a record matched, 1 if none did, 2 if the scan couldn't finish.`;
+Exit code: 0 if a record matched, 1 if none did, 2 if matches may be missing.`;
 
 /** Adds the command to the program. */
 export function register(program: Command): void {

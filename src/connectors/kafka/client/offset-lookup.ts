@@ -305,7 +305,7 @@ export class KafkaOffsetLookup implements OffsetLookup {
       start,
       end: within(until ?? last!, start),
       ...(newestMs !== undefined && { newestUs: newestMs * 1000n }),
-      ...(wantsVisibleEnd && { visibleEnd: last!, isHeldBack: written > last! }),
+      ...(wantsVisibleEnd && { visibleEnd: last!, heldBack: Math.max(written - last!, 0) }),
       ...(isAfterLoss && { lostBeforeUs: Number(answers[3]?.timeMs ?? 0) * 1000 }),
     };
   }

@@ -118,6 +118,10 @@ class KafkaReader implements BatchReader {
     this.#unpacked = options.unpacked ?? new UnpackedBytes(options.kernel);
   }
 
+  get isLogAppendTime(): boolean {
+    return this.#fields.isLogAppendTime;
+  }
+
   readPrefix(): FrameStatus {
     return FRAME_OK;
   }
@@ -185,6 +189,7 @@ class KafkaReader implements BatchReader {
     const view = this.#views.of(bytes);
     batch.next = at + LENGTH_COUNTS_FROM + view.getInt32(at + LENGTH_AT);
     batch.lastOffset = readLong(view, at) + view.getInt32(at + LAST_OFFSET_DELTA_AT);
+    this.#fields.isLogAppendTime = (view.getInt16(at + BATCH_ATTRIBUTES_AT) & LOG_APPEND_TIME_BIT) !== 0;
   }
 
   /** Checks for the faults that a half-written batch can have: a wrong length or checksum. */

@@ -1,7 +1,7 @@
 //! Searches topics, and goes from one continuation to the next.
 //!
 //! A search ends without an error only at the end of its range or at its limit, and only if `on_problem` has heard of
-//! all that was skipped.
+//! all that was skipped, or `no_read_to_end` has allowed the skipping.
 
 mod counts;
 mod found;
@@ -59,9 +59,16 @@ impl Search {
         self
     }
 
-    /// With [`until`](Self::until), looks for late records up to the end of each partition.
+    /// With [`until`](Self::until), looks for late records up to the end of each partition, even if the broker sets
+    /// the times. Other partitions are read to their end by default.
     pub fn read_to_end(self) -> Self {
         self.with("read_to_end", true)
+    }
+
+    /// With [`until`](Self::until), stops soon after that time. That is quicker, but may miss late records without an
+    /// error, so read [`Summary::is_complete`].
+    pub fn no_read_to_end(self) -> Self {
+        self.with("read_to_end", false)
     }
 
     /// Reads only these partitions. The service refuses an empty list.
@@ -95,7 +102,7 @@ impl Search {
         self
     }
 
-    /// Evaluates only the last record of each key in its partition.
+    /// Evaluates only the latest record of each key.
     pub fn latest(self) -> Self {
         self.with("latest", true)
     }

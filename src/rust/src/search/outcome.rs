@@ -16,7 +16,7 @@ pub struct Summary {
     pub totals: Totals,
     /// The topics and partitions in which an open transaction hid the newest records.
     pub held_back: Vec<(String, u32)>,
-    /// Likely mistakes in the filter, and doubts about `latest`.
+    /// Likely mistakes in the filter, and what the search couldn't have found.
     pub warnings: Vec<Warning>,
     /// True if the whole range was read.
     pub is_complete: bool,
@@ -31,10 +31,6 @@ impl Summary {
                 "The search left out records that it couldn't evaluate: {}.",
                 counts_text(&self.totals.left_out)
             ));
-        }
-        if !self.held_back.is_empty() {
-            let places = self.held_back.iter().map(|(topic, partition)| format!("partition {partition} of {topic}"));
-            warn(format_args!("An open transaction hid the newest records in {}.", Vec::from_iter(places).join(", ")));
         }
     }
 }

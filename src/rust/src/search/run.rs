@@ -159,11 +159,10 @@ impl Run {
         if let Some(problem) = last.problem.or_else(|| parts.find_map(|part| part.problem)) {
             return Err(Error::Service(Box::new(problem)));
         }
+        let accepts_gaps = self.search.on_problem.is_some() || self.search.body.is_false("read_to_end");
         match self.unheard.take() {
             Some(problem) => Err(Incomplete::Skipped(problem).into()),
-            None if is_at_end && !last.is_complete && self.search.on_problem.is_none() => {
-                Err(Incomplete::Unread.into())
-            }
+            None if is_at_end && !last.is_complete && !accepts_gaps => Err(Incomplete::Unread.into()),
             None => Ok(()),
         }
     }

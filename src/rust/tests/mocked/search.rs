@@ -139,6 +139,13 @@ async fn an_end_that_is_not_complete_is_never_taken_for_no_match() {
 }
 
 #[tokio::test]
+async fn a_quick_search_may_end_without_being_complete() {
+    let mock = Mock::replying([frames(&[with(end("end_of_range", 0), json!({ "is_complete": false }))])]).await;
+    let mut matches = search(&mock).no_read_to_end().matches();
+    assert!(drain(&mut matches).await.1.is_none() && !matches.summary().is_complete);
+}
+
+#[tokio::test]
 async fn a_future_that_is_dropped_after_every_byte_loses_no_match() {
     let (listener, address) = listen().await;
     let server = tokio::spawn(async move {

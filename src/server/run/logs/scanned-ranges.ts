@@ -25,13 +25,13 @@ export async function scannedRange(
     if (page.stop !== 'deadline' && page.stop !== 'cancelled') return page;
     return refuse('unavailable', 'This partition was not measured in time. Try again.');
   };
-  const { isHeldBack, ...whole } = await wholeRange(readOne);
+  const { heldBack, ...whole } = await wholeRange(readOne);
   if (wanted === undefined) return whole;
   const { sinceUs, untilUs, wantsNewest } = wanted;
   const start = sinceUs === undefined ? Math.min(whole.start, whole.end) : await offsetAt(readOne, sinceUs, whole.end);
   const end = untilUs === undefined ? whole.end : Math.max(start, await offsetAt(readOne, untilUs, whole.end));
   const newestUs = wantsNewest && (await timeOfLast(readOne));
-  const visible = wanted.wantsVisibleEnd && { visibleEnd: whole.end, isHeldBack };
+  const visible = wanted.wantsVisibleEnd && { visibleEnd: whole.end, heldBack };
   const loss = wanted.wantsLoss && start > 0 && start === whole.start && (await lossOf(readOne));
   return { start, end, ...(newestUs !== undefined && { newestUs }), ...visible, ...loss };
 }
@@ -47,12 +47,12 @@ async function lossOf(readOne: ReadOne): Promise<Pick<Range, 'lostBeforeUs'>> {
   return { lostBeforeUs: record === undefined ? 0 : Number(partsOf(record).timestamp) };
 }
 
-async function wholeRange(readOne: ReadOne): Promise<Range & { readonly isHeldBack: boolean }> {
+async function wholeRange(readOne: ReadOne): Promise<Range & { readonly heldBack: number }> {
   const first = await readOne('first');
   const end = await endOf(readOne);
   // `next_scan_offset` alone wouldn't do: it may be past markers and aborted records that follow the first record.
   const start = first.offsets?.[0] ?? first.next_scan_offset;
-  return { start: start ?? (first.stop === 'corrupt' ? 0 : end), end, isHeldBack: first.held_back !== undefined };
+  return { start: start ?? (first.stop === 'corrupt' ? 0 : end), end, heldBack: first.held_back ?? 0 };
 }
 
 async function endOf(readOne: ReadOne): Promise<number> {

@@ -28,6 +28,7 @@ interface Question {
 type Answer = { lines: unknown[][]; matched: number; warnings: string[] } | { error: string };
 
 const [EU, US, BROKEN] = ['answers-shop-eu', 'answers-shop-us', 'answers-broken'] as const;
+const HIDING = 'answers-hiding';
 const SHOPS = ['answers-shop-*'];
 
 /** The start of this hour, so that retention spares the records. */
@@ -67,7 +68,7 @@ const CASES: Record<string, [Question, Answer]> = {
   ],
   'a key whose tombstone is in another partition': [
     { topics: [US], filter: OPEN, latest: true },
-    { lines: [[US, 0, 0]], matched: 1, warnings: ['key_in_several_partitions'] },
+    { lines: [], matched: 0, warnings: [] },
   ],
   'counts by a field': [
     { topics: SHOPS, filter: 'has(state)', count_by: ['state'] },
@@ -104,6 +105,7 @@ const CASES: Record<string, [Question, Answer]> = {
   ],
   'a search with a broken record': [{ topics: [EU, BROKEN], filter: OPEN }, { error: 'conflict' }],
   'a count with a broken record': [{ topics: [EU, BROKEN], filter: OPEN, count_by: ['state'] }, { error: 'conflict' }],
+  'an open transaction': [{ topics: [HIDING], filter: OPEN }, { error: 'unavailable' }],
   'a pattern that fits no topic': [{ topics: ['answers-none*'], filter: OPEN }, { error: 'not_found' }],
 };
 const questions = Object.values(CASES).map(([question]) => question);
@@ -113,7 +115,8 @@ let address: string;
 beforeAll(async () => {
   const kafka = KafkaClient.start(sharedBroker().address);
   try {
-    for (const topic of [EU, US, BROKEN]) await kafka.createTopic(topic, {}, 2);
+    for (const topic of [EU, US, BROKEN, HIDING]) await kafka.createTopic(topic, {}, 2);
+    await kafka.produce({ topic: HIDING, partition: 1, transaction: 'open', records: [{ value: '{}' }] });
     for (const { topic, partition, second, key, value } of RECORDS)
       await kafka.produce({ topic, partition, records: [{ key, value, timestamp: START_MS + second * 1000 }] });
   } finally {
