@@ -121,8 +121,8 @@ describe('with the settings of a service that has a listener and a catalog', () 
         .appendRecords(seconds.slice(at, at + 1000).map((second) => ({ value: '{}', timestamp: second * 1000 })));
     stage.broker.findsTimes = true;
     const given = { topics: ['late'], until: '1970-01-01T00:01Z' };
-    expect(await host.call('search', given)).toMatchObject({ is_complete: true, totals: { matched: 2 } });
-    expect(await host.call('search', { ...given, read_to_end: false })).toMatchObject({
+    expect((await host.all('search', given)).at(-1)).toMatchObject({ is_complete: true, totals: { matched: 2 } });
+    expect((await host.all('search', { ...given, read_to_end: false })).at(-1)).toMatchObject({
       is_complete: false,
       notes: [expect.stringContaining('Late records')],
     });
