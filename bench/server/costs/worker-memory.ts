@@ -36,7 +36,6 @@ async function measurePeakMiB(folder: string, workers: number, scansPerWorker: n
     ...PATIENT_SETTINGS,
     WINNOW_POOL_WORKERS: String(workers),
     WINNOW_STORES_DATA: folder,
-    WINNOW_LIMITS_MAX_PAYLOAD_BYTES: '16 MiB',
   });
   try {
     const call = async (): Promise<void> => {
