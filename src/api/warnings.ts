@@ -52,7 +52,7 @@ export const HINTS_MEMBER = {
   hints: Type.Optional(
     Type.Array(WarningsSchema.items, {
       description:
-        'Likely mistakes in the filter that the first records show, with the reason `no_record_fits`. A hint can quote a record that the filter rejected, so show it only to those who may read every record. Absent if there are none.',
+        'Likely mistakes in the filter that the first records show, with the reason `no_record_fits`. A hint may name the fields of a record, but quotes no value. Absent if there are none.',
     }),
   ),
 } as const;

@@ -46,7 +46,7 @@ export interface ScanPage {
   readonly unvalidated?: number | undefined;
   /** The filter's validation warnings (on its first page), and segment warnings. */
   readonly warnings?: readonly Warning[] | undefined;
-  /** Likely mistakes that the first records show. A hint can quote a record that the filter rejected. */
+  /** Likely mistakes that the first records show. */
   readonly hints?: readonly Warning[] | undefined;
   readonly examinedBytes: number;
   /** Where the scan goes on; undefined if nothing was examined. */

@@ -156,7 +156,7 @@ class Scan(Iterator[ScanPage]):
         self._owner = Owner("scan")
         #: The likely mistakes in the filters and segments, by the filter's id. They are there before the first page.
         self.warnings: Mapping[str, list[Json]] = self._run.warnings
-        #: The likely mistakes that the first records show, by the filter's id. A hint can quote a rejected record.
+        #: The likely mistakes that the first records show, by the filter's id.
         self.hints: Mapping[str, list[Json]] = self._run.hints
         #: Where each filter goes on after the pages so far. It lacks a filter that has got nowhere.
         self.positions: Mapping[str, ScanPosition] = self._run.positions

@@ -158,14 +158,17 @@ async function grep(words: string[], input?: string): Promise<string[]> {
 const offerIn = (hints: string[]): string | undefined => /(?:did you mean|write) `([^`]+)`/i.exec(hints.join(' '))?.[1];
 
 describe.each(MISTAKES)('%s', (filter, part, isMeant, level) => {
-  it('gets the same offer on every route, and that selects what was meant', async () => {
+  it('gets an offer on every route, and that selects what was meant', async () => {
     const meant = RECORDS.filter(isMeant).map(({ n }) => n);
     const offsetsOf = async (text: string) => (await scan(inline(RECORDS), entries(text)))[0].offsets;
     expect(await offsetsOf(filter)).not.toEqual(meant);
     const offers: Record<string, string | undefined> = {};
     for (const [name, route] of Object.entries(ROUTES)) offers[name] = offerIn(await route(filter));
-    expect(offers).toEqual(Object.fromEntries(Object.keys(ROUTES).map((name) => [name, offers['preview']])));
-    expect(await offsetsOf(filter.replace(part, () => offers['preview']!))).toEqual(meant);
+    // A scan's offer may differ, because it can't have a record's value.
+    const likeOf = (name: string) => (['page', 'stream', 'sparse', 'broker'].includes(name) ? 'page' : 'preview');
+    expect(offers).toEqual(Object.fromEntries(Object.keys(ROUTES).map((name) => [name, offers[likeOf(name)]])));
+    for (const offer of [offers['page'], offers['preview']])
+      expect(await offsetsOf(filter.replace(part, () => offer!))).toEqual(meant);
   });
 
   it(`is a ${level} in the check of a view`, async () => {
@@ -225,9 +228,50 @@ it('a proto2 default gets the same offer on every route, and that selects what w
   expect([await offsetsOf('seats == 3'), await offsetsOf(offers[0]!)]).toEqual([[0], [0, 1]]);
 });
 
-// Brokers pass `warnings` on to their subscribers, who must not see the records that their filter rejects.
+describe("no reply of a scan quotes a record's value", () => {
+  const SECRETS = Array.from({ length: 120 }, (_, n) => ({
+    card: `4111 1111 ${7000 + n}`,
+    pin: 907_000 + n,
+    code: 'Qz7      ',
+    owner: 'Zebediah',
+    kind: 'order.zq7',
+    born: '1987-06-05',
+    tags: ['zq7'],
+    nested: '{"zq":"7777"}',
+    by: { 'zq7@example.com': { state: 'a' }, '4111111111117000': { state: 'b' } },
+  }));
+
+  it.each([
+    'int(card) > 0',
+    'card > 0',
+    'pin == "1"',
+    'code == "Qz7"',
+    'owner == "zebediah"',
+    'kind == "order.*"',
+    'born > now',
+    'tags == "a"',
+    'nested.a == 1',
+    'by.state == "a"',
+    'crad == "a"',
+  ])('in a hint about %s, also to another shard', async (filter) => {
+    const sent = inline(SECRETS);
+    const other = { ...inline([{}], sent.source.topic), partition_id: 1 };
+    const frames = [...(await scan(sent, entries(filter))), ...(await scan(other, entries(filter), { pages: 0 }))];
+    const texts = hintsIn(frames).map((hint) => hint.replaceAll('"Qz7"', ''));
+    expect(texts).not.toEqual([]);
+    expect(texts.join()).not.toMatch(/4111|907\d|z7 |Zebediah|zq7|1987|7777/);
+  });
+
+  it('in the warning about text in place of base64', async () => {
+    const place = { ...inline([]), segments: [{ records: [{ offset: 0, key: 'order777', payload_text: '{}' }] }] };
+    const hints = hintsIn(await scan(place, entries('record.key == "order111"')));
+    expect(hints).toEqual([expect.stringContaining('key_text')]);
+    expect(hints[0]).not.toContain('777');
+  });
+});
+
 describe("a scan's warnings never have a hint", () => {
-  // The negation gets a warning, and the hint quotes the value "error" of rejected records.
+  // The negation gets a warning, and the other case gets a hint.
   const filters = entries('level == "ERROR" && !(n > 500)');
   const WARNINGS = [expect.objectContaining({ reason: 'not_over_missing' })];
   const HINTS = [expect.objectContaining({ reason: 'no_record_fits', hint: expect.stringContaining('"error"') })];

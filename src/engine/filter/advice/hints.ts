@@ -349,7 +349,7 @@ export function forTypesOnly(suspect: Suspect): Suspect {
 /** One record, as suspects see it. */
 export class SampledRecord {
   keysLeft = KEYS_MAX;
-  /** False for a view that hides fields. A hint then has no value of the record, and lists no map's keys. */
+  /** False for a scan, and for a view that hides fields. A hint then has no value of the record, and lists no map's keys. */
   readonly mayQuote: boolean;
   private readonly reading: RecordValues;
   private readonly regex: RegexEngine;

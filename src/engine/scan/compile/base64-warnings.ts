@@ -21,9 +21,7 @@ export function base64Warnings(filter: LoweredFilter, doubted: readonly SuspectM
     member.part === 'header'
       ? [`The raw header ${JSON.stringify(member.name)}`, 'give it the kind "string"']
       : [`A record's \`${member.part}\``, `send it in \`${member.part}_text\``];
-  const hint =
-    `${name} is read as base64, but ${JSON.stringify(member.example)} looks like text, and the filter tests it as ` +
-    `text. If it is text, ${remedy}.`;
+  const hint = `${name} is read as base64, but looks like text, and the filter tests it as text. If it is text, ${remedy}.`;
   return [{ pointer: '', reason: 'text_read_as_base64', hint }];
 }
 

@@ -8,6 +8,7 @@
  *
  * Invariants:
  * - A sample is cached for one caller, one set of grants and one source, so it never describes anybody else's records.
+ * - A scan's hint quotes no value of a record.
  * - The sampler changes no counter and no progress, fetches no schema, and fails no scan.
  */
 import type { Clock } from '../../../core/clock.js';
@@ -195,7 +196,7 @@ export class HintSampler {
     const { lowered, dialect } = scan.entries[filter]!;
     // A hint about `search` guesses at records that weren't sampled, which would be a false alarm for a rare text.
     const suspects = suspectsOfFilter(dialect, lowered, regex).filter(({ isSearch }) => !isSearch);
-    const hints = new Hints(suspects, regex, before?.state);
+    const hints = new Hints(suspects, regex, before?.state, { mayQuote: mayQuote(spec) });
     if (hints.isCleared) return NO_MISTAKE;
     const evaluator = new Evaluator(lowered, sharedDecoders(scan.schemas)(lowered), regex);
     let { records, hasSelected, nextOffset } = before ?? NO_MISTAKE;
@@ -278,8 +279,7 @@ export class HintSampler {
       if (!segment) continue;
       const goesOn = look(index, (source) => {
         cursor.readAheadBytes = READ_AHEAD_BYTES;
-        // Pass a copy of `segment`, so that a wrong checksum is only reported if the scan itself reaches it.
-        openCursor(cursor, spec, index, source, { ...segment }, index === first ? { ...mark } : startMark(), from);
+        openCursor(cursor, spec, index, source, segment, index === first ? { ...mark } : startMark(), from);
         return readToEnd();
       });
       if (!goesOn) return { hasReachedRecords: skips < SKIPS_MAX, isAtEnd: false };
@@ -316,7 +316,12 @@ function scopeOf({ spec, scan }: SampledSlice): string {
   const files = segments.flatMap(({ place, isListed }) => ('inline' in place || isListed === true ? [] : place));
   const { store } = segments[0]!.place as { store?: string };
   const stored = isInline(spec) || search !== undefined ? [] : [partitionId, store, files];
-  return JSON.stringify([hintsFor!.caller, stream, topic, generation, scan.schemas.key, stored]);
+  return JSON.stringify([hintsFor!.caller, stream, topic, generation, scan.schemas.key, stored, mayQuote(spec)]);
+}
+
+/** A search's caller may read the whole topic. A scan's caller may pass its hints on to a subscriber who may not. */
+function mayQuote({ search }: ScanSpec): boolean {
+  return search !== undefined;
 }
 
 /** Removes the hints about possibly rare fields before caching: the next scan's records may have the field. */

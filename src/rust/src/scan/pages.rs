@@ -110,8 +110,7 @@ impl Pages {
         &self.warnings
     }
 
-    /// Returns the likely mistakes that the first records show, by the filter's id. A hint can quote a record that the
-    /// filter rejected.
+    /// Returns the likely mistakes that the first records show, by the filter's id.
     pub fn hints(&self) -> &BTreeMap<String, Vec<Warning>> {
         &self.hints
     }

@@ -44,7 +44,7 @@ export class ScanAudit {
       for (const { filter, delivered } of pages) add(filter, delivered);
       for (const { filter, matched } of sparse?.others?.matches ?? []) add(filter, matched);
       for (const [at, count] of matches) this.#note(at, hasRecords ? count : 0, hasRecords ? 0 : count);
-      // A hint can quote any record of its sample, also one that the filter rejects.
+      // A hint describes every record of its sample, also one that the filter rejects.
       for (const [at, count] of sampledForHints ?? []) this.#note(at, 0, count);
     };
     return { beforeSliceSent };

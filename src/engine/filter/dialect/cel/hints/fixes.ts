@@ -69,6 +69,9 @@ const JSON_PER_KEY = 64;
 /** A count of days below this is a date from 1740 to 2200. */
 const DAYS_MAX = 84_006n;
 
+/** The key of a map that is more likely a value than a field's name: an id, or an e-mail address. */
+const SEEMS_VALUE = /(?:\d\D*){4}|.@/;
+
 /** MongoDB's JSON wraps a value in an object, as in `{"$oid": "65f0…"}`. */
 const MONGO_WRAPPER = /^\$(?:oid|date|number(?:Int|Long|Double|Decimal))$/;
 
@@ -190,14 +193,15 @@ function expandSearch(candidate: SearchState, site: Site, record: SampledRecord)
     return value.map((element) => ({ ...candidate, value: element, field: variable, loops: inner }));
   }
   if (!(value instanceof Map) || !spend(value.size)) return [];
+  const members = [...value].filter(([key]) => record.mayQuote || key === step || !SEEMS_VALUE.test(key));
   // `amount` is no fix for `amount-1`.
-  const keys = [...value.keys()].filter((key) => key.includes('-') || !String(step).includes('-'));
+  const keys = members.map(([key]) => key).filter((key) => key.includes('-') || !String(step).includes('-'));
   const near = candidate.isDeeper === true ? undefined : nearName(String(step), keys);
   // One key may hold several steps, as "log.level" does.
   const names = rest.map((_, at) => normalizeName(rest.slice(0, at + 1).join('')));
   const alike: SearchState[] = [];
   const deeper: SearchState[] = [];
-  for (const [key, child] of value) {
+  for (const [key, child] of members) {
     const taken = names.indexOf(normalizeName(key)) + 1 || Number(key === near);
     const inner = (): SearchState => ({ ...candidate, value: child, field: fieldText([key], field, site.variables) });
     if (taken > 0) alike.push({ ...inner(), rest: rest.slice(taken) });
@@ -303,10 +307,12 @@ function timeFixes(site: Site, field: string, value: TermValue | undefined, lite
 }
 
 /** Fixes the texts that are compared with a `CHAR(n)`, if this value is one of them with spaces after it. */
-export function paddingFixes(site: Site, value: string, literals: readonly CelNode[]): Fix[] {
+export function paddingFixes(record: SampledRecord, site: Site, value: string, literals: readonly CelNode[]): Fix[] {
   const width = [...value].length;
   const padded = literals.map((one) => textOf(one)! + ' '.repeat(Math.max(0, width - [...textOf(one)!].length)));
   if (!padded.includes(value)) return [];
+  if (!record.mayQuote)
+    return wholeConditionFix(edited(site, [site.node, `${canonicalText(site.node, site.variables)}.trim()`]));
   return wholeConditionFix(edited(site, ...literals.map((one, at): Edit => [one, literalText(padded[at]!)])));
 }
 

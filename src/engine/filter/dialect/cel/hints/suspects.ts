@@ -363,7 +363,7 @@ function diagnosePadding(record: SampledRecord, site: Site, value: TermValue, na
   const texts = literals.map(textOf);
   if (typeof value !== 'string' || texts.includes(undefined)) return undefined;
   if (!texts.some((one) => one !== '' && one!.length < value.length)) return undefined;
-  const fixes = value.endsWith(' ') && !texts.includes(value) ? paddingFixes(site, value, literals) : [];
+  const fixes = value.endsWith(' ') && !texts.includes(value) ? paddingFixes(record, site, value, literals) : [];
   if (fixes.length === 0 || !site.decides(record)) return NOTHING;
   const symptom = { stage: STAGE_PADDED, start: `${name} is filled up with spaces`, isOfType: true };
   return { symptom, form: { test: fixes[0]!.text, fit: 'wrong', decides: true }, fixes };
