@@ -58,7 +58,7 @@ export interface ConsumerOptions extends MemberOptions {
   readonly maxExamined?: number;
   /** Maximum stored bytes in one batch. Default 1 MiB, at most 8 MiB. */
   readonly maxReplyBytes?: number;
-  /** If true, a record over `maxReplyBytes` comes in a batch of its own, up to the service's payload limit. */
+  /** Whether a larger record comes in a batch of its own. Default true, unless `maxReplyBytes` is set. */
   readonly largeRecords?: boolean;
   /** Called when a partition can't go on. The consumer reads the others and keeps trying it, unless this throws. */
   readonly onPartitionError?: PartitionErrorHandler;
@@ -181,7 +181,7 @@ export class Consumer implements AsyncIterable<WinnowRecord> {
     reading.start(start).count(batchLength);
     if (maxExamined !== undefined) reading.maxExamined(maxExamined);
     if (options.maxReplyBytes !== undefined) reading.maxReplyBytes(options.maxReplyBytes);
-    if (options.largeRecords === true) reading.largeRecords();
+    if (options.largeRecords !== undefined) reading.largeRecords(options.largeRecords);
     if (options.requireFilter) reading.requireFilter();
     if (autoRejoin !== false) reading.autoRejoin(autoRejoin === true ? undefined : autoRejoin);
     this.leaseMs = leaseOf(options.leaseMs);

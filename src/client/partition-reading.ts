@@ -32,7 +32,7 @@ export type GroupStart = 'next' | StartInput;
 export interface PageBudgets {
   readonly count: number;
   readonly maxExamined: number | undefined;
-  readonly maxReplyBytes: number;
+  readonly maxReplyBytes?: number;
   readonly largeRecords?: boolean;
   readonly idleIntervalMs: number;
   readonly localGuard: LocalGuard | undefined;
@@ -356,7 +356,7 @@ function blockingError({ partitionId, stop, fault }: ScanPage): WinnowError | un
   if (stop !== 'corrupt') return undefined;
   const { segment, position, offset_before: before } = fault ?? {};
   const after = before === undefined ? '' : `, after offset ${before}`;
-  const message = `Partition ${partitionId} is damaged at byte ${position} of segment ${segment}${after}. Check the file with winnow inspect --verify.`;
+  const message = `Partition ${partitionId} is damaged at byte ${position} of segment ${segment}${after}. Check the file with winnow inspect.`;
   return new WinnowError('source_corrupt', message);
 }
 

@@ -1,6 +1,6 @@
 /** Collects and checks the options of a group reader (docs/contract/clients.md §4). It does no I/O. */
 import { LEASE_MS_DEFAULT, LEASE_MS_MAX, LEASE_MS_MIN } from '../core/limits/catalog-limits.js';
-import { COUNT_DEFAULT, COUNT_MAX, MAX_REPLY_BYTES_DEFAULT, MAX_REPLY_BYTES_MAX } from '../core/limits/limits.js';
+import { COUNT_DEFAULT, COUNT_MAX, MAX_REPLY_BYTES_MAX } from '../core/limits/limits.js';
 import { changeWarningFor, type PolicyChangeHandler } from './auto-rejoin.js';
 import type { Connection } from './connection.js';
 import { WinnowError } from './errors.js';
@@ -47,7 +47,6 @@ export class ReaderBuilder {
     start: 'next',
     count: COUNT_DEFAULT,
     maxExamined: undefined,
-    maxReplyBytes: MAX_REPLY_BYTES_DEFAULT,
     idleIntervalMs: IDLE_INTERVAL_MS_DEFAULT,
     maxUnackedPages: UNACKED_PAGES_DEFAULT,
     localGuard: undefined,
@@ -89,14 +88,14 @@ export class ReaderBuilder {
     return this.with({ maxExamined: integer('maxExamined', maxExamined, 1) });
   }
 
-  /** Maximum stored bytes on a page. A larger record stops its partition, unless `largeRecords` is set. */
+  /** Maximum stored bytes on a page. If you set it, a larger record stops its partition, unless `largeRecords` is set. */
   maxReplyBytes(maxReplyBytes: number): this {
     return this.with({ maxReplyBytes: integer('maxReplyBytes', maxReplyBytes, 1, MAX_REPLY_BYTES_MAX) });
   }
 
   /** Accepts a record over `maxReplyBytes` on a page of its own, up to the service's payload limit. */
-  largeRecords(): this {
-    return this.with({ largeRecords: true });
+  largeRecords(largeRecords = true): this {
+    return this.with({ largeRecords });
   }
 
   /** How many milliseconds to wait before reading a partition again after its end or a failure. */

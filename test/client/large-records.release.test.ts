@@ -34,9 +34,9 @@ async function post(path: string, body: object): Promise<unknown> {
   return (await fetch(fleet.service.address + path, { method: 'POST', headers, body: JSON.stringify(body) })).json();
 }
 
-it('a guarded consumer that asks for large records gets 25 MB, but not a byte over the limit', async () => {
+it('a guarded consumer gets 25 MB, but not a byte over the limit', async () => {
   const localGuard = await openLocalGuard({}, REGEX, new URL('kernel-module.js', REGEX));
-  const consumer = (await newGroup('large')).consumer({ partitions: [0], largeRecords: true, localGuard });
+  const consumer = (await newGroup('large')).consumer({ partitions: [0], localGuard });
   const payloads: Uint8Array[] = [];
   await expect(consumer.run(({ payload }) => void payloads.push(payload))).rejects.toMatchObject({
     reason: 'oversized_record',
@@ -48,7 +48,7 @@ it('a guarded consumer that asks for large records gets 25 MB, but not a byte ov
 });
 
 it.each([
-  [{}, 1],
+  [{ largeRecords: false }, 1],
   [{ maxReplyBytes: 10 }, 0],
 ])('a consumer with %j stops at the first record over its page size', async (options, offset) => {
   const consumer = (await newGroup(`stops-${offset}`)).consumer({ partitions: [0], ...options });

@@ -202,7 +202,6 @@ describe('a reader', () => {
       start: 'next',
       count: 7,
       max_examined: 50,
-      max_reply_bytes: 1024 ** 2,
     });
   });
 });

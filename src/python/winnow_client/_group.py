@@ -154,7 +154,7 @@ class Group:
         batch_length: int = 100,
         max_examined: int | None = None,
         max_reply_bytes: int | None = None,
-        large_records: bool = False,
+        large_records: bool | None = None,
         max_unacked_pages: int = _UNACKED_PAGES,
     ) -> Reader:
         """Read these partitions or, with `join`, a share of the topic. Acknowledge records in any order.
@@ -188,7 +188,7 @@ class Group:
         batch_length: int = 100,
         max_examined: int | None = None,
         max_reply_bytes: int | None = None,
-        large_records: bool = False,
+        large_records: bool | None = None,
         max_unacked_pages: int = _UNACKED_PAGES,
     ) -> Consumer:
         """Read, and store progress by itself.
@@ -208,8 +208,8 @@ class Group:
             on_give_up: Called then in place of a warning, in another thread, with the ids of those partitions.
             batch_length: The most records that one request returns.
             max_examined: The most records that the service examines for one request.
-            max_reply_bytes: The most stored bytes that one request returns. A larger record stops its partition.
-            large_records: Receive a larger record anyway, up to the service's payload limit.
+            max_reply_bytes: The most stored bytes that one request returns. Default 1 MiB.
+            large_records: Whether a larger record comes alone. Default True, unless `max_reply_bytes` is set.
             max_unacked_pages: The most batches of a partition that may be unfinished. A reader's partition then pauses.
         """
         if partitions is None and start != "next":

@@ -34,7 +34,7 @@ class PageBudgets:
     count: int
     max_examined: int | None
     max_reply_bytes: int | None
-    large_records: bool
+    large_records: bool | None
     max_unacked_pages: int
 
     def __post_init__(self) -> None:

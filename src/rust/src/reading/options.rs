@@ -207,7 +207,7 @@ macro_rules! reading_options {
             self
         }
 
-        /// Sets the most stored bytes that one request returns. A larger record stops its partition.
+        /// Sets the most stored bytes that one request returns. If you set it, a larger record stops its partition.
         pub fn max_reply_bytes(mut self, bytes: u64) -> Self {
             self.reading.budgets.set("max_reply_bytes", bytes);
             self
