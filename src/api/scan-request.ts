@@ -112,7 +112,11 @@ export const SegmentSchema = Type.Object(
       }),
     ),
     base_offset: Type.Optional(uint64Input('Only for ndjson: the offset of the first line. Default 0.')),
-    last_offset: Type.Optional(uint64Input('The highest visible offset. Records above it are not read.')),
+    last_offset: Type.Optional(
+      uint64Input(
+        'The highest visible offset. Records above it are not read. For Kafka, no transaction may be open up to it.',
+      ),
+    ),
     sealed: Type.Optional(
       Type.Boolean({
         description: 'Whether the segment is complete. Defaults to true for inline bytes and false in a store.',
@@ -132,7 +136,7 @@ export const SegmentSchema = Type.Object(
       Type.Array(AbortedSchema, {
         maxItems: ABORTED_TRANSACTIONS_MAX,
         description:
-          'Kafka only: aborted transactions. Their records are left out unless `isolation` is `uncommitted`.',
+          'Kafka only: aborted transactions. Winnow needs those whose markers come after the segments of the request.',
       }),
     ),
   },
@@ -285,8 +289,8 @@ export const ScanRequestSchema = Type.Object(
     isolation: Type.Optional(
       words(
         ISOLATIONS,
-        'Kafka only. `committed` (default) leaves out aborted transactions and, with `store` or `broker`, ' +
-          'stops at the last stable offset. `uncommitted` includes them and reads up to the high watermark. ' +
+        'Kafka only. `committed` (default) leaves out aborted transactions, and stops at the first open one. ' +
+          '`uncommitted` includes both and reads up to the high watermark. ' +
           'Without transactions, both return the same records.',
       ),
     ),
@@ -311,7 +315,7 @@ export const ScanRequestSchema = Type.Object(
       Type.Boolean({
         description:
           'If true, a record over `max_reply_bytes` gets a page to itself, as long as its payload is within ' +
-          "the service's `max_payload_bytes`.",
+          "the service's `max_payload_bytes`. Default true, unless the request sets `max_reply_bytes`.",
       }),
     ),
     max_examined: Type.Optional(

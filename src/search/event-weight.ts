@@ -8,7 +8,7 @@ import type { Finding } from './cursor/findings.js';
 import { EVENT_BYTES } from './limits.js';
 
 /**
- * The most compressed records in one event. The event's consumer still has to decompress them, to as much as 1 MiB
+ * The most compressed records in one event. The event's consumer still has to decompress them, to as much as 16 MiB
  * each. A lower number would slow down a topic of small compressed records.
  */
 const PACKED_PER_EVENT = 16;

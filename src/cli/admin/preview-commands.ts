@@ -195,7 +195,10 @@ async function segmentSent(
     if (others.length > 0) refuse('invalid_request', '--store goes with one file, or with none for the whole topic.');
     const format = checkSegmentFormat(options.format ?? 'iggy', '--format');
     const base = format === 'ndjson' ? { base_offset: countOf(options.baseOffset ?? '0', '--base-offset') } : {};
-    const read = { sealed: options.unsealed !== true, verify_checksums: options.verify === true };
+    const read = {
+      sealed: options.unsealed !== true,
+      ...(options.verify !== undefined && { verify_checksums: options.verify }),
+    };
     return { segments: [{ format, store: options.store, path: file!, ...read, ...base }] };
   }
   const isForService =

@@ -36,7 +36,8 @@ export function segmentOptions(command: Command): Command {
       `${SEGMENT_FORMAT_NAMES.toSorted().join(', ')}; default: detected from the first bytes`,
     ),
     new Option('--base-offset <offset>', `${counted.join(', ')}: offset of the first record`).default('0'),
-    new Option('--verify', 'verify checksums, if the file has them'),
+    new Option('--verify', 'take a Kafka CRC of 0 for damage too; by default, every other checksum is verified'),
+    new Option('--no-verify', "don't verify checksums"),
     new Option('--unsealed', "a broker is still writing to the file, so an unfinished end isn't damage"),
   ]);
 }
@@ -82,7 +83,7 @@ export function segmentOf(
       store: 'file',
       path: basename(file),
       sealed: options.unsealed !== true || isAlwaysSealed,
-      verify_checksums: options.verify === true,
+      ...(options.verify !== undefined && { verify_checksums: options.verify }),
       ...(countsOffsets ? { base_offset: countOf(options.baseOffset ?? '0', '--base-offset') } : {}),
     },
   };

@@ -62,7 +62,8 @@ function reportOf(file: string, options: InspectArguments): SegmentReport {
       format: formatOf(file, source, options.format),
       baseOffset,
       sealed: options.unsealed !== true,
-      verifyChecksums: options.verify === true,
+      verifyChecksums: options.verify !== false,
+      mayLackChecksums: options.verify === undefined,
       framesListed,
     });
   } finally {

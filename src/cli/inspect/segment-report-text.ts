@@ -17,7 +17,7 @@ export function segmentReportLines(report: SegmentReport): string[] {
     ...spreadLine('frame bytes', report.frame_bytes),
     ...spreadLine('payload bytes', report.payload_bytes),
     ...spreadLine('header bytes', report.header_bytes),
-    row('checksums', report.checksums_verified ? 'verified where set' : 'not verified (--verify)'),
+    row('checksums', report.checksums_verified ? 'verified where set' : 'not verified'),
     ...keyLines(report),
     ...frameLines(report),
   ];
@@ -101,7 +101,7 @@ function frameLines({ listed }: SegmentReport): string[] {
 
 function damageLines({ damage, checksums_verified: isVerified }: SegmentReport): string[] {
   if (damage === undefined) {
-    return [row('damage', isVerified ? 'none' : 'none found, but checksums were not verified (add --verify)')];
+    return [row('damage', isVerified ? 'none' : 'none found, but checksums were not verified')];
   }
   const before = damage.offset_before === undefined ? 'before any record' : `after offset ${damage.offset_before}`;
   return [row('damage', `at position ${damage.position}, ${before}: ${damage.fault}`), row('', damage.detail)];

@@ -31,6 +31,7 @@ export interface InspectOptions {
   /** False: an unfinished frame at the end is a torn tail, not damage. */
   readonly sealed: boolean;
   readonly verifyChecksums: boolean;
+  readonly mayLackChecksums?: boolean;
   /** Frames to list, from the first. */
   readonly framesListed: number;
 }

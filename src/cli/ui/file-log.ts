@@ -18,9 +18,9 @@ import { PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
 import { DEADLINE_MS_MAX } from '../../core/limits/limits.js';
 import { type PlannedPartition, planSegments } from '../../engine/scan/plan/plan-segments.js';
 import type { SegmentSpec } from '../../engine/scan/plan/spec.js';
+import { isWholeObject } from '../../engine/segment/ndjson/recognise.js';
 import { openFile } from '../../engine/source/files/stored-file.js';
 import type { SchemaInput } from '../../api/scan-request.js';
-import { transactionNotes } from '../input/file-hints.js';
 import { documentAdvice } from '../input/inner-list.js';
 import { STEP_BYTES } from '../input/limits.js';
 import { LINE_FEED, type LineChunk } from '../input/lines.js';
@@ -53,6 +53,8 @@ interface Piece extends Pick<SegmentSpec, 'format' | 'place'> {
   readonly marks: { readonly startsAt: number; readonly baseOffset: number }[];
   length: number;
   endsBefore: number;
+  /** The end of a whole last line without a newline. It counts as one more record until `length` has passed it. */
+  tailEnd?: number;
 }
 
 export class FileLog implements InputReader {
@@ -115,7 +117,10 @@ export class FileLog implements InputReader {
   listFrom(from: number): PlannedPartition {
     if (this.segment !== undefined)
       return { segments: planSegments(this.segment.segments!).segments.map((one) => ({ ...one, isListed: true })) };
-    const { pieces, logId } = this;
+    const { logId } = this;
+    const pieces = this.pieces.map(({ tailEnd = 0, ...piece }) =>
+      tailEnd > piece.length ? { ...piece, length: tailEnd, endsBefore: piece.endsBefore + 1 } : piece,
+    );
     const needed = pieces.filter((piece) => piece.endsBefore > from || piece === pieces.at(-1));
     const segments = needed.map(({ format, place, identity, length, marks }): SegmentSpec => {
       const mark = marks.findLast(({ baseOffset }) => baseOffset <= from) ?? marks[0]!;
@@ -169,8 +174,9 @@ export class FileLog implements InputReader {
   }
 
   caughtUp(tail: Buffer): void {
+    const isLeftOut = tail.length > 0 && tail.at(-1) !== LINE_FEED && this.isUnpacked() && !this.takeWholeTail();
     this.settle();
-    if (this.hasToldOfTail || tail.length === 0 || tail.at(-1) === LINE_FEED || !this.isUnpacked()) return;
+    if (this.hasToldOfTail || !isLeftOut) return;
     this.hasToldOfTail = true;
     this.around.warn(`${this.input.name} has grown, so its last line is left out until it has a line end.`);
   }
@@ -190,12 +196,25 @@ export class FileLog implements InputReader {
 
   async log(place: InputSource, { file }: { readonly file?: string }): Promise<void> {
     const segment = place.segments![0]!;
-    if (segment.format === 'kafka' && !this.follows)
-      for (const note of await transactionNotes(file!, 0, Infinity)) this.around.warn(`${this.input.name}: ${note}`);
     this.segment = place;
     if (segment.store !== SPOOL_STORE) return;
     renameSync(file!, join(this.around.folder, this.copyName));
     this.segment = { ...place, segments: [{ ...segment, store: FILES, path: this.copyName }] };
+  }
+
+  /** Adds the file's last line, which has no newline, if that line is a whole JSON object. */
+  private takeWholeTail(): boolean {
+    const [{ input }, piece] = [this, this.pieces.at(-1)];
+    if (input.kind !== 'file' || piece?.isCopy !== false) return false;
+    const source = openFile(input.path);
+    try {
+      const line = Buffer.alloc(Math.max(Math.min(source.length - piece.length, PAYLOAD_BYTES_MAX), 0));
+      source.read(piece.length, line, 0, line.length);
+      piece.tailEnd = isWholeObject(line) ? piece.length + line.length : 0;
+      return piece.tailEnd > 0;
+    } finally {
+      source.close();
+    }
   }
 
   private adviseOn(first: Buffer): void {

@@ -61,7 +61,7 @@ export const FILTER_OPTIONS = {
     scope: 'common',
     saved: 'always',
     heading: 'faults',
-    about: 'what to do with a record of another codec, or with a value that stays packed',
+    about: 'what to do with a record of another codec',
     description: `Default reject. ${INSIDE_LASER}`,
   },
   mismatch_policy: {

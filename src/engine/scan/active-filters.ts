@@ -243,7 +243,7 @@ export class ActiveFilters {
 
   /** Stops every running filter. */
   stopAll(ending: Ending): void {
-    if (ending.stop === 'end_of_visible' && !ending.torn_bytes) this.stopWithoutPages();
+    if (ending.stop === 'end_of_visible' && !ending.torn_bytes && !this.context.heldBack) this.stopWithoutPages();
     for (let filter = 0; filter < this.table.count; filter++) {
       if (this.table.isRunning(filter)) this.stop(filter, ending);
     }

@@ -24,7 +24,7 @@ const CUT_FETCH =
 
 /** Advice for a segment in a request that omits `verify_checksums`. The caller may not know that this is on. */
 const OWN_CHECKSUMS =
-  ' If you build or edit batches without setting their checksums, send the segment with "verify_checksums": false.';
+  ' If you build or edit batches without setting their checksums, send the segment with "verify_checksums": false, or give a command --no-verify.';
 
 /** The location of the damage, as problems and pages report it. */
 export interface DamageLocation {
@@ -36,7 +36,7 @@ export interface DamageLocation {
 
 /** Builds the problem for a segment that has `fault` at `place`. `source` is the open segment. */
 export function damageProblem(
-  { place: stored, mayLackChecksums }: SegmentSpec,
+  { place: stored, mayLackChecksums, isListed }: SegmentSpec,
   fault: FrameFault,
   source: SegmentSource,
   place: DamageLocation,
@@ -53,7 +53,7 @@ export function damageProblem(
   const after = place.offset_before === undefined ? '' : `, after offset ${place.offset_before}`;
   const hint = fault === 'version' ? NEWER_FILE : place.position === 0 ? hintIfNoLog(source) : '';
   const mayBeFetch = fault === 'torn' && 'inline' in stored && isKafka(readSegmentHead(source));
-  const mayBeEdited = fault === 'checksum' && mayLackChecksums === true;
+  const mayBeEdited = fault === 'checksum' && mayLackChecksums === true && isListed !== true;
   const advice = mayBeFetch ? CUT_FETCH : hint + (mayBeEdited ? OWN_CHECKSUMS : '');
   const detail = `${name} cannot be read at byte ${place.position}${after}: ${why}${advice}`;
   return { code, detail, field: `/segments/${place.segment}`, ...place };

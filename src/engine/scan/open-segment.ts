@@ -16,7 +16,7 @@ import {
   type SegmentFormatName,
 } from '../segment/formats.js';
 import { describeUnknown } from '../segment/unknown-file.js';
-import type { CursorMark } from '../source/cursor-place.js';
+import type { CursorMark, CursorOptions } from '../source/cursor-place.js';
 import type { FrameCursor } from '../source/frame-cursor.js';
 import { readSegmentHead } from '../source/segment-head.js';
 import type { SegmentSource } from '../source/segment-source.js';
@@ -87,20 +87,19 @@ export function frameFormatOf(
 }
 
 /**
- * Places the cursor at `mark` in segment `index`. No filter needs records below `wantedFrom`. If the request didn't ask
- * for checksums, a wrong one of Iggy's is only noted in `opened`, unless `isStrict` is set.
+ * Places the cursor at `mark` in segment `index`. No filter needs records below `wantedFrom`. With `isCommitted`, the
+ * cursor asks that function about each batch of a transaction.
  */
 export function openCursor(
   cursor: FrameCursor,
   spec: ScanSpec,
   index: number,
   source: SegmentSource,
-  opened: OpenedSegment,
+  { format }: OpenedSegment,
   mark: CursorMark,
   wantedFrom: number,
-  isStrict = false,
+  isCommitted?: CursorOptions['isCommitted'],
 ): void {
-  const { format } = opened;
   const segment = spec.segments[index]!;
   const { baseOffset, verifyChecksums, mayLackChecksums, lastOffset = OFFSET_MAX, logStart, aborted } = segment;
   const { firstOffset, endsBefore, followsOffset, isGapless = false, lastVisible = lastOffset } = segment;
@@ -112,7 +111,7 @@ export function openCursor(
     numbersLines: segment.numbersLines,
     verifyChecksums,
     mayLackChecksums,
-    onWrongChecksum: mayLackChecksums && !isStrict ? () => void (opened.hasWrongChecksum = true) : undefined,
+    reportsProducers: isCommitted !== undefined,
     isGapless,
     kernel: cursor.kernel,
     unpacked: cursor.unpacked,
@@ -135,7 +134,7 @@ export function openCursor(
   cursor.open(
     source,
     reader,
-    { lastOffset, logStart, mayBeTorn, wantedFrom, hasUncheckedLengths, isGapless, ...named },
+    { lastOffset, logStart, mayBeTorn, wantedFrom, hasUncheckedLengths, isGapless, isCommitted, ...named },
     mark,
   );
 }

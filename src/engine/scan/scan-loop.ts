@@ -25,6 +25,7 @@ import { SegmentBlocks, type SliceColumns } from './columns/segment-blocks.js';
 import type { ScanSpec } from './plan/spec.js';
 import { firstMark, isBelow } from './start.js';
 import type { OpenedSegment, ScanCursorState } from './task.js';
+import { type OpenTransaction, openTransactionProblem, TransactionOutcomes } from './transaction-outcomes.js';
 
 export interface PassDeps extends RecordLoopDeps {
   /** Opens the segment at an index of the request; the pass closes it. */
@@ -34,16 +35,19 @@ export interface PassDeps extends RecordLoopDeps {
   /** The log's first offset. Before the slice began, filters that were behind it were moved up to it. */
   readonly logStart: number;
   readonly columns: SliceColumns | undefined;
+  /** True for a preview or a diff. */
+  readonly isExplained: boolean;
 }
 
 /** The `CursorMark.ordinal` for resuming inside a batch whose first records were read already. */
 const INSIDE_A_BATCH = 1;
 
 export class ScanPass {
-  /** Set if damage was found after some filter had examined a record. */
+  /** Set if damage, or a transaction of unknown outcome, was found after some filter had examined a record. */
   damage: Problem | undefined;
   private readonly deps: PassDeps;
   private readonly records: RecordLoop;
+  private readonly transactions: TransactionOutcomes;
   private phase: ScanCursorState['phase'];
 
   /** Each segment as the first slice found it, or null if it isn't needed. */
@@ -71,6 +75,9 @@ export class ScanPass {
     this.segment = state.segment;
     this.mark = { ...state.mark };
     this.records = new RecordLoop(deps, state.last);
+    this.transactions = new TransactionOutcomes(deps.context.spec.segments, (index) =>
+      this.opened[index] ? deps.openSegment(index) : undefined,
+    );
     // No filter is active while the last record is being located.
     if (this.phase === 'scan') deps.activeFilters.gather(this.mark.previousOffset);
   }
@@ -156,6 +163,7 @@ export class ScanPass {
         break;
       default:
         this.leaveSegment();
+        if (this.transactions.open !== undefined) this.handleOpenTransaction(this.transactions.open);
     }
     return true;
   }
@@ -213,7 +221,8 @@ export class ScanPass {
     const source = this.deps.openSegment(this.segment);
     this.source = source;
     this.records.begin(this.segment, source, this.isInChunks);
-    openCursor(cursor, context.spec, this.segment, source, opened, this.mark, lowestWanted);
+    const isCommitted = this.transactions.judgeOf(this.segment, source);
+    openCursor(cursor, context.spec, this.segment, source, opened, this.mark, lowestWanted, isCommitted);
     cursor.prefilter = program.prefilterFor();
     this.records.blocks = this.createColumnBlocks(source, opened);
     context.frontier = Math.max(context.frontier, cursor.announcedOffset);
@@ -306,6 +315,22 @@ export class ScanPass {
     context.frontier = Math.max(context.frontier, this.mark.previousOffset);
     if (this.phase === 'locate') this.beginScanPhase();
     else activeFilters.stopAll({ stop: 'end_of_visible', torn_bytes: tornBytes });
+  }
+
+  /**
+   * The outcome of the next batch is unknown. If the log is still being written, its visible records end here, as at the
+   * last stable offset. Otherwise the scan fails, because it would hide the remaining records for ever.
+   */
+  private handleOpenTransaction(open: OpenTransaction): void {
+    const { context, activeFilters, isExplained } = this.deps;
+    const { segments, search } = context.spec;
+    if (this.phase === 'locate' || isExplained || (!segments.at(-1)!.sealed && search === undefined)) {
+      if (this.phase === 'scan') context.heldBack = open.lastOffset + 1 - open.offset;
+      return this.handleEndOfLog(0);
+    }
+    this.damage = openTransactionProblem(open);
+    if (!activeFilters.someHasExamined) throw new Refusal(this.damage);
+    activeFilters.breakOff({ stop: 'flushed' });
   }
 
   /** Ends the `locate` phase. Moves back to the last record, or further back if another filter starts earlier. */

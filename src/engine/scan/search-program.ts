@@ -5,12 +5,13 @@
  */
 import { Histogram } from '../../core/histogram.js';
 import type { FrameTable, Prefilter } from '../../core/kernel.js';
-import { FAULT, type Outcome, REJECTED, SELECTED, verdictOf } from '../../core/record/verdict.js';
+import { FAULT, type Outcome, REJECTED, SELECTED, TOO_LARGE, verdictOf } from '../../core/record/verdict.js';
 import { latenessOf, type TimeOrder } from '../../core/time-order.js';
 import type { Program } from '../filter/compiled/program.js';
 import type { LogEntry } from '../filter/compiled/record.js';
 import type { FrameFormat } from '../segment/formats.js';
 import type { CompiledFilterEntry } from './compile/compile.js';
+import { policyFor } from './fault-policy.js';
 import { KeyCollector, KeyTest, OffsetMask } from './latest.js';
 import type { SearchSpec } from './plan/spec.js';
 import { type ExaminedTimes, RUN_RECORDS } from './task.js';
@@ -59,7 +60,8 @@ export class SearchProgram implements Program {
   /** Returns the filter with policies that stop at no record. */
   entry(entry: CompiledFilterEntry): CompiledFilterEntry {
     const faultPolicy = entry.lowered.faultPolicy === 'drop' ? 'drop' : 'pass';
-    return { ...entry, lowered: { ...entry.lowered, faultPolicy, usesRegistry: false } };
+    const tooLargePolicy = policyFor(entry.lowered, TOO_LARGE) === 'drop' ? 'drop' : 'pass';
+    return { ...entry, lowered: { ...entry.lowered, faultPolicy, tooLargePolicy, usesRegistry: false } };
   }
 
   get work(): number {

@@ -238,7 +238,6 @@ export class SliceRunner {
     const beginHints = task.state === null && spec.framed && !search ? sampled : undefined;
     const pageHints: FilterHints | undefined = sampled && (search || beginHints) ? new Map() : (sampled ?? state.hints);
     const sampledForHints = new Map<number, number>();
-    const hasWrongChecksum = (): boolean => state.cursor.opened.some((segment) => segment?.hasWrongChecksum);
     const { work: workBefore = 0 } = state;
     // Explaining a record can cost as much as a thousand checks, so check before each one.
     const control = new SliceControl({
@@ -279,9 +278,9 @@ export class SliceRunner {
       warningsOf: (filter) => {
         const hint = dropVoidHints(pageHints, table)?.get(filter)?.[0];
         if (hint !== undefined) sampledForHints.set(filter, hint.records);
-        return this.warnings.ofPage(scan, filter, state.cursor.opened, pageHints);
+        return this.warnings.ofPage(scan, filter, pageHints);
       },
-      hasPageWarnings: (filter) => pageHints?.has(filter) === true || hasWrongChecksum(),
+      hasPageWarnings: (filter) => pageHints?.has(filter) === true,
       proofOf: this.createProver(sources, scan, state.cursor.opened, (segment) => pass.findOpenSource(segment)),
       nowMs: () => clock.nowMs(),
     };
@@ -306,6 +305,7 @@ export class SliceRunner {
         control,
         cursor: this.cursor,
         openSegment: (index) => sources.take(index, state.cursor.opened[index] ?? null),
+        isExplained: explainer !== undefined,
         chunk: task.chunk,
         logStart,
         columns,

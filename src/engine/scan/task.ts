@@ -142,8 +142,6 @@ export interface ScanState {
 /** A segment as the first slice found it. */
 export interface OpenedSegment extends OpenedBefore {
   readonly format: SegmentFormatName;
-  /** Set once any slice has read a record in spite of its checksum. */
-  hasWrongChecksum?: true;
 }
 
 /** Where the pass is. */
@@ -227,7 +225,7 @@ export interface FilterPolicy {
   readonly id: string;
   readonly policy: PagePolicy;
   readonly warnings?: Warning[];
-  /** Never part of `warnings`: a hint can quote a rejected record, and brokers pass `warnings` on to subscribers. */
+  /** Apart from `warnings`, because a hint may name the fields of a rejected record. */
   readonly hints?: Warning[];
 }
 

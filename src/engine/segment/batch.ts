@@ -24,6 +24,8 @@ export class Batch {
   lastOffset = 0;
   /** False if it has no visible record: it is a control batch, empty or aborted. */
   hasRecords = false;
+  /** With `reportsProducers`: the producer, if the batch has records of a transaction. */
+  producerId: bigint | undefined;
   /** After FRAME_NEEDS_BYTES: how many bytes from `start` are needed to get further; may exceed what is left. */
   needed = 0;
   /** Why the batch is invalid. Only meaningful after FRAME_CORRUPT. */

@@ -127,11 +127,6 @@ export interface ReaderOptions {
   /** `kafka`: in a sealed segment, a CRC of 0 counts as not set, so a caller that builds batches may omit the CRC. */
   readonly mayLackChecksums?: boolean | undefined;
   /**
-   * Iggy: if set, a wrong checksum isn't treated as corruption, and this callback reports the first mismatch. A caller
-   * may have edited the payloads, and Iggy 0.8 sends decrypted records with the checksums of the encrypted records.
-   */
-  readonly onWrongChecksum?: (() => void) | undefined;
-  /**
    * `kafka`: batches up to this offset are known to have been written. If such a batch has its full length, a wrong
    * checksum means corruption rather than an unfinished write.
    */
@@ -148,6 +143,8 @@ export interface ReaderOptions {
   readonly logStart?: number;
   /** Transactions to leave out; absent or empty for none. */
   readonly aborted?: readonly AbortedTransaction[];
+  /** `kafka`: true to report the producer of each transactional batch, so that the caller can look for its marker. */
+  readonly reportsProducers?: boolean;
   /** The buffer for decompressed batches, used by one reader at a time. By default the reader makes its own. */
   readonly unpacked?: UnpackedBytes;
   /** Most bytes that one batch may unpack to; default BATCH_BYTES_MAX. */

@@ -101,6 +101,7 @@ export class BatchFeed {
     this.#loaded ??= new LoadedBytes(new ReadBuffer(ORDINARY_BYTES, this.#kernel, 'packed'));
     this.#loaded.open(source);
     this.#reader = reader;
+    this.#batch.producerId = undefined;
     this.#options = options;
     this.#hasChecked = false;
     this.skippedBytes = 0;
@@ -240,6 +241,12 @@ export class BatchFeed {
     if (misplaced !== '') return this.#damage(misplaced, this.position);
     this.#hasChecked = true;
     if (batch.firstOffset > this.#options.lastOffset) return FEED_END;
+    const isWanted = batch.lastOffset >= this.#wantedFrom || this.#mustFinish;
+    if (isWanted && batch.producerId !== undefined) {
+      const isCommitted = this.#options.isCommitted!(batch, this.position);
+      if (isCommitted === undefined) return FEED_END;
+      batch.hasRecords = isCommitted;
+    }
     this.#isResumed = false;
     this.#isAtStart = false;
     this.hasBegun = true;
@@ -248,7 +255,6 @@ export class BatchFeed {
     if (onBatch !== undefined && this.#reader.describe !== undefined) {
       onBatch(this.#reader.describe(this.#loaded.readBuffer.bytes, batch), batch, this.position);
     }
-    const isWanted = batch.lastOffset >= this.#wantedFrom || this.#mustFinish;
     if (!batch.hasRecords || !isWanted) return this.#leaveBatch();
     const fault = this.#reader.unpack(this.#loaded.readBuffer.bytes, batch, this.#wantedFrom);
     if (fault !== '') return this.#damage(fault, this.position);

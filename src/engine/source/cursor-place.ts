@@ -48,6 +48,11 @@ export interface CursorOptions {
   readonly isGapless?: boolean;
   /** If Iggy has left a gap before this file on purpose: the last offset before that gap. */
   readonly followsOffset?: number | undefined;
+  /**
+   * Called for a batch of a transaction, at `position`, before its records are read. Returns whether they are visible,
+   * or undefined to end the segment before that batch.
+   */
+  readonly isCommitted?: ((batch: Batch, position: number) => boolean | undefined) | undefined;
   /** Called for every batch, even one without records. `winnow inspect` uses it. */
   readonly onBatch?: (details: BatchDetails, batch: Batch, position: number) => void;
 }

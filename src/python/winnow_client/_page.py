@@ -62,7 +62,7 @@ def _blocker_of(partition: int, stop: str, fault: Json) -> WinnowError | None:
         case "corrupt":
             detail = (
                 f"Partition {partition} is damaged at byte {fault.get('position')} of segment {fault.get('segment')}. "
-                "Check the file with winnow inspect --verify."
+                "Check the file with winnow inspect."
             )
             return refusal("source_corrupt", detail)
     return None

@@ -47,9 +47,8 @@ const FORMATS = {
 const lines = (offsets) => ({ base_offset: offsets[0], bytes: Buffer.from(`${VALUE}\n`.repeat(offsets.length)) });
 
 describe('checksums', () => {
-  it.each(Object.entries(FORMATS))('of %s show a flipped bit, unless the request turns them off', (name, segmentOf) => {
-    const asked = name.startsWith('iggy') && { verify_checksums: true };
-    const [early, late] = [0, 1].map(() => ({ ...segmentOf([0, 1, 2]), ...asked }));
+  it.each(Object.entries(FORMATS))('of %s show a flipped bit, unless the request turns them off', (_, segmentOf) => {
+    const [early, late] = [0, 1].map(() => segmentOf([0, 1, 2]));
     early.bytes[early.bytes.indexOf('100')] ^= 8;
     late.bytes[late.bytes.lastIndexOf('100')] ^= 8;
     expect(scan(early)).toMatchObject({ code: 'source_corrupt' });
@@ -93,21 +92,13 @@ describe('checksums', () => {
     };
 
     it.each([
-      ['the first record', (index) => index === 0],
-      ['a later record', (index) => index === 17],
-      ['the last record', (index) => index === 39],
-      ['every record, as after decryption', () => true],
-    ])('give only a warning if %s was changed, in any slice', (_what, isEdited) => {
-      const warned = { offsets, warnings: [{ reason: 'wrong_checksum' }] };
-      expect(scan(edited(isEdited))).toMatchObject(warned);
-      const sliced = { runner: newRunner({ clock: new SteppingClock(1) }), bounds: { ...WIDE_BOUNDS, timeMaxMs: 0 } };
-      expect(scan(edited(isEdited), {}, sliced)).toMatchObject(warned);
-      expect(scan({ ...edited(isEdited), verify_checksums: false })).not.toHaveProperty('warnings');
-      expect(scan({ ...edited(isEdited), verify_checksums: true }).offsets).not.toEqual(offsets);
-    });
-
-    it('give no warning if they are right', () => {
-      expect(scan(segmentOf(offsets))).not.toHaveProperty('warnings');
+      ['the first record', (index) => index === 0, { code: 'source_corrupt' }],
+      ['a later record', (index) => index === 17, { stop: 'corrupt', offsets: offsets.slice(0, 17) }],
+      ['the last record', (index) => index === 39, { stop: 'corrupt', offsets: offsets.slice(0, 39) }],
+      ['every record, as after decryption', () => true, { code: 'source_corrupt' }],
+    ])('stop the scan if %s was changed, unless the request turns them off', (_what, isEdited, stopped) => {
+      expect(scan(edited(isEdited))).toMatchObject(stopped);
+      expect(scan({ ...edited(isEdited), verify_checksums: false })).toMatchObject({ offsets });
     });
   });
 });
@@ -166,13 +157,11 @@ describe('aborted transactions', () => {
   });
 
   it.each([
-    ['aborted_not_listed', [], [0, 2, 4]],
-    ['committed_but_listed', [from(0, { last_offset: 4 })], []],
-  ])('warn with %s if a marker contradicts them, also when the scan continues', (reason, aborted, offsets) => {
-    const page = scan({ bytes, aborted });
-    expect(page).toMatchObject({ offsets, warnings: [{ reason }] });
-    expect(scan({ bytes, aborted }, { start: { continue: page.continuation } }).warnings).toEqual(page.warnings);
-    expect(scan({ bytes, aborted }, { isolation: 'uncommitted' })).not.toHaveProperty('warnings');
+    ['lacks an aborted transaction', []],
+    ['has a committed transaction', [from(0, { last_offset: 3 })]],
+  ])('follow the markers if the list %s', (_, aborted) => {
+    expect(scan({ bytes, aborted, last_offset: 3 })).toMatchObject({ offsets: [2], next_scan_offset: 4 });
+    expect(scan({ bytes, aborted }, { isolation: 'uncommitted' }).offsets).toEqual([0, 2, 4]);
   });
 
   it.each([

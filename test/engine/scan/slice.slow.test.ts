@@ -65,7 +65,7 @@ describe('a broken record at every place of a page', () => {
         examined: SIZE,
         unevaluated_count: 1,
         unevaluated: [{ offset: at, reason: 'malformed' }],
-        evaluation_limits: { max_payload_bytes: 1024 * 1024, max_depth: 64, regex_subject_bytes_max: 64 * 1024 },
+        evaluation_limits: { max_payload_bytes: 16 * 1024 * 1024, max_depth: 64, regex_subject_bytes_max: 64 * 1024 },
       });
       expect(offsetsOf(page)).toEqual([...matches, at].toSorted((a, b) => a - b));
     });

@@ -92,10 +92,12 @@ describe.each<[string, (records: IggyRecord[]) => Uint8Array]>([
     }
   });
 
-  it('still reads a record whose payload was edited, unless checksums are asked for', () => {
+  it('reads a record whose payload was edited only if the request turns checksums off', () => {
     const bytes = Buffer.from(logWith(3));
     for (let at; (at = bytes.indexOf('kept')) >= 0;) bytes.write('****', at);
-    expect(alone({ bytes })).toMatchObject({ pages: [{ offsets: OFFSETS, stop: 'end_of_visible' }] });
+    expect(() => alone({ bytes })).toThrow('source_corrupt');
+    const read = alone({ bytes, verify_checksums: false });
+    expect(read).toMatchObject({ pages: [{ offsets: OFFSETS, stop: 'end_of_visible' }] });
   });
 
   it.each(

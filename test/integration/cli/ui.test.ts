@@ -230,6 +230,12 @@ it.each(
   await eventually(() => expect(ui.error).toContain('its last line is left out until it has a line end'));
   appendFileSync(file, written(3, 6).slice(-9) + written(6, 9000));
   await eventually(() => expect(payloads).toEqual(texts(0, 9000)));
+  if (prefix === '') {
+    appendFileSync(file, written(9000, 9001).trimEnd());
+    await eventually(() => expect(payloads).toEqual(texts(0, 9001)));
+    appendFileSync(file, `\n${written(9001, 9002)}`);
+    await eventually(() => expect(payloads).toEqual(texts(0, 9002)));
+  }
   renameSync(file, `${file}.1`);
   appendFileSync(file, written(1, 2));
   expect(await failure).toMatchObject({ code: expect.stringMatching(/source_changed|unavailable/) });

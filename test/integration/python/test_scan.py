@@ -5,7 +5,6 @@ import math
 import os
 import pickle
 import socket
-import struct
 import time
 from datetime import UTC, datetime
 from pathlib import Path
@@ -95,24 +94,13 @@ def test_each_form_of_reply(scan, reply, payloads, offsets, diagnostic):
     assert max(page.safe_ack_offset or 0 for page in pages) == (0 if diagnostic else 4)
 
 
-def test_a_warning_that_comes_with_the_pages_is_kept_once(scan):
-    def frame(offset):
-        return struct.pack("<Q16xQQ8xII8x", 1, offset, 1_800_000_000_000_000, 0, 2) + b"{}"
-
-    pages = scan(Segment.of_bytes(frame(0) + frame(1), format="iggy"), ALL, count=1)
-    assert offsets_of(pages) == [0, 1]
-    assert [warning["reason"] for warning in pages.warnings["filter"]] == ["wrong_checksum"]
-
-
 def test_bytes_and_files_take_the_checks_of_a_segment(scan):
     stored = TRANSACTIONS.read_bytes()
     fetched = Segment.of_bytes(stored, format="kafka", aborted=[(PRODUCER, 0)])
     assert offsets_of(scan(fetched, ALL)) == [2]
     assert offsets_of(scan(fetched, ALL, isolation="uncommitted")) == [0, 2]
     assert offsets_of(scan(Segment.in_store("data", Path(TRANSACTIONS.name), aborted=[(PRODUCER, 0, 1)]), ALL)) == [2]
-    unlisted = scan(Segment.of_bytes(stored), ALL)
-    assert offsets_of(unlisted) == [0, 2]
-    assert [warning["reason"] for warning in unlisted.warnings["filter"]] == ["aborted_not_listed"]
+    assert offsets_of(scan(Segment.of_bytes(stored), ALL)) == [2]
     assert list(scan(Segment.of_bytes(stored[:-3], sealed=False), ALL))[-1].torn_bytes > 0
     damaged = stored.replace(b"100", b"900", 1)
     assert offsets_of(scan(Segment.of_bytes(damaged, verify_checksums=False), cel("n == 900"))) == [0]

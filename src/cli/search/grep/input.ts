@@ -17,7 +17,7 @@
 import { problemOf } from '../../../core/error-codes.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
 import { refuseEach } from '../../input/each-path.js';
-import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
+import { unsealedHints } from '../../input/file-hints.js';
 import { SMALL_FILE_BYTES } from '../../input/limits.js';
 import type { LineChunk } from '../../input/lines.js';
 import { type Input, logOf, type InputSource, type TopicInput } from '../../input/list.js';
@@ -116,10 +116,7 @@ export class InputGrep implements InputReader {
       await this.selection.fail(thrown);
       if (file !== undefined)
         for (const hint of await unsealedHints(file, options, problemOf(thrown).position)) await this.note(hint);
-      return;
     }
-    if (file !== undefined && place.segments?.[0]?.format === 'kafka')
-      for (const note of await transactionNotes(file, 0, Infinity)) await this.note(note);
   }
 
   readonly reach = (position: number): void => {

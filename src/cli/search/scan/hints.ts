@@ -2,7 +2,7 @@
 import type { ScanQuery } from '../../../engine/scan/plan/query.js';
 import { openFile } from '../../../engine/source/files/stored-file.js';
 import { isDockerLog, mayHaveParts } from '../../input/docker.js';
-import { transactionNotes, unsealedHints } from '../../input/file-hints.js';
+import { unsealedHints } from '../../input/file-hints.js';
 import { STEP_BYTES } from '../../input/limits.js';
 import type { SegmentArguments } from '../../input/segment-argument.js';
 import { headOfFile } from '../../input/segment-format.js';
@@ -14,7 +14,7 @@ export const DOCKER_PARTS = 'Docker splits lines of over 16 KiB, and a scan test
 /** Returns the hints that apply to a finished scan of a file. A scan of a broker needs none. */
 export async function collectHints(
   file: string,
-  options: SegmentArguments & { readonly from?: string; readonly codec?: string | undefined },
+  options: SegmentArguments & { readonly codec?: string | undefined },
   query: ScanQuery,
   report: ScanReport,
 ): Promise<string[]> {
@@ -26,8 +26,7 @@ export async function collectHints(
     if (kind !== undefined) hints.push(kind);
   }
   if (segment.format === 'ndjson' && hasDockerParts(file)) hints.push(DOCKER_PARTS);
-  if (segment.format !== 'kafka') return hints;
-  return [...hints, ...(await transactionNotes(file, Number(options.from ?? 0), report.nextScanOffset ?? 0))];
+  return hints;
 }
 
 function hasDockerParts(file: string): boolean {

@@ -11,6 +11,7 @@ import type { SegmentSource } from '../../source/segment-source.js';
 import type { CompiledScan } from '../compile/compile.js';
 import { identifySegment, openCursor } from '../open-segment.js';
 import type { BlockReply, BlockTask } from '../task.js';
+import { TransactionOutcomes } from '../transaction-outcomes.js';
 import type { WorkerColumns } from './worker-columns.js';
 
 export interface BlockBuildDeps {
@@ -32,10 +33,15 @@ export function buildBlock(
   if (keyed === undefined || plan === null || (block ?? keyed).segmentKey !== keyed.segmentKey) return {};
   const { index = 0, leadIn = startMark() } = block ?? {};
   // Ignore this scan's last visible offset: the block also serves scans that may read further.
-  const segments = scan.spec.segments.with(segment, { ...scan.spec.segments[segment]!, lastOffset: OFFSET_MAX });
+  const segments = scan.spec.segments.with(segment, {
+    ...scan.spec.segments[segment]!,
+    lastOffset: OFFSET_MAX,
+    isStable: false,
+  });
   cursor.readAheadBytes = columns.spanBytes / 8;
-  // Stop at a wrong checksum, since a scan that skipped that batch couldn't warn about it.
-  openCursor(cursor, { ...scan.spec, segments }, segment, source, opened, leadIn, 0, true);
+  // Only the segment's own markers hold for every scan, so the block ends at a transaction that goes on beyond it.
+  const isCommitted = new TransactionOutcomes(segments, () => undefined).judgeOf(segment, source);
+  openCursor(cursor, { ...scan.spec, segments }, segment, source, opened, leadIn, 0, isCommitted);
 
   // The cursor has no prefilter now, so every record has its bytes and is validated, whatever the filters ask for.
   const program = scan.columns.recording();

@@ -69,6 +69,7 @@ export class WorkerColumns {
       isGapless,
       logStart = 0,
       aborted = [],
+      followsMarkers,
     } = spec.segments[segment]!;
     const isBrokersNewest = firstOffset !== undefined && endsBefore === undefined;
     if (file === undefined || isBrokersNewest || !(sealed || SEGMENT_FORMATS[format].isAlwaysSealed)) return undefined;
@@ -83,6 +84,7 @@ export class WorkerColumns {
       Math.max(logStart, firstOffset ?? 0),
       aborted.map((one) => `${one.producerId} ${one.firstOffset} ${one.lastOffset}`),
       ...(mayLackChecksums === true ? ['may lack checksums'] : []),
+      ...(followsMarkers === true && format === 'kafka' ? ['follows markers'] : []),
     ];
     const segmentKey = domainDigest('winnow.segment-columns', JSON.stringify(facts)).slice(0, 32);
     return this.distrusted.get(segmentKey) ? undefined : { segment, segmentKey, fileVersion: file.version };

@@ -11,7 +11,7 @@ import { RecentlyUsed } from '../../../core/recently-used.js';
 import { hintWarning } from '../../../api/findings.js';
 import type { Warning } from '../../../api/warnings.js';
 import type { FilterHints } from '../hints/scan-hint.js';
-import type { FilterPolicy, ScanCursorState } from '../task.js';
+import type { FilterPolicy } from '../task.js';
 import { base64Warnings } from './base64-warnings.js';
 import type { CompiledScan, ScanCompiler } from './compile.js';
 import { validateFilter } from './filter-tasks.js';
@@ -71,20 +71,10 @@ export class ScanWarnings {
   }
 
   /** Returns a page's warnings and hints. Removes the filter's hints from `hints`, so that only one page has them. */
-  ofPage(
-    scan: CompiledScan,
-    index: number,
-    opened: ScanCursorState['opened'],
-    hints: FilterHints | undefined,
-  ): WarningsAndHints {
+  ofPage(scan: CompiledScan, index: number, hints: FilterHints | undefined): WarningsAndHints {
     const known: WarningsAndHints = scan.spec.framed ? hintsMember(hints, index) : this.atStart(scan, index, hints);
     hints?.delete(index);
-    const segment = opened.findIndex((one) => one?.hasWrongChecksum);
-    if (segment < 0) return known;
-    const hint =
-      `A record of segment ${segment} doesn't fit its checksum, so it may be damaged. It was scanned anyway. To stop at ` +
-      'such a record, set `verify_checksums` to true. Set it to false if you edit records, or if Iggy 0.8 decrypts them.';
-    return { ...known, warnings: [...(known.warnings ?? []), { pointer: '', reason: 'wrong_checksum', hint }] };
+    return known;
   }
 
   private ofFilter({ spec, schemas }: CompiledScan, index: number): Warning[] {

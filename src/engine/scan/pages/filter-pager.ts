@@ -56,7 +56,7 @@ export interface SliceContext {
   /** Highest offset known so far, −1 if none. */
   frontier: number;
   /** How many offsets after the frontier an open transaction hides, if any. */
-  readonly heldBack?: number | undefined;
+  heldBack?: number | undefined;
   /** Called with the memory that each delivered record takes. Ends the slice when the scan's limit is reached. */
   kept(bytes: number): void;
   /** Returns the members `warnings` and `hints` for a filter's page, if it gets any. */

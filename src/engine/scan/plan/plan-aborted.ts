@@ -3,13 +3,11 @@
  * separate files, so a segment that is sent alone needs this list.
  */
 import { refuse } from '../../../core/error-codes.js';
-import { OFFSET_MAX } from '../../../core/limits/limits.js';
 import { ABORTED_TRANSACTIONS_MAX } from '../../../core/limits/read-limits.js';
 import type { AbortedTransaction } from '../../segment/frame.js';
 import { FetchedBatches } from '../../segment/kafka/fetched-batches.js';
 import type { AbortedFrom } from '../../segment/kafka/transactions.js';
 import type { SegmentInput } from '../../../api/scan-request.js';
-import type { Warning } from '../../../api/warnings.js';
 import { parseRequestOffset } from './plan-offset.js';
 import type { SegmentSpec } from './spec.js';
 
@@ -94,56 +92,25 @@ export class EarlierSegments {
 }
 
 /**
- * Finds the end marker of each aborted transaction listed without `last_offset`, and warns if the list contradicts the
- * markers. `bytes` are the segment's Kafka batches, if the request contains them.
+ * Finds the end marker of each aborted transaction listed without `last_offset`. `bytes` are the segment's Kafka
+ * batches, if the request contains them.
  */
 export function planAborted(
   listed: readonly Listed[],
-  segment: SegmentSpec,
   bytes: Uint8Array | undefined,
   field: string,
   earlier: EarlierSegments | undefined,
-): Pick<SegmentSpec, 'aborted' | 'warning'> {
+): Pick<SegmentSpec, 'aborted'> {
   const ended = listed.filter((one) => 'lastOffset' in one);
   const open = listed.filter((one) => !('lastOffset' in one));
+  if (open.length === 0 && (bytes === undefined || earlier === undefined))
+    return ended.length === 0 ? {} : { aborted: ended };
   if (bytes === undefined) {
-    if (open.length === 0) return ended.length === 0 ? {} : { aborted: ended };
     const detail =
       'Only Kafka batches in `bytes` are searched for the end of a transaction. For a file, give the `last_offset` from its .txnindex.';
     refuse('invalid_request', detail, { field: `${field}/${listed.indexOf(open[0]!)}` });
   }
-  const batches = new FetchedBatches(bytes, earlier?.openIn(bytes, open) ?? open);
-  const { aborted } = batches;
+  const { aborted } = new FetchedBatches(bytes, earlier?.openIn(bytes, open) ?? open);
   for (const one of ended) aborted.push(one);
-  const warning = batches.hasTransactions ? contradiction(batches, segment, field) : undefined;
-  return { ...(aborted.length > 0 && { aborted }), ...(warning && { warning }) };
-}
-
-/** Warns about the first marker that aborts records missing from the list, or commits records listed as aborted. */
-function contradiction(batches: FetchedBatches, segment: SegmentSpec, field: string): Warning | undefined {
-  const { logStart = 0, lastOffset = OFFSET_MAX } = segment;
-  // By producer: the offset of its first delivered and its first left-out batch since its last marker.
-  const shown = new Map<bigint, number>();
-  const hidden = new Map<bigint, number>();
-  for (let at = 0; at < batches.bytes.length; at = batches.endOf(at)) {
-    const producer = batches.producerOf(at);
-    if (producer === undefined) continue;
-    const [part, offset] = [batches.partOf(at), batches.firstOffsetOf(at)];
-    if (part === 'records') {
-      const firsts = batches.hasRecords(at) ? shown : hidden;
-      const isVisible = batches.lastOffsetOf(at) >= logStart && offset <= lastOffset;
-      if (isVisible && !firsts.has(producer) && firsts.size < ABORTED_TRANSACTIONS_MAX) firsts.set(producer, offset);
-      continue;
-    }
-    const first = part === 'nothing' ? undefined : (part === 'abort' ? shown : hidden).get(producer);
-    if (first !== undefined) {
-      const marker = `The marker at offset ${offset} ${part}s the records of producer ${producer} from offset ${first} on`;
-      const effect = part === 'abort' ? 'lacks them, so they are delivered' : 'has them, so they are left out';
-      const hint = `${marker}, but ${field} ${effect}. Send the list that Kafka gives with these batches.`;
-      return { pointer: '', reason: part === 'abort' ? 'aborted_not_listed' : 'committed_but_listed', hint };
-    }
-    shown.delete(producer);
-    hidden.delete(producer);
-  }
-  return undefined;
+  return aborted.length === 0 ? {} : { aborted };
 }

@@ -44,7 +44,11 @@ export function planSegments(
     return {
       ...segment,
       ...(input.verify_checksums === undefined && { verifyChecksums: true, mayLackChecksums: true }),
-      ...(isolation === 'committed' && planAborted(listed, segment, batches, `${field}/aborted`, earlier)),
+      ...(isolation === 'committed' && {
+        ...planAborted(listed, batches, `${field}/aborted`, earlier),
+        followsMarkers: true,
+        isStable: input.last_offset !== undefined,
+      }),
     };
   });
   return { segments, inline };

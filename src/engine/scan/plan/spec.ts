@@ -142,6 +142,10 @@ export interface SegmentSpec {
   readonly logStart?: number;
   /** Transactions whose records are left out. */
   readonly aborted?: readonly AbortedTransaction[];
+  /** True if a Kafka transaction's marker decides about its records, wherever a segment of the scan has the marker. */
+  readonly followsMarkers?: boolean;
+  /** True if the caller has said that no transaction is open up to `lastOffset`. */
+  readonly isStable?: boolean;
 }
 
 export type RowField = NestedField;

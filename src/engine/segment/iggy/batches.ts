@@ -94,8 +94,6 @@ class IggyBatchReader implements CountableReader, RecordFinder {
     lengthsAt: 32,
     writeFields: (view, from, into, to) => this.#writeFields(view, from, into, to),
   });
-  /** Called at most once, and then cleared. */
-  #onWrongChecksum: ReaderOptions['onWrongChecksum'];
   /** Where the unpacked batch starts. */
   #batchStart = 0;
   /** Offset deltas of the first and last record of the batch that `#findFault` checked last. */
@@ -109,7 +107,6 @@ class IggyBatchReader implements CountableReader, RecordFinder {
     this.#checks = checksOf(options);
     this.#bytesMax = options.batchBytesMax ?? BATCH_BYTES_MAX;
     this.#checksums = new Checksums(options.kernel);
-    this.#onWrongChecksum = options.onWrongChecksum;
   }
 
   get needed(): number {
@@ -189,12 +186,7 @@ class IggyBatchReader implements CountableReader, RecordFinder {
     const isAtSeam = this.#checks === CHECK_SEAMS && !followsOn(this, view, at, end, batch);
     // A batch that was cut anywhere has lost its last frame.
     const mayBeCut = isAtSeam && !this.#matches(view, bytes, this.#lastFrame, this.#lastFrame + 8, batch.next);
-    const status = mayBeCut ? judgeChecksumMismatch(this, view, at, end, left, batch) : FRAME_OK;
-    if (status === FRAME_OK && this.#onWrongChecksum && this.#findFault(view, bytes, at, at + size, true) !== '') {
-      this.#onWrongChecksum();
-      this.#onWrongChecksum = undefined;
-    }
-    return status;
+    return mayBeCut ? judgeChecksumMismatch(this, view, at, end, left, batch) : FRAME_OK;
   }
 
   /** What is wrong with the batch that fills `bytes[at, end)`, or ''. */

@@ -52,20 +52,12 @@ export class FrameRules implements RecordFinder {
   readonly #options: ReaderOptions;
   readonly #checksums: Checksums;
   readonly #views = new ViewOfBytes();
-  /** Called at most once, and then cleared. */
-  #onWrongChecksum: ReaderOptions['onWrongChecksum'];
 
   constructor(headerBytes: number, options: ReaderOptions) {
     this.headerBytes = headerBytes;
     this.checks = checksOf(options);
     this.#options = options;
     this.#checksums = new Checksums(options.kernel);
-    this.#onWrongChecksum = options.onWrongChecksum;
-  }
-
-  /** The checksums that the WebAssembly kernel verifies. It leaves a frame that fails them to `read`. */
-  get kernelChecks(): ChecksumRule {
-    return this.#onWrongChecksum === undefined ? this.checks : CHECK_SET;
   }
 
   /** Reads one frame, or returns why there is none. See {@link FrameReader.read}. */
@@ -119,14 +111,8 @@ export class FrameRules implements RecordFinder {
     frame.next = frame.headersEnd;
     this.offsetAfter = offset + 1;
     const isAtSeam = this.checks === CHECK_SEAMS && isSet && !followsOn(this, view, at, end, frame);
-    const isCompared = isAtSeam || (isSet && this.#onWrongChecksum !== undefined);
-    if (!isCompared || this.isWhole(view, bytes, at, frame.next)) return FRAME_OK;
-    const status = isAtSeam ? judgeChecksumMismatch(this, view, at, end, left, frame) : FRAME_OK;
-    if (status === FRAME_OK) {
-      this.#onWrongChecksum?.();
-      this.#onWrongChecksum = undefined;
-    }
-    return status;
+    if (!isAtSeam || this.isWhole(view, bytes, at, frame.next)) return FRAME_OK;
+    return judgeChecksumMismatch(this, view, at, end, left, frame);
   }
 
   sizeAt(view: DataView, at: number): number {
@@ -157,9 +143,9 @@ export class FrameRules implements RecordFinder {
 }
 
 /** Which checksums the options ask for. */
-export function checksOf({ verifyChecksums, onWrongChecksum, isGapless, isReply }: ReaderOptions): ChecksumRule {
+export function checksOf({ verifyChecksums, isGapless, isReply }: ReaderOptions): ChecksumRule {
   if (isGapless === true) return CHECK_ALL;
-  if (verifyChecksums && onWrongChecksum === undefined) return CHECK_SET;
+  if (verifyChecksums) return CHECK_SET;
   return isReply === true ? CHECK_NONE : CHECK_SEAMS;
 }
 
@@ -187,7 +173,7 @@ class IggyReader implements FrameReader {
   }
 
   get checks(): ChecksumRule {
-    return this.#rules.kernelChecks;
+    return this.#rules.checks;
   }
 
   readPrefix(): FrameStatus {

@@ -76,7 +76,7 @@ class IggyPolledReader implements FrameReader {
   }
 
   get checks(): ChecksumRule {
-    return this.#rules.kernelChecks;
+    return this.#rules.checks;
   }
 
   get announcedOffset(): number {

@@ -17,7 +17,7 @@ import {
   RECORDS_AT,
   TRANSACTIONAL_BIT,
 } from './layout.js';
-import { AbortedBatches, type AbortedFrom, OpenTransactions, outcomeOf } from './transactions.js';
+import { AbortedBatches, type AbortedFrom, OpenTransactions } from './transactions.js';
 import { leaderEpochOf } from './filtered-batches.js';
 
 /** `at` is always a batch's byte position. A message of magic 0 or 1 counts as one record, whatever it contains. */
@@ -140,12 +140,6 @@ export class FetchedBatches {
 
   isMarker(at: number): boolean {
     return this.has(at, CONTROL_BIT);
-  }
-
-  /** Returns what a transactional batch contains. It is `nothing` if compaction has emptied it, even for a marker. */
-  partOf(at: number): 'records' | 'abort' | 'commit' | 'nothing' {
-    if (this.isMarker(at)) return outcomeOf(this.view, at, this.endOf(at)) ?? 'nothing';
-    return this.view.getInt32(at + RECORD_COUNT_AT) === 0 ? 'nothing' : 'records';
   }
 
   private has(at: number, attribute: number): boolean {

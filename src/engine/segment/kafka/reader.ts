@@ -79,6 +79,7 @@ class KafkaReader implements BatchReader {
   readonly #writtenOffset: number;
   readonly #batchBytesMax: number;
   readonly #aborted: AbortedBatches | null;
+  readonly #reportsProducers: boolean;
   readonly #unpacked: UnpackedBytes;
   readonly #views = new ViewOfBytes();
 
@@ -115,6 +116,7 @@ class KafkaReader implements BatchReader {
     this.#writtenOffset = options.writtenOffset ?? -Infinity;
     this.#batchBytesMax = options.batchBytesMax ?? BATCH_BYTES_MAX;
     this.#aborted = options.aborted === undefined ? null : new AbortedBatches(options.aborted);
+    this.#reportsProducers = options.reportsProducers === true;
     this.#unpacked = options.unpacked ?? new UnpackedBytes(options.kernel);
   }
 
@@ -170,7 +172,8 @@ class KafkaReader implements BatchReader {
     const { kernel } = this.#unpacked;
     if (bytes !== kernel?.packed || offset < this.#logStart) return 0;
     const { byteOffset } = bytes;
-    const oddAttributes = this.#aborted === null ? CONTROL_BIT : CONTROL_BIT | TRANSACTIONAL_BIT;
+    const oddAttributes =
+      this.#aborted === null && !this.#reportsProducers ? CONTROL_BIT : CONTROL_BIT | TRANSACTIONAL_BIT;
     return kernel.exports.writeKafkaBatches(
       byteOffset + at,
       byteOffset + end,
@@ -228,11 +231,10 @@ class KafkaReader implements BatchReader {
     if (recordCount < 0 || recordCount > lastOffset - firstOffset + 1) return 'count';
     batch.firstOffset = firstOffset;
     batch.lastOffset = lastOffset;
-    batch.hasRecords =
-      recordCount > 0 &&
-      lastOffset >= this.#logStart &&
-      (attributes & CONTROL_BIT) === 0 &&
-      !this.#isAborted(attributes, view, at, firstOffset);
+    const hasRecords = recordCount > 0 && lastOffset >= this.#logStart && (attributes & CONTROL_BIT) === 0;
+    const isReported = hasRecords && this.#reportsProducers && (attributes & TRANSACTIONAL_BIT) !== 0;
+    batch.producerId = isReported ? view.getBigInt64(at + PRODUCER_ID_AT) : undefined;
+    batch.hasRecords = hasRecords && !this.#isAborted(attributes, view, at, firstOffset);
     return '';
   }
 
@@ -248,6 +250,7 @@ class KafkaReader implements BatchReader {
     batch.firstOffset = offset;
     batch.lastOffset = offset;
     batch.hasRecords = offset >= this.#logStart;
+    batch.producerId = undefined;
     this.#offsetShift = 0;
     this.#setTimestamp = OWN_TIMESTAMPS;
     this.#codec = view.getUint8(at + MESSAGE_ATTRIBUTES_AT) & CODEC_BITS;

@@ -70,7 +70,7 @@ fn blocker_of(partition: u32, stop: Stop, fault: Option<ScanFault>) -> Result<Op
                 .map(|(position, segment)| format!(" at byte {position} of segment {segment}"))
                 .unwrap_or_default();
             let detail =
-                format!("Partition {partition} is damaged{place}. Check the file with winnow inspect --verify.");
+                format!("Partition {partition} is damaged{place}. Check the file with winnow inspect.");
             Ok(Some(Error::refusal(ErrorCode::SourceCorrupt, detail)))
         }
         _ => Ok(None),

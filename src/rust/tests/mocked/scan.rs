@@ -45,11 +45,11 @@ async fn offsets(scan: Scan) -> Result<Vec<u64>, Error> {
 
 #[tokio::test]
 async fn a_warning_that_pages_repeat_is_kept_once() {
-    let warned = |offset| with(page(offset), json!({ "warnings": [{ "reason": "wrong_checksum", "hint": "h" }] }));
+    let warned = |offset| with(page(offset), json!({ "warnings": [{ "reason": "heavy", "hint": "h" }] }));
     let mock = Mock::replying([ok(lines(&[page(1), warned(2), warned(3), end("end_of_visible", 3)]))]).await;
     let mut pages = scan(&mock.client()).pages();
     while pages.next().await.transpose().unwrap().is_some() {}
-    assert_eq!(Vec::from_iter(pages.warnings()["a"].iter().map(|one| one.reason.as_str())), ["wrong_checksum"]);
+    assert_eq!(Vec::from_iter(pages.warnings()["a"].iter().map(|one| one.reason.as_str())), ["heavy"]);
 }
 
 #[tokio::test]

@@ -107,15 +107,12 @@ async fn bytes_and_files_take_the_checks_of_a_segment() {
     }
     let uncommitted = scan_all(fetched.clone()).isolation(winnow_client::Isolation::Uncommitted);
     assert_eq!(offsets(&all(uncommitted).await, "all"), [0, 2]);
-
-    let mut unlisted = scan_all(Segment::bytes(transactions())).pages();
-    unlisted.next().await.unwrap().unwrap();
-    assert_eq!(unlisted.warnings()["all"][0].reason, "aborted_not_listed");
+    assert_eq!(offsets(&all(scan_all(Segment::bytes(transactions()))).await, "all"), [2]);
 
     let mut damaged = transactions();
     let digit = damaged.windows(3).position(|bytes| bytes == b"100").unwrap();
     damaged[digit] = b'9';
-    assert_eq!(offsets(&all(scan_all(Segment::bytes(&damaged).verify_checksums(false))).await, "all"), [0, 2]);
+    assert_eq!(offsets(&all(scan_all(Segment::bytes(&damaged).verify_checksums(false))).await, "all"), [2]);
     let refused = scan_all(Segment::bytes(damaged)).pages().next().await.unwrap().unwrap_err();
     assert!(matches!(&refused, Error::Service(problem) if problem.code == ErrorCode::SourceCorrupt), "{refused}");
 }

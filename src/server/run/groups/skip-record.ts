@@ -101,7 +101,7 @@ function refuseSkip(page: PlainPage, offset: number): never {
     );
   }
   if (stop === 'corrupt')
-    refuse('source_corrupt', `${refused}, because the log is damaged. Check it with winnow inspect --verify.`);
+    refuse('source_corrupt', `${refused}, because the log is damaged. Check it with winnow inspect.`);
   if (stop === 'deadline' || stop === 'cancelled') {
     refuse('unavailable', `${refused}, because the search for it did not finish. Let the group read up to it first.`);
   }

@@ -79,5 +79,5 @@ async function timeOfLast(readOne: ReadOne): Promise<bigint | undefined> {
 }
 
 function refuseHidden(what: string): never {
-  refuse('source_corrupt', `Damage hides ${what}. Check it with winnow inspect --verify.`);
+  refuse('source_corrupt', `Damage hides ${what}. Check it with winnow inspect.`);
 }

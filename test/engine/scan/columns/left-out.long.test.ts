@@ -39,6 +39,7 @@ describe('what is left out', () => {
   writeUnder(folder, 'odd.log', segment);
   const stage = new ColumnStage(folder, 100_000);
 
+  const JSON_ONLY = { codec: 'json' };
   const COMPANY = {
     alone: [],
     'judged in batches': ['qty < 0', 'qty < -1'],
@@ -58,9 +59,10 @@ describe('what is left out', () => {
     ['table == "orders"', 0],
   ])('by %s is every foreign record and %i mismatches, with every shortcut', (text, mismatches) => {
     const expected = { foreign_codec: 10, ...(mismatches > 0 && { type_mismatch: mismatches }) };
-    expect(firstPage(stage.byOracle(requestFor('odd.log', [text]))).left_out).toEqual(expected);
+    expect(firstPage(stage.byOracle(requestFor('odd.log', [text], JSON_ONLY))).left_out).toEqual(expected);
     for (const [company, others] of Object.entries(COMPANY)) {
-      const scan = () => stage.with(requestFor('odd.log', [text, ...others]), { framed: true, wantsWholePages: true });
+      const scan = () =>
+        stage.with(requestFor('odd.log', [text, ...others], JSON_ONLY), { framed: true, wantsWholePages: true });
       stage.forget();
       expect(firstPage(scan()).left_out, company).toEqual(expected);
       stage.build();

@@ -148,14 +148,14 @@ describe('columns', () => {
       expect(reply).toMatchObject({ pages: [{ examined: 100, stop: 'corrupt' }] });
   });
 
-  it("never hide the warning about an Iggy record's wrong checksum", () => {
+  it("never hide an Iggy record's wrong checksum", () => {
     const records = PAYLOADS.map((text, offset) => ({ offset, payload: Buffer.from(text), hasChecksum: true }));
     const bytes = Buffer.from(encodeIggySegment(records));
     bytes.write('****', bytes.indexOf('xxxx', bytes.length / 2));
     const { scan } = staged(bytes, { format: 'iggy' });
-    const warned = { pages: [{ ...FOUND.pages[0], warnings: [{ reason: 'wrong_checksum' }] }] };
-    expect(scan()).toMatchObject(warned);
-    expect(scan()).toMatchObject({ ...warned, skipped: expect.toSatisfy((skipped) => skipped > 1000) });
+    const { pages } = scan();
+    expect(pages).toMatchObject([{ stop: 'corrupt' }]);
+    expect(scan()).toMatchObject({ pages: [{ stop: 'corrupt', examined: pages[0].examined }] });
   });
 
   it('are ignored if their bytes are no block', () => {

@@ -108,6 +108,8 @@ describe('a planned scan', () => {
         sealed: true,
         verifyChecksums: true,
         mayLackChecksums: true,
+        followsMarkers: true,
+        isStable: false,
       },
       {
         format: 'ndjson',
@@ -117,6 +119,8 @@ describe('a planned scan', () => {
         sealed: false,
         verifyChecksums: true,
         mayLackChecksums: true,
+        followsMarkers: true,
+        isStable: true,
       },
     ]);
   });

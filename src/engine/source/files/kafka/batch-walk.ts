@@ -6,6 +6,7 @@
  * Invariants: every length is checked against the file. Nothing is allocated per batch. Once `step` has returned false,
  * it keeps doing so.
  */
+import { refuse } from '../../../../core/error-codes.js';
 import { FRAME_BYTES_MAX, OFFSET_MAX } from '../../../../core/limits/limits.js';
 import { crc32cOf, crc32Of } from '../../../segment/checksum.js';
 import {
@@ -27,6 +28,7 @@ import {
   RECORDS_AT,
   TRANSACTIONAL_BIT,
 } from '../../../segment/kafka/layout.js';
+import { outcomeOf } from '../../../segment/kafka/transactions.js';
 import type { FileFolder } from '../file-folder.js';
 import type { BatchMark, SegmentFile } from '../listed-partition.js';
 import { fileNameOf } from '../segment-name.js';
@@ -128,6 +130,12 @@ export class BatchWalk {
     this.#source = this.#open(segment);
   }
 
+  /** Walks one open segment from the batch at `position` on. */
+  static within(source: SegmentSource, position: number): BatchWalk {
+    const folder = { open: () => source, refuseGone: () => refuse('not_found', 'The segment was deleted.') };
+    return new BatchWalk({ folder, segments: [{ baseOffset: 0 }] }, { segment: 0, position });
+  }
+
   close(): void {
     this.#source.close();
   }
@@ -140,6 +148,11 @@ export class BatchWalk {
   /** True if the batch is as long as a transaction's marker, whatever its header says. */
   get mayBeMarker(): boolean {
     return this.next - this.position === MARKER_BYTES;
+  }
+
+  /** Valid only for a control batch. Undefined if compaction has emptied it. */
+  get outcome(): 'abort' | 'commit' | undefined {
+    return outcomeOf(this.#view, this.position - this.#base, this.next - this.#base);
   }
 
   /** Valid only for a transactional batch. */

@@ -120,7 +120,7 @@ export function refuseDamage({ folder, segments }: KafkaFiles, { segment, positi
   const name = fileNameOf(segments[segment]!.baseOffset);
   return folder.refuseFile(
     name,
-    `is damaged near byte ${position}, so Winnow can't tell which records are committed. Check it with winnow inspect --verify`,
+    `is damaged near byte ${position}, so Winnow can't tell which records are committed. Check it with winnow inspect`,
   );
 }
 
