@@ -93,6 +93,9 @@ const AGAINST_LOSS = [
   'connectors/kafka/compatible-brokers.long',
   'engine/scan/columns/prefilter.long',
   'engine/scan/given-segments',
+  'engine/scan/large-payloads.long',
+  'engine/scan/transaction-outcomes.long',
+  'engine/filter/content-type.long',
   'engine/scan/last-line',
   'engine/scan/torn-writes.long',
   'search/by-key.long',
@@ -113,6 +116,7 @@ const AGAINST_LOSS = [
   'client/abandoned-reads',
   'client/mixed-reads.property',
   'integration/client/scenarios/all-clients.long',
+  'integration/client/defaults.property.long',
   'integration/client/sparse-scans.plain',
   'integration/client/under-fire.long',
   'integration/client/whole-scans.plain',
@@ -124,6 +128,11 @@ const AGAINST_LOSS = [
 /** Nobody gets a record or a field that their ACLs or their view keep from them. */
 const AGAINST_LEAKS = [
   // Who may read
+  'server/http/auth/forwarded.long',
+  'server/http/auth/own-schemas.long',
+  'server/http/auth/reach.long',
+  'server/http/auth/renewed-access.long',
+  'server/http/auth/revocation.long',
   'server/http/auth/single-sign-on.long',
   'server/http/routes/drop.long',
   'integration/private-views/logins.long',
@@ -139,7 +148,7 @@ const AGAINST_LEAKS = [
   'views/proxy/view-logs/private-views.long',
   'views/proxy/view-logs/revocation.plain',
   'views/proxy/view-logs/rights.long',
-  // Hints, which can quote a rejected record
+  // Hints, which describe rejected records
   'server/http/hints.long',
   // Memory that callers use in turn
   'engine/fuzz/json-bodies.long',

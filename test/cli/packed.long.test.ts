@@ -54,7 +54,7 @@ describe('winnow grep', () => {
 
   it('never says "no match" over a packed payload, even with --fast', async () => {
     const { code, error } = await winnow(['grep', '--fast', 'id == "absent"', ORDERS]);
-    expect([code, error]).toEqual([2, expect.stringContaining('1 packed')]);
+    expect([code, error]).toEqual([2, expect.stringMatching(/offset 501: .* with xz/)]);
   });
 
   it('finds a misspelt field in compressed payloads', async () => {
@@ -134,11 +134,11 @@ it('winnow fields offers a windowed key as its text', async () => {
   expect((await winnow(['fields', ORDERS])).out).toMatch(/record\.key +string .*"u-2"/);
 });
 
-it('a search over HTTP gives the unpacked record, and counts the packed one', async () => {
+it('a search over HTTP gives the unpacked record, and reports the packed one', async () => {
   const service = await serviceWith({ WINNOW_STORES_DATA: folder });
   const filter = { dialect: 'cel', filter_text: 'record.key == "u-2" || search("absent")', validate: 'candidates' };
   const body = JSON.stringify({ source: { stream: 'data', topic: 'orders' }, store: 'data', ...filter });
   const frames = framesOfText((await ask(service, { path: '/v1/search', body })).text);
   expect(frames.filter(({ frame }) => frame === 'record')).toMatchObject([SHOWN]);
-  expect(frames.at(-1)).toMatchObject({ totals: { left_out: { packed: 1 } } });
+  expect(frames.filter(({ frame }) => frame === 'problem')).toMatchObject([{ offset: 501, reason: 'packed' }]);
 });

@@ -18,6 +18,7 @@ type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;
 #[serde(rename_all = "camelCase")]
 struct Task {
     address: String,
+    stream: String,
     topic: String,
     role: String,
     #[serde(default)]
@@ -45,7 +46,10 @@ fn report_error(error: &Error) {
 
 /// Returns the record's name.
 async fn handle(record: &Record) -> Result<String> {
-    let Payload { name } = record.json()?;
+    let name = match record.key {
+        Some(_) => format!("{}@{}", record.partition, record.offset),
+        None => record.json::<Payload>()?.name,
+    };
     report("records", &name);
     spawn_blocking(|| io::stdin().read_line(&mut String::new())).await??;
     Ok(name)
@@ -145,7 +149,7 @@ async fn main() -> Result {
         })
         .on_skipped(|skipped| report("skipped", skipped.count))
         .build()?;
-    let topic = winnow.topic(Source::broker("main"), "shop", &task.topic);
+    let topic = winnow.topic(Source::broker("main"), &task.stream, &task.topic);
     match task.role.as_str() {
         "admin" => administer(topic).await,
         "consumer" => consume(topic.group("g"), task, stop).await,

@@ -4,6 +4,8 @@ import type { SchemaSource } from '../../../src/engine/codec/schema-source.js';
 import type { FilterOptions } from '../../../src/engine/filter/dialect/compiled-filter.js';
 import { findFaultCause } from '../../../src/engine/filter/reference/fault-cause.js';
 import { readableJson } from '../../../src/engine/filter/typed-values.js';
+import { PACKED as PACKED_REASON } from '../../../src/core/record/verdict.js';
+import { policyFor } from '../../../src/engine/scan/fault-policy.js';
 import { COMPRESSORS, XZ } from '../../support/compressors.js';
 import { loweredIn } from '../../support/filter/languages.js';
 import { agreedIn, avroRecord, bytesOf, hexId, readingIn, SHOP } from '../../support/filter/mixed-topic.js';
@@ -30,7 +32,7 @@ const WORLD: World = {
 };
 
 type Given = TopicRecord | string;
-const [YES, NO, PACKED] = ['selected', 'rejected', 'rejected packed'];
+const [YES, NO, PACKED] = ['selected', 'rejected', 'fault packed'];
 
 const recordOf = (given: Given): TopicRecord => (typeof given === 'string' ? { payload: given } : given);
 const prefixed = (id: number, rest: string): string => `00 ${hexId(id)} ${rest}`;
@@ -100,22 +102,23 @@ describe('a compressed payload', () => {
     ['unpacks to too much', packed('20'.repeat(5000)), 'decompresses to over 4096 bytes'],
     ['is damaged', `${packed(ORDER).slice(0, -16)}${'00'.repeat(8)}`, 'begins like gzip, but is damaged'],
     ['is compressed twice', packed(packed(ORDER), 'zstd'), 'is compressed with gzip inside another compression'],
-  ])('that %s is counted and named by a search, and malformed for a field', (_what, payload, words) => {
+  ])('that %s is packed for a search, and malformed for a field', (_what, payload, words) => {
     expect([verdict('search("x1")', payload), verdict('!search("x1")', payload)]).toEqual([PACKED, PACKED]);
     expect(detail('search("x1")', payload)).toContain(words);
     expect(verdict('qty == 7', payload)).toBe('fault malformed');
   });
 
-  it('that stays packed stops no filter that went past it before', () => {
+  it('that stays packed is no fault if the rest of the record decides', () => {
     expect(verdict('search("x1") && qty == 7', UNREADABLE)).toBe(PACKED);
     expect(verdict('search("x1") || record.partition == 3', UNREADABLE)).toBe(YES);
     expect(verdict('search("x1")', { payload: UNREADABLE, key: '`x1`' })).toBe(YES);
     expect(verdict('search("x1")', packed(prefixed(99, '00')))).toBe(PACKED);
   });
 
-  it('that stays packed is delivered only by the foreign policy', () => {
-    expect(verdict('search("x1")', UNREADABLE, { faultPolicy: 'pass', mismatchPolicy: 'pass' })).toBe(PACKED);
-    expect(verdict('search("x1")', UNREADABLE, { foreignPolicy: 'pass' })).toBe('fault packed');
+  it('that stays packed follows the fault policy, and no other', () => {
+    const fateUnder = (options) => policyFor(loweredIn('cel', 'search("x1")', options), PACKED_REASON);
+    const policies = [{}, { foreignPolicy: 'pass', mismatchPolicy: 'pass' }, { faultPolicy: 'drop' }];
+    expect(policies.map(fateUnder)).toEqual(['stop', 'stop', 'drop']);
   });
 
   it('is malformed for the other languages, also beside a filter that unpacks it', () => {
@@ -133,7 +136,7 @@ describe('a compressed field of bytes', () => {
     expect([verdict('search("again again again")', payload), verdict('search("absent")', payload)]).toEqual([YES, NO]);
   });
 
-  it("is counted and named if it can't be unpacked", () => {
+  it("is a fault, and named if it can't be unpacked", () => {
     const payload = capture(packed(BODY).slice(0, -8));
     expect([verdict('search("absent")', payload), verdict('!search("absent")', payload)]).toEqual([PACKED, PACKED]);
     expect(verdict('search("absent") || size(body) > 0', payload)).toBe(YES);
@@ -146,7 +149,7 @@ describe('a compressed field of bytes', () => {
     ['zip', '504b0304'],
     ['the stream format of Snappy', 'ff060000 `sNaPpY`'],
     ['zlib', packed('20'.repeat(5000), 'zlib')],
-  ])('in %s that stays packed is counted and named', (name, start) => {
+  ])('in %s that stays packed is a fault, and named', (name, start) => {
     const payload = capture(bytesOf(`${start} ${'00'.repeat(16)}`).toString('hex'));
     expect(verdict('search("absent")', payload)).toBe(PACKED);
     expect(detail('search("absent")', payload)).toContain(`a field of bytes has ${name}`);

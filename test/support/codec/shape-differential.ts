@@ -56,7 +56,7 @@ export class ShapeReader {
     this.walker = new JsonKernelWalker(kernel, this.paths, this.limits);
     const head = { depthMax: maxDepth, payloadBytesMax: 1 << 22, headerBytesMax: 0, numberLengthMin: 1 };
     const clauses = [clauseImage([PROBE], 'json', NO_BYTES)];
-    const format = { names: NO_BYTES, prefix: NO_BYTES, allows: ANY_BYTE, clauses };
+    const format = { names: NO_BYTES, prefix: NO_BYTES, allows: ANY_BYTE, clauses, encoding: 'json' as const };
     this.prefilter = { image: prefilterImage({ ...head, headerClause: undefined }, [format]) };
   }
 

@@ -2,6 +2,7 @@
  * Random logs for the prefilter's trials. A few producers write mostly dull records, so that the prefilter turns on. Between
  * them stand hostile ones, some of which are broken or come from strangers.
  */
+import { brotliCompressSync } from 'node:zlib';
 import { compileAvro } from '../../../src/engine/codec/avro/schema.js';
 import { fingerprintOf } from '../../../src/engine/codec/avro/fingerprint.js';
 import type { SchemaSource } from '../../../src/engine/codec/schema-source.js';
@@ -189,6 +190,8 @@ class RecordWriter {
       broken,
       compressed,
       compressed,
+      () => ({ ...record, payload: Buffer.from(Buffer.from(payload).toString('base64')), isDisguised: true }),
+      () => ({ ...record, payload: brotliCompressSync(payload), isDisguised: true }),
       () => ({ ...record, payload: payload.subarray(0, random.below(8)) }),
       () => ({ ...record, payload: this.format === 'kafka' ? null : new Uint8Array(0) }),
       () => ({ ...record, payload: Buffer.concat([payload, Buffer.alloc(PAYLOAD_BYTES_MAX, ' ')]) }),

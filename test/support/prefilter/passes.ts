@@ -53,6 +53,8 @@ export interface LogRecord {
   readonly headers?: readonly (readonly [key: string, value: Uint8Array | number])[];
   readonly hasBrokenHeaders?: boolean;
   readonly key?: Uint8Array;
+  /** True if the payload is in an encoding that Winnow doesn't know, and so doesn't begin like its codec. */
+  readonly isDisguised?: boolean;
 }
 
 export type SegmentFormat = 'ndjson' | 'iggy' | 'iggy_batch' | 'kafka';

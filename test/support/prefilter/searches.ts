@@ -14,7 +14,9 @@ const HEAD = { depthMax: 0, payloadBytesMax: 2 ** 20, headerBytesMax: 0, headerC
 /** Gives the kernel a prefilter with one clause, for all payloads. */
 export function seekProbes(probes: readonly Probe[], encoding: Encoding, sample: Uint8Array = NONE): void {
   const clauses = [clauseImage(probes, encoding, sample)];
-  kernel.usePrefilter({ image: prefilterImage(HEAD, [{ names: NONE, prefix: NONE, allows: ANY_BYTE, clauses }]) });
+  kernel.usePrefilter({
+    image: prefilterImage(HEAD, [{ names: NONE, prefix: NONE, allows: ANY_BYTE, clauses, encoding: 'text' }]),
+  });
 }
 
 /** The payload stands between two copies of `around`. */

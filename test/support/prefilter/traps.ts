@@ -2,6 +2,7 @@
  * The records that a search of the bytes would lose if it were simpler, and those that it must still rule out. Each is
  * scanned after enough dull records to turn the prefilter on.
  */
+import { brotliCompressSync } from 'node:zlib';
 import type { PayloadCodec } from '../../../src/core/codecs.js';
 import { COMPRESSORS, XZ } from '../compressors.js';
 import { bytesOf } from '../filter/mixed-topic.js';
@@ -85,6 +86,8 @@ const [SELECTED, RULED_OUT] = ['selected', 'ruled out'];
 const exact = (text: string): FilterEntry => ({ filter_text: text, validate: 'all' });
 const IN_HEADER = [['__value_schema_id', bytesOf('00 00000001')]] as const;
 const GZIP = COMPRESSORS.gzip(Buffer.from('safe')).toString('hex');
+const BROTLI = brotliCompressSync(`${'fesa'.repeat(50)}`).toString('hex');
+const BARE = { filter_text: SAFE, schema_refs: [1] };
 const GZIP_BYTES = GZIP.length / 2;
 const hexByte = (value: number): string => value.toString(16).padStart(2, '0');
 const envelope = (type: string, code: string): string => `00 00000004 0204 0a0b 0a05 \`${type}\` 1202 08${code}`;
@@ -154,6 +157,10 @@ export const TRAPS: readonly Trap[] = [
     ['a header that is a UUID in 16 bytes', UUID_SEARCH, '{}', SELECTED, { headers: [['h', UUID_ITEM]] }],
     ['a number in a header', 'search("117")', '{}', SELECTED, { headers: [['h', 117]] }],
     ['a broken payload without the text', SAFE, '{"a":"zq"', RULED_OUT],
+    ['a broken object in arrays, after white space', SAFE, ' [ [{ "a":"zq"', RULED_OUT],
+    ['a match in base64', SAFE, btoa('{"a":"safe"}'), 'stops malformed'],
+    ['a line of text that begins with a bracket', SAFE, '[info] started', 'stops malformed'],
+    ['a line of text that begins with a brace', SAFE, '{a=zq}', 'stops malformed'],
     ['a broken payload with the text', SAFE, '{"a":"safe"', 'stops malformed'],
     ['a payload over the size limit', SAFE, `{}${' '.repeat(PAYLOAD_BYTES_MAX)}`, 'stops too_large'],
     ['a broken header block', SAFE, '{}', 'stops malformed', { hasBrokenHeaders: true }],
@@ -255,8 +262,8 @@ export const TRAPS: readonly Trap[] = [
   ]),
   ...trapsIn('protobuf', [
     ['an enum in an Any', 'event.a == "safe"', envelope('Coded', '01'), SELECTED, IN_ENVELOPES],
-    ['an Any of an unknown type', 'event.a == "safe"', envelope('Other', '01'), 'packed', IN_ENVELOPES],
-    ['an Any of an unknown type in a search', 'search("safe")', envelope('Other', '01'), 'packed', IN_ENVELOPES],
+    ['an Any of an unknown type', 'event.a == "safe"', envelope('Other', '01'), 'stops packed', IN_ENVELOPES],
+    ['an Any of an unknown type in a search', 'search("safe")', envelope('Other', '01'), 'stops packed', IN_ENVELOPES],
     ['another type of Any', 'event.type_url == "Plain"', envelope('Other', '01'), RULED_OUT, IN_ENVELOPES],
     ['another text beside an Any', 'items.exists(i, i.a == "ok")', batch('no'), RULED_OUT, IN_BATCHES],
     ['the text beside an Any', 'items.exists(i, i.a == "ok")', batch('ok'), SELECTED, IN_BATCHES],
@@ -267,7 +274,13 @@ export const TRAPS: readonly Trap[] = [
       RULED_OUT,
       IN_BATCHES,
     ],
-    ['an Any of an unknown type in a list', 'items.exists(i, i.event.a == "safe")', batch('no'), 'packed', IN_BATCHES],
+    [
+      'an Any of an unknown type in a list',
+      'items.exists(i, i.event.a == "safe")',
+      batch('no'),
+      'stops packed',
+      IN_BATCHES,
+    ],
     ['damage, and no text for an Any', 'event.a == "safe"', `${envelope('Coded', '00')} ff`, 'malformed', IN_ENVELOPES],
     [
       'damage, and no text for a search',
@@ -298,9 +311,21 @@ export const TRAPS: readonly Trap[] = [
       SELECTED,
       { dull: '00 00000006 00' },
     ],
-    ['xz behind the prefix', SAFE, `00 00000001 ${XZ.toString('hex')}`, 'packed'],
+    ['xz behind the prefix', SAFE, `00 00000001 ${XZ.toString('hex')}`, 'stops malformed'],
   ]),
   ...trapsIn('cbor', [['gzip in bytes', 'search("safe")', `81 58 ${hexByte(GZIP_BYTES)} ${GZIP}`, SELECTED]]),
+  ...(['cbor', 'msgpack'] as const).flatMap((codec) =>
+    trapsIn(codec, [
+      ['a map that is cut off', SAFE, DULL[codec].slice(0, -5), RULED_OUT],
+      ['a match in base64', SAFE, `\`${bytesOf(DULL[codec]).toString('base64')}\``, 'stops malformed'],
+      ['a match in Brotli', SAFE, BROTLI, 'stops malformed'],
+    ]),
+  ),
+  ...trapsIn('avro', [
+    ['a match in Brotli', SAFE, BROTLI, 'stops missing_schema'],
+    ['Brotli among data without a prefix', BARE, BROTLI, 'stops malformed', { dull: '04 `zq`' }],
+    ['another text without a prefix', BARE, '08 `lock`', RULED_OUT, { dull: '04 `zq`' }],
+  ]),
   ...trapsIn('text', [
     ...Object.entries(COMPRESSORS).map(
       ([name, compress]) =>

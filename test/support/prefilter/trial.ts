@@ -195,9 +195,9 @@ class Judged {
 
   /** True if the record's reason shows without decoding its payload or key, or if a packed value may hide a match. */
   private isEvident(offset: number): boolean {
-    const { payload, key, hasBrokenHeaders = false } = this.records[offset]!;
+    const { payload, key, hasBrokenHeaders = false, isDisguised = false } = this.records[offset]!;
     const reason = this.reasonAt(offset);
-    if (reason === 'malformed') return hasBrokenHeaders && this.filter.heedsHeaders;
+    if (reason === 'malformed') return isDisguised || (hasBrokenHeaders && this.filter.heedsHeaders);
     if (reason === 'too_large') return (payload?.length ?? 0) > this.payloadBytesMax;
     if (reason === 'unknown_schema') return key === undefined;
     if (reason === 'packed') return this.mayMatch(this.filter.root, this.records[offset]!);

@@ -79,9 +79,9 @@ describe.each([
     const records = [recordOf(frame(4, JSON_ORDER)), keyed(frame(4, JSON_ORDER))];
     const { verdicts, asked } = agreedIn(world, [loweredIn('cel', 'qty == 7 || record.key.qty == 7')], records);
     expect([verdicts.flat(), asked.flat()]).toEqual([['selected', 'selected'], []]);
-    expect(verdict(world, frame(1, ORDER))).toMatch(/^(fault malformed|rejected packed)$/);
+    expect(verdict(world, frame(1, ORDER))).toMatch(/^fault (malformed|packed)$/);
     // The number is in the record, but not as text.
-    expect(verdict(world, frame(RANDOM, ORDER), 'search("7")')).toMatch(/^(fault malformed|rejected packed)$/);
+    expect(verdict(world, frame(RANDOM, ORDER), 'search("7")')).toMatch(/^fault (malformed|packed)$/);
     expect(verdict(world, keyed(frame(RANDOM, '`{"city":"K\\u00f6ln"}`')), 'search("Köln")')).toBe('selected');
     const { detail } = findFaultCause(readingIn(world, loweredIn('cel', 'qty == 7'), recordOf(frame(1, ORDER))));
     expect(detail).toContain('give glue://REGION');
@@ -131,7 +131,7 @@ describe('zlib that does not unpack', () => {
   const large = zlib(4, `\`{"tag":"${'a'.repeat(5000)}"}\``);
 
   it.each([GLUE, {}])('is never "no match" (%#)', (world) => {
-    for (const payload of [cut, large]) expect(verdict(world, payload, 'search("absent")')).toBe('rejected packed');
+    for (const payload of [cut, large]) expect(verdict(world, payload, 'search("absent")')).toBe('fault packed');
     for (const text of ['search("absent")', 'record.key.qty == 7']) {
       expect(verdict(world, keyed(cut), text)).toBe('fault malformed');
       expect(verdict(world, keyed(large), text)).toBe('fault too_large');

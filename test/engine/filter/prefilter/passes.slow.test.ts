@@ -44,8 +44,8 @@ describe('the prefilter of one filter', () => {
     const worker = new TrialWorker({}, kernel);
     const unvalidatedIn = (payloads: string[]): number => scan([fast('a == "x"')], payloads, worker)[0]!.unvalidated;
     unvalidatedIn(times(5000, '{"b":{"a":"x"}}'));
-    expect(unvalidatedIn(times(1000, '{}'))).toBe(0);
-    expect(unvalidatedIn(times(70_000, '{}'))).toBeGreaterThan(1000);
+    expect(unvalidatedIn(times(1000, '{"b":0}'))).toBe(0);
+    expect(unvalidatedIn(times(70_000, '{"b":0}'))).toBeGreaterThan(1000);
   });
 
   it('hides no text that is too long for a pattern, if all records are validated', () => {

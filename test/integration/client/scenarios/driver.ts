@@ -19,9 +19,10 @@ import { pythonEnvironment } from '../../../setup/python-tools.js';
 import { buildExample } from '../../../setup/rust-tools.js';
 import { endingWithUs } from '../../../support/installed.js';
 
-/** Asks a program to read or manage the group `shop/TOPIC/g` from the broker `main`. */
+/** Asks a program to read or manage the group `STREAM/TOPIC/g` from the broker `main`. */
 export interface Task {
   readonly address: string;
+  readonly stream: string;
   readonly topic: string;
   /** A consumer joins as a member. A reader acknowledges each record but `ajar`. */
   readonly role: 'consumer' | 'reader' | 'admin';
@@ -45,7 +46,7 @@ export type Call =
 
 export type Event =
   | readonly ['results', result: number | readonly number[] | null]
-  /** The member `name` of a record's JSON payload. */
+  /** The member `name` of a record's JSON payload. For a record with a key, `PARTITION@OFFSET` instead. */
   | readonly ['records', name: string]
   | readonly ['changes', kind: 'changed' | 'released']
   | readonly ['errors', code: string]

@@ -27,7 +27,7 @@ def report_change(change):
 
 
 def handle(record):
-    report("records", record.json()["name"])
+    report("records", f"{record.partition}@{record.offset}" if record.key else record.json()["name"])
     sys.stdin.readline()
 
 
@@ -101,7 +101,7 @@ def report_pause(error):
 def main():
     task = json.loads(sys.argv[1])
     winnow = Winnow(task["address"], on_retry=report_pause, on_skipped=lambda skipped: report("skipped", skipped.count))
-    topic = winnow.topic("shop", task["topic"], broker="main")
+    topic = winnow.topic(task["stream"], task["topic"], broker="main")
     match task["role"]:
         case "admin":
             administer(topic)

@@ -111,6 +111,7 @@ export class Scene {
     const { topic, partitions } = this;
     const task = {
       address,
+      stream: 'shop',
       topic,
       role: this.cast.role,
       ...(!joins && { partitions }),

@@ -13,7 +13,7 @@ const topic = new Winnow({
     if (error.code === 'revision_disabled') reportError(error);
   },
 })
-  .stream('shop')
+  .stream(task.stream)
   .topic(task.topic, { broker: 'main' });
 const group = topic.consumerGroup('g');
 let groupId = 0;
@@ -31,7 +31,7 @@ function reportError({ code }: WinnowError): void {
 }
 
 function nameOf(record: WinnowRecord): string {
-  return record.json<{ name: string }>().name;
+  return record.key ? `${record.partitionId}@${record.offset}` : record.json<{ name: string }>().name;
 }
 
 async function handle(record: WinnowRecord): Promise<void> {

@@ -31,12 +31,12 @@ it('counts by reason in the status, the metrics and one line of the log', async 
   ]);
 });
 
-it('delivers a compressed match, and counts a payload that stays packed without stopping', async () => {
+it('delivers a compressed match, and waits at a payload that stays packed', async () => {
   const stage = await FetchStage.open(savedOf('search("yes")'));
-  const values = [XZ, ...['"no"', '"yes"'].map((text) => COMPRESSORS.gzip(Buffer.from(text)))];
+  const values = [...['"no"', '"yes"'].map((text) => COMPRESSORS.gzip(Buffer.from(text))), XZ, '"yes"'];
   stage.logs = [kafkaBatch({ records: values.map((value) => ({ value })) })];
-  expect(await stage.read(0)).toEqual([[2]]);
-  expect(await stage.counted('records_left_out_total')).toEqual({ packed: 1 });
+  expect([await stage.read(0), await stage.read(2)]).toEqual([[[1]], [[]]]);
+  expect(await stage.status()).toMatchObject({ waiting: [{ reason: 'packed', offset: 2 }] });
 });
 
 it('counts the record of a stop only when it is skipped, and what comes before it once', async () => {
@@ -87,9 +87,9 @@ it('advises a skip only if the record seems broken', () => {
 });
 
 /** The stage's group has the filter `mode == "safe"` with `candidates`, and reads 2,000 such records twice. */
-async function readCandidates(recordOf: (n: number) => KafkaRecordInput): Promise<FetchStage> {
+async function readCandidates(recordOf: (n: number) => KafkaRecordInput, more = {}): Promise<FetchStage> {
   const saved = savedOf('mode == "safe"');
-  const stage = await FetchStage.open({ ...saved, beside: { ...saved.beside, validate: 'candidates' } });
+  const stage = await FetchStage.open({ ...saved, beside: { ...saved.beside, validate: 'candidates', ...more } });
   const records = Array.from({ length: 100 }, (_, n) => recordOf(n));
   stage.logs = [Buffer.concat(Array.from({ length: 20 }, (_, n) => kafkaBatch({ baseOffset: 100 * n, records })))];
   // The stage has two workers that take turns, and only one has the kernel.
@@ -97,8 +97,16 @@ async function readCandidates(recordOf: (n: number) => KafkaRecordInput): Promis
   return stage;
 }
 
-it('warns of a wrong codec although few records are validated, and stops no partition', async () => {
-  const stage = await readCandidates(() => ({ value: Buffer.alloc(200, 0xa1) }));
+it.each([
+  ['base64', btoa('{"mode":"safe"}')],
+  ['binary data', Buffer.alloc(200, 0xa1)],
+])('waits at the first record in %s, although its bytes lack the wanted text', async (_, value) => {
+  const stage = await readCandidates((n) => ({ value: n < 90 ? '{"mode":"calm"}' : value }));
+  expect(await stage.status()).toMatchObject({ waiting: [{ reason: 'malformed', offset: 90 }] });
+});
+
+it('warns of broken records although few are validated, and stops no partition', async () => {
+  const stage = await readCandidates(() => ({ value: '{"mode":"calm"} and more' }));
   const status = await stage.status();
   const { unvalidated = 0 } = status;
   expect(status).toMatchObject({ stuck: false, mostly_left_out: true, left_out: { malformed: 4000 - unvalidated } });
@@ -110,7 +118,8 @@ it('warns of a wrong codec although few records are validated, and stops no part
 
 it("doesn't take foreign records for nearly all, although they are nearly all that are validated", async () => {
   const foreign = { value: 'x', headers: [['agdx.ct', '5']] } satisfies KafkaRecordInput;
-  const status = await (await readCandidates((n) => (n % 2 === 0 ? foreign : { value: '{"mode":"calm"}' }))).status();
+  const stage = await readCandidates((n) => (n % 2 === 0 ? foreign : { value: '{"mode":"calm"}' }), { codec: 'json' });
+  const status = await stage.status();
   expect(status).toMatchObject({ examined: 4000, left_out: { foreign_codec: 2000 } });
   expect(status).not.toHaveProperty('mostly_left_out');
 });
