@@ -12,7 +12,7 @@ import type { Warning, Winnow, WinnowError } from 'winnow/client';
 import { type Subscriber, Subscribers } from './subscribers.js';
 
 const BATCH_MESSAGES_MAX = 1000;
-/** Set Winnow's `limits.max_payload_bytes` to this, or filters read only payloads of up to 1 MiB. */
+/** In base64, a batch of this size fits into a JSON body of 8 MiB, beside the filters. */
 export const BATCH_BYTES_MAX = 4 * 2 ** 20;
 
 /** MQTT's reasons for refusing a connection. */
@@ -29,10 +29,7 @@ export interface ContentFilterOptions {
   readonly filterOf: (client: Client, username: string | undefined) => string | undefined;
   /** Gets a message that some filters couldn't judge, such as a `too_large` one. Their subscribers don't get it. */
   readonly onLeftOut: (message: Message, reason: string, filterCount: number) => void;
-  /**
-   * Gets a likely mistake in a client's filter, such as a field that none of the first messages has. Log it, and don't
-   * send it to the client, because a hint can quote a message that the filter rejected.
-   */
+  /** Gets a likely mistake in a client's filter, such as a field that none of the first messages has. */
   readonly onWarning?: (client: Client, warning: Warning) => void;
 }
 

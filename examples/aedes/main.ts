@@ -11,13 +11,12 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { Aedes } from 'aedes';
 import { Winnow } from 'winnow/client';
-import { BATCH_BYTES_MAX, filterByContent } from './content-filter.js';
+import { filterByContent } from './content-filter.js';
 
 /** Starts `winnow serve` on a free port, and returns its address. It ends with this process. */
 async function startWinnow(): Promise<string> {
   const command = fileURLToPath(new URL('dist/src/cli/main.js', import.meta.resolve('winnow/package.json')));
-  const settings = { WINNOW_LOG_LEVEL: 'error', WINNOW_LIMITS_MAX_PAYLOAD_BYTES: `${BATCH_BYTES_MAX / 2 ** 20} MiB` };
-  const env = { ...settings, ...process.env, WINNOW_HTTP_PORT: '0' };
+  const env = { WINNOW_LOG_LEVEL: 'error', ...process.env, WINNOW_HTTP_PORT: '0' };
   const child = spawn(process.execPath, [command, 'serve'], { env, stdio: ['ignore', 'pipe', 'inherit'] });
   process.on('exit', () => child.kill());
   for await (const line of createInterface(child.stdout)) return (JSON.parse(line) as { address: string }).address;
