@@ -93,9 +93,3 @@ export function newOperationId(): string {
   const id = (words[0]! << 64n) | words[1]!;
   return id === 0n ? newOperationId() : String(id);
 }
-
-/** Derives the id of an operation's second step. It is always the same, so that both steps can be retried. */
-export function followingId(operationId: string): string {
-  const id = BigInt(operationId) ^ (1n << 127n);
-  return String(id === 0n ? 1n : id);
-}

@@ -24,7 +24,7 @@ import { type ScanEnd, type ScanOptions, scanPages } from './scan.js';
 import { Search, type SearchOptions } from './search.js';
 import { scanSparse, type SparseScanOptions, type SparseScanResult } from './sparse-scan.js';
 import { type OptionNames, warnOfUnknownOptions } from './unknown-options.js';
-import { fetchStatus, View, type ViewStatusOptions } from './view.js';
+import { View, type ViewStatusOptions } from './view.js';
 
 const OPTIONS: OptionNames<WinnowOptions> = {
   address: true,
@@ -143,8 +143,8 @@ export class Winnow {
   /** Yields the views that this caller may see, by name. A deleted view is listed while its empty topic exists. */
   views(options?: ViewStatusOptions): AsyncGenerator<ViewStatus> {
     return paginate(this.connection, async (after?: string) => {
-      const path = `/v1/views${queryText({ page_size: LIST_PAGE_MAX, after })}`;
-      const page = await fetchStatus<ViewList>(this.connection, path, options);
+      const path = `/v1/views${queryText({ page_size: LIST_PAGE_MAX, after, match_lag: options?.matchLag || undefined })}`;
+      const page = await this.connection.sendWithRetries<ViewList>({ path });
       return [page.views, page.next_after];
     });
   }

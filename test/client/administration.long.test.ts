@@ -87,18 +87,6 @@ describe('a group', () => {
     expect(await groupOf(client(), 'whole', 'g7').create({ filter: on('mode'), operationId: '801' })).toEqual(created);
   });
 
-  it.each([
-    ['both', '802'],
-    ['the first', '803'],
-  ])('finishes a create of which release 0.2.0 has made %s of its two changes', async (made, operationId) => {
-    const group = groupOf(client(), `upgraded ${operationId}`);
-    const { identity } = await group.create({ operationId });
-    const second = { operationId: String(BigInt(operationId) + 2n ** 127n), expectedIdentity: identity };
-    if (made === 'both') await group.filter().configure(on('mode'), second);
-    const retried = await group.create({ filter: on('mode'), operationId });
-    expect(retried).toMatchObject({ identity, policy_generation: 2, binding: { revision: 1 } });
-  });
-
   it('has its filter replaced under a consumer, which goes on from the stored offset after rejoin()', async () => {
     const group = groupOf(client(), 'swapped');
     const where = (filter: string) => ({ dialect: 'cel', filter, fault_policy: 'drop' }) as const;

@@ -212,15 +212,6 @@ describe('a sparse scan', () => {
     await expect((await winnowAt(framesAs(reply))).scanSparse(request)).rejects.toMatchObject({ name: 'ReplyError' });
   });
 
-  it('says that an older service needs an upgrade', async () => {
-    const problem = { ...PROBLEM, status: 400, code: 'invalid_request', retryable: false, field: '/sparse' };
-    const winnow = await winnowAt((_request, response) => response.writeHead(400).end(JSON.stringify(problem)));
-    await expect(winnow.scanSparse(request)).rejects.toMatchObject({
-      code: 'invalid_request',
-      message: expect.stringContaining('Upgrade the service'),
-    });
-  });
-
   it('is refused by scan(), whose pages would lack most matches', async () => {
     const sparse = { ...request, sparse: true };
     await expect((await winnowAt(framesAs(frames))).scan(sparse).next()).rejects.toThrow('scanSparse()');

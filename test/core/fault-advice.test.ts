@@ -2,13 +2,11 @@
 import { expect, it } from 'vitest';
 import { fittingCodec } from '../../src/engine/codec/fitting-codec.js';
 import { decodeJson } from '../../src/engine/codec/json/decode.js';
-import { causeInDetail } from '../../src/core/older-services.js';
 import { faultAdvice, groupAdvice, maySkip, type NamedFault } from '../../src/core/record/fault-advice.js';
 
 function faultOf(payload: string): NamedFault {
   const decoded = decodeJson(Buffer.from(payload), { maxPayloadBytes: 99, maxDepth: 9 });
-  const { detail, cause } = decoded.ok ? expect.unreachable() : decoded;
-  expect(causeInDetail('malformed', detail), "an older service's fault gets the same cause").toBe(cause);
+  const { cause } = decoded.ok ? expect.unreachable() : decoded;
   return { reason: 'malformed', detail: 'any words', cause };
 }
 

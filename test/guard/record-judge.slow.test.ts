@@ -303,20 +303,9 @@ describe('long texts under a regex', () => {
     expect((await guardOf({ filter }).judgeOf(page.policy, NOT_ASKED)).faultOf(page)).toBeUndefined();
   });
 
-  it('may be too large from 64 KiB on only if the page says so, as one of 0.1.0 does', async () => {
+  it("can't be too large below that bound", async () => {
     const judge = await guardOf({ filter }).judgeOf(page.policy, NOT_ASKED);
     const records = [{ ...page.records[0]!, unevaluated: 'too_large' }];
-    const evaluationLimits = { ...page.evaluationLimits!, regex_subject_bytes_max: 65_536 };
-    expect(judge.faultOf({ records, evaluationLimits })).toBeUndefined();
     expect(judge.faultOf({ ...page, records })).toMatch(/matches the filter, but/);
-    const short = [{ ...records[0]!, payload: Buffer.from(textOf(65_536)) }];
-    expect(judge.faultOf({ records: short, evaluationLimits })).toMatch(/matches the filter, but/);
-  });
-
-  it('leave other pages with the bound that the guard of 0.1.0 demands', () => {
-    const broken = encodeIggySegment([{ offset: 0, payload: Buffer.from(textOf(bound).slice(0, -1)) }]);
-    for (const { evaluationLimits } of [pageOver('{'), pageBy(OVER_JSON.filter, broken)]) {
-      expect(evaluationLimits!.regex_subject_bytes_max).toBe(65_536);
-    }
   });
 });

@@ -288,15 +288,6 @@ describe('--strict', () => {
     await expectFinding(/topic_not_checked/, `group create kafka orders ${name}`, '--address', other.address);
   });
 
-  it('refuses if the service is older than the check', async () => {
-    const real = globalThis.fetch;
-    const spy = vi
-      .spyOn(globalThis, 'fetch')
-      .mockImplementation((url, init) => real(String(url).replace('filters/check', 'none'), init));
-    onTestFinished(() => spy.mockRestore());
-    await expectFinding(/older than this check/, `group create shop orders ${name} --where region=="EU"`);
-  });
-
   it('goes on if there are no records to try, and says so', async () => {
     expect(await expectPass(`view create ${name} --topic orders --where a==1`)).toMatch(/orders has no records yet/);
     expect(await expectPass('filter register shown --where a==1')).toMatch(/kafka\.clients .* wasn't tried/);

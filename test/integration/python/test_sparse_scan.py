@@ -99,13 +99,3 @@ def test_a_reply_must_account_for_every_filter_and_page(proxy, change):
     proxy.faults.append(rewriting(change))
     with pytest.raises(ReplyError):
         scan(proxy.client)
-
-
-def test_an_older_service_needs_an_upgrade(proxy):
-    def refuse(reply):
-        problem = {"code": "invalid_request", "detail": "Unknown.", "field": "/sparse", "retryable": False}
-        reply.status, reply.body = 400, json.dumps(problem).encode()
-
-    proxy.faults.append(refuse)
-    with pytest.raises(ServiceError, match="Upgrade the service"):
-        scan(proxy.client)

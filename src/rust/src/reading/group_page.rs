@@ -69,8 +69,7 @@ fn blocker_of(partition: u32, stop: Stop, fault: Option<ScanFault>) -> Result<Op
             let place = (fault.and_then(|fault| fault.position.zip(fault.segment)))
                 .map(|(position, segment)| format!(" at byte {position} of segment {segment}"))
                 .unwrap_or_default();
-            let detail =
-                format!("Partition {partition} is damaged{place}. Check the file with winnow inspect.");
+            let detail = format!("Partition {partition} is damaged{place}. Check the file with winnow inspect.");
             Ok(Some(Error::refusal(ErrorCode::SourceCorrupt, detail)))
         }
         _ => Ok(None),

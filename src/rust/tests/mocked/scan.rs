@@ -235,10 +235,3 @@ async fn a_sparse_reply_must_account_for_every_filter_and_page() {
         assert!(matches!(outcome, Err(Error::Reply(_))), "{frames:?}: {outcome:?}");
     }
 }
-
-#[tokio::test]
-async fn a_sparse_scan_says_that_an_older_service_needs_an_upgrade() {
-    let refusal = with(problem("invalid_request", false), json!({ "field": "/sparse" }));
-    let error = sparse_scan(&Mock::replying([reply(400, "", refusal)]).await).sparse().await.unwrap_err();
-    assert!(error.to_string().contains("Upgrade the service"), "{error}");
-}

@@ -2,7 +2,6 @@
 import { describe, expect, it } from 'vitest';
 import { fingerprintOf } from '../../../../src/engine/codec/avro/fingerprint.js';
 import { compileAvro } from '../../../../src/engine/codec/avro/schema.js';
-import { causeInDetail } from '../../../../src/core/older-services.js';
 import { findFaultCause } from '../../../../src/engine/filter/reference/fault-cause.js';
 import type { FilterOptions } from '../../../../src/engine/filter/dialect/compiled-filter.js';
 import { loweredIn } from '../../../support/filter/languages.js';
@@ -229,7 +228,5 @@ describe("a fault's detail", () => {
     const cause = findFaultCause(reading);
     expect(cause.detail).toContain(words);
     expect(cause.schema).toBe(schema);
-    // An older service sends only the detail, which must lead to the same cause.
-    expect(cause.cause).toBe(causeInDetail('unknown_schema', cause.detail) ?? causeInDetail('malformed', cause.detail));
   });
 });
