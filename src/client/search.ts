@@ -133,6 +133,8 @@ export class Search implements AsyncIterable<SearchRecord> {
       const acceptsGaps = this.options.onProblem !== undefined || given.read_to_end === false;
       if (stop === 'end_of_range' && !is_complete && !acceptsGaps)
         throw new SearchIncompleteError('conflict', 'The service has not read all of the range.');
+      if (this.summary.counts_approximate === true && this.options.onProblem === undefined)
+        throw new SearchIncompleteError('too_large', 'Too many values to count. Set onProblem for approximate counts.');
       return;
     }
   }

@@ -48,9 +48,9 @@ it('still names the codec if the payload may be something else', () => {
   expect(faultAdvice({ reason: 'malformed', detail })).toContain('codec');
 });
 
-it('goes by the cause, and by the detail only without one', () => {
+it('goes by the cause, and not by the words of the detail', () => {
   const fault = { reason: 'malformed', detail: 'the payload is compressed with xz' };
-  expect([maySkip(fault), maySkip({ ...fault, cause: 'cut_off' })]).toEqual([false, true]);
+  expect(['compressed', 'cut_off'].map((cause) => maySkip({ ...fault, cause }))).toEqual([false, true]);
 });
 
 it("advises no skip for a cause that it doesn't know", () => {

@@ -75,7 +75,9 @@ class CountSums:
             tally.is_approximate |= counted.get("is_approximate", False)
             tally.keep_most_frequent(_FIELD_VALUES_MAX)
 
-    def result(self, summary: SearchSummary, parse_float: FloatParser) -> Counts:
+    def result(self, summary: SearchSummary, parse_float: FloatParser, *, may_lack_rows: bool) -> Counts:
+        if self._rows.is_approximate and not may_lack_rows:
+            raise SearchIncompleteError("Too many values to count. Set on_problem for approximate counts.", "too_large")
         try:
             rows = [_row_of(row, count, parse_float) for row, count in self._rows.counts.items()]
             fields = {path: self._field_of(path, parse_float) for path in self._fields}

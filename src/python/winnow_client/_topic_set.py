@@ -104,7 +104,7 @@ class TopicSet:
         run = SearchRun(self._connection, body, parse_float, on_problem, on_reply=sums.add)
         for _ in run.records():
             pass
-        return sums.result(run.summary, parse_float)
+        return sums.result(run.summary, parse_float, may_lack_rows=on_problem is not None)
 
     def _request(
         self,

@@ -60,7 +60,9 @@ def test_counts_that_the_service_or_the_client_has_cut_say_so(winnow, values, ca
     assert [field["is_approximate"] for field in counts.fields.values()] == [True, False]
     assert "approximate" in caplog.text
     monkeypatch.setattr(_counts, "_ROWS_MAX", 100)
-    counts = values.count(ALL, by="id")
+    with pytest.raises(SearchIncompleteError, match="Too many values"):
+        values.count(ALL, by="id")
+    counts = values.count(ALL, by="id", on_problem=print)
     assert (counts.total, len(counts.rows), counts.is_approximate) == (150, 100, True)
 
 

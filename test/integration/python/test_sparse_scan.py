@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from winnow_client import LeftOutRecord, ReplyError, Segment, SegmentRecord, ServiceError, cel
+from winnow_client import LeftOutRecord, ReplyError, Segment, SegmentRecord, cel
 
 
 def dropping(text):

@@ -129,6 +129,10 @@ describe('counts', () => {
       expect([end.counts_approximate, end.counts![0]!.values!['id']]).toEqual([true, -1]);
       expect(JSON.stringify(end.counts).length).toBeLessThanOrEqual(4 * 1024 * 1024);
     }
+    const options = { ...CLUSTER, ...one('ids'), filter: cel`true`, count_by: ['id'] };
+    await expect(stage.winnow.search(options).finish()).rejects.toMatchObject({ code: 'too_large' });
+    const accepted = await stage.winnow.search({ ...options, onProblem: () => {} }).finish();
+    expect(accepted.counts_approximate).toBe(true);
   });
 
   it('come less often the larger their frame is, but before a client gives up', () => {

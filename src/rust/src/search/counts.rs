@@ -10,9 +10,10 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 
 use super::Search;
-use super::outcome::{Summary, add_to};
+use super::outcome::{Incomplete, Summary, add_to};
 use super::run::Run;
 use crate::BoxFuture;
+use crate::ErrorCode;
 use crate::error::{Error, Result};
 use crate::wire::list_of;
 
@@ -58,11 +59,16 @@ impl Counting {
             // The service counts only by something, and this is cheapest.
             search.body.set("count_by", ["record.topic"]);
         }
+        let may_lack_rows = search.on_problem.is_some();
         let mut run = Run::new(search);
         if poll_fn(|context| run.poll_match(context)).await.transpose()?.is_some() {
             return Err(Error::Reply("The service sent a record in place of counts.".to_owned()));
         }
         let Tally { mut rows, fields, is_approximate, undecoded } = run.tally;
+        if is_approximate && !may_lack_rows {
+            let why = "Too many values to count. Set on_problem for approximate counts.";
+            return Err(Incomplete::Failed(Error::refusal(ErrorCode::TooLarge, why)).into());
+        }
         if is_total {
             rows.clear();
         }

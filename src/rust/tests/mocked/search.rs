@@ -201,11 +201,19 @@ async fn counts_add_up_over_replies_and_leave_out_progress() {
         frames(&[with(end("end_of_range", 0), json!({ "counts_approximate": true, "counts_undecoded": 1 }))]),
     ])
     .await;
-    let counts = search(&mock).count().by(["a"]).every(Duration::from_secs(1)).each(["b"]).await.unwrap();
+    let counts =
+        search(&mock).on_problem(|_| ()).count().by(["a"]).every(Duration::from_secs(1)).each(["b"]).await.unwrap();
     let rows = Vec::from_iter(counts.rows.iter().map(|row| (row.timestamp, row.values["a"].get(), row.count)));
     assert_eq!(rows, [(Some(3), "null", 1), (Some(9), "1", 4), (Some(9), "1.0", 3), (None, "1", 7)]);
     assert_eq!((counts.fields[0].present, counts.fields[0].values[0].count), (4, 4));
     assert_eq!((counts.matched, counts.is_approximate, counts.undecoded), (15, true, u64::MAX));
+}
+
+#[tokio::test]
+async fn approximate_rows_are_an_error_by_default() {
+    let mock = Mock::replying([frames(&[with(end("end_of_range", 0), json!({ "counts_approximate": true }))])]).await;
+    let error = search(&mock).count().by(["a"]).await.unwrap_err();
+    assert_eq!(error.code().as_str(), "too_large");
 }
 
 #[tokio::test]
