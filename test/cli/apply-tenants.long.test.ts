@@ -130,11 +130,11 @@ describe('apply', () => {
     expect((await runHere(['view', 'change', `${base}-acme`, ...flags])).error).toContain('It hides old rows');
   });
 
-  it('says that views read more than the check, and names each reason for which it passed a record over', async () => {
-    write('acme', { pad: 'x'.repeat(2 ** 20) });
+  it('names each reason for which the check passed a record over', async () => {
+    write('acme', { pad: 'x'.repeat(2 ** 24) });
     broker.log(base, 0).append(['{"org":']);
     expect((await applied(table())).error).toMatch(
-      /note +some_records_unreadable.* 2 of 5 .*too_large.*; 1 of them malformed\).*filter reads at least 16 MiB/,
+      /note +some_records_unreadable.* 2 of 5 .*too_large.*; 1 of them malformed\)/,
     );
   });
 

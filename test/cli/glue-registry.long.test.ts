@@ -82,11 +82,11 @@ it.each([
 });
 
 it.each([
-  ['a little-endian 3', `03000000${'07'.repeat(20)}`, 1],
-  ['the byte 03', `03${'61'.repeat(20)}`, 1],
-  ["Glue's frame with Avro", GLUE_RECORDED.records[0]!.hex, 2],
-  ["Glue's frame with zlib", glueFrame(USER, Buffer.of(0), true).toString('hex'), 2],
-])('without Glue, a fast search that finds nothing in %s has its exit code', async (_, hex, code) => {
+  ['a little-endian 3', `03000000${'07'.repeat(20)}`],
+  ['the byte 03', `03${'61'.repeat(20)}`],
+  ["Glue's frame with Avro", GLUE_RECORDED.records[0]!.hex],
+  ["Glue's frame with zlib", glueFrame(USER, Buffer.of(0), true).toString('hex')],
+])('without Glue, a fast search reports %s as a bad record', async (_, hex) => {
   writeUnder(folder, 'binary', kafkaBatch({ records: [{ value: '{}' }, { value: Buffer.from(hex, 'hex') }] }));
-  expect(await winnow(['grep', '--fast', 'status == "LOST"', 'binary'], '', folder)).toMatchObject({ code });
+  expect(await winnow(['grep', '--fast', 'status == "LOST"', 'binary'], '', folder)).toMatchObject({ code: 2 });
 });

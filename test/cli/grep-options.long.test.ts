@@ -66,7 +66,7 @@ it('prints CBOR as a JSON value', async () => {
 
 it('loses nothing between responses, or after a record too large for a page', async () => {
   const payloads = Array.from({ length: 9000 }, (_, n) =>
-    JSON.stringify({ n, pad: 'x'.repeat(n === 7000 ? 9e6 : 999) }),
+    JSON.stringify({ n, pad: 'x'.repeat(n === 7000 ? 17e6 : 999) }),
   );
   writeUnder(folder, 'large/iggy', segmentOf(payloads));
   writeUnder(folder, 'large/lines', payloads.join('\n'));
@@ -114,7 +114,7 @@ it('with --fast, reports only the broken lines that may match', async () => {
 
 it('with --fast, warns of a wrong codec, with advice that works', async () => {
   const [table, log] = await Promise.all([grep('--fast', WHERE, 'table.csv'), grep('--fast', 'a == "zz"', 'kafka')]);
-  expect(table).toMatchObject({ code: 1, error: expect.stringContaining('This looks like CSV') });
+  expect(table).toMatchObject({ code: 2, error: expect.stringContaining('This looks like CSV') });
   expect(log).toMatchObject({ code: 1, error: expect.stringMatching(/1 malformed\n.*give --validate all/) });
   expect((await grep('--fast', '--validate=all', 'a == "zz"', 'kafka')).error).toContain('offset 2, byte 16');
 });

@@ -105,7 +105,7 @@ const SEARCHES: [string, number, boolean][] = [
   [`-v -f ${folder}/ids @/orders`, 0, true],
   ['has(id) @/broken @/broken,orders -c --validate all', 2, true],
   ['has(id) @/broken -c --strict', 2, true],
-  ['status=="lost" @/broken,orders --fast', 1, false],
+  ['status=="lost" @/broken,orders --fast', 2, false],
   ['true @/broken --count-by id', 2, true],
   ['n==499 @/missing @/many -q -s', 0, true],
   ['odd==1 @/many --count-by odd', 2, true],

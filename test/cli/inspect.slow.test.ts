@@ -84,7 +84,7 @@ describe('a whole segment', () => {
     expect(text).toContain('0xff01 (key kind 1)  bool  ×1');
     expect(text).toContain('blocks that do not parse: 1');
     expect(text).toMatch(/offset +position +bytes/);
-    expect(text).toContain('damage        none found, but checksums were not verified');
+    expect(text).toContain('damage        none');
   });
 
   it('of a polled body shows partition and announced offset', () => {
@@ -155,11 +155,11 @@ describe('damage', () => {
     expect(text).toContain('The reserved field of the frame is not zero.');
   });
 
-  it('of a payload shows only when checksums are verified', () => {
+  it('of a payload shows unless checksums are turned off', () => {
     const bytes = encodeIggySegment(records());
     bytes[bytes.length - 1]! ^= 1;
-    expect(reportOf(bytes).code).toBe(0);
-    expect(reportOf(bytes, { verify: true })).toMatchObject({ code: 1, damage: { fault: 'checksum' } });
+    expect(reportOf(bytes, { verify: false }).code).toBe(0);
+    expect(reportOf(bytes)).toMatchObject({ code: 1, damage: { fault: 'checksum' } });
   });
 
   it('at the first frame stands before any record', () => {
@@ -238,6 +238,7 @@ it('is registered with its options', () => {
     '--format',
     '--base-offset',
     '--verify',
+    '--no-verify',
     '--unsealed',
     '--frames',
     '--json',

@@ -58,8 +58,8 @@ it.each([[GREP], [['--help']], [['mcp', '--help']]])("loads none of the assistan
   expect((await watch(words, UNCACHED)).loaded).not.toMatch(/modelcontextprotocol|\/zod\/|(mcp-run|tool-server)\.cjs/);
 });
 
-it('leaves the scan to a worker if payloads may be large', async () => {
-  expect(await watch(GREP, { WINNOW_LIMITS_MAX_PAYLOAD_BYTES: '8 MiB' })).toMatchObject({ ...FOUND, workers: 1 });
+it('starts no worker for a higher payload limit', async () => {
+  expect(await watch(GREP, { WINNOW_LIMITS_MAX_PAYLOAD_BYTES: '32 MiB' })).toMatchObject({ ...FOUND, workers: 0 });
 });
 
 it('prints each match once and in order while a worker joins', async () => {

@@ -169,7 +169,7 @@ describe('a partition that cannot be read', () => {
 
 describe('a record that cannot be judged', () => {
   it.each(ORDERS)('is a problem, also with inversion and if it is too large to send: %s', async (order) => {
-    const values = ['{"n":1}', '{"n":', `{"n":"${'x'.repeat(9 << 20)}"}`, '{"n":"text"}', '{}', '{"n":-1}'];
+    const values = ['{"n":1}', '{"n":', `{"n":"${'x'.repeat(17 << 20)}"}`, '{"n":"text"}', '{}', '{"n":-1}'];
     const log = stage.topic([new ModelPartition().append(values.map((value) => ({ timeMs: 2000, value })))]);
     const { records, problems, end } = await stage.search({ log, filter: ALL, order, isInverted: true });
     const inOrder = <T>(all: T[]) => (order === 'newest' ? all.toReversed() : all);

@@ -8,7 +8,7 @@
  * Invariant: the choice doesn't depend on how the bytes arrive.
  */
 import { isJson } from '../../core/json/is-json.js';
-import { FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX } from '../../core/limits/limits.js';
+import { FRAME_BYTES_MAX, ORDINARY_PAYLOAD_BYTES } from '../../core/limits/limits.js';
 import {
   type EvaluationLimits,
   forEachLeaf,
@@ -42,7 +42,9 @@ export async function detectJsonForm(
   const { root, seeksText } = question === undefined ? {} : needsOf(question.filter);
   const wanted = root ?? question?.printed ?? (question === undefined || seeksText ? 'objects' : undefined);
   const isPayloadRead = wanted !== undefined || readsPayload(question!.filter.root);
-  const bytesMax = isPayloadRead ? (question?.limits.maxPayloadBytes ?? PAYLOAD_BYTES_MAX) : FRAME_BYTES_MAX;
+  const readMax = isPayloadRead ? (question?.limits.maxPayloadBytes ?? Infinity) : FRAME_BYTES_MAX;
+  // A filter that expects objects can't match a whole array, so a large array is split without waiting for its end.
+  const bytesMax = wanted === 'objects' ? Math.min(readMax, ORDINARY_PAYLOAD_BYTES) : readMax;
   const detector = new FormDetector(wanted === 'objects', bytesMax + AROUND_BYTES);
   let isValues: boolean | undefined;
   const [, all] = await peek(source, (head) => {

@@ -44,7 +44,8 @@ beforeAll(async () => {
   ({ address } = await serviceWith({
     WINNOW_BROKERS_MAIN: `kafka://${broker.address}`,
     WINNOW_SCHEMAS_REGISTRY_URL: registry.url,
-    WINNOW_CATALOG_FILE: join(folder, 'catalog.db'),
+    WINNOW_STORES_FILES: folder,
+    WINNOW_CATALOG_FILE: join(newFolder(), 'catalog.db'),
   }));
   client = new Winnow({ address, onWarning: () => undefined });
 });
@@ -93,11 +94,15 @@ describe.each(ROUNDS)('seed $seed, with the unreadable record $unreadable', FUZZ
   let orders: odd.Order[];
   let gap: odd.Order | undefined;
   const topic = `orders-${seed}`;
-  const write = (name) => odd.writeOddTopic(broker, name, new Seeded(seed), odd.UNREADABLE[unreadable!]);
+  const fileOf = (partition) => `${topic}-${partition}/00000000000000000000.log`;
   const isBeforeGap = ({ partition, offset }) => partition !== gap?.partition || offset < gap.offset;
 
   beforeAll(() => {
-    orders = write(topic);
+    orders = odd.writeOddTopic(broker, topic, new Seeded(seed), odd.UNREADABLE[unreadable!]);
+    for (const partition of PARTITIONS) {
+      const { batches } = broker.log(topic, partition).now;
+      writeUnder(folder, fileOf(partition), Buffer.concat(batches.map(({ bytes }) => bytes)));
+    }
     gap = orders.find(({ isReadable }) => !isReadable);
   });
   afterAll(() => void broker.topics.delete(topic));
@@ -112,9 +117,11 @@ describe.each(ROUNDS)('seed $seed, with the unreadable record $unreadable', FUZZ
 
   it('a scan of the broker or of a segment gives the matches before the gap', async () => {
     for (const partition of PARTITIONS) {
-      const bytes = Buffer.concat(broker.log(topic, partition).now.batches.map((batch) => batch.bytes));
       const wanted = orders.filter((order) => order.partition === partition && isBeforeGap(order));
-      for (const place of [{ broker: 'main' }, { segments: [{ bytes }] }]) {
+      for (const place of [
+        { broker: 'main' },
+        { segments: [{ store: 'files', path: fileOf(partition), sealed: true }] },
+      ]) {
         const request = { source: { stream: 'main', topic }, partition_id: partition, ...place };
         const records = async function* () {
           for await (const page of client.scan({ v: 1, ...request, filters: [{ id: 'f', ...FILTER }] }))
@@ -148,10 +155,8 @@ describe.each(ROUNDS)('seed $seed, with the unreadable record $unreadable', FUZZ
 
   it('grep gives the matches of a single segment file', async () => {
     const partition = gap?.partition ?? 0;
-    const file = `${topic}-${partition}/00000000000000000000.log`;
-    writeUnder(folder, file, Buffer.concat(broker.log(topic, partition).now.batches.map(({ bytes }) => bytes)));
     const wanted = orders.filter((order) => order.partition === partition);
-    check(await grep(join(folder, file)), wanted, 'grep');
+    check(await grep(join(folder, fileOf(partition))), wanted, 'grep');
   });
 
   it('the searches of Python and Rust give the matches', async () => {

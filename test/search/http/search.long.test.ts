@@ -202,14 +202,23 @@ describe('a search', () => {
     expect((await frames('broken', { group: 'even' })).last.totals.broken).toBe(1);
   });
 
+  it("reports every record that doesn't begin like JSON, although it lacks the wanted text", async () => {
+    write(
+      'binary',
+      0,
+      Array.from({ length: 200 }, () => ({ value: Buffer.of(0xa1, 0x61, 0x6e, 1) })),
+    );
+    expect((await frames('binary', where('name == "Ada"'))).last.totals.broken).toBe(200);
+  });
+
   it('says once that the codec may be wrong, although it validates few records', async () => {
-    const records = Array.from({ length: 2000 }, () => ({ value: Buffer.of(0xa1, 0x61, 0x6e, 1) }));
-    write('cbor', 0, records);
-    const { problems, last } = await frames('cbor', where('name == "Ada"'));
+    const records = Array.from({ length: 2000 }, () => ({ value: '{"n":1} and more' }));
+    write('lax', 0, records);
+    const { problems, last } = await frames('lax', where('name == "Ada"'));
     const { unvalidated = 0, left_out } = last.totals;
     expect([unvalidated > 1000, left_out]).toEqual([true, { malformed: 2000 - unvalidated }]);
     expect(problems).toMatchObject([{ problem: { detail: expect.stringContaining("filter's codec") } }]);
-    await expect(found('cbor', { filter: cel`name == "Ada"` })).rejects.toThrow("filter's codec");
+    await expect(found('lax', { filter: cel`name == "Ada"` })).rejects.toThrow("filter's codec");
   });
 
   it('ends with an error that names a damaged partition, after the records of the others', async () => {

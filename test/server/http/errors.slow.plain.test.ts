@@ -234,7 +234,7 @@ describe('operations', () => {
       dialects: ['laser', 'net', 'iii', 'cel'],
       codecs: ['json', 'cbor', 'avro', 'protobuf', 'text', 'msgpack', 'auto', 'headers_only'],
       // As pages announce them beside unevaluated records.
-      limits: { json_body_max: 65_536, max_payload_bytes: 1_048_576, max_depth: 64, segments_per_scan: 1024 },
+      limits: { json_body_max: 65_536, max_payload_bytes: 16_777_216, max_depth: 64, segments_per_scan: 1024 },
       caps: { count: 1000 },
     });
   });

@@ -11,14 +11,21 @@ import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { ask, framesOfText, serviceWith, stat, stopServices } from '../../support/http-service.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-sparse-'));
+/** A JSON body can't hold a payload that is over the default limit. */
+const SMALL_PAYLOADS = { WINNOW_LIMITS_MAX_PAYLOAD_BYTES: '1 MiB' };
 const SETTINGS = { WINNOW_STORES_DATA: folder, WINNOW_CATALOG_FILE: join(folder, 'catalog.db') };
 let service;
 /** Its slices end after three records, so open pages and refusals have to travel between workers. */
 let sliced;
 
 beforeAll(async () => {
-  service = await serviceWith(SETTINGS);
-  sliced = await serviceWith({ WINNOW_POOL_WORKERS: '2', WINNOW_SLICE_RECORDS_MAX: '3', WINNOW_SLICE_TIME_MAX: '1ms' });
+  service = await serviceWith({ ...SETTINGS, ...SMALL_PAYLOADS });
+  sliced = await serviceWith({
+    ...SMALL_PAYLOADS,
+    WINNOW_POOL_WORKERS: '2',
+    WINNOW_SLICE_RECORDS_MAX: '3',
+    WINNOW_SLICE_TIME_MAX: '1ms',
+  });
 });
 afterAll(async () => {
   await stopServices();

@@ -20,7 +20,7 @@ export const FLEET: readonly FleetRecord[] = [
   { payload: '{"satellite":"A1","mode":"safe"}' },
   { payload: '{"satellite":"A1","battery":17}', severity: 4, team: 'power' },
   { payload: '{"satellite":"B2","mode":"nominal"}', severity: 1, team: 'power' },
-  { payload: 'not JSON at all', severity: 3, team: 'nobody' },
+  { payload: '{"not": JSON at all', severity: 3, team: 'nobody' },
   { payload: '{"satellite":"A1","battery":90}' },
   { payload: '{"satellite":"A1","mode":"nominal","battery":91}' },
   { payload: '{"satellite":"C3","battery":5}', severity: 5, team: 'orbit' },

@@ -198,7 +198,7 @@ export const CAPABILITIES_EXAMPLE: Capabilities = {
   formats: [...FORMAT_NAMES],
   engine: 'kernel',
   limits: {
-    max_payload_bytes: 1_048_576,
+    max_payload_bytes: 16_777_216,
     max_depth: 64,
     regex_subject_bytes_max: 65_536,
     filters_per_scan: 4096,

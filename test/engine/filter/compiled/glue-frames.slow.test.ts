@@ -83,9 +83,9 @@ describe.each([
     // The number is in the record, but not as text.
     expect(verdict(world, frame(RANDOM, ORDER), 'search("7")')).toMatch(/^fault (malformed|packed)$/);
     expect(verdict(world, keyed(frame(RANDOM, '`{"city":"K\\u00f6ln"}`')), 'search("Köln")')).toBe('selected');
-    const { detail } = findFaultCause(readingIn(world, loweredIn('cel', 'qty == 7'), recordOf(frame(1, ORDER))));
+    const { detail, cause } = findFaultCause(readingIn(world, loweredIn('cel', 'qty == 7'), recordOf(frame(1, ORDER))));
     expect(detail).toContain('give glue://REGION');
-    expect(causeOf({ reason: 'malformed', detail })).toBe('glue');
+    expect(causeOf({ reason: 'malformed', cause })).toBe('glue');
   });
 });
 

@@ -67,12 +67,14 @@ function scanInline(
   kernel: (typeof ENGINES)[number][1],
 ) {
   const inline = segments.map(({ bytes }, index) => ({ bytes, sealed: index < segments.length - 1 }));
-  const { spec, ...plan } = planOf(requestOf(inline, MORE));
+  const { spec, ...plan } = planOf(
+    requestOf(inline, { ...MORE, isolation: isCommitted ? 'committed' : 'uncommitted' }),
+  );
   const bounded = spec.segments.map((segment): SegmentSpec => ({
     ...segment,
     logStart,
     lastOffset: (isCommitted ? lastStableOffset : highWatermark) - 1,
-    ...(isCommitted && { aborted }),
+    ...(isCommitted && { aborted, isStable: true }),
   }));
   const result = runPlan([runnerOf(kernel)], { ...plan, spec: { ...spec, segments: bounded } });
   if ('problem' in result) throw new Error(JSON.stringify(result.problem));

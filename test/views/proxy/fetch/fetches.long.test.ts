@@ -21,7 +21,7 @@ async function makeView(stage: FetchStage): Promise<void> {
 async function endNamedFilter(stage: FetchStage, kind: 'archive' | 'drop'): Promise<void> {
   stage.reader = { is: 'named', filter: 'ones' };
   expect(await stage.read(0)).toEqual([[1, 3]]);
-  await stage.scene.done({ kind, filter_id: 1 });
+  await stage.scene.done({ kind, filter_id: 1, unused: false });
 }
 
 describe('a partition that cannot be filtered', () => {

@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { refuse } from '../../../../src/core/error-codes.js';
 import { FETCH_FILTER_BACKOFF_MS_MAX } from '../../../../src/core/limits/fetch-filter-limits.js';
-import { BATCH_BYTES_MAX, FETCHED_PAYLOAD_BYTES as LIMIT } from '../../../../src/core/limits/limits.js';
+import { BATCH_BYTES_MAX, PAYLOAD_BYTES_MAX as LIMIT } from '../../../../src/core/limits/limits.js';
 import { SELECTED, verdictOf } from '../../../../src/core/record/verdict.js';
 import { FetchedSchemas } from '../../../../src/server/run/fetched-schemas.js';
 import { Output } from '../../../../src/engine/scan/output.js';

@@ -119,7 +119,7 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', (fetch_
 
     it('name a way past a record that is too large once it is rewritten', async () => {
       const base = stage.base();
-      base.log().append([JSON.stringify({ kind: 'a', email: Array(30_000).fill('x') }), SOUND]);
+      base.log().append([JSON.stringify({ kind: 'a', email: Array(500_000).fill('x') }), SOUND]);
       const reader = await readerOf(base, 'a', HIDING);
       await reader.poll();
       const advised = `view change ${reader.place.topic} --fault-policy drop`;

@@ -4,7 +4,7 @@ import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { cel, type ViewDefinition, Winnow } from '../../../../src/client/client.js';
 import { FETCH_FILTER_BACKOFF_MS_MIN } from '../../../../src/core/limits/fetch-filter-limits.js';
-import { FETCHED_PAYLOAD_BYTES as LIMIT } from '../../../../src/core/limits/limits.js';
+import { PAYLOAD_BYTES_MAX as LIMIT } from '../../../../src/core/limits/limits.js';
 import { TENANCY } from '../../../../src/engine/filter/dialect/cel/tenancy.js';
 import { winnow } from '../../../support/command.js';
 import { fuzzSample } from '../../../support/fuzz-mode.js';
