@@ -20,6 +20,8 @@ export interface OpenTransaction {
   readonly segment: number;
   readonly offset: number;
   readonly lastOffset: number;
+  /** False if the search for its marker ended at damage. */
+  readonly isWhole: boolean;
 }
 
 export class TransactionOutcomes {
@@ -41,10 +43,10 @@ export class TransactionOutcomes {
     this.open = undefined;
     if (followsMarkers !== true) return undefined;
     return (batch, position) => {
-      const { isCommitted, lastOffset } = this.findMarker(index, source, batch, position);
+      const { isCommitted, ...seen } = this.findMarker(index, source, batch, position);
       if (isCommitted !== undefined) return isCommitted;
       if (isStable === true || !batch.hasRecords) return batch.hasRecords;
-      this.open = { segment: index, offset: batch.firstOffset, lastOffset };
+      this.open = { segment: index, offset: batch.firstOffset, ...seen };
       return undefined;
     };
   }
@@ -54,7 +56,7 @@ export class TransactionOutcomes {
     source: SegmentSource,
     { producerId, firstOffset }: Batch,
     position: number,
-  ): { isCommitted: boolean | undefined; lastOffset: number } {
+  ): { isCommitted: boolean | undefined; lastOffset: number; isWhole: boolean } {
     let markers = this.markersOf(index, source, position);
     let isCommitted = markers.isCommitted(source, producerId!, firstOffset);
     for (let later = index + 1; isCommitted === undefined && markers.isWhole; later++) {
@@ -71,7 +73,7 @@ export class TransactionOutcomes {
         next.close();
       }
     }
-    return { isCommitted, lastOffset: markers.lastOffset };
+    return { isCommitted, lastOffset: markers.lastOffset, isWhole: markers.isWhole };
   }
 
   private markersOf(index: number, source: SegmentSource, position: number): SegmentMarkers {
@@ -83,10 +85,13 @@ export class TransactionOutcomes {
 }
 
 /** The error of a scan that can't go on, because no later scan of the same segments would learn the outcome. */
-export function openTransactionProblem({ segment, offset }: OpenTransaction): Problem {
+export function openTransactionProblem({ segment, offset, isWhole }: OpenTransaction): Problem {
+  const start = `The record at offset ${offset} belongs to a transaction whose commit or abort marker`;
+  const field = `/segments/${segment}`;
+  if (!isWhole) return { code: 'source_corrupt', detail: `${start} is behind damage. Run winnow inspect.`, field };
   const detail =
-    `The record at offset ${offset} belongs to a transaction whose commit or abort marker isn't among these records. ` +
+    `${start} isn't among these records. ` +
     "Read the partition's folder or its broker instead. In a request, you can also add the next segment, give this " +
     'segment its `last_offset` and `aborted`, or send "isolation": "uncommitted".';
-  return { code: 'invalid_request', detail, field: `/segments/${segment}` };
+  return { code: 'invalid_request', detail, field };
 }

@@ -70,7 +70,7 @@ it('an abort marker with a flipped bit commits nothing', () => {
   const bytes = bytesOf('. a a-');
   bytes[bytes.length - 9] ^= 1;
   expect(scanOf([{ bytes, verify_checksums: false }]).offsets).toEqual([0, 1]);
-  expect(scanOf([{ bytes }]).offsets).toEqual([0]);
+  expect(scanOf([{ bytes }])).toMatchObject({ offsets: [0], error: expect.stringContaining('behind damage') });
 });
 
 it("one long transaction makes a scan read a file's batch headers once, and not once for each slice", () => {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { transactionNotes, unsealedHints } from '../../../src/cli/input/file-hints.js';
+import { unsealedHints } from '../../../src/cli/input/file-hints.js';
 import { winnow } from '../../support/command.js';
 
 const ACTIVE = 'test/fixtures/kafka/preallocated-active/00000000000000000030.log';
@@ -34,15 +34,13 @@ describe('a command on one file', () => {
     expect(await unsealedHints(ACTIVE, {}, 0)).toEqual([]);
   });
 
-  it('notes on standard error that aborted records are included', async () => {
-    const { out, error } = await run('scan', TRANSACTIONS, '--count');
-    expect(out).toMatch(/^\d+\n$/);
-    expect(error).toContain('includes aborted and uncommitted records');
-  });
-
-  it('notes nothing about transactions outside the scanned offsets', async () => {
-    expect(await transactionNotes(TRANSACTIONS, 0, 13)).toEqual([]);
-    expect(await transactionNotes(TRANSACTIONS, 10_000, 20_000)).toEqual([]);
+  it('counts the committed records, and fails at a transaction that the file does not end', async () => {
+    const { code, out, error } = await run('scan', TRANSACTIONS, '--count');
+    expect([code, out, error]).toEqual([
+      2,
+      '0\n',
+      expect.stringMatching(/examined 19 .*offset 44 belongs to a transaction/s),
+    ]);
   });
 
   it('names a missing file', async () => {

@@ -11,7 +11,7 @@ import { TEST_SETTINGS } from '../../support/test-settings.js';
 
 afterAll(removeFolders);
 
-it('reads the file of keys again on SIGUSR2, and keeps its keys if that file is empty', async () => {
+it('reads the file of keys again on SIGUSR2, and admits nobody if that file is empty', async () => {
   const folder = newFolder();
   const publish = (version: string, keys: readonly string[]): void => {
     const lines = keys.map(
@@ -40,7 +40,7 @@ it('reads the file of keys again on SIGUSR2, and keeps its keys if that file is 
   };
 
   publish('2', []);
-  expect(await reload('keys is empty')).toEqual([true, false]);
+  expect(await reload('keys is empty')).toEqual([false, false]);
   publish('3', ['new']);
   expect(await reload('API keys replaced')).toEqual([false, true]);
 });

@@ -22,7 +22,7 @@ const OFFSETS = { one: [3], paged: [0, 1, 3, 4], passes: [2, 4], stops: [1] };
 
 let winnow: Winnow;
 beforeAll(async () => {
-  winnow = new Winnow({ address: (await serviceWith()).address });
+  winnow = new Winnow({ address: (await serviceWith({ WINNOW_LIMITS_MAX_PAYLOAD_BYTES: '1 MiB' })).address });
 });
 afterAll(stopServices);
 

@@ -119,7 +119,7 @@ it('filters retained messages, delivers any bytes by their topic, and names each
   expect(small.got).toEqual(raw.got.slice(2));
   expect(aedes.leftOut.map(({ bytes, reason, filterCount }) => [bytes, reason, filterCount])).toEqual([
     [9 * 2 ** 20, 'too_large', 2],
-    [2 * 2 ** 20, 'too_large', 1],
+    [2 * 2 ** 20, 'malformed', 1],
     [0, 'malformed', 1],
     [2, 'malformed', 1],
   ]);

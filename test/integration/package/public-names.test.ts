@@ -13,6 +13,7 @@ const ROOT = join(import.meta.dirname, '../../..');
 const CHANGED = new Map([
   ['setting catalog.definitions = 1024', 'setting catalog.definitions = 16384'],
   ['setting catalog.group_identities = 4096', 'setting catalog.group_identities = 16384'],
+  ['setting limits.max_payload_bytes = "1 MiB"', 'setting limits.max_payload_bytes = "16 MiB"'],
   ['setting kafka.compression = "none"', 'setting kafka.compression = "auto"'],
   ['setting kafka.tail_interval = "20ms"', 'setting kafka.tail_interval = "auto"'],
 ]);

@@ -67,6 +67,8 @@ beforeAll(async () => {
     await kafka.stop();
   }
   ({ address } = await serviceWith({
+    // A JSON body can't hold a payload that is over the default limit.
+    WINNOW_LIMITS_MAX_PAYLOAD_BYTES: '1 MiB',
     WINNOW_STORES_DATA: join(folder, 'store'),
     WINNOW_CATALOG_FILE: join(folder, 'catalog.db'),
     WINNOW_KAFKA_BROKER: sharedBroker().address,

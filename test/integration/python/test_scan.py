@@ -101,9 +101,10 @@ def test_bytes_and_files_take_the_checks_of_a_segment(scan):
     assert offsets_of(scan(fetched, ALL, isolation="uncommitted")) == [0, 2]
     assert offsets_of(scan(Segment.in_store("data", Path(TRANSACTIONS.name), aborted=[(PRODUCER, 0, 1)]), ALL)) == [2]
     assert offsets_of(scan(Segment.of_bytes(stored), ALL)) == [2]
-    assert list(scan(Segment.of_bytes(stored[:-3], sealed=False), ALL))[-1].torn_bytes > 0
+    assert list(scan(Segment.of_bytes(stored[:-3], sealed=False, last_offset=3), ALL))[-1].torn_bytes > 0
     damaged = stored.replace(b"100", b"900", 1)
-    assert offsets_of(scan(Segment.of_bytes(damaged, verify_checksums=False), cel("n == 900"))) == [0]
+    unverified = Segment.of_bytes(damaged, verify_checksums=False)
+    assert offsets_of(scan(unverified, cel("n == 900"), isolation="uncommitted")) == [0]
     with pytest.raises(ServiceError) as refused:
         list(scan(Segment.of_bytes(damaged), ALL))
     assert refused.value.code == "source_corrupt"
@@ -188,7 +189,7 @@ def test_an_oversized_match_gets_advice_that_works(scan):
 
 
 def test_an_error_frame_says_where_each_filter_can_go_on(scan):
-    damaged = Segment.of_bytes(TRANSACTIONS.read_bytes()[:-3], aborted=[(PRODUCER, 0)])
+    damaged = Segment.of_bytes(TRANSACTIONS.read_bytes()[:-3], aborted=[(PRODUCER, 0)], last_offset=3)
     pages, error = until_error(scan(damaged, {"a": ALL, "b": cel("n == 0")}))
     assert (offsets_of(pages, "a"), pages[-1].stop) == ([2], "corrupt")
     assert (error.code, error.retryable, type(error.__cause__)) == ("source_corrupt", False, ServiceError)

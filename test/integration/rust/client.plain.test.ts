@@ -80,6 +80,8 @@ async function front(port: number, name: string, { both }: Identity, options: Tl
 it('the Rust client passes its tests against a service', { timeout: CARGO_MS_MAX }, async () => {
   await writeTopics();
   const { address, port } = await serviceWith({
+    // A JSON body can't hold a payload that is over the default limit.
+    WINNOW_LIMITS_MAX_PAYLOAD_BYTES: '1 MiB',
     WINNOW_STORES_DATA: join(folder, 'store'),
     WINNOW_CATALOG_FILE: join(folder, 'catalog.db'),
     WINNOW_KAFKA_BROKER: sharedBroker().address,

@@ -193,7 +193,7 @@ async fn an_oversized_match_gets_advice_that_works() {
 #[tokio::test]
 async fn an_error_frame_says_where_each_filter_can_go_on() {
     let bytes = transactions();
-    let torn = Segment::bytes(&bytes[..bytes.len() - 3]).aborted(PRODUCER, 0, None);
+    let torn = Segment::bytes(&bytes[..bytes.len() - 3]).aborted(PRODUCER, 0, None).last_offset(3);
     let mut damaged = scan_all(torn.clone()).filter("none", &Filter::cel("n == 0")).pages();
     let (pages, error) = read(&mut damaged).await;
     assert_eq!((offsets(&pages, "all"), error.unwrap().code()), (vec![2], ErrorCode::SourceCorrupt));

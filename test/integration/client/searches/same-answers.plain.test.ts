@@ -116,7 +116,9 @@ beforeAll(async () => {
   const kafka = KafkaClient.start(sharedBroker().address);
   try {
     for (const topic of [EU, US, BROKEN, HIDING]) await kafka.createTopic(topic, {}, 2);
-    await kafka.produce({ topic: HIDING, partition: 1, transaction: 'open', records: [{ value: '{}' }] });
+    // Another file's producer with the same id would abort the transaction, and so would its timeout.
+    const open = { transaction: HIDING, config: { 'transaction.timeout.ms': 900_000 } };
+    await kafka.produce({ topic: HIDING, partition: 1, ...open, records: [{ value: '{}' }] });
     for (const { topic, partition, second, key, value } of RECORDS)
       await kafka.produce({ topic, partition, records: [{ key, value, timestamp: START_MS + second * 1000 }] });
   } finally {

@@ -36,7 +36,7 @@ it('delivers a compressed match, and waits at a payload that stays packed', asyn
   const values = [...['"no"', '"yes"'].map((text) => COMPRESSORS.gzip(Buffer.from(text))), XZ, '"yes"'];
   stage.logs = [kafkaBatch({ records: values.map((value) => ({ value })) })];
   expect([await stage.read(0), await stage.read(2)]).toEqual([[[1]], [[]]]);
-  expect(await stage.status()).toMatchObject({ stuck: true, last_fault: { reason: 'packed', offset: 2 } });
+  expect(stage.events).toMatchObject([{ fault: { reason: 'packed', offset: 2 } }]);
 });
 
 it('counts the record of a stop only when it is skipped, and what comes before it once', async () => {
@@ -102,7 +102,7 @@ it.each([
   ['binary data', Buffer.alloc(200, 0xa1)],
 ])('waits at the first record in %s, although its bytes lack the wanted text', async (_, value) => {
   const stage = await readCandidates((n) => ({ value: n < 90 ? '{"mode":"calm"}' : value }));
-  expect(await stage.status()).toMatchObject({ last_fault: { reason: 'malformed', offset: 90 } });
+  expect(stage.events[0]).toMatchObject({ fault: { reason: 'malformed', offset: 90 } });
 });
 
 it('warns of broken records although few are validated, and stops no partition', async () => {

@@ -123,7 +123,9 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', (fetch_
       const reader = await readerOf(base, 'a', HIDING);
       await reader.poll();
       const advised = `view change ${reader.place.topic} --fault-policy drop`;
-      expect((await run(`view show ${reader.place.topic}`)).out).toContain(advised);
+      const { out } = await run(`view show ${reader.place.topic}`);
+      expect(out).toContain(advised);
+      expect(out).not.toContain('--fault-policy pass');
       expect(await run(advised)).toMatchObject({ code: 0 });
       expect(await readTo(reader, 2)).toMatchObject([{ offset: 1 }]);
     });

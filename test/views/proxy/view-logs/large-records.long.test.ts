@@ -91,9 +91,8 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', (fetch_
       expect(await readAll(base, own)).toEqual([1, 3]);
       expect(Object.keys(await search(own))).toEqual(['1', '3']);
       const hiding = await open(base, 'b', { hide: ['text'] });
-      expect(await stopOf(hiding)).toMatchObject({ offset: 1, reason: 'too_large' });
-      expect((await run(`view show ${hiding.place.topic}`)).out).not.toContain('--fault-policy pass');
-      expect(await readAll(base, await faultsOf(base, hiding))).toEqual([1]);
+      expect(await readAll(base, hiding)).toEqual([1, 3]);
+      expect(await readAll(base, await faultsOf(base, hiding))).toEqual([]);
     });
 
     it('over the limit is one problem, and one skip also moves the views that come later', async () => {
