@@ -69,6 +69,7 @@ const AGAINST_LOSS = [
   'cli/grep-remote.long',
   'cli/incomplete-results.long',
   'cli/large-lines.long',
+  'cli/single-segments.long',
   'cli/start.long',
   'cli/grep-encodings.long',
   'cli/grep-outage.long',

@@ -61,7 +61,7 @@ export function problemLines(problem: Problem): string[] {
   if (problem.filter_field === '/v' && problem.code === 'invalid_request') {
     lines.push('  If the filter is written in another language, name it with --dialect.');
   }
-  if (problem.limit !== undefined) lines.push(`  limit ${problem.limit}, given ${problem.given ?? 'more'}`);
+  if (problem.limit) lines.push(`  limit ${problem.limit}, given ${problem.given ?? 'more'}`);
   return lines;
 }
 

@@ -79,7 +79,7 @@ export const FILTER_OPTIONS = {
     saved: 'unlessDefault',
     heading: 'faults',
     about:
-      'which records to check for damage: all, or only those that may match; a pass policy implies all; default: candidates for views and grep -F, otherwise all',
+      'which records to check for damage: all, or only those that may match; a pass policy implies all; default: candidates for views, HTTP searches and grep -F, otherwise all',
     description:
       "With `candidates`, a record that can't match is rejected without being validated, which is faster. It is the " +
       'default of views and searches. A `pass` policy implies `all`.',

@@ -32,8 +32,8 @@ const ZERO_BYTES_ADVICE = String.raw`the payload is JSON that ends like a C stri
 const JSON_IN_BASE64 = /^eyJ[\dA-Za-z+/]*={0,2}$/;
 
 const BASE64_ADVICE =
-  'the payload looks like JSON in base64: if it is a whole segment, send that without base64; ' +
-  'if not, use the codec text, as in json(string(base64.decode(payload))).id == 7';
+  'the payload looks like JSON in base64: if it is a whole segment of a request, send that without base64; if not, ' +
+  'use the codec text, as in json(payload.startsWith("eyJ") ? string(base64.decode(payload)) : payload).id == 7';
 
 /** Returns the advice for a filter that has `codec`, or undefined if the payload looks like nothing else. */
 export function fittingCodec(payload: Uint8Array, codec: CodecName): Diagnosis | undefined {

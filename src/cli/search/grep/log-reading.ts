@@ -114,6 +114,8 @@ export class LogReading {
         if (follow || options.strict === true) for (const report of reports.all) await report.reportGaps();
         if (event.kind === 'end') return await this.takeEnd(event, countsOnly);
       } else if (!('reason' in event)) {
+        // The count of the matches before the problem needs their records too.
+        if ('problem' in event && this.input.kind !== 'topic' && countsOnly) break;
         if ('problem' in event && this.input.kind !== 'topic') throw new Refusal(event.problem);
         reports.of(event.topic).gaps.push(event);
       } else {

@@ -75,7 +75,9 @@ export function readLogFacts(
   // A batch below the high watermark was completely written, so it can't be a write in progress.
   const isTailBroken = tail.wholeBytes < tail.fileBytes && tail.end < replicatedEnd;
   if (isTailBroken && tail.mayBeUnfinished) refuseShortTail(files, tail, replicatedEnd);
-  const isDamaged = tail.isDamaged || isTailBroken;
+  // Without a checkpoint, as in a copied folder, the same holds for a last batch that ends exactly where its file ends.
+  const isLastBroken = replicated === undefined && tail.wholeBytes < tail.fileBytes && !tail.mayBeUnfinished;
+  const isDamaged = tail.isDamaged || isTailBroken || isLastBroken;
   const end = isTailBroken ? replicatedEnd : tail.end;
   const topicId = readPartitionTopicId(files);
   const facts = {
