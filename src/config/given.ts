@@ -55,6 +55,8 @@ const KUBERNETES_VARIABLES = [
 
 export class GivenSettings {
   readonly faults: string[] = [];
+  /** Set if the file isn't valid TOML. Nothing is then known of its settings. */
+  syntaxFault: string | undefined;
   /** By section and key. */
   readonly sections = new Map(
     [...FIXED.keys(), ...NAMED.keys()].map((section) => [section, new Map<string, GivenValue>()]),

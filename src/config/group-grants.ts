@@ -41,20 +41,26 @@ export function usableGroupGrants(given: unknown, kind: 'group' | 'client'): { t
   for (const [index, [group, value]] of entries.entries()) {
     const grant = index < GROUPS_MAX ? readEntry(value, kind) : INVALID;
     if (isFault(grant)) faults.push(`${kind} ${shown(group)}: ${grant.fault}`);
-    for (const name of dottedNames(group, value)) table.set(name, isFault(grant) ? INVALID : grant);
+    for (const name of possibleNames(group, value))
+      table.set(name, isFault(grant) || table.has(name) ? INVALID : grant);
   }
   return { table, faults };
+}
+
+/** For a file with a mistake, which may hide an entry: marks each denial of `before` that `table` lacks as invalid. */
+export function withLostDenials(table: GroupGrants, before: GroupGrants): GroupGrants {
+  const denials = [...before].filter(([, grant]) => grant === INVALID || grant.permissions.some((one) => one.isDenied));
+  return new Map([...denials.map(([name]) => [name, INVALID] as const), ...table]);
 }
 
 function isTable(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Date);
 }
 
-/** Returns the names that an entry was meant for. TOML reads the bare key `data.eu` as a table in a table. */
-function dottedNames(name: string, value: unknown): string[] {
-  return isTable(value)
-    ? Object.entries(value).flatMap(([key, inner]) => dottedNames(`${name}.${key}`, inner))
-    : [name];
+/** Returns the names that an entry may be meant for. `data = { eu = "…" }` is also how TOML reads `data.eu = "…"`. */
+function possibleNames(name: string, value: unknown): string[] {
+  const inner = isTable(value) ? Object.entries(value) : [];
+  return [name, ...inner.flatMap(([key, one]) => possibleNames(`${name}.${key}`, one))];
 }
 
 function tableIn(text: string): unknown {

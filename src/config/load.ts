@@ -59,7 +59,7 @@ export function givenIn(text: string, env: Variables, file?: string): GivenSetti
   } catch (thrown) {
     // The parser's message quotes the lines around the fault, and a line may hold a key: only the place is repeated.
     const at = thrown instanceof TomlError ? ` at line ${locateTomlError(text, thrown)}` : '';
-    given.faults.push(`the file is not valid TOML${at}`);
+    given.faults.push((given.syntaxFault = `the file is not valid TOML${at}`));
   }
   return given.addVariables(env);
 }

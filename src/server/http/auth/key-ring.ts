@@ -18,8 +18,8 @@ export class KeyRing {
   /** Verifies tokens with the current `auth.jwt_key`. */
   tokens: TokenReader | undefined;
   clients: GroupGrants = new Map();
+  groups: GroupGrants = new Map();
   private keys: readonly ApiKey[];
-  private groups: GroupGrants = new Map();
   /** Caches each single sign-on caller with its current grants, because a search rechecks them before every task. */
   private members = new WeakMap<Member, Member>();
 

@@ -4,7 +4,8 @@
  *
  * Invariants:
  * - An error in one of these settings doesn't block the others, and an invalid entry doesn't keep a removed one alive.
- *   So a list that is empty, or has no valid entry, admits nobody.
+ *   So a list that is absent, is empty, or has no valid entry, admits nobody.
+ * - A mistake in the configuration never lifts a denial.
  * - A file that is still being overwritten never widens rights.
  * - `auth.groups` and `auth.clients` are never used with another provider or claim than they were written for.
  * - A key is never used with another algorithm than it was meant for. As an HS256 secret, a public key would let
@@ -13,7 +14,7 @@
 import { FollowedFiles } from '../../../config/followed-files.js';
 import type { GivenSettings } from '../../../config/given.js';
 import { type ApiKey, keyLines, narrowedLastEntry, usableApiKeys } from '../../../config/grant.js';
-import { usableGroupGrants } from '../../../config/group-grants.js';
+import { usableGroupGrants, withLostDenials } from '../../../config/group-grants.js';
 import { type Config, HS256_BYTES_MIN } from '../../../config/load.js';
 import type { Renewals } from '../../../config/renewals.js';
 import { readSecretBytes, secretIn } from '../../../config/secret-file.js';
@@ -72,7 +73,8 @@ export class RenewedAccess {
     for (const name of ['keys', 'groups', 'clients', 'jwt_key'] as const) {
       if (name !== 'keys' && !(name === 'jwt_key' ? auth.jwt : auth.oidc)) continue;
       try {
-        const fault = await this.#reloadOne(name, await reading);
+        const given = await reading;
+        const fault = (await this.#reloadOne(name, given)) ?? describeFaults(name, given.faults, 'The rest was loaded');
         renewals.faults.set(`auth.${name}`, fault);
         if (fault !== undefined) log.error({ fault }, LEFT_OUT);
       } catch (thrown) {
@@ -94,15 +96,14 @@ export class RenewedAccess {
     const { auth, keys, renewals, log } = this.#deps;
     const file = given.fileOf('auth', name);
     const written = file === undefined ? given.value('auth', name) : valueOrRefuse(name, readSecretBytes(file));
-    // A setting whose name is misspelt would only look empty.
-    if (written === undefined && given.faults.length > 0)
-      refuse('invalid_request', `configuration refused: ${given.faults.join('; ')}`);
+    if (written === undefined && given.syntaxFault !== undefined) refuse('invalid_request', given.syntaxFault);
     if (name === 'groups' || name === 'clients') {
       const { table, faults } = usableGroupGrants(written ?? {}, name === 'groups' ? 'group' : 'client');
       // An empty table grants nothing and needs no check. So removing single sign-on takes effect at once.
       if (table.size > 0) this.#checkUnchanged(given, ['oidc_issuer', 'oidc_audience', 'oidc_groups_claim']);
-      if (name === 'groups') keys.replaceGroups(table);
-      else keys.replaceClients(table);
+      const grants = faults.length + given.faults.length > 0 ? withLostDenials(table, keys[name]) : table;
+      if (name === 'groups') keys.replaceGroups(grants);
+      else keys.replaceClients(grants);
       log.info({ [name]: table.size }, `rights of ${name} replaced`);
       return describeFaults(name, faults, 'Callers that an invalid entry applies to have no rights now');
     }

@@ -239,7 +239,7 @@ it('revokes a key of a list or a JWK set beside a faulty one', async () => {
   expect(faults()).toEqual([expect.stringContaining('entry 0'), expect.stringContaining('key 0')]);
 });
 
-it('reloads each setting that is given, whatever else is wrong, and keeps one whose name is misspelt', async () => {
+it('reloads each setting that is given, whatever else is wrong, and revokes one whose name is misspelt', async () => {
   const { admits, reload, faults } = await started({
     ...JWT,
     WINNOW_AUTH_KEYS: entry('old'),
@@ -251,11 +251,22 @@ it('reloads each setting that is given, whatever else is wrong, and keeps one wh
   await reload({ ...JWT, WINNOW_AUTH_KEYS: entry('new'), WINNOW_AUTH_JWT_KEY: OLD, WINNOW_AUTH_JWT_ISSUER: 'other' });
   expect(await admits(...callers)).toEqual([false, true, false, true]);
   await reload({ ...JWT, WINNOW_AUTH_JWT_KEY: OLD }, '[auth]\nkyes = []');
-  expect(await admits(...callers)).toEqual([false, true, true, false]);
+  expect(await admits(...callers)).toEqual([false, false, true, false]);
   await reload({ ...JWT, WINNOW_AUTH_KEYS: entry('new'), WINNOW_AUTH_JWT_KEY: 'short' });
   expect(await admits(...callers)).toEqual([false, true, false, false]);
-  const parts = ['auth.keys:', 'jwt_issuer has changed', 'kyes', 'at least 32 bytes'];
+  const parts = ['auth.keys:', 'jwt_issuer has changed', 'kyes', 'kyes', 'at least 32 bytes'];
   expect(faults()).toEqual(parts.map((part) => expect.stringContaining(part)));
+});
+
+it.each([
+  ['[pool]\nwrokers = 1', false, 'wrokers'],
+  ['[auth]\nalow_anonymous = false', false, 'alow_anonymous'],
+  ['[auth', true, 'not valid TOML'],
+])('after a reload of %j, which lacks the keys, they still work: %s', async (text, isKept, fault) => {
+  const { admits, reload, faults } = await started({ ...JWT, WINNOW_AUTH_KEYS: entry('a'), WINNOW_AUTH_JWT_KEY: OLD });
+  await reload(JWT, text);
+  expect(await admits('a', await tokenOf(OLD), '')).toEqual([isKept, isKept, false]);
+  expect(faults()).toContainEqual(expect.stringContaining(fault));
 });
 
 it('revokes all tokens if their settings are removed', async () => {
@@ -289,9 +300,44 @@ describe.each(['groups', 'clients'])('an invalid entry of auth.%s', (name) => {
   it.each([
     ['guests', 'guests = "deny:source:raed:kafka/payroll/*"'],
     ['data.eu', 'data.eu = "deny:source:read:kafka/payroll/*"'],
+    ['data.eu', 'data.eu = "deny:source:read:kafka/payroll/*"\n"data.eu" = "index"'],
+    ['guests', 'guests = { deny = "source:read:kafka/payroll/*" }'],
+    ['guests', 'guests = {}'],
+    ['data.eu', 'data.eu = { deny = "source:read:kafka/payroll/*" }'],
   ])("cancels all rights of %s, since it may be meant to deny some of another entry's", async (entryName, line) => {
     const { scopesOf } = await reloaded(line);
     expect([scopesOf(entryName, 'everybody'), scopesOf('other', 'everybody')]).toEqual([[], ['index']]);
+  });
+});
+
+describe.each(['groups', 'clients'])('a mistake in a file that had a denial in auth.%s', (name) => {
+  const DENIAL = 'guests = "deny:source:read:kafka/payroll/*"';
+  const env = { WINNOW_AUTH_OIDC_ISSUER: 'https://login.example', WINNOW_AUTH_OIDC_AUDIENCE: 'winnow' };
+  const other = name === 'groups' ? 'clients' : 'groups';
+
+  it.each([
+    `[auth.${name}.guests]\nroles = "deny:source:read:kafka/payroll/*"`,
+    `[auth.${name}.ops]\n${DENIAL}`,
+    `[auth.${name}]\n[pool]\n${DENIAL}`,
+    `[auth.${name.slice(0, -1)}]\n${DENIAL}`,
+    `[[auth.${name}]]\n${DENIAL}`,
+    '[pool]\nwrokers = 1',
+  ])('keeps no removed role, and lifts the denial only once it is corrected: %j', async (mistake) => {
+    const keys = new KeyRing([]);
+    const { auth } = loadConfig('', env);
+    const access = new RenewedAccess({ auth, keys, renewals: new Renewals(SILENT), clock: WALL_CLOCK, log: SILENT });
+    const scopesAfter = async (text: string) => {
+      await access.reload(async () => givenIn(`[auth.${other}]\nstaff = "index"\n${text}`, env));
+      const callerOf = (one: string) =>
+        name === 'groups' ? { groups: [one], client: 'staff' } : { groups: ['staff'], client: one };
+      return ['guests', 'removed'].map((one) => keys.withRights(callerOf(one) as never).grant.scopes.join());
+    };
+    expect(await scopesAfter(`[auth.${name}]\nremoved = "admin"\n${DENIAL}`)).toEqual([
+      'index',
+      expect.stringContaining('admin'),
+    ]);
+    for (const reload of ['first', 'second']) expect(await scopesAfter(mistake), reload).toEqual(['', 'index']);
+    expect(await scopesAfter('')).toEqual(['index', 'index']);
   });
 });
 
