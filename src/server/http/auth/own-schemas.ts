@@ -27,11 +27,14 @@ export interface ListenerTopics {
   lastTopics(): KafkaTopics | undefined;
 }
 
-/** Serializers name a subject `TOPIC-value`, `TOPIC-key` or `TOPIC-RECORD`, and a record's name has no hyphen. */
+/**
+ * Serializers name a subject `TOPIC-value`, `TOPIC-key` or `TOPIC-RECORD`, and a record's name has no hyphen. So any
+ * subject with a hyphen may name a topic, even `shared-types`.
+ */
 const TOPIC_IN_SUBJECT = /^(.+)-[^-]+$/;
 
-/** These endings, such as `-shop.Order`, prove that a subject names a topic. A subject like `shared-types` may not. */
-const SUBJECT_OF_TOPIC = /-(?:key|value|(?:\w+\.)*[A-Z]\w*)$/;
+/** A file's name is a subject only with such an ending as `-shop.Order`. A name like `orders-hr` is a topic. */
+const SUBJECT_ENDING = /-(?:key|value|(?:\w+\.)*[A-Z]\w*)$/;
 
 /** Other actions count only for topics that they name. For example, every key for `apply` has `filter:read` on all. */
 const SCHEMA_ACTIONS: readonly Action[] = ['source:read', 'filter:write', 'filter:admin'];
@@ -81,11 +84,10 @@ async function ownSchemas(
     topic !== undefined && (bases.has(topic) || isNamedBy(isOfRegistry, topic));
   const isOwnSubject = (subject: string): boolean => isOwnTopic(TOPIC_IN_SUBJECT.exec(subject)?.[1]);
   const owns = (subjects: readonly string[]): boolean =>
-    subjects.some(isOwnSubject) ||
-    (!readsOnlyThroughView && !subjects.some((subject) => SUBJECT_OF_TOPIC.test(subject)));
+    subjects.some(isOwnSubject) || (!readsOnlyThroughView && !subjects.some((one) => TOPIC_IN_SUBJECT.test(one)));
   // Schemas in the local folder have no subjects. A file's name may give a topic or a subject.
   const inFolder = folder.schemas.filter(({ name }) =>
-    name === undefined ? owns([]) : isOwnTopic(name) || (SUBJECT_OF_TOPIC.test(name) && owns([name])),
+    name === undefined ? owns([]) : isOwnTopic(name) || (SUBJECT_ENDING.test(name) && isOwnSubject(name)),
   );
   const key = domainDigest('winnow.own-schemas', JSON.stringify([grant, readsOnlyThroughView, [...bases]]));
   return { owns, folder, folderIds: inFolder.map(({ id }) => id), key };

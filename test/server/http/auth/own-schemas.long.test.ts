@@ -29,7 +29,8 @@ const WINNOW_AUTH_KEYS = Object.entries(KEYS)
   .join(',');
 
 const [OWN, FOREIGN, OF_NO_TOPIC, OWN_FILE, OTHER_FILE, UNKNOWN] = [101, 102, 103, 104, 105, 106];
-const [FOREIGN_RECORD, FOREIGN_FILE] = [107, 108];
+const [FOREIGN_RECORD, FOREIGN_FILE, OWN_RECORD] = [107, 108, 109];
+const LOWER_CASE_SUBJECTS = { 110: 'payroll-hr.pay_slip', 111: 'payroll-slip', 112: 'payroll-hr._Slip' };
 const FOREIGN_GUID = '00000000-0000-4000-8000-000000000012';
 
 const schemaOf = (id: number): string =>
@@ -45,6 +46,8 @@ beforeAll(async () => {
   registry.add(FOREIGN, schemaOf(FOREIGN), [], undefined, { subject: 'orders-hr-value', guid: FOREIGN_GUID });
   registry.add(OF_NO_TOPIC, schemaOf(OF_NO_TOPIC), [], undefined, { subject: 'com.example.R' });
   registry.add(FOREIGN_RECORD, schemaOf(FOREIGN_RECORD), [], undefined, { subject: 'orders-hr-com.example.R' });
+  for (const [id, subject] of Object.entries({ ...LOWER_CASE_SUBJECTS, [OWN_RECORD]: 'orders-shop.order' }))
+    registry.add(Number(id), schemaOf(Number(id)), [], undefined, { subject });
   writeFileSync(join(folder, `${FOREIGN_FILE}.orders-hr.avsc`), schemaOf(FOREIGN_FILE));
   writeFileSync(join(folder, `${OWN_FILE}.orders.avsc`), schemaOf(OWN_FILE));
   writeFileSync(join(folder, `${OTHER_FILE}.avsc`), schemaOf(OTHER_FILE));
@@ -198,6 +201,7 @@ describe('without views', () => {
   };
   const shown = (key: Key, ids: number[]) => Promise.all(ids.map((id) => shows(key, id)));
   const FOREIGN_IDS = [FOREIGN, FOREIGN_RECORD, FOREIGN_FILE];
+  const LOWER_CASE_IDS = Object.keys(LOWER_CASE_SUBJECTS).map(Number);
 
   it('a key for the whole cluster names any schema', async () => {
     expect(await shown('cluster', FOREIGN_IDS)).toEqual([true, true, true]);
@@ -214,6 +218,11 @@ describe('without views', () => {
       ]);
     },
   );
+
+  it("a subject belongs to the topic before its last hyphen, however the record's name is spelt", async () => {
+    expect(await shown('cluster', LOWER_CASE_IDS)).toEqual([true, true, true]);
+    expect(await shown('of-store', [OWN_RECORD, ...LOWER_CASE_IDS])).toEqual([true, false, false, false]);
+  });
 
   it("a denied topic's schema isn't shown under the name of another stream", async () => {
     const validate = { dialect: 'cel', filter_text: 'marker == 1', stream: 'elsewhere', topic: 'orders-hr' };

@@ -1,6 +1,6 @@
 /** A key changes and learns no more than its grants say: not by reading, by naming a log, or through a link. */
 import { createHash } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -19,7 +19,7 @@ const KEYS = {
   grantedMover: 'offset:store:shop/*/g store:other/shop/*',
   volumeReader: 'scan stream:shop/* store:volume/..data/shop/*',
   kafkaReader: 'scan stream:kafka/* store:kafka/kafka/shop*',
-  denied: `scan index stream:*/* store:*/* filter:read:*/*/* ${['hr/pay', 'mixed/pay', 'inner/loans', '1/2'].map((topic) => `deny:source:read:${topic}/*`).join(' ')}`,
+  denied: `scan index stream:*/* store:*/* filter:read:*/*/* ${['hr/pay', 'mixed/pay', 'mixed/tax-2026', 'mixed/partition*', 'inner/loans', '1/2'].map((topic) => `deny:source:read:${topic}/*`).join(' ')}`,
 };
 
 /** Folders in the store `mixed`. The store `inner` is its folder `broker-1`. */
@@ -35,13 +35,19 @@ const DENIED_FOLDERS = [
   'pay',
   'pay/2026/01',
   'hr/pay/2026/01',
+  'pay/2026-01/05',
+  'pay/year=2026/01',
+  'archive/pay/2026',
+  'pay/streams/3/topics/4/partitions/0',
 ];
+const DENIED_FILES = ['pay-2026/01/a.log', 'archive/pay-0/2026/a.log', 'tax-2026/a.log'];
 const OPEN_FOLDERS = [
   'payments-0',
   'pay-slips-0',
   'loans-0',
   'hr/pay-2026/0',
-  'shop/pay/0',
+  'shop/loans/0',
+  'tax-2026',
   'streams/2/topics/1/partitions/2',
   '1/3/2',
   'logs',
@@ -116,6 +122,7 @@ beforeAll(async () => {
   link('data/shop/broken', 'nowhere');
   link('data/shop/outside', '../../other/shop/named');
   for (const folder of [...DENIED_FOLDERS, ...OPEN_FOLDERS]) writeLog(`mixed/${folder}`, '{"n":7}');
+  for (const path of DENIED_FILES) cpSync(join(root, 'mixed/pay', FILE), join(root, 'mixed', path));
   made = await newCatalog();
   const keys = Object.entries(KEYS).map(
     ([name, grants]) => `${name} sha256:${createHash('sha256').update(name).digest('hex')} ${grants}`,
@@ -201,6 +208,7 @@ const file = (store: string, path: string) => ({ segments: [{ store, path }] });
 describe('a denied topic', () => {
   it.each([
     ...DENIED_FOLDERS.map((folder) => ['orders', file('mixed', `${folder}/${FILE}`)] as const),
+    ...DENIED_FILES.map((path) => ['orders', file('mixed', path)] as const),
     ['orders', file('inner', `pay-0/${FILE}`)],
     ['orders', file('data', 'shop/file.log')],
     ['orders', file('data', `shop/topic/0/${FILE}`)],
