@@ -52,6 +52,8 @@ beforeAll(async () => {
   stage.write('orders', 30, '{"id":1.10,"status":"open","note":"\\u00e9 é"}', { partition: 1, key: 'other' });
   stage.write('orders', 70, { id: 3, status: 'paid', tags: ['a'] });
   stage.write('orders', 80, { id: 4 }, { partition: 1, key: '{"n":1e3}' });
+  stage.write('moved', 0, { status: 'open' }, { key: 'a' });
+  stage.write('moved', 1, { status: 'paid' }, { key: 'a', partition: 1 });
   for (const value of ['{"id":1}', 'Cut {"id":', '{"id":2}', 'other']) stage.write('broken', 0, value);
   for (const name of ['odd', 'ticks', 'many', 'damaged']) broker.add(name, { partitions: 2 });
   const tick = Buffer.of(0, 0, 0, 0, 1, 0xd0, 0x0f);
@@ -114,6 +116,11 @@ const SEARCHES: [string, number, boolean][] = [
   ['record.partition==0&&record.offset<250 @/damaged,many --count-by record.size', 0, true],
   ['record.offset==900 @/many', 1, true],
   ['true @/orders --key other', 0, true],
+  ['status=="open" @/moved/0 @/moved/1 --latest', 1, false],
+  ['status=="open" @/moved/0 @/moved --latest', 2, true],
+  ['status=="open" @/mov*/0 @/moved/1 --latest', 2, true],
+  ['status=="paid" @/mov* @/orders --latest', 0, true],
+  ['true @/moved/0 @/moved/1 --newest', 0, true],
 ];
 
 it.each(SEARCHES)('grep %s prints the same, and exits with %i', async (words, code, hasSameMessages) => {

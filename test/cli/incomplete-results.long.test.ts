@@ -79,8 +79,23 @@ describe('--latest', () => {
     expect(await run(`grep true ${inputs} --latest --key b`)).toMatchObject({ code: 1, out: '' });
   });
 
-  it('refuses several single files, whose keys it could not compare', async () => {
-    expect(await winnow(['grep', 'true', ...files, '--latest'])).toMatchObject({ code: 2, out: '' });
+  writePartition('disk-2/orders-2', [state('a', '"sent"', 3)]);
+  writePartition('disk-2/users-0', [state('a', '"ann"', 3)]);
+
+  it.each([
+    files.join(' '),
+    `${files[0]} grown/orders-1`,
+    'grown/orders-1 -',
+    'grown/orders-0 disk-2/orders-2',
+    'grown disk-2',
+  ])('refuses inputs that may be parts of one topic: %s', async (inputs) => {
+    const error = expect.stringContaining('may be parts of one topic');
+    expect(await run(`grep true ${inputs} --latest`, '')).toEqual({ code: 2, out: '', error });
+  });
+
+  it('takes different topics from different folders', async () => {
+    const out = '"open"\n"paid"\n"ann"\n';
+    expect(await run('grep true grown disk-2/users-0 --latest')).toEqual({ code: 0, out, error: '' });
   });
 });
 

@@ -54,41 +54,49 @@ beforeAll(() => {
   write('orders', usualOf('k7')[0]!, 'other', { n: 7 });
   fill('orders', KEYS);
   fill('quoted', 0, (n) => `"k${n}"`);
+  stage.write('avro', 0, { n: 7 }, { key: '\0\0\0\0\x01\x04k7' });
   stage.write('small', 0, { n: 7 }, { key: 'k7' });
 });
 
-describe.each([{}, { max_examined: 50 }, { order: 'newest', limit: 1 }])('in replies with %o', (budgets) => {
-  const find = (members: object) => search({ ...sourceOf('orders'), ...budgets, ...members });
+describe.each([{}, { max_examined: 50 }, { order: 'newest', limit: 1 }, { order: 'newest' }])(
+  'in replies with %o',
+  (budgets) => {
+    const find = (members: object) => search({ ...sourceOf('orders'), ...budgets, ...members });
 
-  it('finds the records in other partitions too, after a hit in the usual ones', async () => {
-    const found = await find({ key: 'moved' });
-    expect(found).toMatchObject({ isComplete: true, reasons: [] });
-    expect(found.values).toEqual(
-      ['open', 'paid'].map((state) => ({ state }))['order' in budgets ? 'toReversed' : 'slice'](),
-    );
-  });
+    it('finds the records in other partitions too, after a hit in the usual ones', async () => {
+      const found = await find({ key: 'moved' });
+      expect(found).toMatchObject({ isComplete: true, reasons: [] });
+      expect(found.values).toEqual(
+        ['open', 'paid'].map((state) => ({ state }))['order' in budgets ? 'toReversed' : 'slice'](),
+      );
+    });
 
-  it.each([
-    ['a key that a producer has put elsewhere', { key: 'stray' }, [{ n: -1 }]],
-    ['a key that is nowhere', { key: 'k' }, [], 'key_not_found'],
-    ['the latest of such a key', { key: 'k', latest: true }, [], 'key_not_found'],
-    ['a match that only another partition has', { key: 'moved', filter_text: 'state == "paid"' }, [{ state: 'paid' }]],
-    ['a deleted key', { key: 'gone', latest: true }, [], 'key_deleted'],
-    ['a key that was deleted elsewhere', { key: 'erased', latest: true }, [], 'key_deleted'],
-    ['the latest of a key that has moved', { key: 'moved', latest: true }, [{ state: 'paid' }]],
-    ['the latest of a key that is only elsewhere', { key: 'stray', latest: true }, [{ n: -1 }]],
-    ['an old state', { key: 'twice', latest: true, filter_text: 'state == "open"' }, []],
-    ['a later state elsewhere', { key: 'moved', latest: true, filter_text: 'state == "paid"' }, [{ state: 'paid' }]],
-  ])('reads all for %s', async (_, members, values, ...reasons) => {
-    const found = await find(members);
-    expect(found).toMatchObject({ values, isComplete: true, reasons });
-    expect(found.read).toHaveLength(PARTITIONS);
-  });
+    it.each([
+      ['a key that a producer has put elsewhere', { key: 'stray' }, [{ n: -1 }]],
+      ['a key that is nowhere', { key: 'k' }, [], 'key_not_found'],
+      ['the latest of such a key', { key: 'k', latest: true }, [], 'key_not_found'],
+      [
+        'a match that only another partition has',
+        { key: 'moved', filter_text: 'state == "paid"' },
+        [{ state: 'paid' }],
+      ],
+      ['a deleted key', { key: 'gone', latest: true }, [], 'key_deleted'],
+      ['a key that was deleted elsewhere', { key: 'erased', latest: true }, [], 'key_deleted'],
+      ['the latest of a key that has moved', { key: 'moved', latest: true }, [{ state: 'paid' }]],
+      ['the latest of a key that is only elsewhere', { key: 'stray', latest: true }, [{ n: -1 }]],
+      ['an old state', { key: 'twice', latest: true, filter_text: 'state == "open"' }, []],
+      ['a later state elsewhere', { key: 'moved', latest: true, filter_text: 'state == "paid"' }, [{ state: 'paid' }]],
+    ])('reads all for %s', async (_, members, values, ...reasons) => {
+      const found = await find(members);
+      expect(found).toMatchObject({ values, isComplete: true, reasons });
+      expect(found.read).toHaveLength(PARTITIONS);
+    });
 
-  it("gives a key's latest value, whichever client wrote it", async () => {
-    expect(await find({ key: 'twice', latest: true })).toMatchObject({ values: [{ state: 'paid' }] });
-  });
-});
+    it("gives a key's latest value, whichever client wrote it", async () => {
+      expect(await find({ key: 'twice', latest: true })).toMatchObject({ values: [{ state: 'paid' }] });
+    });
+  },
+);
 
 it('has read only the usual partitions at its first match, and is not complete there', async () => {
   const { records, end } = await stage.search({ ...sourceOf('orders'), key: 'k7', limit: 1 });
@@ -191,7 +199,10 @@ it.each(['directly', 'through a service'])('is --key in a command that reads %s'
   expect(error).toMatch(/deleted from orders: .*tombstone, at offset \d+ of partition/);
   expect(error).not.toContain('no records');
   expect((await grep('--key', 'gone', '--latest', '--since', String(START_MS))).error).not.toContain('no records');
-  expect((await grep('--key', '"k7"')).error).toContain('without quotes');
+  expect(await grep('--key', '"k7"')).toMatchObject({ code: 2, error: expect.stringContaining('without quotes') });
+  expect((await grep('--key', 'moved', '--newest')).out).toBe('{"state":"paid"}\n{"state":"open"}\n');
+  const ofAvro = ['grep', 'true', '--key', 'k7', ...input.with(0, input[0]!.replace(/orders$/, 'avro'))];
+  expect(await winnow(ofAvro)).toMatchObject({ code: 2, out: '', error: expect.stringContaining('are binary') });
   expect((await grep('--key', 'K7')).error).toContain('`search("K7", "i")`');
   expect(await grep('--key', 'k7', '--key', 'k8')).toMatchObject({ code: 2, out: '' });
 });
@@ -214,7 +225,7 @@ it.each([
   const grep = (...words: string[]) => winnow(['grep', ...words, `kafka://${stage.broker.address}/${topic}`]);
   const { code, error } = await grep('true', '--key', key);
   const advised = Array.from(error.matchAll(/search for `([^`]+)`/g), ([, expression]) => expression!);
-  expect([code, advised.length > 0]).toEqual([1, true]);
+  expect([code, advised.length > 0]).toEqual([name === 'text-in-envelope' ? 2 : 1, true]);
   for (const expression of advised) expect(await grep(expression)).toMatchObject({ code: 0, out: '{"n":70}\n' });
 });
 

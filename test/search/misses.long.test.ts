@@ -70,9 +70,13 @@ it.each(['directly', 'through a service'])('tells the same to a command that rea
   const input =
     way === 'directly' ? [`kafka://${broker.address}/cut,whole`] : ['kafka/cut,whole', '--address', service.address];
   const { code, error } = await winnow(['grep', 'n == -1', '--since', timeAt(2), ...input]);
-  expect(code).toBe(1);
+  expect(code).toBe(2);
   expect(error).toContain(`taken records before ${timeAt(9)} from cut, in 2 of 2 partitions. Matches may be gone.`);
   expect(error.trim().split('\n')).toHaveLength(1);
+  const codeOf = async (...words: string[]) => (await winnow(['grep', ...words, ...input])).code;
+  expect(await codeOf('true', '--since', timeAt(2))).toBe(2);
+  expect(await codeOf('n == -1', '-q', '--since', timeAt(2))).toBe(2);
+  expect([await codeOf('n == -1'), await codeOf('true', '--since', timeAt(12))]).toEqual([1, 0]);
 });
 
 it("warns of a partition's folder that begins late, but not of compaction or of a single file", async () => {

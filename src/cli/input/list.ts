@@ -81,14 +81,14 @@ export class InputList {
   }
 
   /** Returns the inputs, with all partitions of a topic merged into one input at the position of the first. */
-  byTopic(): (Input | TopicInput)[] {
+  byTopic(inputs: readonly (Input | TopicInput)[] = this.inputs): (Input | TopicInput)[] {
     const groups = new Map<unknown, (Input | TopicInput)[]>();
-    for (const input of this.inputs) {
+    for (const input of inputs) {
       const { broker, store, source } = input.kind === 'partition' ? input.place : {};
-      const settings = broker === undefined ? undefined : this.brokers[broker]!;
+      const settings = broker === undefined ? undefined : this.brokers[broker];
       // Ignore the stream for Kafka: it is only a generated broker name, which differs from argument to argument.
       const stream = settings === undefined || hasStreams(settings) ? source?.stream : '';
-      const key = source ? JSON.stringify([settings ?? store, stream, source.topic]) : input;
+      const key = source ? JSON.stringify([settings ?? broker, store, stream, source.topic]) : input;
       groups.set(key, [...(groups.get(key) ?? []), input]);
     }
     return Array.from(groups.values(), (group) => {

@@ -109,8 +109,8 @@ export class RemoteSearch {
   }
 
   private async warn(warning: Warning): Promise<void> {
-    const { printer, question, outcome } = this.run;
-    noteMisses(outcome, [warning]);
+    const { printer, question } = this.run;
+    noteMisses(this.run, [warning]);
     if (!this.markReported(warning.hint, warning.position)) return;
     for (const line of warningLines(warning, question.filter.filter_text)) await printer.message(line);
   }

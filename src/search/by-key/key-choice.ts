@@ -39,10 +39,9 @@ export async function chooseByKey(
     new Map(all.map(({ topic, cursors }) => [topic.name, cursors.length])),
     search,
   );
-  // The matches of postponed partitions come out of order. Among several topics, that would be most matches. And the
-  // newest matches up to a limit would be the wrong ones if a postponed partition had a newer record.
-  const needsNewest = query.order === 'newest' && query.limit !== undefined && query.latest !== true;
-  const mayPostpone = all.length === 1 && !needsNewest;
+  // The matches of postponed partitions come out of order. Among several topics, that would be most matches. And a
+  // newest-first search must begin with the newest match, wherever that is. With `latest` there is only one match.
+  const mayPostpone = all.length === 1 && (query.order !== 'newest' || query.latest === true);
   for (const { topic, cursors } of all) {
     const sample = samples.get(topic.name);
     if (sample === undefined) continue;

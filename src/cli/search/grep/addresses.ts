@@ -14,6 +14,9 @@ import type { GrepLog } from './search.js';
 /** The timeout of the lookup for a hint. It is short, because it only delays a result that is already complete. */
 const HINT_MS_MAX = 1000;
 
+const SPLIT_TOPIC =
+  "may be parts of one topic, whose keys --latest can't compare. Name the whole topic, or copy its partitions' folders into one folder and name that. Search different topics separately.";
+
 /** Gives an address its `topics` if it has a list, a pattern or no topic. Any other input stays as it is. */
 export async function withTopics(engine: LocalEngine, input: GrepInput): Promise<GrepInput> {
   if (input.kind !== 'topic' && input.kind !== 'partition') return input;
@@ -25,6 +28,21 @@ export async function withTopics(engine: LocalEngine, input: GrepInput): Promise
     return topics === undefined ? input : { kind: 'topic', name: input.name, log, topics };
   } catch (thrown) {
     return { kind: 'unreadable', name: input.name, why: troubleText(thrown) };
+  }
+}
+
+/** `--latest` compares keys only within one input. So this refuses two inputs that may hold parts of the same topic. */
+export function refuseSplitTopics(inputs: readonly GrepInput[]): void {
+  const parts = inputs.map((input) => {
+    const log = input.kind === 'topic' ? input.log : input.kind === 'partition' ? logOf(input.place) : undefined;
+    // A file, a pipe or a pattern may have any topic.
+    const topic = 'topics' in input ? undefined : log?.source.topic;
+    // Brokers have whole topics. Two stores may each have some of the partitions, as Kafka's `log.dirs` do.
+    return { name: input.name, topic, source: log && !log.partitions ? log.store : input };
+  });
+  for (const a of parts) {
+    const b = parts.find(({ topic, source }) => source !== a.source && (topic ?? a.topic) === (a.topic ?? topic));
+    if (b !== undefined) refuse('invalid_request', `${a.name} and ${b.name} ${SPLIT_TOPIC}`);
   }
 }
 

@@ -180,7 +180,7 @@ export class LogReading {
   private async takeEnd(end: SearchEnd, countsOnly: boolean): Promise<SearchEnd> {
     this.run.status.isNarrowed ||= end.isNarrowed === true;
     this.run.outcome.hasMetLimit ||= end.stop === 'limit';
-    noteMisses(this.run.outcome, end.warnings);
+    noteMisses(this.run, end.warnings);
     const unsure = end.partitions.filter(({ unread }) => unread !== undefined);
     for (const { topic, totals, problem, heldBack } of end.topics ?? [{ ...end, topic: undefined }]) {
       const report = this.reports.of(topic);

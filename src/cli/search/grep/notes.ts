@@ -7,6 +7,7 @@
 import { hidesFields } from '../../../core/options/filter-options.js';
 import type { HintLine } from '../../../engine/filter/advice/hints.js';
 import { readsPayload } from '../../../engine/filter/ir.js';
+import { KEY_ENCODING } from '../../../search/by-key/choice-warnings.js';
 import { RECORDS_DELETED, RECORDS_WITHOUT_TIME } from '../../../search/miss-warnings.js';
 import type { Warning } from '../../../api/warnings.js';
 import { figure } from '../../terminal-text.js';
@@ -27,9 +28,11 @@ const isHint = (note: Note): note is HintLine => typeof note !== 'string';
 const textOf = (note: Note): string => (isHint(note) ? note.text : note);
 
 /** Records what the warnings of a search mean for the command's outcome. */
-export function noteMisses(outcome: GrepRun['outcome'], warnings: readonly Warning[] = []): void {
+export function noteMisses({ outcome, question }: GrepRun, warnings: readonly Warning[] = []): void {
   outcome.hasLoss ||= warnings.some(({ reason }) => reason === RECORDS_DELETED);
-  outcome.hasTrouble ||= warnings.some(({ reason }) => reason === RECORDS_WITHOUT_TIME);
+  // Without `--since`, the user asks for the records that the topic still has.
+  outcome.hasTrouble ||= outcome.hasLoss && question.sinceUs !== undefined;
+  outcome.hasTrouble ||= warnings.some(({ reason }) => reason === RECORDS_WITHOUT_TIME || reason === KEY_ENCODING);
 }
 
 /** Makes the exit code 2 if a note says that the result may be incomplete. */

@@ -18,7 +18,7 @@ import { brokerIn, topicOf } from '../../input/topic.js';
 import { type LocalDeps, withLocalEngine } from '../../local-engine.js';
 import { schemaDepsOf } from '../../schemas-option.js';
 import { printFilterWarnings } from '../../warnings.js';
-import { withTopics } from './addresses.js';
+import { refuseSplitTopics, withTopics } from './addresses.js';
 import type { GrepArguments } from './arguments.js';
 import { columnsOf } from './columns.js';
 import { InputGrep } from './input.js';
@@ -26,6 +26,7 @@ import { timePathOf } from './line-times.js';
 import { notesOf } from './notes.js';
 import { GrepPrinter } from './print.js';
 import { isQuick, isRewritten, parseGrepQuery, refuseExpression } from './question.js';
+import type { GrepInput } from './run-share.js';
 import { GrepSearch } from './search.js';
 import type { GrepRun } from './shared.js';
 import { expressionBesideList, missingExpression, swappedAdvice } from './slips.js';
@@ -62,9 +63,9 @@ export async function runGrep(
   const list = new InputList(remote ? [] : files, options, { takesBrokers: true });
   const { stores, registries } = list;
   const brokers = withByteRate(list.brokers, options);
-  const given = (options.newest ?? options.latest) === true ? list.byTopic() : list.inputs;
-  if (options.latest === true && given.filter(({ kind }) => kind === 'file').length > 1)
-    refuse('invalid_request', "--latest can't compare the keys of separate files. Name their partitions' folders.");
+  const merged = (inputs: readonly GrepInput[]): readonly GrepInput[] =>
+    (options.newest ?? options.latest) === true ? list.byTopic(inputs) : inputs;
+  const given = merged(list.inputs);
   if (options.latest === true) raiseKeyMemoryForCommand();
   const hasTopic = given.some(({ kind }) => kind === 'topic');
   const bytes = given.reduce((sum, input) => sum + (input.kind === 'file' ? unpackedBytesOf(input) : 0), 0);
@@ -84,7 +85,8 @@ export async function runGrep(
     const payloads = await (
       remote?.payloadsOf(engine) ?? Payloads.of(engine, filter, deps.schemas, given.map(brokerIn))
     ).catch((thrown: unknown) => refuseExpression(thrown, question, options, hasNoInput));
-    const inputs = remote?.inputs ?? (await Promise.all(given.map((input) => withTopics(engine, input))));
+    const inputs = remote ? merged(remote.inputs) : await Promise.all(given.map((input) => withTopics(engine, input)));
+    if (options.latest === true) refuseSplitTopics(inputs.filter(({ kind }) => kind !== 'unreadable'));
     const topic = inputs.some((input) => 'topics' in input) ? undefined : topicOf(list.inputs);
     if (!remote) await printFilterWarnings(engine, filter, topic, WARNINGS_OUTPUT, given.map(brokerIn));
     // A name such as `a.json` is a valid expression, so without this hint the command would silently wait for input.
