@@ -34,6 +34,7 @@ it('reads the file of keys again on SIGUSR2, and admits nobody if that file is e
   const isKnown = async (key: string): Promise<boolean> =>
     (await fetch(`${address}/v1/capabilities`, { headers: { authorization: `Bearer ${key}` } })).status !== 401;
   const reload = async (message: string): Promise<boolean[]> => {
+    log = '';
     child.kill('SIGUSR2');
     await vi.waitFor(() => expect(log).toContain(message), 60_000);
     return [await isKnown('old'), await isKnown('new')];
