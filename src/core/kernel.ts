@@ -301,10 +301,13 @@ export class Kernel {
   cborOwner: object | null = null;
   avroOwner: object | null = null;
   protobufOwner: object | null = null;
+  readonly #module: WebAssembly.Module;
+  #spare: Kernel | undefined;
   #batches: BatchMemory | null = null;
   #prefilterImage: Uint8Array = NO_FORMATS;
 
   constructor(module: WebAssembly.Module) {
+    this.#module = module;
     this.exports = new WebAssembly.Instance(module).exports as unknown as KernelExports;
     this.buffer = this.exports.memory.buffer;
     this.readBuffer = new Uint8Array(
@@ -332,6 +335,11 @@ export class Kernel {
     new Uint8Array(this.buffer, this.exports.PREFILTER_AT.value, this.exports.PREFILTER_BYTES.value).set(image);
     this.#prefilterImage = image;
     if (prefilter !== null) this.prefilterShapes.load(prefilter);
+  }
+
+  /** A second instance, which reads a decompressed payload while this one still holds the stored records. */
+  get spare(): Kernel {
+    return (this.#spare ??= new Kernel(this.#module));
   }
 
   /** Made for the first segment that needs it. */

@@ -107,6 +107,13 @@ it('makes grep exit with 2 if --since skips records without a time', async () =>
   });
 });
 
+it("makes grep exit with 2 if it can't decode a key for want of its schema, however late that key comes", async () => {
+  const plain = Array.from({ length: 2000 }, (_, n) => ({ key: `"c${n}"`, value: '{}' }));
+  writePartition('avro-keys-0', [...plain, { key: Buffer.from('\0\0\0\0\x01\x04x7'), value: '{}' }]);
+  const error = expect.stringContaining('offset 2000: in the key');
+  expect(await run('grep decoded(record.key)=="x7" avro-keys-0')).toEqual({ code: 2, out: '', error });
+});
+
 it.each(['-F', '-qF'])(
   "makes grep %s exit with 2 if it finds nothing in payloads that it can't unpack",
   async (flag) => {

@@ -117,16 +117,12 @@ describe('winnow grep', () => {
     expect((await select(offer!)).out).toContain('/SignIn');
   });
 
-  it('says that it has searched a payload without a mark only as it is stored', async () => {
-    const bare = topic('bare', [{ value: deflateRawSync(`{"id":"cust-42","note":"${'again '.repeat(30)}"}`) }]);
-    expect((await winnow(['grep', '-F', 'cust-42', bare])).error).toContain('searched as they are stored');
-    expect((await winnow(['grep', '-F', 'cust-42', topic('words', [{ value: 'up' }])])).error).toBe('');
-  });
-
-  it('says so also if it offers -i', async () => {
-    const bare = deflateRawSync(`{"id":"cust-42","note":"${'again '.repeat(30)}"}`);
-    const mixed = topic('bare-and-upper', [{ value: '{"id":"CUST-42"}' }, { value: bare }]);
-    expect((await winnow(['grep', '-F', 'cust-42', mixed])).error).toMatch(/add -i\n.*searched as they are stored/);
+  it('reports a payload that is compressed without a mark, however many records come before it', async () => {
+    const value = deflateRawSync(`{"id":"cust-42","note":"${'again '.repeat(30)}"}`);
+    const bare = topic('bare', [...dull('{}'), ...dull('{}'), ...dull('up'), { value }]);
+    const reported = { code: 2, error: expect.stringMatching(/offset 1500.*--codec text/s) };
+    expect(await winnow(['grep', '-F', 'cust-42', bare])).toMatchObject(reported);
+    expect(await winnow(['grep', '-F', 'cust-42', bare, '--codec', 'text'])).toMatchObject({ code: 1 });
   });
 });
 

@@ -207,9 +207,9 @@ describe('advice works when it is followed', () => {
   it('--schema-registry, for a field of a key that names its schema', async () => {
     const file = log('keyed', { key: SEVEN, value: JSON_SIX });
     const where = 'record.key.qty == 7';
-    expect((await run('grep', where, file)).error).toMatch(/a key names schema 1, .*give --schema-registry/);
+    expect((await run('grep', where, file)).error).toMatch(/in the key.*give --schema-registry/s);
     const { error } = await run('preview', file, '--where', where);
-    expect(error).toContain('If the keys name a schema, give --schema-registry');
+    expect(error).toMatch(/unknown_schema.*--schema-registry/s);
     expect(error).not.toContain('winnow preview');
     expect(await withRegistry('grep', where, file)).toMatchObject({ code: 0, error: '' });
   });

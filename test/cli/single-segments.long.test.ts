@@ -43,4 +43,6 @@ it('a single file gives its committed records, and fails at a transaction that i
   const open = { code: 2, error: expect.stringContaining('offset 4') };
   expect(await grep('one.log')).toMatchObject({ ...open, out: '{"total":20}\n' });
   expect(await grep('one.log', '-c')).toMatchObject({ ...open, out: '1\n' });
+  const preview = await winnow(['preview', '--where', 'total > 25', join(folder, 'one.log')]);
+  expect(preview).toMatchObject({ code: 2, error: expect.stringContaining('transaction') });
 });

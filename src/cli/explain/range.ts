@@ -105,6 +105,7 @@ const NO_TROUBLE: readonly string[] = ['end_of_visible', 'budget', 'deadline'];
 /** Describes the fault or damage that stopped the command, if any. */
 export function describeAbnormalStop({ stop, fault, sample }: RangeRead): string | undefined {
   if (NO_TROUBLE.includes(stop)) return undefined;
+  if (stop === 'flushed') return "stopped: the file doesn't show how a transaction ends. Name the partition's folder.";
   const { reason, offset, segment, position } = fault ?? {};
   const place =
     offset !== undefined ? ` at offset ${offset}` : segment !== undefined ? ` at byte ${position} of the segment` : '';

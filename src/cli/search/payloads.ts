@@ -7,7 +7,7 @@
  * - Slow decoding yields to the event loop between records, so Ctrl-C works while a page of records is printed.
  */
 import { setImmediate } from 'node:timers/promises';
-import type { SchemaAnswers, SchemaName } from '../../engine/codec/schema-source.js';
+import type { SchemaAnswers } from '../../engine/codec/schema-source.js';
 import { Refusal } from '../../core/error-codes.js';
 import { DEADLINE_MS_MAX } from '../../core/limits/limits.js';
 import { type NamedFault, schemaMembers } from '../../core/record/fault-advice.js';
@@ -149,15 +149,6 @@ export class Payloads {
     const key = 'record' in found && found.record.key ? base64Of(found.record.key) : null;
     const payload = JSON.stringify(found.payload && base64Of(found.payload));
     return objectText({ ...first, ...members, key }, { ...written, payload_base64: payload });
-  }
-
-  /** Returns the schema that the key refers to, if the filter decodes keys but can't for lack of a registry. */
-  missingKeySchema(found: Found): SchemaName | undefined {
-    const decodesKey = this.sources.some(({ from }) => from === 'key' || from === 'search');
-    const { decoder, client } = this.readerOf(found);
-    const datum = decodesKey && client === undefined ? decoder.readingOf(found).keyDatum : null;
-    // Ignore id 0: a small 8-byte integer key begins with five zero bytes, which look like the prefix of schema 0.
-    return datum?.decoded.ok === false && datum.name !== 0 ? datum.name : undefined;
   }
 
   /** Finds out what is wrong with a bad record. */

@@ -28,7 +28,7 @@ export const ORDINARY_PAYLOAD_BYTES = 1 * MIB;
 export const PAYLOAD_BYTES_CEILING = 32 * MIB;
 
 /**
- * The most lists and objects that the plain decoders make for each started MiB of a decompressed payload, or of a
+ * The most lists and objects that the plain decoders make for each started MiB of a decompressed key, or of a
  * payload whose `Any` is unpacked. A Protobuf message counts as three. Each costs about 2 µs however small it is, and a
  * MiB can hold over a million.
  */

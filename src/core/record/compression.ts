@@ -124,9 +124,18 @@ function isSnappyBlock(bytes: Uint8Array, start: number, end: number): boolean {
 
 /** True for UTF-8 without control characters, other than white space and those from ESC on (for ANSI colours). */
 export function isPlainText(bytes: Uint8Array, start: number, end: number): boolean {
+  return !hasControlByte(bytes, start, end) && isUtf8(bytes, start, end);
+}
+
+/** True for bytes that are no text in UTF-8 or Latin-1, and have no mark of a compression. Brotli is an example. */
+export function isUnknownBinary(bytes: Uint8Array, start: number, end: number): boolean {
+  return hasControlByte(bytes, start, end) && !isUtf8(bytes, start, end) && !compressionOf(bytes, start, end);
+}
+
+function hasControlByte(bytes: Uint8Array, start: number, end: number): boolean {
   for (let at = start; at < end; at++) {
     const byte = bytes[at]!;
-    if (byte < 0x09 || (byte > 0x0d && byte < 0x1b)) return false;
+    if (byte < 0x09 || (byte > 0x0d && byte < 0x1b)) return true;
   }
-  return isUtf8(bytes, start, end);
+  return false;
 }

@@ -20,7 +20,7 @@ const VALUE_BYTES = 48;
 const CONTAINER_BYTES = 192;
 
 /**
- * The heap limit for each started MiB of a decompressed payload, or of a payload with a Protobuf `Any`. It allows 2
+ * The heap limit for each started MiB of a decompressed key, or of a payload with a Protobuf `Any`. It allows 2
  * million scalars: one for each byte of an `Any`, and as many again for the values inside it.
  */
 const UNPACKED_BYTES_PER_MIB = 96 * 1024 * 1024;

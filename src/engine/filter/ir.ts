@@ -300,8 +300,8 @@ export const KEY_RULES: NameRules & Pick<LoweredFilter, 'entryLists'> = {
  * True if a key that fails to decode with `reason` makes the record a fault. Otherwise the key is just treated as
  * having no fields. That includes a key with schema id 0, since every small 8-byte integer starts with that prefix.
  */
-export function isKeyFault(reason: Reason, name: SchemaName | undefined, hasRegistry: boolean): boolean {
-  if (reason === UNKNOWN_SCHEMA) return hasRegistry && (typeof name === 'string' || (name ?? 0) > 0);
+export function isKeyFault(reason: Reason, name: SchemaName | undefined): boolean {
+  if (reason === UNKNOWN_SCHEMA) return typeof name === 'string' || (name ?? 0) > 0;
   return reason === SCHEMA_PENDING || reason === TOO_LARGE || reason === TOO_DEEP;
 }
 

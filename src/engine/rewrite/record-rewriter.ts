@@ -6,6 +6,7 @@
 import type { WriterSchema } from '../codec/codecs.js';
 import type { SchemaFinder } from '../codec/schema-source.js';
 import type { DecoderLimits } from '../codec/walker.js';
+import { isHeaderCodec } from '../../core/codecs.js';
 import type { Kernel } from '../../core/kernel.js';
 import { compressionOf, isCompressedKey } from '../../core/record/compression.js';
 import { isLikelyGlueFrame } from '../../core/record/glue-frame.js';
@@ -139,9 +140,11 @@ export class RecordRewriter {
   }
 
   private payload(bytes: Uint8Array, { payloadStart: start, payloadEnd: end, marks }: Frame): void {
-    const { rules, limits } = this.setting;
+    const { rules, limits, filter } = this.setting;
     if (rules.payload.action === 'keep' || (marks & MARK_NULL_PAYLOAD) !== 0) return out.copy(bytes, start, end);
     this.checkSize(start, end);
+    if (filter.codec === 'auto' && this.record.isContentTypeJudged() && isHeaderCodec(this.record.contentTypeName))
+      cannotEnter(rules.payload, 'a payload in CBOR or MessagePack');
     out.limit = out.length + limits.maxPayloadBytes;
     const reason = this.payloads.rewrite(start, end);
     if (reason === NO_REASON) return;
@@ -219,7 +222,7 @@ export class RecordRewriter {
         out.length = outStart;
         return this.text(rule, bytes, start, end);
       }
-      const isFault = reason === MALFORMED || isKeyFault(reason, name, finder.options.hasRegistry);
+      const isFault = reason === MALFORMED || isKeyFault(reason, name);
       // A binary long or UUID can look like a schema id. Waiting for that schema would stall the partition forever.
       const isBinaryId = mayBeBinaryId(reason, bytes, start, end) && finder.isUnasked?.(name) !== true;
       if (isFault && !isBinaryId) throw new RewriteFault(reason, keys.detail);

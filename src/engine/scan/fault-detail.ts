@@ -64,6 +64,9 @@ export function faultFacts(
     decodersOf ??= sharedDecoders(schemas);
     try {
       const reading = readRecord(filter, decodersOf(filter), last.record, limits);
+      // The same limit holds for what a payload decompresses to.
+      if (reading?.compression !== undefined && (isLarge || reading.shown.payload!.length > FAULT_DETAIL_BYTES_MAX))
+        return { detail: `the payload is compressed with ${reading.compression}`, cause: 'compressed' };
       const found = findFaultCause(reading, part);
       const { detail, cause, schema } = found;
       if (detail === undefined) return { schema };

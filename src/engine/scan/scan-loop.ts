@@ -35,8 +35,6 @@ export interface PassDeps extends RecordLoopDeps {
   /** The log's first offset. Before the slice began, filters that were behind it were moved up to it. */
   readonly logStart: number;
   readonly columns: SliceColumns | undefined;
-  /** True for a preview or a diff. */
-  readonly isExplained: boolean;
 }
 
 /** The `CursorMark.ordinal` for resuming inside a batch whose first records were read already. */
@@ -322,10 +320,10 @@ export class ScanPass {
    * last stable offset. Otherwise the scan fails, because it would hide the remaining records for ever.
    */
   private handleOpenTransaction(open: OpenTransaction): void {
-    const { context, activeFilters, isExplained } = this.deps;
+    const { context, activeFilters } = this.deps;
     const { segments, search } = context.spec;
-    if (this.phase === 'locate' || isExplained || (!segments.at(-1)!.sealed && search === undefined)) {
-      if (this.phase === 'scan') context.heldBack = open.lastOffset + 1 - open.offset;
+    if (this.phase === 'locate' || (!segments.at(-1)!.sealed && search === undefined && !open.seen.isDamaged)) {
+      if (this.phase === 'scan') context.heldBack = open.seen.lastOffset + 1 - open.offset;
       return this.handleEndOfLog(0);
     }
     this.damage = openTransactionProblem(open);

@@ -305,7 +305,6 @@ export class SliceRunner {
         control,
         cursor: this.cursor,
         openSegment: (index) => sources.take(index, state.cursor.opened[index] ?? null),
-        isExplained: explainer !== undefined,
         chunk: task.chunk,
         logStart,
         columns,

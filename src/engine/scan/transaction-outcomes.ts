@@ -10,18 +10,17 @@
  */
 import type { Problem } from '../../core/error-codes.js';
 import type { Batch } from '../segment/batch.js';
+import type { AbortedTransaction } from '../segment/frame.js';
 import type { CursorOptions } from '../source/cursor-place.js';
 import { SegmentMarkers } from '../source/files/kafka/segment-markers.js';
 import type { SegmentSource } from '../source/segment-source.js';
 import type { SegmentSpec } from './plan/spec.js';
 
-/** A batch whose outcome is unknown, and the last offset that was seen behind it. */
+/** A batch whose outcome is unknown, and how far the search for its marker got. */
 export interface OpenTransaction {
   readonly segment: number;
   readonly offset: number;
-  readonly lastOffset: number;
-  /** False if the search for its marker ended at damage. */
-  readonly isWhole: boolean;
+  readonly seen: Pick<SegmentMarkers, 'lastOffset' | 'isWhole' | 'isDamaged'>;
 }
 
 export class TransactionOutcomes {
@@ -39,14 +38,18 @@ export class TransactionOutcomes {
 
   /** Returns the cursor's option for the open segment `index`. */
   judgeOf(index: number, source: SegmentSource): CursorOptions['isCommitted'] {
-    const { followsMarkers, isStable } = this.segments[index]!;
+    const { followsMarkers, isStable, aborted = [] } = this.segments[index]!;
     this.open = undefined;
     if (followsMarkers !== true) return undefined;
     return (batch, position) => {
-      const { isCommitted, ...seen } = this.findMarker(index, source, batch, position);
-      if (isCommitted !== undefined) return isCommitted;
-      if (isStable === true || !batch.hasRecords) return batch.hasRecords;
-      this.open = { segment: index, offset: batch.firstOffset, ...seen };
+      const { producerId, firstOffset: offset, hasRecords } = batch;
+      const { marker, seen } = this.findMarker(index, source, batch, position);
+      // A transaction that is listed with an earlier end has had another marker, which the request lacks.
+      const endsAt = (one: AbortedTransaction): boolean =>
+        one.producerId === producerId && one.firstOffset <= offset && one.lastOffset >= marker!;
+      if (marker !== undefined) return marker > 0 && (hasRecords || aborted.some(endsAt));
+      if (isStable === true || !hasRecords) return hasRecords;
+      this.open = { segment: index, offset, seen };
       return undefined;
     };
   }
@@ -56,24 +59,24 @@ export class TransactionOutcomes {
     source: SegmentSource,
     { producerId, firstOffset }: Batch,
     position: number,
-  ): { isCommitted: boolean | undefined; lastOffset: number; isWhole: boolean } {
-    let markers = this.markersOf(index, source, position);
-    let isCommitted = markers.isCommitted(source, producerId!, firstOffset);
-    for (let later = index + 1; isCommitted === undefined && markers.isWhole; later++) {
+  ): { marker: number | undefined; seen: SegmentMarkers } {
+    let seen = this.markersOf(index, source, position);
+    let marker = seen.markerAfter(source, producerId!, firstOffset);
+    for (let later = index + 1; marker === undefined && seen.isWhole; later++) {
       const next = this.openLater(later);
       if (next === undefined) break;
       try {
         if (next.length === 0) continue;
         const following = this.markersOf(later, next, 0);
-        const found = following.isCommitted(next, producerId!, firstOffset);
+        const found = following.markerAfter(next, producerId!, firstOffset);
         // The transaction's marker may lie in a gap between two segments.
-        if (following.firstOffset !== markers.lastOffset + 1) break;
-        [markers, isCommitted] = [following, found];
+        if (following.firstOffset !== seen.lastOffset + 1) break;
+        [seen, marker] = [following, found];
       } finally {
         next.close();
       }
     }
-    return { isCommitted, lastOffset: markers.lastOffset, isWhole: markers.isWhole };
+    return { marker, seen };
   }
 
   private markersOf(index: number, source: SegmentSource, position: number): SegmentMarkers {
@@ -85,10 +88,10 @@ export class TransactionOutcomes {
 }
 
 /** The error of a scan that can't go on, because no later scan of the same segments would learn the outcome. */
-export function openTransactionProblem({ segment, offset, isWhole }: OpenTransaction): Problem {
+export function openTransactionProblem({ segment, offset, seen }: OpenTransaction): Problem {
   const start = `The record at offset ${offset} belongs to a transaction whose commit or abort marker`;
   const field = `/segments/${segment}`;
-  if (!isWhole) return { code: 'source_corrupt', detail: `${start} is behind damage. Run winnow inspect.`, field };
+  if (!seen.isWhole) return { code: 'source_corrupt', detail: `${start} is behind damage. Run winnow inspect.`, field };
   const detail =
     `${start} isn't among these records. ` +
     "Read the partition's folder or its broker instead. In a request, you can also add the next segment, give this " +

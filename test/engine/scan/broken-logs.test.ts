@@ -189,7 +189,7 @@ describe('a partition of Kafka', () => {
     }
   });
 
-  it('ends before a last batch whose bytes are not all there, and is damaged where such a batch has others behind it', () => {
+  it('is damaged at a batch with a wrong checksum, also at the last one if there is no checkpoint', () => {
     const { folder, topic } = layOut(store, 'leader-epochs');
     const path = join(folder, fileNameOf(0));
     const whole = readFileSync(path);
@@ -200,7 +200,7 @@ describe('a partition of Kafka', () => {
     };
     changed(whole.length - 1);
     expect(read(`data/${topic}/0`)).toMatchObject({
-      pages: [{ offsets: range(0, 10), stop: 'end_of_visible', frontier: 9 }],
+      pages: [{ offsets: range(0, 10), stop: 'corrupt' }],
     });
     changed(whole.readInt32BE(8));
     expect(read(`data/${topic}/0`)).toMatchObject({ problem: { code: 'source_corrupt' } });

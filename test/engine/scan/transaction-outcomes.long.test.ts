@@ -73,6 +73,19 @@ it('an abort marker with a flipped bit commits nothing', () => {
   expect(scanOf([{ bytes }])).toMatchObject({ offsets: [0], error: expect.stringContaining('behind damage') });
 });
 
+it('damage before a marker fails the scan of a segment that is still being written too', () => {
+  const batches = batchesOf('. a a+ .'.split(' '));
+  batches[2][batches[2].length - 3] ^= 1;
+  const page = scanOf([{ bytes: Buffer.concat(batches), sealed: false }]);
+  expect(page).toMatchObject({ offsets: [0], error: expect.stringContaining('behind damage') });
+});
+
+it("a later commit doesn't revive a listed transaction whose abort marker wasn't sent", () => {
+  const bytes = Buffer.concat([bytesOf('a'), bytesOf('a a+', 5)]);
+  const aborted = [{ producer_id: 'a'.charCodeAt(0), first_offset: 0, last_offset: 1 }];
+  expect(scanOf([{ bytes, aborted }]).offsets).toEqual([5]);
+});
+
 it("one long transaction makes a scan read a file's batch headers once, and not once for each slice", () => {
   const bytes = Buffer.concat(batchesOf([...Array(5000).fill('a'), 'a+']));
   let bytesRead = 0;

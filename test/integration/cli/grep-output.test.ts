@@ -42,7 +42,7 @@ it('advises --codec text if that finds what -F does not', async () => {
 it("says so if -F can't see the numbers in keys for want of their schema", async () => {
   const key = Buffer.of(0, 0, 0, 0, 8, 0x80, 0x01);
   writeUnder(folder, 'keyed.log', kafkaBatch({ records: [{ key, value: '{}' }] }));
-  expect((await grep('-F', '64', 'keyed.log')).error).toContain('a key names schema 8');
+  expect((await grep('-F', '64', 'keyed.log')).error).toMatch(/in the key.*--schema-registry/s);
 });
 
 it('offers -F for text that is no expression', async () => {

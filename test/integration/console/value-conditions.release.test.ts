@@ -189,7 +189,6 @@ test('a lone surrogate and its neighbour get a condition', async () => {
 test.each([
   ['a value that a later member replaces', '{"a":1,"a":2}', /^No condition/],
   ['a long text', `{"a":"${'x'.repeat(2000)}"}`, /too long/],
-  ['a record beyond the limit of size', `{"a":1,"b":"${'x'.repeat(1_100_000)}"}`, /can't evaluate this record/],
   [
     'a record beyond the limit of depth',
     `{"a":1,"b":${'['.repeat(70)}${']'.repeat(70)}}`,

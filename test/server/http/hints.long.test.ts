@@ -238,6 +238,7 @@ describe("no reply of a scan quotes a record's value", () => {
     born: '1987-06-05',
     tags: ['zq7'],
     nested: '{"zq":"7777"}',
+    balances: { Zebediah: { amount: 1 } },
     by: { 'zq7@example.com': { state: 'a' }, '4111111111117000': { state: 'b' } },
   }));
 
@@ -252,6 +253,7 @@ describe("no reply of a scan quotes a record's value", () => {
     'tags == "a"',
     'nested.a == 1',
     'by.state == "a"',
+    'amount > 3',
     'crad == "a"',
   ])('in a hint about %s, also to another shard', async (filter) => {
     const sent = inline(SECRETS);

@@ -319,6 +319,7 @@ export const TRAPS: readonly Trap[] = [
       ['a map that is cut off', SAFE, DULL[codec].slice(0, -5), RULED_OUT],
       ['a match in base64', SAFE, `\`${bytesOf(DULL[codec]).toString('base64')}\``, 'stops malformed'],
       ['a match in Brotli', SAFE, BROTLI, 'stops malformed'],
+      ['a text in Brotli', 'search("safe")', BROTLI, 'stops malformed'],
     ]),
   ),
   ...trapsIn('avro', [

@@ -1,9 +1,10 @@
 /** Keeps the first records of a search, for the hints at its end (docs/guides/search-a-topic.md "Hints"). */
+import { isUtf8 } from 'node:buffer';
 import { decodeJson } from '../../../engine/codec/json/decode.js';
 import { childOf, type Value } from '../../../engine/codec/value.js';
 import { asRefusal } from '../../../core/error-codes.js';
 import { isPlainText } from '../../../core/record/compression.js';
-import { MALFORMED, SELECTED, verdictOf } from '../../../core/record/verdict.js';
+import { SELECTED, verdictOf } from '../../../core/record/verdict.js';
 import { shellWord } from '../../../core/shell-word.js';
 import { forTypesOnly, type HintLine, Hints, type Suspect } from '../../../engine/filter/advice/hints.js';
 import {
@@ -32,7 +33,7 @@ export function suspectsIn({ dialect, filter, regex }: Payloads): readonly Suspe
 
 export class WhySample {
   readonly records: GrepMatch[] = [];
-  /** Set by a hint that says that payloads or keys weren't decoded, and so may hide a match. */
+  /** Set by a hint that says that payloads weren't decoded, and so may hide a match. */
   hasUndecoded = false;
   private bytes = 0;
 
@@ -102,20 +103,13 @@ export class WhySample {
     return undefined;
   }
 
-  /**
-   * For a `-F` that found nothing: warns of binary payloads, which may be Brotli or raw deflate (no magic bytes).
-   * Text in another encoding matters only if the search `isWide`, which means that it has non-ASCII characters.
-   */
-  async undecodedHint(payloads: Payloads, isWide: boolean): Promise<string | undefined> {
+  /** For a `-F` of a text beyond ASCII that found nothing: warns of payloads in another encoding. */
+  async undecodedHint(payloads: Payloads): Promise<string | undefined> {
     for await (const { found, reading } of this.readings(payloads, isBinary)) {
       const { decoded, compression } = reading;
-      if (decoded?.ok !== false || decoded.reason !== MALFORMED || compression !== undefined) continue;
-      const asLatin1 = Buffer.from(found.payload!.toString('latin1'));
-      const isText = isPlainText(asLatin1, 0, asLatin1.length);
-      this.hasUndecoded ||= !isText || isWide;
-      if (!isText)
-        return "binary payloads that don't decode were searched as they are stored. They may need another --codec, or be compressed in a format without a mark, such as Brotli, bare deflate or an LZ4 block.";
-      if (isWide) return "some payloads aren't UTF-8, and may be in Windows-1252. Only ASCII is found there.";
+      if (decoded?.ok !== false || compression !== undefined || isUtf8(found.payload!)) continue;
+      this.hasUndecoded = true;
+      return "some payloads aren't UTF-8, and may be in Windows-1252. Only ASCII is found there.";
     }
     return undefined;
   }
@@ -161,7 +155,6 @@ export class WhySample {
   /** Returns the hints. After matches, only those on wrong types and fields shadowed by a name such as `record`. */
   async hints(payloads: Payloads, examined: number, hasSelected: boolean): Promise<HintLine[]> {
     const { records } = this;
-    const name = hasSelected ? undefined : records.map((found) => payloads.missingKeySchema(found)).find(Boolean);
     const needsAll = ({ root }: Suspect): boolean =>
       !hasSelected || (root !== undefined && records.some(({ payload }) => payload?.includes(root)));
     const all = suspectsIn(payloads);
@@ -178,11 +171,6 @@ export class WhySample {
       bytes += found.payload?.length ?? 0;
     }
     const lines = selectHints(hints, records.length < examined ? records.length : 'all', hasSelected);
-    this.hasUndecoded ||= Boolean(name);
-    if (name)
-      lines.unshift({
-        text: `it seems that a key names schema ${name}, which isn't at hand; give --schema-registry URL`,
-      });
     return lines.slice(0, HINTS_MAX);
   }
 }

@@ -65,6 +65,10 @@ export interface ProgramDeps<Schema extends FamilySchema = FamilySchema> {
   ): SchemaWalker;
   /** Creates readers that don't use the shared WebAssembly kernel. They are slow, but isolated and take any schema. */
   readonly portable: Pick<ProgramDeps<Schema>, 'makeWalker' | 'makeSchemaWalker' | 'makeHeaders'>;
+  /** The kernel's read buffer. Its walkers are fast only for bytes in there. */
+  readonly readBuffer: Uint8Array | undefined;
+  /** Returns the dependencies of a program that runs in the middle of another program's record. */
+  nested(): ProgramDeps<Schema>;
   /** Decompresses a payload or key, or returns a diagnosis of why that failed. */
   unpackPayload(payload: Uint8Array, maxPayloadBytes: number, isKey?: boolean): Uint8Array | Diagnosis;
   makeNameReader(rules: NameRules, finder: SchemaFinder<Schema>): NameReader<Schema>;

@@ -13,7 +13,7 @@ import { mayEndInWindow, WINDOW_BYTES } from '../../../core/record/key-window.js
 import { comparePaths, type Path, pathKey } from '../../../core/record/path.js';
 import { MARK_KEY_LAST } from '../../../core/record/record-marks.js';
 import { KEY_SCHEMA_HEADERS } from '../../../core/record/schema-headers.js';
-import { MALFORMED, NO_REASON, type Reason, TOO_LARGE } from '../../../core/record/verdict.js';
+import { MALFORMED, NO_REASON, type Reason, TOO_LARGE, UNKNOWN_SCHEMA } from '../../../core/record/verdict.js';
 import {
   forEachLeaf,
   isKeyFault,
@@ -74,7 +74,7 @@ export function keyValues<Schema extends FamilySchema>(
   paths: readonly Path[],
   setting: ReadingSetting<Schema>,
 ): KeyValues {
-  const { record, deps, finder, keySlots } = setting;
+  const { record, deps, keySlots } = setting;
   const limits = keyLimitsFor(filter, deps.limits);
   const stored = keyReader(paths, limits, setting);
   let ofUnpacked: typeof stored | undefined;
@@ -83,7 +83,7 @@ export function keyValues<Schema extends FamilySchema>(
     key.values = reader.values;
     key.end = reader.end;
     key.state = reason === NO_REASON ? 'structured' : 'unstructured';
-    return isKeyFault(reason, reader.names.name, finder.options.hasRegistry) ? reason : NO_REASON;
+    return isKeyFault(reason, reader.names.name) ? reason : NO_REASON;
   };
   const loadCompressed = (start: number, end: number): Reason => {
     key.state = 'unstructured';
@@ -178,7 +178,8 @@ function keyReader<Schema extends FamilySchema>(
         if (!mayEndInWindow(record.bytes, start, end, length)) continue;
         if (reading.read(start, (reader.end = end - length)) === NO_REASON) return NO_REASON;
       }
-      return whole;
+      // Without any schemas, the key was only tried as JSON.
+      return reading.isJsonOnly && record.hasHeaders() && reading.namesSchema(start, end) ? UNKNOWN_SCHEMA : whole;
     },
   };
   return reader;

@@ -7,7 +7,7 @@
 import { FILTER_WORK_MAX } from '../../../core/limits/expression-limits.js';
 import { MARK_KEY_LAST } from '../../../core/record/record-marks.js';
 import { MATCH } from '../../../core/record/truth.js';
-import { isDataFault, MALFORMED, type Reason, SCHEMA_PENDING } from '../../../core/record/verdict.js';
+import { FOREIGN_CODEC, isDataFault, MALFORMED, type Reason, SCHEMA_PENDING } from '../../../core/record/verdict.js';
 import { isUtf8 } from '../../../core/utf8.js';
 import { type Leaf, type LoweredFilter, readsPayload, sourcesOf } from '../ir.js';
 import { conjunctsOf } from '../requirement.js';
@@ -39,7 +39,7 @@ export function lacksTenantTest(
     const truth = test();
     if (record.needsGuards) return false;
     if (truth !== FAULTED) return truth !== MATCH;
-    return record.fault === MALFORMED && payloadLacksTenant(filter, record);
+    return (record.fault === MALFORMED || record.fault === FOREIGN_CODEC) && payloadLacksTenant(filter, record);
   };
 }
 

@@ -8,7 +8,6 @@
  * `auto` shares the walk and the slots of `json`, and copies the values of Avro and Protobuf into them.
  */
 import { groupBy } from '../../../core/group-by.js';
-import { withinSmallHeap } from '../../codec/heap-budget.js';
 import type { PackedParts, SchemaFinder, ValueRead } from '../../codec/schema-source.js';
 import { isHeaderCodec, needsSchema, type PlainCodec } from '../../../core/codecs.js';
 import { compressionOf } from '../../../core/record/compression.js';
@@ -62,8 +61,6 @@ export interface ReadingSetting<Schema extends FamilySchema> {
   readonly finder: SchemaFinder<Schema>;
   /** The slots of headers, by their keys. */
   readonly keySlots: ReadonlyMap<string, number>;
-  /** True if the payloads were compressed in the log. */
-  readonly isUnpacked: boolean;
 }
 
 /** A cache, because `payloadKey` is called for each leaf of a filter, in every program that has the filter. */
@@ -132,7 +129,7 @@ export function payloadSources<Schema extends FamilySchema>(
         const isAuto = reader.codec === 'auto';
         /** The serial number of the last record whose payload was compressed. */
         let compressedSerial = 0;
-        const stored = (): Reason => {
+        const reading = (): Reason => {
           const { payloadStart: start, payloadEnd: end } = record;
           if (end - start > limits.maxPayloadBytes) return TOO_LARGE;
           const inHeader = isAuto ? record.contentTypeName : undefined;
@@ -147,7 +144,6 @@ export function payloadSources<Schema extends FamilySchema>(
           }
           return reason;
         };
-        const reading = setting.isUnpacked ? () => withinSmallHeap(record.payloadEnd, stored) ?? TOO_LARGE : stored;
         const contentType = reader.heedsHeaders ? (reader.codec as typeof codec) : null;
         const source = new SlotSource(values.slots, values.texts, reading, contentType, values);
         values.sources.push(source);

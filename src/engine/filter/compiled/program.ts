@@ -200,9 +200,8 @@ export function compileProgram<Schema extends FamilySchema>(
     filters.some(judgesHeaders),
   );
   record.stored = stored ?? record;
-  const isUnpacked = stored !== undefined;
   const headerSource = new SlotSource(headers.slots, record.headerTexts, null, null);
-  const setting = { record, deps, finder, keySlots, isUnpacked };
+  const setting = { record, deps, finder, keySlots };
   const payloads = payloadSources([...filters, ...readers], setting);
   const keyReadings: Partial<Record<'lenient' | 'strict', KeyValues>> = {};
   const keyOf = (filter: LoweredFilter): KeyValues =>
@@ -239,10 +238,10 @@ export function compileProgram<Schema extends FamilySchema>(
   };
   const compiled = filters.map((): RunnableFilter | null => null);
   const filterAt = (i: number): RunnableFilter => (compiled[i] ??= compileFilter(filters[i]!));
-  const compileUnpacked = (): Program => {
+  const compileUnpacked = (nested: ProgramDeps<Schema>): Program => {
     const validating = filters.map(({ validate: _validate, ...filter }) => filter);
     const options = { finder, isIndexed: false, isCounting, stored: record };
-    return compileProgram(validating, { ...deps, ...deps.portable }, options);
+    return compileProgram(validating, nested, options);
   };
   const rejectsByHeaders = (filter: number, bytes: Uint8Array) => filterAt(filter).rejectsByHeaders(record, bytes);
   const indexed = filters.slice(0, selectable);
@@ -257,7 +256,7 @@ export function compileProgram<Schema extends FamilySchema>(
     createIndex(indexed.keys()),
     image === null ? null : new RowSelector(record, image, indexed.length, createIndex),
     new ProgramPrefilters(filters, parts, record, deps, kernel),
-    isUnpacked ? null : new UnpackedRecords(record, deps, compileUnpacked),
+    stored !== undefined ? null : new UnpackedRecords(record, deps, compileUnpacked),
     { tape: deps.tape, headers: headerSource, keySlots, payloadOf },
   );
 }
@@ -387,7 +386,7 @@ class FilterProgram implements InspectableProgram {
   private readonly index: EqualityIndex;
   private readonly rows: RowSelector | null;
   private readonly prefilters: ProgramPrefilters;
-  private readonly unpacked: UnpackedRecords | null;
+  private readonly unpacked: Pick<UnpackedRecords, 'evaluate'> | null;
   /** The prefilter of the current pass. */
   private prefilter: PassPrefilter | null = null;
   ruledOut = 0;
@@ -401,7 +400,7 @@ class FilterProgram implements InspectableProgram {
     index: EqualityIndex,
     rows: RowSelector | null,
     prefilters: ProgramPrefilters,
-    unpacked: UnpackedRecords | null,
+    unpacked: Pick<UnpackedRecords, 'evaluate'> | null,
     places: ProgramValueSources,
   ) {
     this.unpacked = unpacked;

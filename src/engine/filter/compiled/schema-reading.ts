@@ -66,7 +66,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
   private readonly parts: ReadingParts<Schema, Reader>;
   private readonly hasRegistry: boolean;
   /** True if the codec is `json`, or `auto` without any source of schemas. Everything is then read as JSON. */
-  private readonly isJsonOnly: boolean;
+  readonly isJsonOnly: boolean;
   /** The id of the schema for a record that names none, or NO_ID. */
   private readonly onlyId: number;
 

@@ -2,7 +2,7 @@
 import type { RecordDecoders } from '../../codec/schema-decoders.js';
 import { Typed, unwrapped, type Value } from '../../codec/value.js';
 import { PRINT_WORK, TERM_WORK } from '../../../core/limits/expression-limits.js';
-import { isCompressedField } from '../../../core/record/compression.js';
+import { isCompressedField, isUnknownBinary } from '../../../core/record/compression.js';
 import type { HeaderValue } from '../../../core/record/header-value.js';
 import { Fault, MALFORMED, SCHEMA_PENDING, TOO_LARGE } from '../../../core/record/verdict.js';
 import { mayBeBinaryId } from '../ir.js';
@@ -83,7 +83,8 @@ export function searchRecord(
   const { datum } = reading;
   let faultReason = datum?.decoded.ok === false ? datum.decoded.reason : undefined;
   if (faultReason === SCHEMA_PENDING || faultReason === TOO_LARGE) throw new Fault(faultReason);
-  if (faultReason === MALFORMED && datum!.lacksSchemas !== true) faultReason = undefined;
+  if (faultReason === MALFORMED && datum!.lacksSchemas !== true && !isUnknownBinary(payload!, 0, payload!.length))
+    faultReason = undefined;
   if (reading.headerValues.some(isInHeader) || (datum && isInDatum(datum, payload!, reading.mayBeJson))) return true;
   if (key) {
     spend(key.length);

@@ -127,13 +127,13 @@ export class Evaluator {
 
   /**
    * Decodes the headers that the filter needs. Returns undefined if the header block is malformed. A compressed payload
-   * is decompressed, but the stored payload is kept if the filter would fault on the decompressed one.
+   * is decompressed, but the stored payload is kept if the filter can't decode the decompressed one.
    */
   read(record: EvaluatedRecord, limits: EvaluationLimits): RecordValues | undefined {
     const stored = readRecord(this.filter, this.#decoders, record, limits);
     if (stored === undefined || !readsPayload(this.filter.root) || stored.shown === stored) return stored;
     const reason = reasonOf(this.#judge(stored.shown));
-    return isDataFault(reason) && reason !== SCHEMA_PENDING ? stored : stored.shown;
+    return isDataFault(reason) && reason !== SCHEMA_PENDING && reason !== TOO_LARGE ? stored : stored.shown;
   }
 
   /** Evaluates one leaf, and flags any mismatch in `values`. */

@@ -30,6 +30,7 @@ import {
   PACKED,
   type Reason,
   TOO_LARGE,
+  UNKNOWN_SCHEMA,
 } from '../../../core/record/verdict.js';
 import {
   isKeyFault,
@@ -217,9 +218,7 @@ export class RecordValues {
   /** The payload and how it was read, or null for a tombstone. */
   get datum(): Datum | null {
     const { payload } = this;
-    if (payload === null) return null;
-    const read = (): Datum => this.#lookIntoPayload(payload);
-    return (this.#datum ??= this.isUnpacked ? (withinSmallHeap(payload.length, read) ?? TOO_MANY_VALUES) : read());
+    return payload === null ? null : (this.#datum ??= this.#lookIntoPayload(payload));
   }
 
   /** The payload's compression format. Undefined if it isn't compressed, or if the filter doesn't decompress. */
@@ -292,7 +291,9 @@ export class RecordValues {
       const datum = this.#keyReaderOf(key.subarray(0, -length), heedsHeaders).read();
       if (datum.decoded.ok) return { ...datum, window: key.subarray(-length) };
     }
-    return whole;
+    // Without any schemas, the key was only tried as JSON.
+    const isUnknown = whole.lacksSchemas === true && whole.name !== undefined;
+    return isUnknown ? { ...whole, decoded: { ...whole.decoded, reason: UNKNOWN_SCHEMA } } : whole;
   }
 
   #keyReaderOf(key: Uint8Array, heedsHeaders = true): DatumReader {
@@ -336,9 +337,8 @@ export class RecordValues {
   /** True if the key fails to decode in a way that is a fault. Other undecodable keys just have no fields. */
   get isKeyFault(): boolean {
     const datum = this.keyDatum;
-    const { hasRegistry } = this.#decoders.ofKeys.options;
     if (datum?.decoded.ok !== false) return false;
-    return datum.isPacked === true || isKeyFault(datum.decoded.reason, datum.name, hasRegistry);
+    return datum.isPacked === true || isKeyFault(datum.decoded.reason, datum.name);
   }
 
   #header(header: HeaderValue | undefined): Subject {

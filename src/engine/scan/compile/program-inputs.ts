@@ -29,6 +29,8 @@ export function programInputs(
     tape,
     ...walkerMakers(kernel),
     portable: { ...walkerMakers(), makeHeaders: (keys) => headerReader(keys, undefined) },
+    readBuffer: kernel?.readBuffer,
+    nested: () => programInputs(regex, limits, kernel?.spare),
     unpackPayload,
     mayHideText,
     mayReadPacked,

@@ -118,12 +118,14 @@ export class RecordDecoder {
     const { payload } = found;
     if (payload === null) return { json: 'null', isPlain: true, names: {} };
     const { codec } = this.filter;
-    const mayBeJson = codec === 'auto' || codec === 'json';
+    const mayBeJson = (codec === 'auto' || codec === 'json') && !hasHeader(found, SCHEMA_NAMES);
     // The reference decoder is slow, and most records don't need it.
-    const own = mayBeJson && !hasHeader(found, SCHEMA_NAMES) ? jsonText(payload) : undefined;
+    const own = mayBeJson ? jsonText(payload) : undefined;
     if (own !== undefined && payload[0] === OPENING_BRACE) return { json: own, isPlain: true, names: {} };
     const reading = this.readingOf(found).shown;
     const unpacked = reading.isUnpacked ? reading.payload! : undefined;
+    const inside = mayBeJson && unpacked?.[0] === OPENING_BRACE ? jsonText(unpacked) : undefined;
+    if (inside !== undefined) return { json: inside, isPlain: false, names: {} };
     const { decoded, name, writer, bytes = payload } = reading.datum!;
     const names = { schema: writer?.typeName };
     // An Avro container file's schema has only a synthetic id, so that is not shown.

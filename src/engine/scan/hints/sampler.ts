@@ -12,6 +12,7 @@
  * - The sampler changes no counter and no progress, fetches no schema, and fails no scan.
  */
 import type { Clock } from '../../../core/clock.js';
+import { ORDINARY_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
 import { Refusal } from '../../../core/error-codes.js';
 import { isMemoryExhausted } from '../../../core/limits/memory-exhausted.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
@@ -192,7 +193,9 @@ export class HintSampler {
   /** Starts a sample, or adds this slice's records to the incomplete sample `before`. */
   #sample(slice: SampledSlice, filter: number, before: Sample | undefined, endsAtMs: number): Sample {
     const { scan, spec, table } = slice;
-    const { regex, limits } = this.#runner.compiler;
+    const { regex, limits: ofScans } = this.#runner.compiler;
+    // The reference evaluator builds every value of a payload, which takes seconds and hundreds of MiB for a large one.
+    const limits = { ...ofScans, maxPayloadBytes: Math.min(ofScans.maxPayloadBytes, ORDINARY_PAYLOAD_BYTES) };
     const { lowered, dialect } = scan.entries[filter]!;
     // A hint about `search` guesses at records that weren't sampled, which would be a false alarm for a rare text.
     const suspects = suspectsOfFilter(dialect, lowered, regex).filter(({ isSearch }) => !isSearch);

@@ -2,7 +2,7 @@
 import { decodeJson } from '../../../engine/codec/json/decode.js';
 import { childOf, plainOf, unwrapped, type Value } from '../../../engine/codec/value.js';
 import { EMBEDDED_JSON_DEPTH_MAX } from '../../../core/limits/expression-limits.js';
-import { PAYLOAD_BYTES_MAX } from '../../../core/limits/limits.js';
+import { ORDINARY_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
 import { EXPRESSIONS } from '../../../engine/filter/dialect/dialects.js';
 import { isScaled } from '../../../engine/filter/term-decimals.js';
 import { meantOf } from '../../../engine/filter/typed-values.js';
@@ -10,7 +10,7 @@ import { foundOf } from '../../../engine/scan/describe/describe-records.js';
 import type { RecordDecoder } from '../../../engine/scan/describe/record-decoder.js';
 import type { RecordFieldPath, SampledRecord, ValueType } from './drift-task.js';
 
-const IN_TEXT = { maxPayloadBytes: PAYLOAD_BYTES_MAX, maxDepth: EMBEDDED_JSON_DEPTH_MAX };
+const IN_TEXT = { maxPayloadBytes: ORDINARY_PAYLOAD_BYTES, maxDepth: EMBEDDED_JSON_DEPTH_MAX };
 
 /** `OrderV2` is the same kind as `Order`. */
 const VERSION = /[._-]?v\d+/gi;
@@ -38,7 +38,8 @@ export class DecodedRecord {
 
   constructor({ offset, frame }: SampledRecord, decoder: RecordDecoder, readsKey: boolean) {
     const found = foundOf({ partition: 0, offset, format: 'kafka', hasPayload: true, frame });
-    const reading = decoder.readingOf(found).shown;
+    const stored = decoder.readingOf(found);
+    const reading = (stored.shown.payload?.length ?? 0) > ORDINARY_PAYLOAD_BYTES ? stored : stored.shown;
     const [payload, key] = [reading.decoded, readsKey ? reading.keyDatum?.decoded : undefined];
     const headers = reading.findInput({ from: 'headers' });
     this.offset = offset;

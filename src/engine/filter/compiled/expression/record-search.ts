@@ -5,7 +5,7 @@
  * parsed form. To report the same fault as the reference evaluator, the order is: headers, payload, key.
  */
 import { FILTER_WORK_MAX, PRINT_WORK, TERM_WORK } from '../../../../core/limits/expression-limits.js';
-import { isCompressedField } from '../../../../core/record/compression.js';
+import { isCompressedField, isUnknownBinary } from '../../../../core/record/compression.js';
 import { MARK_KEY_LAST } from '../../../../core/record/record-marks.js';
 import { SLOT_OBJECT, SLOT_STRING, type Slots } from '../../../../core/record/slots.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../../core/record/truth.js';
@@ -117,7 +117,10 @@ export class RecordSearch {
     this.compressed = null;
     if (!source.isReady && !source.load()) {
       if (record.fault === SCHEMA_PENDING || record.fault === TOO_LARGE) return FAULTED;
-      if (record.fault !== MALFORMED || this.payload.named?.lacksSchemas() === true) this.unreadReason = record.fault;
+      const mayHideText =
+        this.payload.named?.lacksSchemas() === true ||
+        isUnknownBinary(record.bytes, record.payloadStart, record.payloadEnd);
+      if (record.fault !== MALFORMED || mayHideText) this.unreadReason = record.fault;
     }
     this.workLeft = this.workMax;
     const keyStart = this.keyStart();

@@ -21,6 +21,8 @@ export class SegmentMarkers {
   lastOffset = -1;
   /** True if the batches were read up to the segment's last byte. */
   isWhole = false;
+  /** True if reading has ended at damage, and not at a batch that may still be being written. */
+  isDamaged = false;
   /** The positions of the first batch that was read, and of the next batch to read. */
   private readonly start: number;
   private next: number;
@@ -43,8 +45,8 @@ export class SegmentMarkers {
       : new SegmentMarkers(position, verifies);
   }
 
-  /** True if the producer's first marker after `offset` is a commit. Undefined if the segment has no such marker. */
-  isCommitted(source: SegmentSource, producerId: bigint, offset: number): boolean | undefined {
+  /** Returns the offset of the producer's first marker after `offset`, if there is one. It is negative for an abort. */
+  markerAfter(source: SegmentSource, producerId: bigint, offset: number): number | undefined {
     const lacksMarker = (): boolean => Math.abs(this.byProducer.get(producerId)?.at(-1) ?? 0) <= offset;
     if (lacksMarker() && !this.isOver) this.readWhile(source, lacksMarker);
     if (lacksMarker()) return undefined;
@@ -55,14 +57,16 @@ export class SegmentMarkers {
       if (Math.abs(markers[middle]!) > offset) high = middle;
       else low = middle + 1;
     }
-    return markers[low]! > 0;
+    return markers[low];
   }
 
   private readWhile(source: SegmentSource, goesOn: () => boolean): void {
     // The walk isn't closed, because the source is the caller's.
     const walk = BatchWalk.within(source, this.next);
     for (let steps = 0; !this.isOver && (steps < STEPS_MIN || goesOn()); steps++) {
-      this.isOver = !walk.step() || (this.verifies && isDamagedMarker(walk));
+      const hasBatch = walk.step();
+      this.isDamaged = hasBatch ? this.verifies && isDamagedMarker(walk) : walk.isDamaged;
+      this.isOver = !hasBatch || this.isDamaged;
       if (!this.isOver) this.add(walk);
     }
     this.isWhole = this.next === source.length;

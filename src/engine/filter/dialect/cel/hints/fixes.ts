@@ -199,13 +199,15 @@ function expandSearch(candidate: SearchState, site: Site, record: SampledRecord)
   const near = candidate.isDeeper === true ? undefined : nearName(String(step), keys);
   // One key may hold several steps, as "log.level" does.
   const names = rest.map((_, at) => normalizeName(rest.slice(0, at + 1).join('')));
+  // Below the top level and its envelope, an object may be a map whose keys are values, such as customers' names.
+  const mayNameKeys = record.mayQuote || field === 'payload' || field === 'payload.payload';
   const alike: SearchState[] = [];
   const deeper: SearchState[] = [];
   for (const [key, child] of members) {
     const taken = names.indexOf(normalizeName(key)) + 1 || Number(key === near);
     const inner = (): SearchState => ({ ...candidate, value: child, field: fieldText([key], field, site.variables) });
     if (taken > 0) alike.push({ ...inner(), rest: rest.slice(taken) });
-    if (typeof child === 'object' || mayBeJson(child)) deeper.push({ ...inner(), isDeeper: true });
+    if (mayNameKeys && (typeof child === 'object' || mayBeJson(child))) deeper.push({ ...inner(), isDeeper: true });
   }
   return [...alike.toSorted((a, b) => a.rest.length - b.rest.length), ...deeper];
 }
