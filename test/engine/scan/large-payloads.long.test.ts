@@ -2,13 +2,14 @@
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { kafkaBatch } from '../../support/kafka/kafka-writer.js';
+import { newKernel } from '../../support/kernel.js';
 import { newRunner, scanned } from '../../support/scan/scan-harness.js';
 import { requestOf } from '../../support/scan/scan-requests.js';
 
 const MIB = 2 ** 20;
 const CEL = { dialect: 'cel', filter_text: 'id == "ORD-7"' };
 const NET = { dialect: 'net', filter_text: '{"path": "id", "value": "ORD-7"}' };
-const runner = newRunner();
+const runner = newRunner({ kernel: newKernel() });
 
 /** An order with some 250,000 objects in 16 MiB. */
 function orderOf(bytes) {
@@ -43,4 +44,9 @@ it.each(FORMS)('%s matches at 16 MiB, and stops the scan at one byte more', (_, 
 it('a CEL filter that asks for drop leaves a larger record out, and the page names it', () => {
   const page = scanOf(orderOf(16 * MIB + 1), { ...CEL, fault_policy: 'drop' });
   expect(page).toMatchObject({ offsets: [0, 2], too_large_offsets: [1] });
+});
+
+it('a compressed payload with more values than the JavaScript decoders can hold is judged in the kernel', () => {
+  const numbers = gzipSync(`{"points":[${'1,'.repeat(8_000_000)}1],"id":"ORD-7"}`);
+  expect(scanOf(numbers, CEL)).toMatchObject({ offsets: [0, 1, 2] });
 });

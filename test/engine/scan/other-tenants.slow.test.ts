@@ -40,11 +40,22 @@ it("counts a broken payload without the tenant's header or key, unless the key o
   expect(ofTenant('headers.org == "acme" && total > 1')(broken)).toBe('left out: malformed');
   for (const key of [null, '{}']) expect(byKey({ ...broken, key })).toBe('left out: malformed');
   for (const key of ['{"org":"acme"}', '\0\0\0\0\u0001\bacme'])
-    expect(byKey({ ...broken, key })).toBe('stop: malformed');
+    expect(byKey({ ...broken, key })).toBe('stop: unknown_schema');
 });
 
 it("counts what is no change event, unless it has the tenant's value", () => {
   const view = ofTenant('after.org == "acme"', { as_table: 'debezium' });
   for (const value of ['{}', 'null', '{"org":"birch"}']) expect(view(text(value))).toBe('left out: not_change_event');
   expect(view(text('{"org":"acme"}'))).toBe('stop: not_change_event');
+});
+
+it('goes past a text that is labelled with a format that Winnow lacks, unless the text has the tenant', () => {
+  const reference = (value: string) => ({ ...text(value), headers: { 'agdx.ct': '8' } });
+  expect(ofTenant('org == "acme"')(reference('s3://bucket/birch/17'))).toBe('left out: malformed');
+  expect(ofTenant('org == "acme"')(reference('s3://bucket/acme/17'))).toBe('stop: malformed');
+});
+
+it('a view that hides a field stops at a match that is labelled as CBOR', () => {
+  const cbor = { ...recordOf(Buffer.from('a2616101616202', 'hex')), headers: { 'agdx.ct': '3' } };
+  expect(viewOutput({ where: 'a == 1', hide: ['b'] })(cbor)).toBe('stop: not_rewritable');
 });
