@@ -1,12 +1,10 @@
 /** The notes of where Kafka groups start, on both databases. `test/views/proxy/floors/` tests what clients are told. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { migrate, MIGRATIONS } from '../../../src/server/catalog/db/migrations.js';
+import { migrate } from '../../../src/server/catalog/db/migrations.js';
 import { findDamage } from '../../../src/server/catalog/check.js';
 import { SqlGroupProgress } from '../../../src/server/catalog/groups/group-progress.js';
 import { SqlGroupStarts } from '../../../src/server/catalog/groups/group-starts.js';
 import {
-  EARLIER_REPLICAS_PROBE_MS,
-  EARLIER_REPLICAS_QUIET_MS,
   NOTE_STEPS_AT_ONCE,
   NOTES_PER_STATEMENT,
   START_NOTES_COUNTED_MS,
@@ -95,27 +93,16 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     expect(await starts.ofGroups(['g'])).toMatchObject([{ evidence: 'end' }]);
   });
 
-  it('earlier replicas count as gone while none closes the probe, and a new catalog has none', async () => {
-    expect(await (await open()).starts.earlierReplicas()).toBe('none');
-    const database = databases.open(databases.create());
-    onTestFinished(() => database.close());
-    await migrate(database, MIGRATIONS.slice(0, 11));
-    await database.write((sql) => sql.run("UPDATE catalog_home SET home = 'used'"));
-    await migrate(database);
-    let micros = 0;
-    const starts = new SqlGroupStarts(database, () => micros);
-    for (let upgrades = 0; upgrades < 2; upgrades++) {
-      expect([await starts.earlierReplicas(), await starts.earlierReplicas()]).toEqual(['possible', 'possible']);
-      expect(await new SqlGroupProgress(database, () => micros).closePassed()).toEqual([]);
-      micros += EARLIER_REPLICAS_QUIET_MS * 1000;
-      // That was an outage, in which no replica could have shown itself.
-      for (let quietMs = 0; quietMs < EARLIER_REPLICAS_QUIET_MS; quietMs += EARLIER_REPLICAS_PROBE_MS) {
-        expect(await starts.earlierReplicas()).toBe('possible');
-        micros += EARLIER_REPLICAS_PROBE_MS * 1000;
-      }
-      expect(await starts.earlierReplicas()).toBe('gone');
-      await database.write((sql) => sql.run('UPDATE group_faults SET is_open = 0'));
-    }
+  it('the row with which a replica of 0.9.0 probes for older replicas stays open', async () => {
+    const { database } = await open();
+    await database.write(async (sql) => {
+      await sql.run(`INSERT INTO group_identities (identity, stream, topic, group_name, source_generation, group_id,
+        is_current, policy_generation, partitions, changed_at) VALUES (0, '', '', 'winnow-upgrade-probe', '', 0, 0, 1, 0, 0)`);
+      await sql.run(`INSERT INTO group_faults (identity, partition_id, fault_offset, reason, at_micros, filter_id,
+        revision, is_open, is_reset) VALUES (0, 0, 0, 'upgrade_probe', 0, 0, 0, 1, 1)`);
+    });
+    expect(await new SqlGroupProgress(database, () => 0).closePassed()).toEqual([]);
+    expect(await database.read((sql) => sql.rows('SELECT is_open FROM group_faults'))).toEqual([{ is_open: 1 }]);
     expect(await database.read(findDamage)).toEqual([]);
   });
 

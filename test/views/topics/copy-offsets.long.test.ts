@@ -1,8 +1,7 @@
 /** Who may copy a group's offsets or hear of the group, and what a failing broker leaves, against a mock cluster. */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { SqlGroupStarts } from '../../../src/server/catalog/groups/group-starts.js';
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { OFFSET_COMMIT } from '../../../src/connectors/kafka/protocol/commit-messages.js';
 import { OFFSET_FETCH_FULL } from '../../../src/connectors/kafka/protocol/group-messages.js';
@@ -212,16 +211,6 @@ it('committing again names the partition that failed', async () => {
   expect(await renewAs('owner', '--group', 'billing', '--topic', name)).toMatchObject(
     refusal(/failed for partition 1\..*Kafka error 12/),
   );
-});
-
-it('floors are not upgraded while a replica of an earlier release may run', async () => {
-  const probe = vi.spyOn(SqlGroupStarts.prototype, 'earlierReplicas').mockResolvedValue('possible');
-  onTestFinished(() => probe.mockRestore());
-  const upgrade = () =>
-    runHere(['kafka', 'upgrade-floors', '--all-groups', '--address', service.address, '--token', 'owner']);
-  expect(await upgrade()).toMatchObject(refusal('may still run'));
-  probe.mockResolvedValue('gone');
-  expect(await upgrade()).toMatchObject({ code: 0 });
 });
 
 it.each([
