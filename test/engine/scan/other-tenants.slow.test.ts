@@ -39,8 +39,8 @@ it("counts a broken payload without the tenant's header or key, unless the key o
   const byKey = ofTenant('record.key.org == "acme" && total > 1');
   expect(ofTenant('headers.org == "acme" && total > 1')(broken)).toBe('left out: malformed');
   for (const key of [null, '{}']) expect(byKey({ ...broken, key })).toBe('left out: malformed');
-  for (const key of ['{"org":"acme"}', '\0\0\0\0\u0001\bacme'])
-    expect(byKey({ ...broken, key })).toBe('stop: unknown_schema');
+  expect(byKey({ ...broken, key: '{"org":"acme"}' })).toBe('stop: malformed');
+  expect(byKey({ ...broken, key: '\0\0\0\0\u0001\bacme' })).toBe('stop: unknown_schema');
 });
 
 it("counts what is no change event, unless it has the tenant's value", () => {

@@ -95,7 +95,11 @@ export function isJson(bytes: Uint8Array): boolean {
 export function encoded({ payload, headers, key }: KafkaRecord): Buffer {
   const entries = key === null ? headers : [...headers, [RECORD_KEY_HEADER, key] as const];
   const block = encodeHeaders(
-    entries.map(([name, value]) => ({ key: name, value: { kind: 'raw', value } })),
+    // The reader of Kafka's batches turns the content type into a number.
+    entries.map(([name, value]) => ({
+      key: name,
+      value: name === 'agdx.ct' ? { kind: 'u8', value: Number(value) } : { kind: 'raw', value },
+    })),
     true,
   );
   const head = Buffer.alloc(PLAIN_HEADER_BYTES);
