@@ -183,6 +183,16 @@ export const FILTER_OPTIONS = {
       'With `debezium`, a row that starts to match arrives as a create, and one that stops as a delete. With `upsert`, ' +
       "a record that doesn't match arrives as a tombstone. `none` turns it off.",
   },
+  cel_version: {
+    value: { kind: 'integer', placeholder: 'number', max: 2 },
+    default: 2,
+    scope: 'own',
+    saved: 'unlessDefault',
+    heading: 'languages',
+    about: 'cel: 1 keeps the results of a filter that was saved before Winnow 0.10.0',
+    description:
+      'Only for the cel dialect. The default is 2, which follows cel-go. A filter that was saved before Winnow 0.10.0 has 1, and keeps its results.',
+  },
 } as const satisfies Readonly<Record<string, OptionDeclaration>>;
 
 export type OptionName = keyof typeof FILTER_OPTIONS;

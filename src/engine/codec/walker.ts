@@ -40,7 +40,21 @@ export interface DecoderLimits {
   readonly isTyped?: boolean;
   /** The names of Protobuf fields that stay lists of entries even if typed values would make them maps. */
   readonly entryLists?: readonly string[];
+  /** Only with `isTyped`. */
+  readonly celRules?: CelRules | undefined;
 }
+
+/**
+ * What a filter sees as cel-go does: which fields of a Protobuf message are set, and which keys of a map are integers
+ * or booleans. With `all`, an unset field with explicit presence also has its default, and isn't missing.
+ */
+export type CelRules = 'all' | 'without_defaults';
+
+/**
+ * Says how a value that isn't missing came into its slot. `zero` is a Protobuf field without presence that has its zero
+ * value. `default` is an unset field with explicit presence, or a part of one.
+ */
+export type Presence = 'set' | 'zero' | 'default';
 
 /**
  * Evaluates filters on a whole batch of payloads that a walker has read ahead. Each payload is one row.
@@ -90,6 +104,8 @@ export interface PayloadWalker {
    * and the kernel can read all its payloads without help.
    */
   readonly validator?: SchemaValidator | undefined;
+  /** The last walk must have succeeded. Without this method, every value is `set`. */
+  presenceOf?(slot: number): Presence;
   /** Call this before overwriting the slots, so that the walker discards the results that it has read ahead. */
   lendSlots?(): void;
   /** Returns NO_REASON, or else MALFORMED, TOO_LARGE or TOO_DEEP, with the precedence that the contract defines. */

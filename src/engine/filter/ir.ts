@@ -11,7 +11,7 @@
  * - Integers are exact `bigint`s in −2^63 … 2^64−1, and doubles are finite.
  */
 import type { SchemaName } from '../codec/schema-source.js';
-import type { DecoderLimits, NameRules } from '../codec/walker.js';
+import type { CelRules, DecoderLimits, NameRules } from '../codec/walker.js';
 import { type CodecName, needsSchema, takesSchemas } from '../../core/codecs.js';
 import type { TableForm } from '../../core/options/filter-options.js';
 import type { Diagnosis } from '../../core/record/diagnosis.js';
@@ -127,6 +127,8 @@ export interface PresenceLeaf {
   readonly node: 'presence';
   readonly source: ValueSource;
   readonly wanted: boolean;
+  /** True if a Protobuf field without presence counts even at its zero value, which it doesn't for CEL's `has`. */
+  readonly countsZero?: true;
 }
 
 /** Text match (docs/contract/laser-filter.md §3 "Text matches"). */
@@ -211,6 +213,8 @@ export interface LoweredFilter {
   readonly isLenient?: boolean;
   /** The names of Protobuf map fields that the filter reads as lists of key-value entries instead of as maps. */
   readonly entryLists?: readonly string[];
+  /** True if the filter sees Protobuf's presence and defaults, and the keys of maps, as cel-go does. */
+  readonly followsCelGo?: boolean;
   readonly root: Predicate;
   /** Each node's range in the filter's text, for a language that is not JSON. Not determined by the digest. */
   readonly spans?: ReadonlyMap<Predicate, Span>;
@@ -333,7 +337,14 @@ export function limitsFor(filter: LoweredFilter, limits: EvaluationLimits): Deco
     ...(filter.codec === 'auto' && { isLenientJson: true }),
     ...(readsTyped(filter) && { isTyped: true }),
     ...(filter.entryLists && { entryLists: filter.entryLists }),
+    ...(celRulesOf(filter) && { celRules: celRulesOf(filter) }),
   };
+}
+
+/** In a table, an unset field of a row is a NULL column, which has no default. */
+export function celRulesOf(filter: LoweredFilter): CelRules | undefined {
+  if (filter.followsCelGo !== true || !readsTyped(filter)) return undefined;
+  return filter.asTable === undefined ? 'all' : 'without_defaults';
 }
 
 /** True if a JSON key may have an unpaired surrogate or a byte order mark. `NaN` is allowed with every codec. */

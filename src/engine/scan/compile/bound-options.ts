@@ -7,7 +7,8 @@ import type { SeenSchemas } from './schema-cache.js';
 
 /**
  * The options with a fixed position in the result of {@link optionsOf}. That result is stored, so never add to this
- * list. `validate` is listed only to leave it out of the result: it doesn't change which records match.
+ * list. Two options are listed only to leave them out of the result. `validate` doesn't change which records match, and
+ * replicas of 0.9.0 must get the same result for a saved filter although they don't know `cel_version`.
  */
 const OPTIONS_BY_PLACE: readonly OptionName[] = [
   'codec',
@@ -19,6 +20,7 @@ const OPTIONS_BY_PLACE: readonly OptionName[] = [
   'net_compat',
   'document',
   'validate',
+  'cel_version',
 ];
 
 /** Other options are stored by name, and only if set, so that a new option leaves saved filters and tokens valid. */

@@ -43,6 +43,8 @@ export function planOptions(dialect: Dialect, entry: GivenOptions, field: string
       field: `${field}/reader_schema`,
     });
   }
+  if (options.celVersion === 0)
+    refuse('invalid_request', '`cel_version` must be 1 or 2.', { field: `${field}/cel_version` });
   const schemaRefs = planSchemaRefs(rules, codec, options.schemaRefs, `${field}/schema_refs`);
   for (const { name, value } of given) {
     if (value.kind === 'jsonSchema') checkSchemaBytes(Buffer.byteLength(entry[name] as string), `${field}/${name}`);

@@ -34,7 +34,7 @@ const DIGEST_DOMAIN = 'winnow.cel-filter.v1';
 export const CEL_OPTIONS: OptionRules = {
   codecs: ['auto', ...CODEC_NAMES.filter((codec) => codec !== 'auto')],
   faultPolicy: 'stop',
-  members: [],
+  members: ['cel_version'],
   findsSchemas: true,
 };
 
@@ -43,7 +43,7 @@ export const CEL_OPTIONS: OptionRules = {
  * was exceeded.
  */
 export function compileCel(text: string, options: CompileOptions): CompiledFilter {
-  const { codec, schemaRefs, faultPolicy, foreignPolicy, mismatchPolicy } =
+  const { codec, schemaRefs, faultPolicy, foreignPolicy, mismatchPolicy, celVersion } =
     options.filterOptions ?? optionDefaults(CEL_OPTIONS);
   const refuseAt: RefuseAt = (index, detail, more) => refuseIn(text)(index, detail, { field: '', ...more });
   const refuseWithAdvice: RefuseAt = (index, detail, more) =>
@@ -78,6 +78,7 @@ export function compileCel(text: string, options: CompileOptions): CompiledFilte
     heedsHeaders: true,
     isLenient: true,
     findsSchemas: true,
+    followsCelGo: celVersion !== 1,
     ...(entryLists.length > 0 && { entryLists }),
     root,
     spans: new Map(Array.from(origins, ([predicate, node]) => [predicate, spanOf(text, node)])),

@@ -20,7 +20,7 @@ import { TENANCY } from './tenancy.js';
 export const cel: Dialect = {
   name: 'cel',
   code: 4,
-  versions: [1],
+  versions: [1, 2],
   limits: {
     ...CEL_LIMITS,
     header_key_bytes_max: FILTER_HEADER_KEY_BYTES_MAX,
