@@ -11,14 +11,6 @@ export type DescribePath = (path: Path) => PathShape;
 /** A type in the common value model (docs/contract/codecs.md §2). `bytes` and `fixed` are arrays. */
 export type ShapeType = 'null' | 'bool' | 'integer' | 'double' | 'string' | 'array' | 'object';
 
-/** What Protobuf's libraries read for a field that isn't written. */
-export interface FieldDefault {
-  /** The ways to write the default value. For an enum, these are its names and then its number. */
-  readonly forms: readonly (string | number | boolean)[];
-  /** False for the zero or the first enum value that applies without `[default = …]`. */
-  readonly isDeclared: boolean;
-}
-
 /**
  * The values that a schema allows at a path. `isNeverMissing` is set only for `cel`, and means that every record has a
  * value there, possibly null. If the path includes an array index, it means that every element has the value.
@@ -44,9 +36,5 @@ export type PathShape =
       readonly symbols?: readonly string[];
       /** Set only for `cel`: the value may be a floating-point number with 32 bits. */
       readonly isFloat32?: true;
-      /** Set only for `cel`: this Protobuf field reads as its default if it isn't written, so it is never missing. */
-      readonly isAlwaysThere?: boolean;
       readonly isNeverMissing?: true;
-      /** Set only for `cel`: this Protobuf field has a default, but is missing if it isn't written. */
-      readonly unreadDefault?: FieldDefault;
     };

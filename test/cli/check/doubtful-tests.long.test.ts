@@ -4,36 +4,26 @@ import { newCatalog } from '../../support/catalog/catalog.js';
 import { winnow } from '../../support/command.js';
 import { ask, scanBody, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
-import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 import { runHere } from '../run-here.js';
 
 const LINES = [{ error: null, at: '2026-03-02T21:00:00Z', message: 'an error\b' }].map((one) => JSON.stringify(one));
-const VAN = 'syntax = "proto2"; message Van { optional int32 seats = 1 [default = 3]; }';
-const VAN_BYTES = '\x08\x03';
 
-const schemas = newFolder();
 let broker: LogBroker;
 let removeCatalog: () => Promise<void>;
 let service: TestService;
 
 beforeAll(async () => {
-  writeUnder(schemas, '1.Van.proto', VAN);
   broker = await LogBroker.start();
-  for (const topic of ['calls', 'vans']) broker.add(topic, { partitions: 1 });
+  broker.add('calls', { partitions: 1 });
   broker.log('calls').append(LINES);
-  broker.log('vans').append([VAN_BYTES]);
   const { catalog, remove } = await newCatalog();
   removeCatalog = remove;
-  service = await serviceWith(
-    { ...broker.env, WINNOW_VIEWS_STRICT: 'true', WINNOW_SCHEMAS_FOLDER: schemas },
-    { catalog },
-  );
+  service = await serviceWith({ ...broker.env, WINNOW_VIEWS_STRICT: 'true' }, { catalog });
 });
 afterAll(async () => {
   await stopServices();
   await removeCatalog();
   broker.stop();
-  removeFolders();
 });
 
 async function post(path: string, request: object): Promise<string> {
@@ -47,12 +37,9 @@ describe.each([
   ['null_not_missing', 'error == null', 'calls'],
   ['time_as_text', 'at >= "2026-03-02T20:00:00Z"', 'calls'],
   ['control_character', String.raw`message.endsWith("error\b")`, 'calls'],
-  ['default_not_read', 'seats == 3', 'vans'],
 ])('%s', (reason, text, topic) => {
-  const isVan = topic === 'vans';
-  const filter = { dialect: 'cel', filter_text: text, ...(isVan && { codec: 'protobuf', schema_refs: [1] }) };
-  const flags = isVan ? ['--codec', 'protobuf', '--schema-ref', '1'] : [];
-  const segments = [{ records: [{ offset: 0, payload_text: isVan ? VAN_BYTES : LINES[0] }] }];
+  const filter = { dialect: 'cel', filter_text: text };
+  const segments = [{ records: [{ offset: 0, payload_text: LINES[0] }] }];
   const { source } = JSON.parse(scanBody());
 
   it.each([
@@ -70,16 +57,15 @@ describe.each([
   });
 
   it('is printed once by a strict `view create`, which creates the view under views.strict', async () => {
-    const line = ['view', 'create', reason, '--topic', topic, '--where', text, ...flags, '--strict'];
+    const line = ['view', 'create', reason, '--topic', topic, '--where', text, '--strict'];
     const { code, error } = await runHere([...line, '--address', service.address]);
     expect([code, error.split(`${reason}. `).length - 1], error).toEqual([0, 1]);
   });
 
   it('is printed by a strict `validate` and a strict `grep`, which both succeed', async () => {
-    const rest = [...flags, ...(isVan ? ['--schemas', schemas] : []), '--strict'];
-    const validated = await winnow(['validate', '--where', text, ...rest]);
+    const validated = await winnow(['validate', '--where', text, '--strict']);
     expect(validated).toMatchObject({ code: 0, out: expect.stringContaining(reason) });
-    const found = await winnow(['grep', text, `kafka://${broker.address}/${topic}`, ...rest]);
+    const found = await winnow(['grep', text, `kafka://${broker.address}/${topic}`, '--strict']);
     expect(found).toMatchObject({ code: 0, error: expect.stringContaining(reason) });
   });
 });

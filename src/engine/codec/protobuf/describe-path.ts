@@ -1,9 +1,10 @@
 /**
  * Finds the types that a Protobuf schema allows at a path (see `schema-shape.ts`). A message has only its declared
- * fields, while anything under a map key is `open`. Only repeated fields and bytes can be indexed.
+ * fields, while anything under a map key is `open`. A number indexes a repeated field or bytes. For `cel`, a number
+ * is also a key of a map with integer keys.
  */
 import type { Path } from '../../../core/record/path.js';
-import type { FieldDefault, PathShape, ShapeType } from '../schema-shape.js';
+import type { PathShape, ShapeType } from '../schema-shape.js';
 import { isNullable, meaningOfField, meaningOfMessage, expandWrapperSteps } from './meanings.js';
 import type { ProtobufField, ProtobufMessage } from './message.js';
 import type { ProtobufSchema } from './schema.js';
@@ -51,7 +52,8 @@ function describeFrom(root: ProtobufMessage, path: Path, isTyped: boolean): Path
   let isElement = false;
   let isNeverMissing = true;
   for (const [step, key] of path.entries()) {
-    if (field?.shape === 'map') return typeof key === 'string' ? { kind: 'open' } : missing(step);
+    if (field?.shape === 'map')
+      return typeof key === 'string' || (isTyped && hasIntegerKeys(field)) ? { kind: 'open' } : missing(step);
     if (field?.shape === 'repeated' && !isElement) {
       if (typeof key !== 'number') return missing(step);
       isElement = true;
@@ -84,32 +86,17 @@ function describeFrom(root: ProtobufMessage, path: Path, isTyped: boolean): Path
   const types = new Set([typeOf(field, isElement)]);
   if (!isTyped) return { kind: 'value', types };
   const meaning = field.shape === 'singular' || isElement ? meaningOfField(field) : undefined;
-  const unreadDefault = unreadDefaultOf(field);
   return {
     kind: 'value',
     types,
     ...presence,
-    ...(unreadDefault && { unreadDefault }),
     meanings: meaning ? [meaning] : [],
-    isAlwaysThere: field.presence === 'implicit' && !isElement,
     ...(field.type === 'float' && { isFloat32: true }),
   };
 }
 
-/**
- * Returns the default of an optional field, which filters don't apply. None in a oneof: unset means another was chosen.
- */
-function unreadDefaultOf(field: ProtobufField): FieldDefault | undefined {
-  const { type, defaultText, enumeration } = field;
-  if (field.presence !== 'explicit' || field.oneof >= 0 || type === 'message' || type === 'bytes') return undefined;
-  const isDeclared = defaultText !== undefined;
-  if (type === 'string') return { forms: [defaultText ?? ''], isDeclared };
-  if (type === 'bool') return { forms: [defaultText === 'true'], isDeclared };
-  if (type !== 'enum') return { forms: [Number(defaultText?.replace(/inf$/, 'Infinity') ?? 0)], isDeclared };
-  const symbol = [...(enumeration?.symbols ?? [])].find(([number, { names }]) =>
-    isDeclared ? names.includes(defaultText) : number === field.firstNumber,
-  );
-  return symbol && { forms: [...symbol[1].names, symbol[0]], isDeclared };
+function hasIntegerKeys(map: ProtobufField): boolean {
+  return SHAPE_TYPES[map.message!.byNumber.get(1)!.type] === 'integer';
 }
 
 function typeOf({ shape, type }: ProtobufField, isElement: boolean): ShapeType {

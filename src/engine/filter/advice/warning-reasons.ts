@@ -23,7 +23,6 @@ export const WARNING_REASONS = {
     '`not` or `ne` on a field or header that may be missing or null: unknown stays unknown and is not selected',
   null_not_missing: '`== null` on a field that may be missing, which is not the same as null',
   time_as_text: 'times that are put in order as strings',
-  default_not_read: "a test that would hold for a Protobuf field's default, although the unset field is missing",
   control_character: 'an escape such as `\\b` that writes a control character where a backslash seems to be meant',
   exact_division: 'a division that keeps its fraction, where other CEL engines drop that of two integers',
   now_is_a_field: 'the name `now`, which is a field of the payload and not the time',
@@ -43,13 +42,13 @@ export const WARNING_REASONS = {
   unknown_schema: 'an unknown schema id; a scan with this filter is refused',
   schema_of_other_codec: 'a schema that belongs to a different codec than the filter',
   path_not_in_schema: 'a path that is missing from some or all schemas of the filter',
-  path_never_there: 'a path that no record has: a negative index, or one that the `document` setting rules out',
+  path_never_there:
+    'a path that no record has: a negative index into a list, or one that the `document` setting rules out',
   no_record_fits: "the first records of a scan lack a tested field, or don't fit its test",
   path_not_declared: 'a path that a JSON Schema neither declares nor rules out',
   schema_not_followed: 'a path that is not checked because its JSON Schema uses an unsupported construct',
   type_never_compares:
     'a literal or test for a type that the schemas do not allow at that path, or a call that lacks values',
-  always_present: '`has` of a Protobuf field that reads as its default if it is not written, and so is always there',
   encrypted_fields: 'a schema with an `ENCRYPT` rule, so that some of its fields hold ciphertext',
   smaller_payloads: 'so many conditions on array elements that the filter gets a lower payload size limit',
   shorter_texts: 'a regex so large that it cannot test the longest text of a payload',

@@ -30,12 +30,7 @@ const MISTAKES: ReadonlySet<string> = new Set([
 ]);
 
 /** The warnings of `validate` about a test that is often a mistake, but can be right. `--strict` accepts them. */
-const NOTES: ReadonlySet<string> = new Set([
-  'null_not_missing',
-  'time_as_text',
-  'default_not_read',
-  'control_character',
-]);
+const NOTES: ReadonlySet<string> = new Set(['null_not_missing', 'time_as_text', 'control_character']);
 
 /** A topic whose records the consumers read. */
 export interface Reading {

@@ -45,13 +45,8 @@ const TEMPORAL: Readonly<Record<string, readonly Meaning['kind'][]>> = {
   duration: ['span', 'clock', 'Duration'],
 };
 
-/** For each type, the test that a field doesn't have its default. `x` stands for the field. */
-const NOT_DEFAULT: Partial<Record<ShapeType, string>> = {
-  bool: 'x',
-  integer: 'x != 0',
-  double: 'x != 0',
-  string: 'x != ""',
-};
+/** An id or a hash of 8 to 64 bytes in hexadecimal, such as a trace id. */
+const HEX_ID = /^(?:0x)?((?:[\da-f]{2}){8,64})$/i;
 
 /** The path of the first element of each enclosing loop, if it has one. */
 export type Elements = readonly (Path | undefined)[];
@@ -120,7 +115,6 @@ class SchemaCheck {
     if (node.kind === 'member') this.lastStep(node, elements);
     if (node.kind !== 'call') return;
     const [first, second] = node.args as [CelNode, CelNode];
-    if (node.name === 'has') this.presence(first, elements);
     if (node.name === 'in' && second.kind === 'list')
       for (const item of second.items) {
         if (!this.digits(first, item, elements)) this.symbol(first, item, elements);
@@ -267,17 +261,6 @@ class SchemaCheck {
     this.findings.push({ at: field.start, reason: 'type_never_compares', hint });
   }
 
-  private presence(field: CelNode, elements: Elements): void {
-    const path = pathIn(field, elements);
-    const [shape, ...others] = path === undefined ? [] : this.shapesAt(path);
-    if (shape?.kind !== 'value' || ![shape, ...others].every((one) => one.kind === 'value' && one.isAlwaysThere))
-      return;
-    const text = shown(canonicalText(field));
-    const test = (NOT_DEFAULT[[...shape.types][0]!] ?? 'size(x) > 0').replace('x', () => text);
-    const hint = `\`has(${text})\` is true even if the field isn't written, because it then has its default. Other CEL engines test \`${test}\`; write that to get the same.`;
-    this.findings.push({ at: field.start, reason: 'always_present', hint });
-  }
-
   private mayBe(path: Path, types: readonly ShapeType[]): boolean {
     if (this.meaningsAt(path).some(({ kind }) => types.some((type) => type === LOGICAL_TYPES[kind]))) return true;
     return this.shapesAt(path).some((shape) =>
@@ -297,8 +280,10 @@ class SchemaCheck {
 /** Says how to compare a field of bytes with a text. */
 function bytesHint(field: string, text: string): string {
   const uuid = uuidBytes(text);
-  const forUuid = uuid && ` For a UUID in 16 bytes, write \`hex(${field}) == "${Buffer.from(uuid).toString('hex')}"\`.`;
-  return `\`${field}\` holds bytes. For their text, write \`string(${field})\`.${forUuid ?? ''}`;
+  const digits = uuid === undefined ? HEX_ID.exec(text)?.[1]!.toLowerCase() : Buffer.from(uuid).toString('hex');
+  const forText = `For their text, write \`string(${field})\`.`;
+  const forId = digits && `For an id in ${digits.length / 2} bytes, write \`hex(${field}) == "${digits}"\`. `;
+  return `\`${field}\` holds bytes. ${forId ?? ''}${forText}`;
 }
 
 /** Returns `timestamp` or `duration` if the node is a call of that function, or the record's time. */

@@ -1,11 +1,11 @@
 /**
  * Warns about tests that are valid, but often select other records than their author means: `a == null` on a missing
- * field, times compared as text, a Protobuf default, and an escape such as `\b`. No record is needed for that.
+ * field, times compared as text, and an escape such as `\b`. No record is needed for that.
  *
  * Each hint has a replacement for the test or the string that it points at. Such a test can also be right, so none of
  * these warnings counts as a mistake in the check of a view.
  */
-import type { FieldDefault, PathShape } from '../../../codec/schema-shape.js';
+import type { PathShape } from '../../../codec/schema-shape.js';
 import type { WarningReason } from '../../advice/warning-reasons.js';
 import { parseTime } from '../../term-times.js';
 import { shown } from '../filter-reader.js';
@@ -33,20 +33,6 @@ const ESCAPED: Readonly<Record<string, string>> = {
 const WINDOWS_PATH = /^\^?[A-Za-z]:\\|\\[a-z][\w-]{1,64}\.[a-z]{2,4}$/;
 const WINDOWS_ACCOUNT = /^[A-Z][A-Z\d-]+\\[a-z]{2}[\w.$-]*$/;
 
-type Scalar = FieldDefault['forms'][number];
-
-/** The tests that are tried on a field's default. `!=` is left out, because it gets the warning `not_over_missing`. */
-const TESTS: Readonly<Record<string, (left: Scalar, right: Scalar) => boolean>> = {
-  '==': (left, right) => left === right,
-  '<': (left, right) => left < right,
-  '<=': (left, right) => left <= right,
-  '>': (left, right) => left > right,
-  '>=': (left, right) => left >= right,
-  startsWith: (left, right) => String(left).startsWith(String(right)),
-  endsWith: (left, right) => String(left).endsWith(String(right)),
-  contains: (left, right) => String(left).includes(String(right)),
-};
-
 /** What surrounds a node. `variables` and `elements` have one entry for each loop. */
 interface Scope {
   readonly parent: CelNode | undefined;
@@ -69,10 +55,8 @@ export function findOtherMeanings(text: string, tree: CelNode, schemas: readonly
       const shapes = path === undefined ? [] : schemas.map(({ schema }) => schema.describe(path, true));
       const test = testOf(node, parent);
       if (test !== undefined) warn(test, 'time_as_text', timeHint(node, test, shapes, variables));
-      if (test !== undefined && !isNegated && isNamed(node) && !sought.has(canonicalText(node))) {
+      if (test !== undefined && !isNegated && isNamed(node) && !sought.has(canonicalText(node)))
         warn(test, 'null_not_missing', nullHint(node, test, shapes, variables));
-        warn(test, 'default_not_read', defaultHint(node, test, shapes, variables));
-      }
     }
     const inner = { ...scope, parent: node, isNegated: isNegated !== (node.kind === 'call' && node.name === '!') };
     if (node.kind !== 'loop') return childrenOf(node).forEach((child) => visit(child, inner));
@@ -145,40 +129,6 @@ function timeHint(
     'This compares text, which goes wrong if the times differ in their zone, their fraction of a second, or the `T`. ' +
     `If the field has ISO 8601 times, ${replaceWith(sides.join(` ${test.name} `))} A time without a zone then counts as UTC.`
   );
-}
-
-function defaultHint(
-  field: CelNode,
-  test: CelNode,
-  shapes: PathShape[],
-  variables: readonly string[],
-): string | undefined {
-  const defaults = shapes.flatMap((shape) => (shape.kind === 'value' ? (shape.unreadDefault ?? []) : []));
-  const passing = defaults.find((one) => passes(one, field, test));
-  if (passing === undefined) return undefined;
-  const write = (node: CelNode): string => canonicalText(node, variables);
-  // A record without the enclosing message is usually of another kind, so it stays unselected.
-  const isUnset = levelsOf(field).map((level) => `${level === field ? '!' : ''}has(${write(level)})`);
-  return (
-    `A producer may leave out \`${shown(write(field))}\` to mean its default, ${shown(JSON.stringify(passing.forms[0]))}. ` +
-    `Here the field is then missing, and the record isn't selected. To select it too, ${replaceWith(`(${isUnset.join(' && ')} || ${write(test)})`)}`
-  );
-}
-
-/** An undeclared default counts only in an equality: `celsius < 5` is hardly meant for records without a temperature. */
-function passes({ forms, isDeclared }: FieldDefault, field: CelNode, test: CelNode): boolean {
-  if (test.kind !== 'call') return forms[0] === true;
-  const name = test.name === 'in' ? '==' : test.name;
-  if (!Object.hasOwn(TESTS, name) || (name !== '==' && !isDeclared)) return false;
-  const operands = name === '==' ? equatedBy(test) : test.args;
-  return operands.some((other) => {
-    if (other.kind !== 'literal') return false;
-    const value = typeof other.value === 'bigint' ? Number(other.value) : other.value;
-    return forms.some((form) => {
-      if (typeof form !== typeof value) return false;
-      return operands[0] === field ? TESTS[name]!(form, value as Scalar) : TESTS[name]!(value as Scalar, form);
-    });
-  });
 }
 
 /** `text` is the whole expression. A string that has nothing but escapes, such as `"\f"`, is meant as it is. */

@@ -17,7 +17,7 @@ import { longTextHint, RESERVED_KEYS } from '../laser/warn-leaf.js';
 import { canonicalText } from './canonical.js';
 import { clockAdvice, isNow } from './hints/clock.js';
 import type { LoweredCel } from './lower.js';
-import { isMade, shapeOf } from './made-values.js';
+import { shapeOf } from './made-values.js';
 import {
   ARITHMETIC,
   type CelNode,
@@ -159,10 +159,10 @@ class MistakeWalk {
     this.warn(node, 'now_is_a_field', hint);
   }
 
-  /** Only a map that the expression makes can have a negative key. */
+  /** A field may be a map with negative keys, as in SenML, so only a value that is certainly a list gets this warning. */
   private negativeIndex({ of, key }: NodeOf<'member'>): void {
     if (key.kind !== 'literal' || typeof key.value !== 'bigint' || key.value >= 0n) return;
-    if (isMade(of) && shapeOf(of) !== 'list') return;
+    if (shapeOf(of) !== 'list') return;
     const hint = `A negative index finds nothing. To count from the end of a list, write the index as \`size(${quoted(of)}) - ${-key.value}\`.`;
     this.warn(key, 'path_never_there', hint);
   }

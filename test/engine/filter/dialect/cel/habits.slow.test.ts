@@ -207,14 +207,17 @@ describe('`now`', () => {
 describe('a negative index', () => {
   const value = { ref: 'refs/tags/v1', tags: ['a', 'v1', 'b'] };
 
-  it.each(['ref.split("/")[-1] == "v1"', 'tags[-2] == "v1"'])('in %s gets a warning with one that works', (typed) => {
-    const { hint } = compiled(typed).warnings.find(({ reason }) => reason === 'path_never_there')!;
-    const fixed = typed.replace(/-\d/, /`(.*)`/.exec(hint)![1]!);
-    expect([selects(typed, { value }), selects(fixed, { value })]).toEqual([false, true]);
-  });
+  it.each(['ref.split("/")[-1] == "v1"', 'tags.filter(t, t != "")[-2] == "v1"'])(
+    'in %s gets a warning with one that works',
+    (typed) => {
+      const { hint } = compiled(typed).warnings.find(({ reason }) => reason === 'path_never_there')!;
+      const fixed = typed.replace(/-\d/, /`(.*)`/.exec(hint)![1]!);
+      expect([selects(typed, { value }), selects(fixed, { value })]).toEqual([false, true]);
+    },
+  );
 
-  it('is a key like any other in a map that the expression makes', () => {
-    expect(compiled('{-1: ref}[-1] == "v1"').warnings).toEqual([]);
+  it.each(['{-1: ref}[-1] == "v1"', 'payload[0][-2] == "v1"'])('may be the key of a map in %s', (typed) => {
+    expect(compiled(typed).warnings).toEqual([]);
   });
 });
 

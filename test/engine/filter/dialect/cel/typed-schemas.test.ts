@@ -60,8 +60,6 @@ describe('the checks against schemas', () => {
     ['amount in [1, 123456789012345678901.5]', '`string(amount) == "123456789012345678901.5"`'],
     ['count == "1"', '`count` has the type integer'],
     ['note > timestamp(0)', 'write `timestamp(note)`'],
-    ['has(note)', 'test `note != ""`'],
-    ['has(history)', 'test `size(history) > 0`'],
     ['region.valeu == "north"', 'path_not_in_schema: In schema 7, `region` has no keys'],
     ['statsu == 2', 'path_not_in_schema: In schema 7, the payload has no `statsu`; did you mean `status`?'],
   ])("warn about %s with the topic's latest schema", (text, hint) => {
@@ -71,6 +69,7 @@ describe('the checks against schemas', () => {
   it.each([
     ['body == "PAID"', 'write `string(body)`'],
     [`body == "${UUID}"`, `write \`hex(body) == "${UUID.replaceAll('-', '')}"\``],
+    [`body == "${'0A'.repeat(16)}"`, `For an id in 16 bytes, write \`hex(body) == "${'0a'.repeat(16)}"\``],
     [`id == "${UUID.toUpperCase()}"`, `Write "${UUID}"`],
     ['id in ["0f8fad5b"]', 'Write all 32 digits'],
   ])('warn about %s on bytes', (text, hint) => {
@@ -86,6 +85,13 @@ describe('the checks against schemas', () => {
     const schema = known({ kind: 'avro', schema: JSON.stringify({ type: 'record', name: 'R', fields }) });
     expect(warnings('status == "PAYD"', schema)).toEqual([expect.stringContaining('did you mean `PAID`?')]);
     expect(warnings('status == "PAID" && note == "PAYD"', schema)).toEqual([]);
+  });
+
+  it('take an integer as a key only of a Protobuf map with integer keys', () => {
+    const text = 'syntax = "proto3"; message M { map<sint32, int32> stock = 1; map<string, int32> prices = 2; }';
+    const schema = known({ kind: 'proto_text', messageType: '', text });
+    expect(warnings('stock[7] > 0 && stock[-2] > 0 && stock["7"] > 0', schema, 'protobuf', [7])).toEqual([]);
+    expect(() => warnings('prices[7] > 0', schema, 'protobuf', [7])).toThrow('`prices` is not an array');
   });
 
   const TAGGED = known({

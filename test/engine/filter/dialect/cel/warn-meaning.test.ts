@@ -1,6 +1,4 @@
 /** The warnings about tests that often select other records than were meant, and what their advice selects. */
-import { create, createFileRegistry, toBinary } from '@bufbuild/protobuf';
-import { type FileDescriptorSet, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { describe, expect, it } from 'vitest';
 import { compileSchema, describeSchemaPath } from '../../../../../src/engine/codec/codecs.js';
 import { compileCel } from '../../../../../src/engine/filter/dialect/cel/compile.js';
@@ -139,79 +137,6 @@ describe('times that are compared as text', () => {
   it.each(['day >= "2026-03-02"', 'at == "2026-03-02T20:00:00Z"', 'at.startsWith("2026-03-02T20:00")', 'name > "M"'])(
     'are not seen in %s',
     (text) => expect(warningsOf(text)).toEqual([]),
-  );
-});
-
-const VAN = `syntax = "proto2";
-  message Van {
-    enum State { PARKED = 1; DRIVING = 2; }
-    required int32 id = 1;
-    optional State state = 2 [default = DRIVING];
-    optional State wanted = 3;
-    optional int64 seats = 4 [default = 3];
-    optional bool insured = 5 [default = true];
-    optional string depot = 6 [default = "north"];
-    optional int32 dents = 7;
-    optional Van towed = 8;
-    oneof load { int32 boxes = 9; string pallet = 10; }
-  }`;
-
-function descriptorSet(): FileDescriptorSet {
-  const field = (name: string, number: number, type: number, more = {}) => ({ name, number, type, label: 1, ...more });
-  const state = { typeName: '.Van.State' };
-  const van = {
-    name: 'Van',
-    enumType: [{ name: 'State', value: ['PARKED', 'DRIVING'].map((name, index) => ({ name, number: index + 1 })) }],
-    oneofDecl: [{ name: 'load' }],
-    field: [
-      field('id', 1, 5, { label: 2 }),
-      field('state', 2, 14, { ...state, defaultValue: 'DRIVING' }),
-      field('wanted', 3, 14, state),
-      field('seats', 4, 3, { defaultValue: '3' }),
-      field('insured', 5, 8, { defaultValue: 'true' }),
-      field('depot', 6, 9, { defaultValue: 'north' }),
-      field('dents', 7, 5),
-      field('towed', 8, 11, { typeName: '.Van' }),
-      field('boxes', 9, 5, { oneofIndex: 0 }),
-    ],
-  };
-  return create(FileDescriptorSetSchema, { file: [{ name: 'van.proto', messageType: [van] }] });
-}
-
-describe('a default of a proto2 schema', () => {
-  const descriptor_set = Buffer.from(toBinary(FileDescriptorSetSchema, descriptorSet())).toString('base64');
-  const more = withSchema('protobuf', { descriptor_set, message_type: 'Van' });
-  const type = createFileRegistry(descriptorSet()).getMessage('Van')!;
-  const records = [
-    { id: 0 },
-    { id: 1, state: 1, wanted: 2, seats: 1n, insured: false, depot: 'south', dents: 4, towed: { id: 9 } },
-    { id: 2, state: 2, wanted: 1, seats: 3n, insured: true, depot: 'north', dents: 0, towed: { id: 9, state: 1 } },
-  ].map((van) => toBinary(type, create(type, van)));
-
-  it.each([
-    '«state == "DRIVING"»',
-    '«state in [2, 5]»',
-    '«wanted == "PARKED"»',
-    '«seats > 2»',
-    '«2.5 <= seats»',
-    '«insured» && id < 5',
-    '«depot.startsWith("no")»',
-    '«dents == 0»',
-  ])('is selected after the advice for %s', (marked) => {
-    expectAdvice('default_not_read', marked, records, [0, 2], more);
-    const text = marked.replaceAll(/[«»]/g, '');
-    expect(warningsWithProto(text, VAN, 'Van')).toEqual(warningsOf(text, more));
-  });
-
-  it('is selected only where the enclosing message is there', () =>
-    expectAdvice('default_not_read', '«towed.state == "DRIVING"»', records, [1], more));
-
-  it.each([
-    'state == "PARKED" || wanted == "DRIVING" || seats > 3 || 3 > seats || insured == false',
-    'has(state) && state == "DRIVING"',
-    'id == 0 || boxes == 0 || dents < 5',
-  ])('is not mentioned for %s', (text) =>
-    expect([...warningsOf(text, more), ...warningsWithProto(text, VAN, 'Van')]).toEqual([]),
   );
 });
 

@@ -358,8 +358,8 @@ describe('the reasons', () => {
       ['unknown_schema', 'schema_of_other_codec', 'path_not_in_schema', 'type_never_compares', 'stricter_rules'],
       ['ignored_form', 'malformed_form', 'repeated_key', 'equality_as_list', 'idle_policy', 'empty_group'],
       ['path_not_declared', 'path_never_there', 'schema_not_followed', 'smaller_payloads', 'beyond_language'],
-      ['exact_division', 'always_present', 'encrypted_fields', 'now_is_a_field', 'no_record_fits'],
-      ['null_not_missing', 'time_as_text', 'default_not_read', 'control_character'],
+      ['exact_division', 'encrypted_fields', 'now_is_a_field', 'no_record_fits'],
+      ['null_not_missing', 'time_as_text', 'control_character'],
     ].flat();
     const seen = new Set<string>(['unknown_member', 'more_unknown_members', 'headers_only_possible', ...elsewhere]);
     for (const [reason, cases] of Object.entries(WARNS)) if (cases.length > 0) seen.add(reason);
