@@ -122,6 +122,7 @@ const AGAINST_LOSS = [
   'integration/client/under-fire.long',
   'integration/client/whole-scans.plain',
   'integration/client/record-lists.plain',
+  'engine/filter/dialect/cel/raw-bytes.long',
   'engine/filter/dialect/plain-values',
   'integration/cli/login.long',
 ];

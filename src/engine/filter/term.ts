@@ -41,7 +41,8 @@ export type RecordField =
 
 /** What an expression reads from the record. The empty path is the whole payload. */
 export type TermInput =
-  | { readonly from: 'payload'; readonly path: Path; readonly written?: string }
+  /** With `isBytes`, the codec `text` gives the payload's own bytes, and doesn't replace those that aren't UTF-8. */
+  | { readonly from: 'payload'; readonly path: Path; readonly written?: string; readonly isBytes?: true }
   | { readonly from: 'header'; readonly key: string }
   /** An object with the last value of each header. The record's key is not among them. */
   | { readonly from: 'headers' }

@@ -9,8 +9,8 @@ import { binaryIdEnd } from '../../../core/record/key-window.js';
 import { Fault, MALFORMED } from '../../../core/record/verdict.js';
 import { unitsOf } from '../term-decimals.js';
 import type { Call } from './call.js';
-import { type CelFunction, type ContainedValue, type Overload, overload } from './declaration.js';
-import { AS_BYTES, PLAIN_TEXT, TEXT_IN_BYTES, textFor, macroParameter } from './parameters.js';
+import { type Callee, type CelFunction, type ContainedValue, type Overload, overload } from './declaration.js';
+import { AS_BYTES, BYTES, INTEGER, PLAIN_TEXT, TEXT_IN_BYTES, textFor, macroParameter } from './parameters.js';
 import { FIELD_TYPES, TYPED_FIELD_TYPES } from './value-types.js';
 
 const BASE64_TEXT = textFor(fromBase64, 'It takes letters, digits, + and /, and may end in =');
@@ -24,6 +24,17 @@ export const LENIENT_JSON: Pick<Call, 'overloads' | 'isLenientJson'> = {
     jsonIn(text.replace(/^\uFEFF/, '').replaceAll(JSON_ESCAPE, (escape, unpaired) => (unpaired ? '\uFFFD' : escape))),
   ),
   isLenientJson: true,
+};
+
+/** The index in `bytes(payload)[4]`. No filter calls it by name. */
+export const BYTE_AT: Callee = {
+  name: 'byte at',
+  cost: { work: 0, score: 60, growth: 1 },
+  overloads: [
+    overload([BYTES, INTEGER], 'an integer', (bytes, at) =>
+      at >= 0n && at < bytes.length ? BigInt(bytes[Number(at)]!) : undefined,
+    ),
+  ],
 };
 
 export const ENCODINGS: readonly CelFunction[] = [
@@ -83,8 +94,9 @@ export const ENCODINGS: readonly CelFunction[] = [
   },
 ];
 
-/** Node's base64 decoder silently skips invalid characters, so the text is checked first. */
-function fromBase64(text: string): Uint8Array | undefined {
+/** Node's decoder silently skips invalid characters, so the text is checked first. MIME encoders write line breaks. */
+function fromBase64(lines: string): Uint8Array | undefined {
+  const text = lines.replaceAll(/[\r\n]+/g, '');
   const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0;
   const hasWholeGroups = padding === 0 ? text.length % 4 !== 1 : text.length % 4 === 0;
   const hasOnlyDigits = !/[^A-Za-z\d+/]/.test(text.slice(0, text.length - padding));

@@ -1,5 +1,6 @@
 /**
- * CEL's strings extension. An index counts code points, from 0 to the string's size; any other index is a mismatch.
+ * CEL's strings extension. An index counts code points, from 0 to the string's size. Any other index is a mismatch,
+ * except that `indexOf` starts at the end if its index is past the end.
  *
  * Searches run on UTF-8 with `LiteralSearch`. Both the string and the substring may come from the record, and
  * JavaScript's own searches don't take linear time in the worst case.
@@ -180,8 +181,8 @@ function substring(text: string, from: bigint, to?: bigint): string | undefined 
 
 function indexOf(text: string, part: string, from: bigint = 0n): bigint | undefined {
   const [bytes, sought] = [Buffer.from(text), Buffer.from(part)];
-  const start = positionOf(bytes, from);
-  if (start === undefined) return undefined;
+  if (from < 0n) return undefined;
+  const start = positionOf(bytes, from) ?? bytes.length;
   const end = new LiteralSearch(sought, SAME_BYTES).endOfFirst(bytes, start, bytes.length);
   return end < 0 ? -1n : indexAt(bytes, end - sought.length);
 }

@@ -1,4 +1,5 @@
 /** All functions that a filter can call, in the order in which the console and the docs list them. */
+import { BIT_FUNCTIONS } from './bits.js';
 import { CONVERSIONS } from './conversions.js';
 import type { CelFunction } from './declaration.js';
 import { ENCODINGS } from './encodings.js';
@@ -26,6 +27,7 @@ const GROUPS = [
   STRING_FUNCTIONS,
   OPTIONAL_METHODS,
   IP_FUNCTIONS,
+  BIT_FUNCTIONS,
 ];
 
 export const FUNCTIONS: ReadonlyMap<string, CelFunction> = new Map(GROUPS.flat().map((one) => [one.name, one]));

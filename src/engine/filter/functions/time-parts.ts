@@ -72,10 +72,10 @@ const PARTS: readonly Part[] = [
   },
   {
     name: 'getMilliseconds',
-    description: 'the milliseconds after the last whole second',
+    description: 'the millisecond; of a duration, all its whole milliseconds',
     gives: '500',
     ofTime: (clock) => clock.getUTCMilliseconds(),
-    ofDuration: (nanos) => (nanos % SECOND_NANOS) / MILLISECOND_NANOS,
+    ofDuration: (nanos) => nanos / MILLISECOND_NANOS,
   },
 ];
 

@@ -168,6 +168,8 @@ export class RecordValues {
       return this.isKeyFault ? { unjudged: decoded!.reason } : { subject: undefined };
     }
     if (input.from === 'headers') return this.#headerMap();
+    if (input.from === 'payload' && input.isBytes && this.filter.codec === 'text' && this.decoded?.ok === true)
+      return { subject: this.payload! };
     if (input.from !== 'record') return this.find(input);
     const { key = null, offset, timeNanos, topic, partition } = this.#record;
     switch (input.field) {

@@ -27,11 +27,13 @@ export function base64Warnings(filter: LoweredFilter, doubted: readonly SuspectM
 
 function isTestedAsText({ root, codec }: LoweredFilter, member: SuspectMember): boolean {
   // With any other codec, such a payload is a fault, which the page reports.
-  if (member.part === 'payload' && codec === 'text') return true;
+  const isTextPayload = member.part === 'payload' && codec === 'text';
   let isTested = false;
   forEachLeaf(root, (leaf) => {
     isTested ||= sourcesOf(leaf).some((source, index) =>
-      source.from === 'search' ? HEX_ID.test(member.example) : isMember(source, member) && takesText(leaf, index),
+      source.from === 'search'
+        ? isTextPayload || HEX_ID.test(member.example)
+        : (isTextPayload ? source.from === 'payload' : isMember(source, member)) && takesText(leaf, index),
     );
   });
   return isTested;

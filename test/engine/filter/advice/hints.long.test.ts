@@ -220,6 +220,10 @@ describe('a hint', () => {
     ]);
   });
 
+  it('tells a search for a number how to read a payload that is a binary integer', () => {
+    expect(said('search("258")', '\0\0\x01\x02').join()).toContain('`bigEndian(payload) == 258` with --codec text');
+  });
+
   it('lists the fields that are there in a preview', () => {
     expect(hintsOf('a.zzz == 1 && n > 1', ['{"n":"2"}', '{"a":{"b-c":1},"n":"3"}']).sentences()).toEqual([
       'No examined record has the field `a.zzz`. Its object has no `zzz`; it has `a["b-c"]`.',

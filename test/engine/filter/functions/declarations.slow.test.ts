@@ -10,6 +10,7 @@ import { ABSENT, LIST, Operand } from '../../../../src/engine/filter/compiled/ex
 import { TermRun } from '../../../../src/engine/filter/compiled/expression/term-run.js';
 import { type Call, createCall, applyCall } from '../../../../src/engine/filter/functions/call.js';
 import { NEGATE, STRING_OF_ATOM } from '../../../../src/engine/filter/functions/conversions.js';
+import { BYTE_AT } from '../../../../src/engine/filter/functions/encodings.js';
 import type { Callee, Result } from '../../../../src/engine/filter/functions/declaration.js';
 import { calleeNamed, FUNCTIONS } from '../../../../src/engine/filter/functions/table.js';
 import { isScaled } from '../../../../src/engine/filter/term-decimals.js';
@@ -22,7 +23,7 @@ import { fuzzScale, fuzzSeed } from '../../../support/fuzz-mode.js';
 import { EDGE_DURATIONS, EDGE_NUMBERS, EDGE_TEXTS, EDGE_TIMES } from '../../../support/random/random-expressions.js';
 import { Seeded } from '../../../support/random/seeded.js';
 
-const CALLEES = [NEGATE, STRING_OF_ATOM, ...[...FUNCTIONS.keys()].flatMap((name) => calleeNamed(name) ?? [])];
+const CALLEES = [NEGATE, STRING_OF_ATOM, BYTE_AT, ...[...FUNCTIONS.keys()].flatMap((name) => calleeNamed(name) ?? [])];
 
 const TEXTS = [...EDGE_NUMBERS, ...EDGE_TIMES, ...EDGE_DURATIONS, ...EDGE_TEXTS];
 const VALUES: readonly (Atom | null)[] = [

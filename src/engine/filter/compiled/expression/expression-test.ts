@@ -158,8 +158,14 @@ function inputOf(filter: LoweredFilter, input: Exclude<TermInput, SearchInput>, 
   }
   const [{ slots, record }, slot] = parts.slotFor(filter, input);
   const cellOf = input.from === 'payload' ? parts.tapeTests.finder(filter, input) : null;
+  const isPresent = (): boolean => (slots.kinds[slots.base + slot]! & SLOT_PLAIN) !== SLOT_MISSING;
+  if (input.from === 'payload' && input.isBytes && filter.codec === 'text') {
+    const value = () =>
+      isPresent() ? out.setBytes(BYTES, record.bytes, record.payloadStart, record.payloadEnd) : IS_ABSENT;
+    return { isPresent, value };
+  }
   return {
-    isPresent: () => (slots.kinds[slots.base + slot]! & SLOT_PLAIN) !== SLOT_MISSING,
+    isPresent,
     value() {
       const index = slots.base + slot;
       if ((slots.kinds[index]! & SLOT_PLAIN) < SLOT_ARRAY) return run.taped.scalar(slots, index, out);

@@ -6,6 +6,7 @@
  */
 import type { Call } from '../../functions/call.js';
 import { NEGATE, STRING_OF_ATOM } from '../../functions/conversions.js';
+import { BYTE_AT } from '../../functions/encodings.js';
 import { IpNetwork, type IpNotation } from '../../functions/ip-network.js';
 import { printJson } from './json-text.js';
 import { referenceBody } from './obvious-body.js';
@@ -79,6 +80,16 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
     hex: (run, out) => (bytes) => (bytes.kind === BYTES ? run.arena.hex(bytes, out) : operandError(bytes)),
     bytes: () => (bytes) => (bytes.kind === BYTES ? bytes : operandError(bytes)),
     bigEndian: (_run, out) => (bytes) => bigEndian(bytes, out),
+    [BYTE_AT.name]: (_run, out) => (of, index) => {
+      const at = of.start + index.number;
+      const isInside = of.kind === BYTES && index.kind === INTEGER && at >= of.start && at < of.end;
+      return isInside ? smallInteger(of.bytes[at]!, out) : operandError(of, index);
+    },
+    'math.bitAnd': bitOperation((a, b) => a & b),
+    'math.bitOr': bitOperation((a, b) => a | b),
+    'math.bitXor': bitOperation((a, b) => a ^ b),
+    'math.bitShiftLeft': bitOperation((a, places) => (places <= 22 ? a * 2 ** places : undefined)),
+    'math.bitShiftRight': bitOperation((a, places) => (places < 32 ? a >> places : 0)),
     contains: textTest(hasPart),
     startsWith: textTest(hasPrefix),
     endsWith: textTest(hasSuffix),
@@ -115,6 +126,25 @@ function converter(convert: Conversion, wanted?: number): BodyMaker {
       const value = isMeant ? meant : plain;
       return isBeyondRange(value) ? IS_MISMATCH : convert(value, out, arena);
     };
+}
+
+/** `operate` gets integers from 0 to 2^31−1. If it returns undefined, or for other values, the reference body runs. */
+function bitOperation(operate: (a: number, b: number) => number | undefined): BodyMaker {
+  const isSmall = ({ kind, number }: Operand): boolean => kind === INTEGER && number >= 0 && number < 2 ** 31;
+  return (run, out, call) => {
+    const ofOtherValues = referenceBody(run, out, call);
+    return (a, b) => {
+      const result = isSmall(a) && isSmall(b) && !a.typing && !b.typing ? operate(a.number, b.number) : undefined;
+      return result === undefined ? ofOtherValues(a, b) : smallInteger(result, out);
+    };
+  };
+}
+
+function smallInteger(integer: number, out: Operand): Operand {
+  out.kind = INTEGER;
+  out.number = integer;
+  out.rest = 0;
+  return out;
 }
 
 function textTest(test: (text: Operand, part: Operand) => boolean): BodyMaker {

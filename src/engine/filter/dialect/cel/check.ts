@@ -26,7 +26,7 @@ import {
 } from '../../functions/value-types.js';
 import { type Atom, calculate, isNanos, orderAtoms } from '../../term-values.js';
 import { shown } from '../filter-reader.js';
-import { isBytes, isMade, shapeOf } from './made-values.js';
+import { isByteIndex, isBytes, isMade, shapeOf } from './made-values.js';
 import {
   ARITHMETIC,
   type CelNode,
@@ -119,7 +119,7 @@ class Check {
       case 'variable':
         return isMade(node) ? ALL_TYPES : this.field;
       case 'member':
-        return this.member(node.of, node.key);
+        return isByteIndex(node) ? this.byteAt(node) : this.member(node.of, node.key);
       case 'list':
         this.itemsOf(node, node.items);
         return CONTAINER;
@@ -176,6 +176,12 @@ class Check {
   /** `record.key` is typed as a text, but it is allowed here too, as in `record.key.id`. */
   private expectContainer(node: CelNode, operationName: string): void {
     this.expect(node, isRecordKey(node) ? TEXT : CONTAINER, operationName);
+  }
+
+  private byteAt({ of, key }: NodeOf<'member'>): Types {
+    this.typesOf(of);
+    this.expect(key, ['an integer'], 'An index into bytes');
+    return ['an integer'];
   }
 
   private member(of: CelNode, key: CelNode): Types {

@@ -1,9 +1,11 @@
 /** Lowers any checked condition to one `expression` leaf of the IR. Constant parts are folded here, once. */
 import { CEL_LIMITS, EXPRESSION_WORK_MAX } from '../../../../core/limits/expression-limits.js';
 import { PATH_BYTES_MAX, PATH_INDEX_MAX, PATH_SEGMENTS_MAX } from '../../../../core/limits/limits.js';
+import { AS_UNSIGNED } from '../../functions/bits.js';
 import { createCall, countBeforeWords, parametersAt, applyCall } from '../../functions/call.js';
 import { NEGATE, STRING_OF_ATOM } from '../../functions/conversions.js';
 import type { Callee } from '../../functions/declaration.js';
+import { BYTE_AT } from '../../functions/encodings.js';
 import { calleeNamed } from '../../functions/table.js';
 import { knownType } from '../../functions/type-names.js';
 import { pathText } from '../../paths.js';
@@ -13,7 +15,7 @@ import { type ExpressionLeaf, operandsOf, type RecordField, type Term, type Term
 import { isContainer } from '../../typed-values.js';
 import { storedKeysIn } from './bytes-reads.js';
 import { canonicalText } from './canonical.js';
-import { isBytes, shapeOf } from './made-values.js';
+import { isByteIndex, isBytes, shapeOf } from './made-values.js';
 import type { Patterns } from './patterns.js';
 import {
   ARITHMETIC,
@@ -33,6 +35,7 @@ import {
 const OWN_LEVEL = CEL_LIMITS.depth_max;
 
 const STORED_KEY: TermInput = { from: 'record', field: 'stored_key' };
+const PAYLOAD_BYTES: TermInput = { from: 'payload', path: [], written: 'payload', isBytes: true };
 
 export function expressionLeaf(node: CelNode, patterns: Patterns): ExpressionLeaf {
   const lowering = new TermLowering(patterns);
@@ -86,6 +89,7 @@ class TermLowering {
       case 'variable':
         return { term: 'variable', level: node.level };
       case 'member':
+        if (isByteIndex(node)) return callTerm(BYTE_AT, [this.term(node.of), this.term(node.key)]);
         return { term: 'member', of: this.container(node.of), key: this.term(node.key) };
       case 'list':
       case 'map':
@@ -114,9 +118,15 @@ class TermLowering {
    * that the expression builds.
    */
   private compared(nodes: readonly CelNode[]): Term[] {
-    const terms = nodes.map((node) => this.term(node));
-    if (!nodes.some(isBytes)) return terms;
-    return terms.map((of, at) => (shapeOf(nodes[at]!) === 'list' ? of : { term: 'bytes', of }));
+    if (!nodes.some(isBytes)) return nodes.map((node) => this.term(node));
+    return nodes.map((node) =>
+      shapeOf(node) === 'list' ? this.term(node) : { term: 'bytes', of: this.forBytes(node) },
+    );
+  }
+
+  /** Lowers a value that is then converted to bytes. */
+  private forBytes(node: CelNode): Term {
+    return isPayload(node) ? { term: 'input', index: this.indexOf(PAYLOAD_BYTES) } : this.term(node);
   }
 
   private membership(item: CelNode, container: CelNode): Term {
@@ -173,13 +183,14 @@ class TermLowering {
     }
     const callee = calleeOf(node);
     const term = folded(callee === undefined ? this.operation(node) : this.declared(callee, args));
+    if (isBitFunction(name) && integerTypeOf(node) === 'uint') return callTerm(AS_UNSIGNED, [term]);
     const range = keepsIntegerType(name) ? integerTypeOf(node) : undefined;
     return range === undefined ? term : folded(callTerm(calleeNamed(range)!, [term]));
   }
 
   private declared(callee: Callee, args: readonly CelNode[]): Term {
     const count = countBeforeWords(callee.overloads, args.length);
-    const terms = args.slice(0, count).map((arg) => this.term(arg));
+    const terms = args.slice(0, count).map((arg, at) => (makesBytes(callee, at) ? this.forBytes(arg) : this.term(arg)));
     return callTerm(
       callee,
       terms,
@@ -216,7 +227,7 @@ class TermLowering {
   }
 
   private indexOf(input: TermInput): number {
-    const key = JSON.stringify(input.from === 'payload' ? input.path : input);
+    const key = JSON.stringify(input.from === 'payload' ? [input.path, input.isBytes] : input);
     if (!this.indexes.has(key)) this.indexes.set(key, this.inputs.push(input) - 1);
     return this.indexes.get(key)!;
   }
@@ -231,11 +242,12 @@ function calleeOf({ name, args: [first] }: NodeOf<'call'>): Callee | undefined {
 
 function callTerm(callee: Callee, given: readonly Term[], words: readonly string[] = []): Term {
   const call = createCall(callee, given.length, words);
-  const args = given.map((arg, at): Term => {
-    const makesBytes = parametersAt(call.overloads, at).some((parameter) => parameter.makesBytes);
-    return makesBytes ? { term: 'bytes', of: arg } : arg;
-  });
+  const args = given.map((arg, at): Term => (makesBytes(callee, at) ? { term: 'bytes', of: arg } : arg));
   return { term: 'call', ...call, args };
+}
+
+function makesBytes({ overloads }: Callee, at: number): boolean {
+  return parametersAt(overloads, at).some((parameter) => parameter.makesBytes);
 }
 
 /**
@@ -248,6 +260,10 @@ function folded(term: Term): Term {
   if (values.includes(null)) return term;
   const value = term.term === 'call' ? applyCall(term, values, () => {}) : calculate(term.op, values[0]!, values[1]!);
   return value === undefined || isScaled(value) || isContainer(value) ? term : { term: 'constant', value };
+}
+
+function isBitFunction(name: string): boolean {
+  return name.startsWith('math.bit');
 }
 
 function keepsIntegerType(name: string): boolean {
@@ -263,7 +279,10 @@ function integerTypeOf(node: CelNode): 'int' | 'uint' | undefined {
     return node.isUnsigned === true || node.value > INT_MAX ? 'uint' : 'int';
   if (node.kind !== 'call') return undefined;
   if (node.name === 'int' || node.name === 'uint') return node.name;
-  if (!keepsIntegerType(node.name)) return undefined;
-  const types = node.args.map(integerTypeOf);
+  const isOfBits = isBitFunction(node.name);
+  if (!isOfBits && !keepsIntegerType(node.name)) return undefined;
+  // The number of places of a shift doesn't affect the type.
+  const types = node.args.slice(0, node.name.startsWith('math.bitShift') ? 1 : 2).map(integerTypeOf);
+  if (isOfBits && types.includes('uint')) return 'uint';
   return types[0] === types.at(-1) ? types[0] : undefined;
 }

@@ -6,7 +6,7 @@
  * filters keep their results, no list is copied, and the prefilter still works.
  */
 import { givesOnly } from '../../functions/table.js';
-import { type CelNode, isRoot } from './tree.js';
+import { type CelNode, isRoot, type NodeOf, textOf } from './tree.js';
 
 export type Shape = 'bytes' | 'list' | 'map';
 
@@ -31,6 +31,11 @@ export function shapeOf(node: CelNode): Shape | undefined {
 
 export function isBytes(node: CelNode): boolean {
   return shapeOf(node) === 'bytes';
+}
+
+/** True for an index into bytes, as in `bytes(payload)[4]`. `? :` and `dyn` may give a list too, so they don't count. */
+export function isByteIndex({ of, key }: NodeOf<'member'>): boolean {
+  return isBytes(of) && textOf(key) === undefined && !(of.kind === 'call' && ['?:', 'dyn'].includes(of.name));
 }
 
 /** True for a value that the expression makes, and for a part of one. Such a part can have any type. */

@@ -36,7 +36,10 @@ const CLOSERS: Readonly<Record<string, string>> = { '(': ')', '[': ']', '{': '}'
 const HINTS: readonly (readonly [RegExp, string])[] = [
   [/^(?:=?~|like\b)/i, 'Match a pattern with `name.matches("^a")`.'],
   [/^(?:=(?!=)|is\b)/i, 'Compare with `==` or `!=`.'],
-  [/^(?:&(?!&)|and\b)/i, 'Write `&&` for "and".'],
+  [/^&\s*\d/, 'Test bits with `math.bitAnd(flags, 4) != 0`.'],
+  [/^&(?!&)/, 'Write `&&` for "and", or `math.bitAnd(a, b)` for bits.'],
+  [/^(?:\|\s*\d|\^|<<|>>)/, 'For bits, call `math.bitOr`, `math.bitXor`, `math.bitShiftLeft` or `math.bitShiftRight`.'],
+  [/^and\b/i, 'Write `&&` for "and".'],
   [/^(?:\|(?!\|)|or\b)/i, 'Write `||` for "or".'],
   [/^not\b/i, 'Write `!(…)` for "not".'],
   [/^\?\s*\./, 'Write an optional field with the dot first, as in `user.?name.orValue("")`.'],
@@ -216,7 +219,8 @@ class TokenOrder {
   private refuse({ kind, text, start }: Token, expected: string): never {
     if (kind === 'end') this.refuseAt(start, `Expected ${expected}, but the expression ends here.`);
     const before = this.tokens.at(-1);
-    const isPair = before !== undefined && (before.text.toLowerCase() === 'not' || before.text + text === '?.');
+    const isPair =
+      before !== undefined && (before.text.toLowerCase() === 'not' || ['?.', '<<', '>>'].includes(before.text + text));
     const rest = this.text.slice(isPair ? before.start : start);
     const hint = HINTS.find(([pattern]) => pattern.test(rest))?.[1] ?? '';
     return this.refuseAt(start, `Expected ${expected}, not \`${shown(text)}\`. ${hint}`.trimEnd());

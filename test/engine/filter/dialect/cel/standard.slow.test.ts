@@ -46,7 +46,7 @@ describe('on a record', () => {
     'ref.matches(pattern) && !name.matches(pattern)',
     'timestamp(spring).getHours("Europe/Berlin") == 3 && timestamp(spring).getMinutes(zone) == 45',
     '(timestamp(spring) - duration("1ns")).getHours("Europe/Berlin") == 1',
-    'duration("123.321456789s").getMilliseconds() == 321',
+    'duration("123.321456789s").getMilliseconds() == 123321',
     '7 / 2 == 3.5',
   ])('`%s` holds', (text) => {
     expect(agreedVerdict(text, RECORD)).toBe('selected');

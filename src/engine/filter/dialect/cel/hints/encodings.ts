@@ -106,8 +106,7 @@ export function diagnoseSearch(
     .filter(([, value]) => typeof value === 'string' && value.startsWith('{'))
     .slice(0, CELLS_MAX)
     .flatMap(([field]) => [...partsIn(record, [`json(${field})`, unlessFault(() => read(`json(${field})`)) ?? null])]);
-  if (line && findEncoded(['payload', line], input)?.evidence === 'found') return diagnoseBinaryPayload(read);
-  const cells = line ? cellsIn(line) : [];
+  const cells: Part[] = line ? [['payload', line], ...cellsIn(line)] : [];
   const findingOf = (hidden: readonly EncodedMatch[], symptom: Symptom): Finding => {
     const test = hidden.map((one) => one.test).join(' || ');
     const codec = cells.includes(hidden[0]!.part) && !record.isText ? ' with --codec text' : '';
@@ -128,19 +127,6 @@ export function diagnoseSearch(
     (one.part[0] === 'record.key' || lengthOf(one) >= GUESSED_SHARE_MIN * (record.payload?.length ?? 0));
   if (!longest.some(isLikely)) return { symptom: { stage: -1 } };
   return findingOf(longest, { stage: 0, start: 'the text may be in another encoding', isGuess: true });
-}
-
-/** No expression reads the raw bytes of a payload, so the fix selects the record by its partition and offset. */
-function diagnoseBinaryPayload(read: Read): Finding {
-  const coordinates = ['record.partition', 'record.offset'].map((field) => [field, read(field)] as const);
-  const test = coordinates
-    .flatMap(([field, value]) => (value === undefined ? [] : `${field} == ${bytesOf(value).toString()}`))
-    .join(' && ');
-  const advice = `no filter reads such a payload, so search for \`${test}\``;
-  return {
-    symptom: { stage: 1, start: 'a payload is this value in binary' },
-    fixes: [{ text: test, advice, condition: undefined }],
-  };
 }
 
 /** Returns a test if the value has one of the texts in an encoding, or if others like it may. */
