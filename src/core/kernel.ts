@@ -116,7 +116,7 @@ export interface KernelExports {
   unescapeJson(start: number, end: number): number;
   /**
    * Walks the Avro payload at `start`…`end` of the read buffer with a schema from AVRO_IMAGE. Returns a reason, or 0
-   * after filling AVRO_SLOTS.
+   * after filling AVRO_SLOTS. If zero bytes follow the datum and are allowed, returns −1 in place of 0.
    */
   walkAvro(start: number, end: number, schema: number): number;
   /** Like `writeJsonTape` and the two functions after it. A value is given by its slot's range and low word. */
@@ -137,7 +137,7 @@ export interface KernelExports {
   writeCborTapePart(base: number): number;
   /**
    * Walks the Protobuf payload at `start`…`end` of the read buffer with a schema from PROTOBUF_IMAGE. Returns a reason,
-   * or 0 after filling PROTOBUF_SLOTS.
+   * or 0 after filling PROTOBUF_SLOTS. If the payload has an unknown field, returns −1 in place of 0.
    */
   walkProtobuf(start: number, end: number, schema: number): number;
   /**
@@ -150,6 +150,8 @@ export interface KernelExports {
   readonly writeProtobufTapePart: (base: number) => number;
   /** Writes the integer or boolean map key at address `key` as text to PROTOBUF_KEY, and returns its length. */
   printProtobufKey(type: number, key: number): number;
+  /** Returns 1 if a string with invalid UTF-8 was met since the last call, otherwise 0. */
+  takeInvalidText(): number;
   /** Gives MARK_RULED_OUT to those of the first `count` rows that the prefilter rules out. */
   siftRows(count: number): void;
   /** Counts the rows after `model`, at most `most`, that are valid JSON objects with its marks and naming headers. */

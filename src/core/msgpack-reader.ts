@@ -59,8 +59,14 @@ export abstract class MsgpackReader {
     const start = this.advance(length);
     const text = this.buffer.toString('utf8', start, this.at);
     // Invalid bytes are decoded as U+FFFD, which valid text may contain too.
-    if (text.includes('\uFFFD') && !isUtf8(this.bytes.subarray(start, this.at))) this.reject('not_utf8');
+    if (text.includes('\uFFFD') && !isUtf8(this.bytes.subarray(start, this.at)) && !this.repairsText())
+      this.reject('not_utf8');
     return text;
+  }
+
+  /** True if invalid UTF-8 is read as U+FFFD, and is no mistake. */
+  protected repairsText(): boolean {
+    return false;
   }
 
   /** Returns a view of the next bytes, not a copy. */

@@ -92,4 +92,5 @@ export { judgeRows } from './row-filters';
 export { countAlikeRows } from './alike-rows';
 export { readNames, siftRows } from './prefilter/prefilter';
 export { unpackSnappy } from './snappy';
+export { takeInvalidText } from './texts';
 export { hasXxh3 } from './xxh3';

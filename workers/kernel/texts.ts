@@ -5,6 +5,15 @@
  * Up to 32 bytes past a string may be loaded, but they never affect the result.
  */
 
+let hasInvalidText = false;
+
+/** True if `isText` has failed since the last call. Only then can a malformed payload be one that the host repairs. */
+export function takeInvalidText(): bool {
+  const result = hasInvalidText;
+  hasInvalidText = false;
+  return result;
+}
+
 /** True if the `length` bytes from `start` are UTF-8. */
 export function isText(start: usize, length: u32): bool {
   if (length <= 32) {
@@ -29,16 +38,21 @@ function isUtf8(start: usize, end: usize): bool {
       p += high == 0 ? 16 : <usize>ctz(high);
       continue;
     }
-    if (first < 0xc2 || first > 0xf4) return false;
+    if (first < 0xc2 || first > 0xf4) return noteInvalid();
     const bytes: usize = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-    if (p + bytes > end) return false;
+    if (p + bytes > end) return noteInvalid();
     const second = load<u8>(p, 1);
     // No overlong forms (E0, F0), no surrogates (ED), nothing above U+10FFFF (F4).
     const low: u8 = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
     const high: u8 = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
-    if (second < low || second > high) return false;
-    for (let at: usize = 2; at < bytes; at++) if ((load<u8>(p + at) & 0xc0) != 0x80) return false;
+    if (second < low || second > high) return noteInvalid();
+    for (let at: usize = 2; at < bytes; at++) if ((load<u8>(p + at) & 0xc0) != 0x80) return noteInvalid();
     p += bytes;
   }
   return true;
+}
+
+function noteInvalid(): bool {
+  hasInvalidText = true;
+  return false;
 }

@@ -4,6 +4,7 @@
  *
  *     payload  [00 id(4) [00]] compressed      a registry's prefix may stay outside, with the index of Protobuf's first message
  *              | 03 05 uuid(16) zlib        AWS Glue's frame
+ *              | ext(99)  |  [ext(98), bin…]     MessagePack-CSharp's LZ4: see `engine/segment/msgpack-lz4.ts`
  *
  * Invariant: the prefilter (`workers/kernel/prefilter/compressed.ts`) never rejects such a payload unread.
  */
@@ -11,7 +12,7 @@ import { isUtf8 } from '../utf8.js';
 import { GLUE_HEAD_BYTES, GLUE_ZLIB, isGlueFrame } from './glue-frame.js';
 import { UUID_BYTES } from './uuid.js';
 
-export type Compression = (typeof MARKED)[number][0] | 'zlib';
+export type Compression = (typeof MARKED)[number][0] | 'zlib' | "MessagePack's LZ4";
 
 /** The formats that begin with magic bytes (a "mark"), in hex. Snappy has them only in the framing of snappy-java. */
 const MARKED = [
@@ -62,9 +63,24 @@ export function compressionOf(bytes: Uint8Array, start: number, end: number): Co
   if (end - from < 3) return undefined;
   const name = markAt(bytes, from, end);
   if (name !== undefined) return isPlainText(bytes, from, end) ? undefined : name;
+  if (isMsgpackLz4(bytes, start, end)) return "MessagePack's LZ4";
   if (from > start || !isSnappyBlock(bytes, start, end)) return undefined;
   // Snappy leaves a short JSON object as it is, behind two bytes that may be printable.
   return bytes[start + 2] === OPEN_OBJECT || !isPlainText(bytes, start, end) ? 'snappy' : undefined;
+}
+
+/** True for the extension 99 that fills the payload, and for a list that begins with the extension 98 and a `bin`. */
+export function isMsgpackLz4(bytes: Uint8Array, start: number, end: number): boolean {
+  const first = bytes[start]!;
+  let at = start + (first >> 4 === 9 ? 1 : first === 0xdc ? 3 : first === 0xdd ? 5 : 0);
+  const isList = at > start;
+  const code = bytes[at++]!;
+  let length = code >= 0xd4 && code <= 0xd8 ? 1 << (code - 0xd4) : 0;
+  if (code >= 0xc7 && code <= 0xc9)
+    for (let left = 1 << (code - 0xc7); left > 0; left--) length = 256 * length + bytes[at++]!;
+  if (length === 0 || bytes[at] !== (isList ? 98 : 99)) return false;
+  const past = at + 1 + length;
+  return isList ? past < end && bytes[past]! >= 0xc4 && bytes[past]! <= 0xc6 : past === end;
 }
 
 /** True if a field of bytes begins with one of FIELD_MARKS. A UUID may do so by chance, so it has to be longer. */

@@ -122,8 +122,9 @@ export function reasonOf(value: Outcome): Reason {
 export class Fault extends Error {
   readonly reason: Reason;
 
-  constructor(reason: Reason) {
-    super('the record is a fault');
+  /** A decoder's `message` says what is wrong, without quoting the payload. */
+  constructor(reason: Reason, message: string = 'the record is a fault') {
+    super(message);
     this.reason = reason;
   }
 }

@@ -45,6 +45,7 @@ export class Adapter implements SchemaWalker {
   unescaped: Uint8Array = new Uint8Array(0);
   readonly meanings: MeaningTable['meanings'];
   packed: PackedParts | undefined;
+  isRepaired = false;
   private readonly table: MeaningTable;
   private readonly paths: readonly Path[];
   private readonly limits: DecoderLimits;
@@ -73,6 +74,11 @@ export class Adapter implements SchemaWalker {
     this.slots = slots;
   }
 
+  /** True if the decoders may repair a payload (`repairs.ts`). */
+  get repairs(): boolean {
+    return this.limits.isTyped === true;
+  }
+
   chooseSchema(index: number): void {
     this.schema = index;
   }
@@ -86,6 +92,7 @@ export class Adapter implements SchemaWalker {
     if (!decoded.ok) return decoded.reason;
     releaseIfLarge(bytes, this.release);
     this.packed = decoded.packed;
+    this.isRepaired = decoded.isRepaired === true;
     this.texts = [];
     this.values = this.paths.map((path) => path.reduce(childOf, decoded.value));
     this.values.forEach((value, slot) => this.put(this.slots, this.slots.base + slot, value));

@@ -35,12 +35,19 @@ const BASE64_ADVICE =
   'the payload looks like JSON in base64: if it is a whole segment of a request, send that without base64; if not, ' +
   'use the codec text, as in json(payload.startsWith("eyJ") ? string(base64.decode(payload)) : payload).id == 7';
 
+const CONTAINER_MAGIC = Buffer.from('Obj\x01');
+
+const CONTAINER_ADVICE =
+  'the payload is a whole Avro container file, and a record must hold one datum: have the producer write that, ' +
+  'or save the payload as a file, which winnow grep reads';
+
 /** Returns the advice for a filter that has `codec`, or undefined if the payload looks like nothing else. */
 export function fittingCodec(payload: Uint8Array, codec: CodecName): Diagnosis | undefined {
   if (isGlueFrame(payload, 0, payload.length)) {
     const detail = `the payload begins like a frame of AWS Glue's schema registry; for Avro or Protobuf, give glue://REGION as the schema registry, and use cel with the codec auto and no schema_refs`;
     return { detail, cause: 'glue' };
   }
+  if (CONTAINER_MAGIC.equals(payload.subarray(0, 4))) return { detail: CONTAINER_ADVICE, cause: 'other_format' };
   const own = codec === 'auto' ? 'json' : codec;
   for (const [other, title] of OBJECT_CODECS) {
     if (other === own) continue;

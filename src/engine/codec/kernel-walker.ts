@@ -1,15 +1,17 @@
 /**
  * The base class of the walkers (`walker.ts`) that read payloads in the WebAssembly kernel. It falls back to the
  * JavaScript `Adapter` if the kernel can't read a payload. That happens if the filter program's paths or schemas don't
- * fit the kernel's tables, or if the bytes are outside the kernel's read buffer.
+ * fit the kernel's tables, or if the bytes are outside the kernel's read buffer. It also happens if a string has invalid
+ * UTF-8 that `cel` reads as U+FFFD: the kernel's slots point into the payload, so they only ever hold valid text.
  *
  * Invariant: `unescape` and `writeTape` use the kernel or the adapter, whichever read the last payload. Both fill the
  * same slots.
  */
+import { Refusal } from '../../core/error-codes.js';
 import type { Kernel } from '../../core/kernel.js';
 import type { Slots } from '../../core/record/slots.js';
 import type { ValueTape } from '../../core/record/value-tape.js';
-import type { Reason } from '../../core/record/verdict.js';
+import { MALFORMED, type Reason } from '../../core/record/verdict.js';
 import type { Adapter } from './adapter.js';
 import type { Decoded } from './value.js';
 import type { SchemaWalker } from './walker.js';
@@ -17,6 +19,7 @@ import type { SchemaWalker } from './walker.js';
 export abstract class KernelWalker implements SchemaWalker {
   readonly slots: Slots;
   unescaped: Uint8Array = new Uint8Array(0);
+  isRepaired = false;
   protected readonly kernel: Kernel;
   /** The index of the chosen schema. */
   protected schema = 0;
@@ -38,11 +41,31 @@ export abstract class KernelWalker implements SchemaWalker {
   }
 
   walk(bytes: Uint8Array, start: number, end: number): Reason {
-    this.isAdapted = bytes !== this.readBuffer;
-    if (!this.isAdapted) return this.walkInKernel(start, end);
+    if (bytes !== this.readBuffer) return this.walkInAdapter(bytes, start, end);
+    this.isAdapted = this.isRepaired = false;
+    const reason = this.walkInKernel(start, end);
+    return reason === MALFORMED ? this.repair(bytes, start, end) : reason;
+  }
+
+  private walkInAdapter(bytes: Uint8Array, start: number, end: number): Reason {
+    this.isAdapted = true;
     this.disown();
     this.adapter.chooseSchema(this.schema);
-    return this.adapter.walk(bytes, start, end);
+    const reason = this.adapter.walk(bytes, start, end);
+    this.isRepaired = this.adapter.isRepaired;
+    return reason;
+  }
+
+  /** Reads a payload again that the kernel found malformed, if invalid UTF-8 may be the reason. */
+  private repair(bytes: Uint8Array, start: number, end: number): Reason {
+    if (!this.adapter.repairs || this.kernel.exports.takeInvalidText() === 0) return MALFORMED;
+    try {
+      return this.walkInAdapter(bytes, start, end);
+    } catch (thrown) {
+      // A payload with too many values for the adapter stays a fault, and doesn't fail the whole request.
+      if (thrown instanceof Refusal) return MALFORMED;
+      throw thrown;
+    }
   }
 
   unescape(bytes: Uint8Array, start: number, end: number): number {

@@ -62,11 +62,13 @@ export function childOf(value: Value | undefined, step: string | number): Value 
 
 /**
  * The result of decoding a whole payload. `detail` tells a person what is wrong and where, for example
- * `byte 21: expected , or }`. Bytes count from 1. It never quotes the payload, because it may end up in a log.
+ * `byte 21: expected , or }`. Bytes count from 1. It never quotes the payload, because it may end up in a log. The
+ * decoders of Avro and Protobuf don't see a payload's prefix, so they give the byte apart, as `position` from 0. They
+ * also set `isRepaired`, and leave it to their caller to check `mayRepair` (`repairs.ts`).
  */
 export type Decoded =
-  | { readonly ok: true; readonly value: Value; readonly packed?: PackedParts | undefined }
-  | ({ readonly ok: false; readonly reason: Reason } & Partial<Diagnosis>);
+  | { readonly ok: true; readonly value: Value; readonly packed?: PackedParts | undefined; readonly isRepaired?: true }
+  | ({ readonly ok: false; readonly reason: Reason; readonly position?: number } & Partial<Diagnosis>);
 
 /** Decodes a whole payload; reasons are `too_large`, `too_deep`, `malformed`, in the codec's order of checks. */
 export type PayloadDecoder = (payload: Uint8Array, limits: DecoderLimits) => Decoded;

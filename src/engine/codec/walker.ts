@@ -35,7 +35,7 @@ export interface DecoderLimits {
   readonly allowsNonFinite?: boolean;
   /**
    * If true, values carry the logical type that their schema or encoding gives them, such as decimal or timestamp. NaN
-   * in Avro and Protobuf is then a double.
+   * is then a double, and binary payloads are repaired (`repairs.ts`). Only `cel` sets this option.
    */
   readonly isTyped?: boolean;
   /** The names of Protobuf fields that stay lists of entries even if typed values would make them maps. */
@@ -97,6 +97,10 @@ export interface PayloadWalker {
   readonly memberOrder?: 'by_name_start' | 'lost' | undefined;
   /** Set if the last valid payload has a Protobuf `Any` that couldn't be unpacked. Only for walkers with schemas. */
   readonly packed?: PackedParts | undefined;
+  /** True if the last valid Avro or Protobuf payload had to be repaired (`repairs.ts`). */
+  readonly isRepaired?: boolean;
+  /** True if the last valid payload is known to have no Protobuf field that its schema doesn't declare. */
+  readonly lacksUnknownFields?: boolean;
   /** Present only if the walker reads payloads in batches. */
   readonly rowJudge?: RowJudge | undefined;
   /**

@@ -9,6 +9,7 @@ import type { Diagnosis } from '../../core/record/diagnosis.js';
 import { GLUE_HEAD_BYTES, GLUE_PLAIN, isGlueFrame } from '../../core/record/glue-frame.js';
 import type { FrameFault } from './frame.js';
 import { unpackRecords } from './kafka/codecs.js';
+import { unpackMsgpackLz4 } from './msgpack-lz4.js';
 import { UnpackedBytes } from './unpacked-bytes.js';
 
 const KAFKA_CODECS: Partial<Record<Compression, number>> = { gzip: 1, snappy: 2, lz4: 3, zstd: 4 };
@@ -50,11 +51,13 @@ export function unpackPayload(payload: Uint8Array, bytesMax: number, isKey = fal
   const isGlue = name === "Glue's zlib" && isGlueFrame(payload, 0, payload.length);
   const part = isKey ? 'the frame' : 'the payload';
   const compressed = `${part} is compressed with ${name}`;
-  if (codec === undefined && name !== 'zlib' && !isGlue)
+  const isMsgpack = name === "MessagePack's LZ4";
+  if (codec === undefined && name !== 'zlib' && !isGlue && !isMsgpack)
     return { detail: `${compressed}, which Winnow can't decompress`, cause: 'compressed' };
   const start = isGlue ? GLUE_HEAD_BYTES : compressedStart(payload, 0, payload.length);
-  const fault =
-    codec === undefined
+  const fault = isMsgpack
+    ? unpackMsgpackLz4(payload, bytesMax, unpacked)
+    : codec === undefined
       ? unpackZlib(payload.subarray(start), bytesMax - start, isKey)
       : unpackRecords(codec, payload, start, payload.length, bytesMax - start, unpacked);
   if (fault === '') unpackedTotal += unpacked.end - unpacked.start;

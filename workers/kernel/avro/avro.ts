@@ -78,12 +78,15 @@ const STACK_AT: usize = memory.data(STACK_LEVELS * 24, 16);
 /** The prefilter's limit on values per byte. It is enough for a boolean in three nested records. */
 const USUAL_VALUES_PER_BYTE_MAX: i32 = 4;
 
+/** Returned for a valid datum that zero bytes follow, as in `src/engine/codec/avro/kernel-walker.ts`. */
+const PADDED: i32 = -1;
+
 /** The most values that the current datum may have. */
 let budget: i32 = 0;
 
 /**
  * Walks the payload at `start`…`end` of the read buffer with one of the image's schemas. Returns a reason, or NO_REASON
- * after filling the slots at AVRO_SLOTS_AT.
+ * or PADDED after filling the slots at AVRO_SLOTS_AT.
  */
 export function walkAvro(start: i32, end: i32, schema: i32): i32 {
   budget = budgetFor(end - start);
@@ -118,7 +121,7 @@ function run(entry: usize, start: usize, end: usize): i32 {
     switch (load<i32>(pc)) {
       case 0: // END
         if (count + load<i32>(pc, 4) > budget) return TOO_LARGE;
-        return p == end ? NO_REASON : MALFORMED;
+        return p == end ? NO_REASON : checkPadding(p, end);
       case 1: {
         // STRING
         const past = skipStrings(p, end, 1);
@@ -408,6 +411,13 @@ function run(entry: usize, start: usize, end: usize): i32 {
         continue;
     }
   }
+}
+
+/** Only `cel`, which also reads floats that aren't finite, accepts zero bytes after the datum. */
+function checkPadding(start: usize, end: usize): i32 {
+  let p = start;
+  while (p < end && load<u8>(p) == 0) p++;
+  return p == end && !wantsFinite() ? PADDED : MALFORMED;
 }
 
 /** Returns MALFORMED, or TOO_LARGE if the value budget ran out first. */

@@ -17,6 +17,8 @@ import {
   TAG,
   TEXT,
 } from './cbor-heads';
+import { isTyped } from './cbor-tree';
+import { putSimple } from './cbor-values';
 import { putJsonNumber, readDouble } from '../json/json-numbers';
 import { putKind, putNumber, SLOT_DOUBLE, SLOT_NULL } from '../slots';
 
@@ -111,7 +113,10 @@ function isHuge(p: usize): bool {
 /** Fills `slot` from a valid bignum, decimal, integer below −2^63, or float that is not finite. */
 export function putOddNumber(slot: i32, p: usize): void {
   putKind(slot, SLOT_NULL);
-  if (<u32>load<u8>(p) >= SIMPLE) return;
+  if (<u32>load<u8>(p) >= SIMPLE) {
+    if (isTyped()) putSimple(slot, load<u8>(p), p);
+    return;
+  }
   let past: usize;
   let isScaled = false;
   if (isTag(p) && argumentAt(p) == DECIMAL) {

@@ -85,7 +85,7 @@ function putInteger(slot: i32, isNegative: bool, argument: u64): void {
   putNumber(slot, <f64>(isNegative ? ~(<i64>argument) : <i64>argument));
 }
 
-function putSimple(slot: i32, head: u32, from: usize): void {
+export function putSimple(slot: i32, head: u32, from: usize): void {
   if (head >= 0xf8) {
     putKind(slot, SLOT_DOUBLE);
     putNumber(slot, head == 0xfb ? reinterpret<f64>(argumentAt(from)) : shortFloat(head, <u32>argumentAt(from)));
@@ -95,12 +95,13 @@ function putSimple(slot: i32, head: u32, from: usize): void {
   putKind(slot, head == 0xf4 ? SLOT_FALSE : head == 0xf5 ? SLOT_TRUE : SLOT_NULL);
 }
 
-/** Converts a finite 32-bit or 16-bit float to a double, exactly. */
+/** Converts a 32-bit or 16-bit float to a double, exactly. */
 function shortFloat(head: u32, bits: u32): f64 {
   if (head == 0xfa) return <f64>reinterpret<f32>(bits);
   // 1 sign bit, 5 exponent bits, 10 fraction bits. The unit is 2^−24, and exponent 0 has no hidden bit.
   const exponent = (bits >> 10) & 31;
   const fraction = bits & 1023;
-  const value = <f64>(exponent == 0 ? fraction : (1024 + fraction) << (exponent - 1)) / 16777216;
+  const finite = <f64>(exponent == 0 ? <u64>fraction : (<u64>(1024 + fraction)) << (exponent - 1)) / 16777216;
+  const value = exponent < 31 ? finite : fraction == 0 ? Infinity : NaN;
   return bits >= 0x8000 ? -value : value;
 }

@@ -8,7 +8,14 @@ const PREFIX_BYTES: usize = 5;
 /** `payload` and `end` are memory addresses. */
 export function mayBeCompressed(payload: usize, end: usize): bool {
   if (load<u8>(payload) == 0) return isMarked(payload + PREFIX_BYTES + <usize>(load<u8>(payload, PREFIX_BYTES) == 0));
-  return isMarked(payload) || isSnappyBlock(payload, end);
+  return isMarked(payload) || mayBeMsgpackLz4(payload) || isSnappyBlock(payload, end);
+}
+
+/** True if the payload begins with a MessagePack extension, alone or as the first item of a list. */
+function mayBeMsgpackLz4(at: usize): bool {
+  const first = load<u8>(at);
+  const code = <u32>load<u8>(at + (first >> 4 == 9 ? 1 : first == 0xdc ? 3 : first == 0xdd ? 5 : 0));
+  return code - 0xc7 < 3 || code - 0xd4 < 5;
 }
 
 /** True if the two bytes at `at` begin the magic number of a compression format. */

@@ -59,9 +59,14 @@ const STACK_AT: usize = memory.data(<i32>LEVEL_BYTES * 128);
 /** True if a part of a message lacked a required field, or a float was invalid. A later occurrence may fix either. */
 let hasDoubt: bool = false;
 
+/** Returned for a valid message with an unknown field, as in `src/engine/codec/protobuf/kernel-walker.ts`. */
+const HAS_UNKNOWN_FIELDS: i32 = -1;
+/** NO_REASON or HAS_UNKNOWN_FIELDS. */
+let success: i32 = NO_REASON;
+
 /**
  * Walks the payload at `start`…`end` of the read buffer with the schema at that index. Returns a reason, or NO_REASON
- * after filling the slots.
+ * or HAS_UNKNOWN_FIELDS after filling the slots.
  */
 export function walkProtobuf(start: i32, end: i32, schema: i32): i32 {
   const root = rootOf(schema);
@@ -71,7 +76,7 @@ export function walkProtobuf(start: i32, end: i32, schema: i32): i32 {
   openRow(PROTOBUF_SLOTS_AT, 1, header().slotCount, 0);
   if (root.slot >= 0) capture(root, ROOT, root.slot);
   fillBelow(root);
-  return NO_REASON;
+  return success;
 }
 
 /** True if the message at the addresses `start`…`end` is valid without checks after merging. For the prefilter. */
@@ -88,6 +93,7 @@ function walkFields(root: ImagePathNode, start: usize, end: usize): i32 {
   beginChains(start, end);
   begin(root, ROOT);
   hasDoubt = false;
+  success = NO_REASON;
   return run(root.message, start, end);
 }
 
@@ -170,6 +176,7 @@ function run(root: ImageMessage, start: usize, end: usize): i32 {
     } else if (op == 0) {
       const number = tag >> 3;
       if (number == 0 || isDeclared(message, number)) return MALFORMED;
+      success = HAS_UNKNOWN_FIELDS;
       p = skipUnknown(tag & 7, p, limit);
       if (p == 0) return MALFORMED;
       continue;

@@ -12,7 +12,7 @@ import { AVRO_FREE_VALUES_MAX } from '../../../core/limits/limits.js';
 import { Fault, MALFORMED, TOO_DEEP, TOO_LARGE } from '../../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
 import { PayloadTexts } from '../payload-texts.js';
-import { type PayloadDecoder, type PlainValue, Typed, type Value } from '../value.js';
+import { type Decoded, type PayloadDecoder, type PlainValue, Typed, type Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
 import type { AvroSchema, AvroType } from './schema.js';
 import { meaningOf } from './type-tree.js';
@@ -21,11 +21,15 @@ import { meaningOf } from './type-tree.js';
 export function avroDecoder(schema: AvroSchema): PayloadDecoder {
   return (payload, limits) => {
     if (payload.length > limits.maxPayloadBytes) return { ok: false, reason: TOO_LARGE };
+    const datum = new Datum(payload, limits);
     try {
-      return { ok: true, value: new Datum(payload, limits).whole(schema.root) };
+      return datum.whole(schema.root);
     } catch (thrown) {
-      if (thrown instanceof Fault) return { ok: false, reason: thrown.reason };
-      throw thrown;
+      if (!(thrown instanceof Fault)) throw thrown;
+      const { reason, message } = thrown;
+      if (reason !== MALFORMED) return { ok: false, reason };
+      const detail = datum.field === undefined ? message : `${message}, in the field ${datum.field}`;
+      return { ok: false, reason, position: datum.valueAt, detail };
     }
   };
 }
@@ -38,6 +42,9 @@ const VARINT_BYTES_MAX = 10;
 const SHORT_VARINT_END = 2 ** 49;
 
 class Datum {
+  /** For error messages: where the last value began, and the name of the innermost field that is being read. */
+  valueAt = 0;
+  field: string | undefined;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
   readonly #texts: PayloadTexts;
@@ -50,23 +57,27 @@ class Datum {
   constructor(bytes: Uint8Array, limits: DecoderLimits) {
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    this.#texts = new PayloadTexts(bytes);
+    this.#texts = new PayloadTexts(bytes, limits.isTyped === true);
     this.#limits = limits;
     this.#valuesLeft = Math.min(limits.maxPayloadBytes, bytes.length + AVRO_FREE_VALUES_MAX);
   }
 
-  whole(type: AvroType): Value {
+  whole(type: AvroType): Decoded {
     const value = this.#value(type, 0, false);
-    if (this.#at !== this.#bytes.length) throw new Fault(MALFORMED);
-    return value;
+    this.valueAt = this.#at;
+    const hasMore = this.#left() > 0;
+    if (hasMore && (this.#limits.isTyped !== true || this.#bytes.subarray(this.#at).some((byte) => byte !== 0)))
+      throw new Fault(MALFORMED, 'bytes after the datum, as if it had been written with another schema');
+    return hasMore || this.#texts.isRepaired ? { ok: true, value, isRepaired: true } : { ok: true, value };
   }
 
   /** `isCounted` is true for the items of a block, which were counted with the block. */
   #value(type: AvroType, depth: number, isCounted: boolean): Value {
     if (depth > this.#limits.maxDepth) throw new Fault(TOO_DEEP);
+    this.valueAt = this.#at;
     if (type.kind === 'union') {
       const branch = type.branches[this.#number()];
-      if (branch === undefined) throw new Fault(MALFORMED);
+      if (branch === undefined) throw new Fault(MALFORMED, 'a branch that the union lacks');
       return this.#value(branch, depth + 1, isCounted);
     }
     if (type.kind === 'hidden') return this.#value(type.type, depth, isCounted);
@@ -89,12 +100,12 @@ class Datum {
         return null;
       case 'boolean': {
         const byte = this.#byte();
-        if (byte > 1) throw new Fault(MALFORMED);
+        if (byte > 1) throw new Fault(MALFORMED, 'a boolean that is neither 0 nor 1');
         return byte === 1;
       }
       case 'int': {
         const value = this.#number();
-        if (value < INT_MIN || value > INT_MAX) throw new Fault(MALFORMED);
+        if (value < INT_MIN || value > INT_MAX) throw new Fault(MALFORMED, 'an int of more than 32 bits');
         return BigInt(value);
       }
       case 'long':
@@ -111,7 +122,7 @@ class Datum {
         return this.#string();
       case 'enum': {
         const symbol = type.symbols[this.#number()];
-        if (symbol === undefined) throw new Fault(MALFORMED);
+        if (symbol === undefined) throw new Fault(MALFORMED, 'a symbol that the enum lacks');
         return symbol;
       }
       case 'constant':
@@ -122,10 +133,13 @@ class Datum {
       case 'record': {
         this.#heap.addContainers();
         const members = new Map<string, Value>();
+        const outer = this.field;
         for (const field of type.fields) {
+          this.field = field.name;
           const value = this.#value(field.type, depth + 1, false);
           if (field.type.kind !== 'hidden') members.set(field.name, value);
         }
+        this.field = outer;
         return members;
       }
       case 'array': {
@@ -146,6 +160,7 @@ class Datum {
   /** Reads blocks of items until it reaches the empty block. */
   #blocks(readItem: () => void): void {
     for (;;) {
+      this.valueAt = this.#at;
       const count = this.#number();
       if (count === 0) return;
       const items = Math.abs(count);
@@ -153,11 +168,12 @@ class Datum {
       let blockEnd;
       if (count < 0) {
         const size = this.#number();
-        if (size < 0 || size > this.#left()) throw new Fault(MALFORMED);
+        if (size < 0 || size > this.#left()) throw new Fault(MALFORMED, 'a block whose byte size is wrong');
         blockEnd = this.#at + size;
       }
       for (let item = 0; item < items; item++) readItem();
-      if (blockEnd !== undefined && this.#at !== blockEnd) throw new Fault(MALFORMED);
+      if (blockEnd !== undefined && this.#at !== blockEnd)
+        throw new Fault(MALFORMED, 'a block whose byte size is wrong');
     }
   }
 
@@ -190,14 +206,15 @@ class Datum {
       const byte = BigInt(this.#byte());
       word |= (byte & 0x7fn) << BigInt(7 * index);
       if (byte >= 0x80n) continue;
-      if (word >= 2n ** 64n) throw new Fault(MALFORMED);
+      if (word >= 2n ** 64n) break;
       return word % 2n === 0n ? word / 2n : -(word + 1n) / 2n;
     }
-    throw new Fault(MALFORMED);
+    throw new Fault(MALFORMED, 'a number of more than 64 bits');
   }
 
   #string(): string {
     this.#heap.addValues();
+    this.valueAt = this.#at;
     const start = this.#take(this.#number());
     return this.#texts.between(start, this.#at);
   }
@@ -208,7 +225,8 @@ class Datum {
   }
 
   #double(value: number): number {
-    if (!Number.isFinite(value) && this.#limits.isTyped !== true) throw new Fault(MALFORMED);
+    if (!Number.isFinite(value) && this.#limits.isTyped !== true)
+      throw new Fault(MALFORMED, 'a float that is not finite');
     return value;
   }
 
@@ -222,7 +240,8 @@ class Datum {
 
   /** Consumes `length` bytes and returns where they start, or fails if fewer are left. */
   #take(length: number): number {
-    if (length < 0 || length > this.#left()) throw new Fault(MALFORMED);
+    if (length < 0) throw new Fault(MALFORMED, 'a negative length');
+    if (length > this.#left()) throw new Fault(MALFORMED, 'the payload ends inside this value');
     this.#at += length;
     return this.#at - length;
   }

@@ -13,7 +13,7 @@ import type { MeaningTable } from '../../../core/record/meaning.js';
 import type { Path } from '../../../core/record/path.js';
 import { SLOT_BYTES, Slots } from '../../../core/record/slots.js';
 import type { ValueTape } from '../../../core/record/value-tape.js';
-import type { Reason } from '../../../core/record/verdict.js';
+import { NO_REASON, type Reason } from '../../../core/record/verdict.js';
 import { Adapter } from '../adapter.js';
 import { KernelWalker } from '../kernel-walker.js';
 import type { NameTable } from '../name-table.js';
@@ -24,6 +24,9 @@ import { avroDecoder } from './decode.js';
 import { avroImage } from './kernel-image.js';
 import { planWalk } from './plan.js';
 import type { AvroSchema } from './schema.js';
+
+/** What the kernel returns for a valid datum that zero bytes follow. */
+const PADDED = -1;
 
 export class AvroKernelWalker extends KernelWalker {
   readonly meanings: MeaningTable['meanings'];
@@ -64,7 +67,9 @@ export class AvroKernelWalker extends KernelWalker {
     this.loadImage();
     this.start = start;
     this.end = end;
-    return this.kernel.exports.walkAvro(start, end, this.schema) as Reason;
+    const result = this.kernel.exports.walkAvro(start, end, this.schema);
+    this.isRepaired = result === PADDED;
+    return this.isRepaired ? NO_REASON : (result as Reason);
   }
 
   protected unescapeInKernel(start: number, end: number): number {

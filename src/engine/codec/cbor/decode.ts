@@ -15,6 +15,7 @@ import { BYTES_MEANING, FLOAT_MEANING, type Meaning, UUID_MEANING } from '../../
 import { UUID_BYTES } from '../../../core/record/uuid.js';
 import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
+import { mayRepair } from '../repairs.js';
 import { type Decoded, type PlainValue, Typed, type Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
 
@@ -66,6 +67,8 @@ class Reader {
   readonly #isTyped: boolean;
   readonly #heap = new HeapBudget();
   #at = 0;
+  /** Whether invalid UTF-8 may become U+FFFD. Decided at the first such text. */
+  #mayRepair: boolean | undefined;
   /** The position of the last item's initial byte (its head), for error messages. */
   headAt = 0;
 
@@ -206,7 +209,7 @@ class Reader {
   }
 
   #float(value: number): Value {
-    if (Number.isFinite(value)) return value;
+    if (Number.isFinite(value) || this.#isTyped) return value;
     this.#allow('a float that is not finite');
     return null;
   }
@@ -229,7 +232,9 @@ class Reader {
 
   #chunk(major: number, info: number): Uint8Array {
     const bytes = this.#bytes(info);
-    if (major === TEXT && !isUtf8(bytes)) throw malformed('text that is not UTF-8');
+    if (major !== TEXT || isUtf8(bytes)) return bytes;
+    this.#mayRepair ??= this.#isTyped && mayRepair(this.#payload, 0, this.#payload.length);
+    if (!this.#mayRepair) throw malformed('text that is not UTF-8');
     return bytes;
   }
 

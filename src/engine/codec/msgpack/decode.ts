@@ -8,9 +8,11 @@
  * Invariants: the depth limit bounds recursion, and the bytes read bound memory.
  */
 import { type Head, type Mistake, MsgpackReader } from '../../../core/msgpack-reader.js';
+import { isMsgpackLz4 } from '../../../core/record/compression.js';
 import { BYTES_MEANING, FLOAT_MEANING, Meaning } from '../../../core/record/meaning.js';
 import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
+import { mayRepair } from '../repairs.js';
 import { type Decoded, type PlainValue, Typed, type Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
 
@@ -50,6 +52,7 @@ class PayloadReader extends MsgpackReader {
   private readonly heap = new HeapBudget();
   /** The position of the last value's first byte, for error messages. */
   private headAt = 0;
+  private mayRepair: boolean | undefined;
 
   constructor(payload: Uint8Array, { maxDepth, isTyped = false }: DecoderLimits) {
     super(payload);
@@ -58,6 +61,8 @@ class PayloadReader extends MsgpackReader {
   }
 
   readWhole(): Value {
+    // The wrapper is valid MessagePack too, but evaluators decompress only a payload that doesn't decode.
+    if (isMsgpackLz4(this.bytes, 0, this.bytes.length)) this.fail('the value is compressed with LZ4');
     const value = this.value(0);
     this.headAt = this.at;
     if (this.at < this.bytes.length) this.fail('bytes after the value');
@@ -68,6 +73,10 @@ class PayloadReader extends MsgpackReader {
     this.headAt = this.at;
     this.heap.addValues();
     return super.head();
+  }
+
+  protected override repairsText(): boolean {
+    return (this.mayRepair ??= this.isTyped && mayRepair(this.bytes, 0, this.bytes.length));
   }
 
   protected reject(mistake: Mistake): never {

@@ -46,7 +46,7 @@ export function decodeUnpacked(
     const decoded = protobufDecoder(schema)(payload, limits);
     if (!decoded.ok) return decoded;
     const { value, left } = new Unpacker(limits).message(decoded.value, withMaps(schema, limits.entryLists).root, 0);
-    return { ok: true, value, packed: left === undefined ? undefined : (read) => findIn(left, read, 0, limits) };
+    return { ...decoded, value, packed: left === undefined ? undefined : (read) => findIn(left, read, 0, limits) };
   });
 }
 

@@ -30,12 +30,14 @@ function decodePayload(root: ProtobufMessage, payload: Uint8Array, limits: Decod
   if (payload.length > limits.maxPayloadBytes) return { ok: false, reason: TOO_LARGE };
   const heap = new HeapBudget();
   const message = new Message(root, heap);
+  const reader = new Reader(payload, limits, heap);
   try {
-    new Reader(payload, limits.maxDepth, heap).readMessage(message, payload.length, 0);
-    return { ok: true, value: new Finisher(heap, limits.isTyped === true).message(message) };
+    reader.readMessage(message, payload.length, 0);
+    const value = new Finisher(heap, limits.isTyped === true).message(message);
+    return reader.texts.isRepaired ? { ok: true, value, isRepaired: true } : { ok: true, value };
   } catch (thrown) {
-    if (thrown instanceof Fault) return { ok: false, reason: thrown.reason };
-    throw thrown;
+    if (!(thrown instanceof Fault)) throw thrown;
+    return thrown.reason === MALFORMED ? reader.explain(thrown.message) : { ok: false, reason: thrown.reason };
   }
 }
 
@@ -89,20 +91,25 @@ const WIRE_TYPES: Readonly<Record<ProtobufField['type'], number>> = {
   sint64: WIRE_VARINT,
 };
 
+const CUT_OFF = 'the message ends inside this value';
+
 /** Throws `Fault`. */
 class Reader {
   private readonly bytes: Uint8Array;
   private readonly view: DataView;
-  private readonly texts: PayloadTexts;
+  readonly texts: PayloadTexts;
   private readonly maxDepth: number;
   private readonly heap: HeapBudget;
   private at = 0;
+  /** For error messages: the field that is being read, and where its tag is. After the last field, the last byte. */
+  private field: ProtobufField | undefined;
+  private tagAt = 0;
 
-  constructor(bytes: Uint8Array, maxDepth: number, heap: HeapBudget) {
+  constructor(bytes: Uint8Array, { maxDepth, isTyped }: DecoderLimits, heap: HeapBudget) {
     this.heap = heap;
     this.bytes = bytes;
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    this.texts = new PayloadTexts(bytes);
+    this.texts = new PayloadTexts(bytes, isTyped === true);
     this.maxDepth = maxDepth;
   }
 
@@ -111,8 +118,10 @@ class Reader {
     if (depth > this.maxDepth) throw new Fault(TOO_DEEP);
     const { type, parts } = message;
     while (this.at < end) {
+      this.tagAt = this.at;
+      this.field = undefined;
       const { number, wireType } = this.tag(end);
-      const field = type.byNumber.get(number);
+      const field = (this.field = type.byNumber.get(number));
       if (field === undefined) {
         this.skip(wireType, end);
         continue;
@@ -139,6 +148,21 @@ class Reader {
         parts.set(number, this.scalar(field, end));
       }
     }
+    if (depth > 0) return;
+    this.field = undefined;
+    this.tagAt = Math.max(end - 1, 0);
+  }
+
+  /** Returns the fault `malformed`, with the place where reading stopped and the likely cause. */
+  explain(mistake: string): Decoded {
+    const { bytes, field, tagAt: position } = this;
+    const detail = field === undefined ? mistake : `${mistake}, in the field ${field.name}`;
+    const fault = { ok: false, reason: MALFORMED, position, detail } as const;
+    const lengthBytes = bytes.subarray(0, 4).findIndex((byte) => byte < 0x80) + 1;
+    const length = bytes.subarray(0, lengthBytes).reduceRight((sum, byte) => sum * 128 + (byte & 0x7f), 0);
+    if (length === 0 || lengthBytes + length !== bytes.length) return fault;
+    const cause = 'the message seems to follow its own length, as writeDelimitedTo and encodeDelimited write it';
+    return { ...fault, detail: `${detail}; ${cause}; have the producer write the message alone` };
   }
 
   /** Reads a map entry. Its last key and last scalar value win, and message values merge. */
@@ -185,13 +209,14 @@ class Reader {
   }
 
   private expect(wireType: number, wanted: number): void {
-    if (wireType !== wanted) throw new Fault(MALFORMED);
+    if (wireType !== wanted)
+      throw new Fault(MALFORMED, 'another wire type than the schema has, as if this were another message');
   }
 
   private tag(end: number): { number: number; wireType: number } {
     const tag = this.count(end);
     const number = Math.floor(tag / 8);
-    if (number < 1 || number > 2 ** 29 - 1) throw new Fault(MALFORMED);
+    if (number < 1 || number > 2 ** 29 - 1) throw new Fault(MALFORMED, 'a field number that is out of range');
     return { number, wireType: tag % 8 };
   }
 
@@ -205,27 +230,27 @@ class Reader {
     if (this.at < end && this.bytes[this.at]! < 0x80) return BigInt(this.bytes[this.at++]!);
     let value = 0n;
     for (let shift = 0n; shift < 70n; shift += 7n) {
-      if (this.at >= end) throw new Fault(MALFORMED);
+      if (this.at >= end) throw new Fault(MALFORMED, CUT_OFF);
       const byte = this.bytes[this.at++]!;
       value |= BigInt(byte & 0x7f) << shift;
       if (byte < 0x80) {
-        if (value > 0xffff_ffff_ffff_ffffn) throw new Fault(MALFORMED);
+        if (value > 0xffff_ffff_ffff_ffffn) break;
         return value;
       }
     }
-    throw new Fault(MALFORMED);
+    throw new Fault(MALFORMED, 'a number of more than 64 bits');
   }
 
   /** Reads a length prefix and returns where the value ends. */
   private lengthEnd(end: number): number {
     const length = this.count(end);
-    if (length > end - this.at) throw new Fault(MALFORMED);
+    if (length > end - this.at) throw new Fault(MALFORMED, CUT_OFF);
     return this.at + length;
   }
 
   /** Skips `size` bytes and returns where they start. */
   private take(size: number, end: number): number {
-    if (size > end - this.at) throw new Fault(MALFORMED);
+    if (size > end - this.at) throw new Fault(MALFORMED, CUT_OFF);
     this.at += size;
     return this.at - size;
   }
@@ -245,7 +270,7 @@ class Reader {
         this.take(4, end);
         return;
       default:
-        throw new Fault(MALFORMED);
+        throw new Fault(MALFORMED, 'a group, or a wire type that does not exist');
     }
   }
 
@@ -333,7 +358,7 @@ class Finisher {
     for (const field of type.fields) {
       const part = parts.get(field.number);
       if (part !== undefined) fields.set(field.name, this.part(part, field));
-      else if (field.presence === 'required') throw new Fault(MALFORMED);
+      else if (field.presence === 'required') throw new Fault(MALFORMED, `the required field ${field.name} is missing`);
       else if (field.presence === 'implicit') fields.set(field.name, this.part(defaultOf(field), field));
     }
     return this.typed(fields, meaningOfMessage(type));
@@ -350,7 +375,8 @@ class Finisher {
       const valueField = field.message!.byNumber.get(2)!;
       return new Map(Array.from(part, ([key, value]) => [key, this.part(value, valueField)]));
     }
-    if (typeof part === 'number' && !Number.isFinite(part) && !this.isTyped) throw new Fault(MALFORMED);
+    if (typeof part === 'number' && !Number.isFinite(part) && !this.isTyped)
+      throw new Fault(MALFORMED, `a float that is not finite, in the field ${field.name}`);
     return this.typed(part as PlainValue, meaningOfField(field));
   }
 

@@ -21,11 +21,15 @@ import { allPacked, decodeUnpacked, unpackingDecoder } from './any.js';
 import { type ProtobufImage, buildProtobufImage } from './kernel-image.js';
 import type { ProtobufSchema } from './schema.js';
 
+/** What the kernel returns for a valid message that has a field which its schema doesn't declare. */
+const HAS_UNKNOWN_FIELDS = -1;
+
 export class ProtobufKernelWalker extends KernelWalker {
   readonly meanings: MeaningTable['meanings'];
   readonly validator: SchemaValidator | undefined;
   readonly memberOrder = 'by_name_start';
   packed: PackedParts | undefined;
+  private metUnknownField = false;
   private readonly limits: DecoderLimits;
   /** Each schema in which a filter may read into an `Any`, and null for the others. */
   private readonly unpacking: readonly (ProtobufSchema | null)[];
@@ -77,6 +81,10 @@ export class ProtobufKernelWalker extends KernelWalker {
     return decoded === undefined ? NO_REASON : this.adapt(decoded, end - start);
   }
 
+  get lacksUnknownFields(): boolean {
+    return !this.isAdapted && !this.metUnknownField;
+  }
+
   loadImage(): void {
     if (this.kernel.protobufOwner === this) return;
     this.imageRegion.set(this.image!.bytes);
@@ -87,10 +95,11 @@ export class ProtobufKernelWalker extends KernelWalker {
     this.loadImage();
     this.start = start;
     this.end = end;
-    const reason = this.kernel.exports.walkProtobuf(start, end, this.schema) as Reason;
+    const result = this.kernel.exports.walkProtobuf(start, end, this.schema);
+    this.metUnknownField = result === HAS_UNKNOWN_FIELDS;
     const twins = this.image!.twins[this.schema]!;
     for (let at = 0; at < twins.length; at++) this.slots.take(twins[at]!.slot, this.slots, twins[at]!.filled);
-    return reason;
+    return this.metUnknownField ? NO_REASON : (result as Reason);
   }
 
   /** Gives the field name at `start`…`end`, or the map key of type `end` at the address `~start`. */

@@ -64,7 +64,7 @@ export function unpackLz4(bytes: Uint8Array, start: number, end: number, into: U
 }
 
 /** Unpacks one block to `into[to, capacity)`. Matches may go back to `reach`. Returns the end or a negative error. */
-function unpackBlock(
+export function unpackBlock(
   bytes: Uint8Array,
   start: number,
   end: number,
