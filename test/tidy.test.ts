@@ -399,7 +399,7 @@ describe('a filter language', () => {
   const names = readdirSync(join(ROOT, 'src/engine/filter/dialect')).filter((name) => !name.endsWith('.ts'));
   /** The list of languages, examples for people, the check of fields, `--where`, the client and the console. */
   const mayName =
-    /^src\/(engine\/filter\/dialect\/([a-z]+\/|dialect-list\.ts)|\w+\/http\/(routes\/openapi-examples|check\/record-findings)\.ts|cli\/filter-options\.ts|client\/|console\/)/;
+    /^src\/(engine\/filter\/dialect\/([a-z]+\/|dialect-list\.ts)|\w+\/http\/(routes\/openapi-examples|check\/record-findings)\.ts|cli\/filter-options\.ts|core\/options\/cel-version\.ts|client\/|console\/)/;
 
   it('is named nowhere outside its folder but in the list', () => {
     const name = `(?:${names.join('|')})`;

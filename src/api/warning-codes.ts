@@ -182,6 +182,7 @@ export const CHECK_CODES = {
   rights_in_doubt: warning('Clients may get other rights than their ACLs say.'),
   logins_not_checked: warning('No entry of `kafka.logins_file` was tried.'),
   features_not_checked: warning("The cluster's features weren't tested."),
+  cel_version_1: note('These filters have `cel_version` 1, and keep the results of 0.9.0.'),
   rights: note('How clients get their rights.'),
 } as const satisfies Record<string, CodeRow>;
 

@@ -139,6 +139,7 @@ export interface PairArguments extends FilterArguments {
   readonly with?: string;
   readonly withWhere?: string;
   readonly withDialect?: string;
+  readonly withCelVersion?: string;
 }
 
 /**
@@ -148,16 +149,22 @@ export interface PairArguments extends FilterArguments {
 export async function filterPairOf(
   options: PairArguments,
 ): Promise<{ readonly a: GivenFilter; readonly b: GivenFilter }> {
-  const { where: _where, dialect: dialectOfA, withWhere, ...shared } = options;
-  if ((options.with === undefined) === (withWhere === undefined))
+  const { where: _where, dialect: dialectOfA, withWhere, withCelVersion, ...shared } = options;
+  const isSameText = withCelVersion !== undefined && (options.with ?? withWhere) === undefined;
+  if (!isSameText && (options.with === undefined) === (withWhere === undefined))
     refuse('invalid_request', 'Give filter B in one way: as --with-where EXPRESSION, or as --with FILE.');
   const a = filterOf(options.filter, options);
   const dialect = options.withDialect ?? (withWhere === undefined ? dialectOfA : undefined);
-  const b = filterOf(options.with, {
-    ...shared,
-    ...(withWhere === undefined ? {} : { where: withWhere }),
-    ...(dialect === undefined ? {} : { dialect }),
-  });
+  const b = filterOf(
+    options.with,
+    {
+      ...shared,
+      ...(withWhere === undefined ? {} : { where: withWhere }),
+      ...(dialect === undefined ? {} : { dialect }),
+      ...(withCelVersion !== undefined && { celVersion: withCelVersion }),
+    },
+    isSameText ? { dialect: EXPRESSION_DIALECT, ...a } : undefined,
+  );
   const { optionMembers } = await import('../engine/scan/plan/plan-options.js');
   const { DEFAULT_DIALECT, dialectNamed } = await import('../engine/filter/dialect/dialects.js');
   const known = (given: GivenFilter): readonly string[] =>

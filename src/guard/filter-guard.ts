@@ -108,7 +108,12 @@ export class FilterGuard {
       );
     }
     this.checkSchemas(lowered);
-    return new RecordJudge(lowered, this.schemas, regex, kernel);
+    // Neither a page nor a replica of 0.9.0 tells the filter's `cel_version`. If it is unknown, either version may fit.
+    const isUnknown = lowered.followsCelGo === true && entry.cel_version === undefined;
+    const other = isUnknown
+      ? new RecordJudge(this.compile({ ...entry, cel_version: 1 }).lowered, this.schemas, regex, kernel)
+      : undefined;
+    return new RecordJudge(lowered, this.schemas, regex, kernel, other);
   }
 
   private compile({ filter, dialect: name = DEFAULT_DIALECT, strict = false, ...members }: GuardedFilter) {

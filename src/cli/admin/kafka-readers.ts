@@ -16,6 +16,7 @@ import type { Winnow } from '../../client/winnow.js';
 import { addressText, type BrokerSettings } from '../../config/broker-url.js';
 import { clientEntry } from '../../config/name-patterns.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
+import { hasCelVersion1 } from '../../core/options/cel-version.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { shellWord } from '../../core/shell-word.js';
 import { BASE_POINTER } from '../../views/topics/base-acls.js';
@@ -23,6 +24,7 @@ import { formatGroupList } from '../../views/topics/topic-groups.js';
 import type { KafkaSummary } from '../../api/capabilities.js';
 import type { GroupStatus } from '../../api/group-status.js';
 import type { ViewStatus } from '../../api/views.js';
+import { figure } from '../terminal-text.js';
 import { addGroupConditions, addViewConditions } from './kafka-conditions.js';
 import { fallbackWarning, repeatedFetches } from './kafka-fetching.js';
 import type { Delivery, KafkaFindings, ReaderDelivery } from './kafka-report.js';
@@ -33,6 +35,9 @@ import { isServed } from './view-status.js';
 /** Matches the default client ids of Kafka libraries. Java's is left out: it includes the group id, so it differs. */
 const DEFAULT_CLIENT_ID =
   /^(rdkafka|kgo|sarama|kafkajs|(kafka-python|aiokafka)-\d\S*|.* \(github\.com\/segmentio\/kafka-go\))$/;
+
+/** This many names fill about two lines. */
+const READERS_NAMED_MAX = 10;
 
 const CREATE_VIEW = 'winnow view create NAME --topic TOPIC --where EXPRESSION';
 
@@ -96,6 +101,7 @@ export async function checkReaders(
     for (const [name, filter] of clients) {
       readers.push({ kind: 'client', name, ...(await clientDelivery(name, filter, winnow.filters, findings)) });
     }
+    if (findings.ofCelVersion1.length > 0) findings.note('cel_version_1', celVersionText(findings.ofCelVersion1));
     if (readers.every(({ receives }) => receives === 'everything'))
       findings.warn('no_filters', `There is no view, and no group has a filter. Add a view with: ${CREATE_VIEW}`);
     return require_filter ? readers.map(waitingIfUnfiltered) : readers;
@@ -121,6 +127,17 @@ async function oldFloorWarnings({ connection }: ServiceAccess): Promise<string[]
   return warnings;
 }
 
+function celVersionText(readers: readonly string[]): string {
+  const more = readers.length - READERS_NAMED_MAX;
+  const rest = more > 0 ? ` and ${figure(more)} more, which "winnow export" shows` : '';
+  return (
+    `These filters have cel_version 1, and keep the results of Winnow 0.9.0: ${readers.slice(0, READERS_NAMED_MAX).join(', ')}${rest}. ` +
+    'Compare the versions with "winnow view preview VIEW --cel-version 2", or "winnow diff INPUT --where FILTER ' +
+    '--cel-version 1 --with-cel-version 2". Once all replicas are upgraded, move a filter with --cel-version 2, or ' +
+    'with cel_version = 2 in the file of "winnow apply".'
+  );
+}
+
 function waitingIfUnfiltered(reader: ReaderDelivery): ReaderDelivery {
   return reader.kind === 'group' && reader.receives === 'everything' ? { ...reader, receives: 'nothing' } : reader;
 }
@@ -140,6 +157,7 @@ async function viewReaders(
     const { name: view, topic, state, revision, groups } = status;
     if (state === 'deleted' && groups.length === 0) continue;
     addViewConditions(status, findings, told);
+    if (hasCelVersion1(revision?.beside)) findings.ofCelVersion1.push(`view ${view}`);
     isAnyHiding ||= status.private === true || hidesFields(revision?.beside ?? {});
     for (const { reason, pointer, hint } of status.access?.warnings ?? []) {
       // Warn only of a wide ACL on the source topic. A prefixed ACL that covers the view may well be intended.
@@ -217,6 +235,7 @@ async function groupReaders(
   const revisionOf: RevisionOf = async (wanted) => revisions.get(keyOf(wanted)) ?? askRevision(winnow.filters, wanted);
   for await (const status of winnow.groups()) {
     const { group: name, topic } = status;
+    if (hasCelVersion1(status.revision?.beside)) findings.ofCelVersion1.push(`group ${name}`);
     if (status.stream === stream)
       readers.push({ kind: 'group', name, topic, ...(await groupDelivery(status, revisionOf, findings)) });
     else if (status.binding !== undefined) otherStreams.set(name, status.stream);
@@ -262,8 +281,10 @@ async function clientDelivery(
   if (filter === null) return { receives: 'everything' };
   for await (const { id, name, revision, state } of everyFilter(filters, { name_contains: filter })) {
     const wanted = { filter_id: id, revision };
-    if (name === filter && state === 'active')
-      return revisionDelivery(`Client ${clientId}`, wanted, await askRevision(filters, wanted), findings);
+    if (name !== filter || state !== 'active') continue;
+    const found = await askRevision(filters, wanted);
+    if (hasCelVersion1(found?.beside)) findings.ofCelVersion1.push(`client ${clientId}`);
+    return revisionDelivery(`Client ${clientId}`, wanted, found, findings);
   }
   findings.problem(
     'filter_missing',

@@ -19,6 +19,8 @@ export interface KafkaFinding extends About {
 }
 
 export class KafkaFindings {
+  /** The readers whose filter has `cel_version` 1, such as `view eu-orders`. They get one finding together. */
+  readonly ofCelVersion1: string[] = [];
   readonly #all: KafkaFinding[] = [];
   /** The messages to print. They are sets, so that a message that several findings share is printed once. */
   readonly #texts = { problem: new Set<string>(), warning: new Set<string>(), note: new Set<string>() };

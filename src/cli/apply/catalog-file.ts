@@ -198,6 +198,7 @@ function entryOf(section: ApplyEntry['section'], names: string[], table: EntryTa
     archived,
     saved,
     definition,
+    celVersion: options.cel_version,
     jsonSchemas,
     registry,
   };

@@ -10,7 +10,7 @@ import type { FilterCheck, Finding } from '../../api/filter-request.js';
 import { findingAt, mistake, note } from '../../api/findings.js';
 import { type CheckArguments, refusedByService } from '../check/check-first.js';
 import { withEntryLocation } from './catalog-file.js';
-import { type ApplyEntry, type ApplyStep, headingOf, describeEntryLocation } from './entry.js';
+import { type ApplyEntry, type ApplyStep, headingOf, describeEntryLocation, filterToSend } from './entry.js';
 import type { ApplyAccess } from './plan.js';
 import { printProgress } from './printer.js';
 import { tenantFilterOf } from './tenants.js';
@@ -75,7 +75,7 @@ export async function checkPlan(
     await check(
       heading,
       { ...target, ...(tenantCondition && { tenantCondition }) },
-      writtenFilterOf(after, losesFilter, steps),
+      writtenFilterOf({ ...after, definition: after.definition && filterToSend(after, before) }, losesFilter, steps),
     );
     if (!widen && before && losesTenantsFilter(before, after))
       findings.set(heading, findings.get(heading)!.map(asMissingFilterMistake));

@@ -3,6 +3,7 @@ import { validationOf } from '../../server/catalog/selection.js';
 import type { Revision } from '../../client/change.js';
 import { tomlKey, tomlValue } from '../../config/toml.js';
 import { needsSchema } from '../../core/codecs.js';
+import { hasCelVersion1, withNamedCelVersion } from '../../core/options/cel-version.js';
 import type { GivenOptions, JsonSchemaName } from '../../core/options/filter-options.js';
 import type { DeliveryOptions } from '../../core/options/view-options.js';
 import type { TenantFilter } from '../../engine/filter/dialect/compiled-filter.js';
@@ -14,7 +15,8 @@ import type { JsonSchemas } from '../admin/json-schemas.js';
 
 /** A filter with all its options, defaults too. Equal definitions have equal JSON. */
 export type AppliedFilter = Readonly<
-  Pick<FilterEntryInput, 'validate'> & DeliveryOptions & { dialect: string; filter: string; faults_of?: string }
+  Pick<FilterEntryInput, 'validate' | 'cel_version'> &
+    DeliveryOptions & { dialect: string; filter: string; faults_of?: string }
 >;
 
 export interface ApplyEntry {
@@ -40,6 +42,8 @@ export interface ApplyEntry {
   readonly saved?: string | undefined;
   /** The filter. Undefined only for a group that reads unfiltered. */
   readonly definition?: AppliedFilter | undefined;
+  /** The `cel_version` that the file names. `definition` has the option only if it is 1. */
+  readonly celVersion?: number | undefined;
   /** The JSON Schemas to check `definition` against. They aren't saved, so they never count as a change. */
   readonly jsonSchemas?: JsonSchemas | undefined;
   /** The broker or store whose registry has a saved filter's schemas. It isn't saved either. */
@@ -104,6 +108,20 @@ export function definitionOf(dialect: string, filter: string, options: object): 
 export function definitionIn(revision: Revision): AppliedFilter {
   planSavedFilter(revision, '');
   return definitionOf(revision.dialect, revision.filter_text, revision.beside);
+}
+
+/** If the file names no `cel_version`, an entry gets that of the first of `others` that has the same text. */
+export function withCelVersionOf(entry: ApplyEntry, ...others: readonly (AppliedFilter | undefined)[]): ApplyEntry {
+  const { definition, celVersion } = entry;
+  if (definition === undefined || celVersion !== undefined) return entry;
+  const { dialect, filter, ...options } = definition;
+  if (!hasCelVersion1(others.find((other) => other?.dialect === dialect && other.filter === filter))) return entry;
+  return { ...entry, definition: definitionOf(dialect, filter, { ...options, cel_version: 1 }) };
+}
+
+/** Returns the filter to send for an entry. Without `cel_version`, the service would keep the present version. */
+export function filterToSend({ definition, celVersion }: ApplyEntry, before: ApplyEntry | undefined): AppliedFilter {
+  return withNamedCelVersion(definition!, celVersion === undefined ? before?.definition : { cel_version: celVersion });
 }
 
 /** True if saving the definition looks for writer schemas. */

@@ -17,6 +17,7 @@ import { ServiceError } from '../../client/errors.js';
 import { pathNamed } from '../../client/group-address.js';
 import { wideningMembers } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
+import { hasCelVersion1, withNamedCelVersion } from '../../core/options/cel-version.js';
 import { commandText } from '../../core/shell-word.js';
 import { withTenantFirst } from '../../engine/scan/plan/expression-entry.js';
 import type { Warning } from '../../api/warnings.js';
@@ -34,6 +35,8 @@ import {
   isSavedAs,
   needsSchemas,
   describeEntryLocation,
+  filterToSend,
+  withCelVersionOf,
 } from './entry.js';
 import { type CurrentEntry, type CurrentCatalog, listOf } from './read-catalog.js';
 
@@ -76,6 +79,8 @@ export class Planner {
   readonly #topicsWithGroups = new Map<string, string>();
   /** Tables with `tenants` whose filter was validated. Their texts are canonical, and `checkPlan` checks each view. */
   readonly #validTables = new Set<string | undefined>();
+  /** Tables with `tenants` in which a view keeps `cel_version` 1. A new tenant's filter must mean the same. */
+  readonly #tablesOfVersion1 = new Set<string | undefined>();
   /** The stream that all views are in, known once the first view has been planned. */
   #stream: string | undefined;
 
@@ -86,6 +91,10 @@ export class Planner {
     this.#wanted = new Map(inOrder(wanted));
     for (const [heading, { section, names }] of [...held.entries, ...wanted])
       if (section === 'groups') this.#topicsWithGroups.set(JSON.stringify(names.slice(0, 2)), heading);
+    for (const [heading, entry] of wanted) {
+      if (entry.tenant && hasCelVersion1(withCelVersionOf(entry, held.entries.get(heading)?.definition).definition))
+        this.#tablesOfVersion1.add(entry.tenant.pattern);
+    }
   }
 
   async plan(): Promise<Plan> {
@@ -121,7 +130,9 @@ export class Planner {
     const latest = saved === undefined ? undefined : this.#wanted.get(headingOf('filters', saved))?.definition;
     if (saved !== undefined && latest === undefined)
       refuse('not_found', `The file has no ${headingOf('filters', saved)}. Add it, or correct the name in saved.`);
-    let { definition } = entry;
+    const isLikeSiblings = held === undefined && this.#tablesOfVersion1.has(tenant?.pattern);
+    const sibling = isLikeSiblings ? { ...entry.definition!, cel_version: 1 } : undefined;
+    let { definition } = withCelVersionOf(entry, held?.definition, latest, sibling);
     const registry = await this.#registryOf(entry);
     // A JSON Schema may have changed although its filter hasn't.
     const isChecked = (one: AppliedFilter): boolean =>
@@ -138,10 +149,9 @@ export class Planner {
       if (tenant) this.#validTables.add(tenant.pattern);
     }
     const checked = { ...entry, registry, definition: definition ?? latest };
-    this.#wanted.set(
-      heading,
-      section === 'views' && tenant === undefined ? this.#withTenantCondition(checked) : checked,
-    );
+    const stored = section === 'views' && tenant === undefined ? this.#withTenantCondition(checked) : checked;
+    // Only now is the text canonical. An entry without a text follows its saved filter, also to another version.
+    this.#wanted.set(heading, definition === undefined ? stored : withCelVersionOf(stored, held?.definition, latest));
   }
 
   /** Returns a view's entry with the text that the service will store, so that the next run finds no difference. */
@@ -267,7 +277,7 @@ export class Planner {
       if (!isDescribed && own) await this.#send('PATCH', `/v1/filters/${own.id}`, own.changed_at, { description });
       if (isBound && rate) await this.#send('PATCH', path, this.#held.views.get(names[0]!)!.changed_at, rate);
       if (isBound) return;
-      const use = isOwn ? bodyOf(definition) : this.#revisions.get(key);
+      const use = isOwn ? bodyOf(filterToSend(entry, held)) : this.#revisions.get(key);
       const body = { ...entry.lists, ...use, ...more, ...rate, ...wideningMembers({ widen, tenantCondition }) };
       const { binding } = await this.#send(
         'PUT',
@@ -316,8 +326,11 @@ export class Planner {
     const run = async (): Promise<void> => {
       let [id, revision] = [held?.filter!.id, held?.filter!.revision];
       if (!isDescribed) await this.#send('PATCH', `/v1/filters/${id}`, held.changedAt, { description });
-      for (const definition of added) {
-        const sent = { ...definition, ...(registry && { registry }) };
+      for (const [at, definition] of added.entries()) {
+        const sent = {
+          ...withNamedCelVersion(definition, added[at - 1] ?? held?.definition),
+          ...(registry && { registry }),
+        };
         if (id === undefined) ({ id, revision } = await filters.register({ name, description, ...sent }));
         else ({ revision } = await filters.revise(id, revision!, sent));
         keep(definition, id, revision);

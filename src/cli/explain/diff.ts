@@ -47,6 +47,7 @@ export function register(program: Command): void {
     .option('--with-where <expression>', 'filter B in CEL, instead of a file')
     .option('--with <file>', 'file with filter B, - for standard input')
     .option('--with-dialect <name>', 'language of the file with filter B, if it differs from --dialect')
+    .option('--with-cel-version <number>', 'cel_version of filter B; without a filter B, filter A is run with it')
     .option('--json', 'print the reply as one JSON object')
     .action(async (names: string[], options: RangeArguments & PairArguments) => {
       process.exitCode = await guarded('diff', STANDARD_OUTPUT, async () => {

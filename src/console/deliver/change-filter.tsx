@@ -3,6 +3,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { type FilterCheck, type FilterDefinition, ServiceError, type ViewFilter } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
+import { hasCelVersion1, withNamedCelVersion, withoutCelVersion } from '../../core/options/cel-version.js';
 import { deliveryIn } from '../../core/options/view-options.js';
 import { withBracketedBranches } from '../cel/parts.js';
 import { Fold } from '../parts/controls.js';
@@ -159,7 +160,10 @@ export function ReviewDialog(props: ReviewProps): VNode {
   const [as_table, setForm] = useState<TableChoiceName>();
   // The dialog doesn't edit hidden fields, so take them from `start`, which is reloaded after a conflicting change.
   const delivery = { ...deliveryIn(start), ...(as_table && { as_table }) };
-  const after = useMemo(() => ({ ...withoutLists(draft), ...delivery }), [draft, JSON.stringify(delivery)]);
+  const after = useMemo(
+    () => ({ ...withoutLists(withCelVersionAfter(before, draft, isFixed)), ...delivery }),
+    [draft, JSON.stringify([delivery, before])],
+  );
   const [old, now] = [before && comparable(before), comparable(after)];
   const text = textOf(now);
   const isSame = !isFixed && old !== undefined && textOf(old) === text && optionsText(old) === optionsText(after);
@@ -211,6 +215,17 @@ export function ReviewDialog(props: ReviewProps): VNode {
       />
     </Dialog>
   );
+}
+
+/** A revision has its own `cel_version`. A draft has that of `before`, as long as its text is unchanged. */
+function withCelVersionAfter(
+  before: FilterDefinition | undefined,
+  draft: FilterDefinition,
+  isRevision = false,
+): FilterDefinition {
+  if (isRevision || before === undefined) return withNamedCelVersion(draft, before);
+  const isKept = hasCelVersion1(before) && textOf(comparable(before)) === textOf(comparable(draft));
+  return isKept ? { ...draft, cel_version: 1 } : withoutCelVersion(draft);
 }
 
 /** The condition editor adds brackets that the service doesn't store. Add them to both sides, so no change shows. */

@@ -60,10 +60,14 @@ export function searchParamsOf(filter: FilterDefinition): Params | undefined {
     mismatch_policy: _mismatch,
     ...rest
   } = withoutLists(filter);
-  const { filter: _text, schemas: _schemas, validate: _validate, ...others } = rest;
+  const { filter: _text, schemas: _schemas, validate: _validate, cel_version, ...others } = rest;
   const hasOtherOptions = Object.values(others).some((value) => value !== undefined);
   if (dialect !== 'cel' || hasOtherOptions || hasPassPolicy(filter)) return undefined;
-  return { ...typedAs('filter', textOf(filter)), codec: codec === 'auto' ? undefined : codec };
+  return {
+    ...typedAs('filter', textOf(filter)),
+    codec: codec === 'auto' ? undefined : codec,
+    cel1: cel_version === 1 ? textOf(filter) : undefined,
+  };
 }
 
 /** Writes the options that aren't the usual ones, such as `codec: avro, fault_policy: drop`. */

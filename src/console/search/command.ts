@@ -27,6 +27,7 @@ export function grepOf(question: SearchQuery, setting: GrepSetting): { line: str
   const { source, service, isLive } = setting;
   const server = serverOf(question, setting);
   if (latest && offsets?.end !== undefined) return { whyNot: "It can't take the latest records up to an offset." };
+  if (filter.cel_version === 1) return { whyNot: "It can't run a filter with cel_version 1." };
 
   const conditions = [
     ...(partitions ? [`record.partition in [${partitions.join(', ')}]`] : []),

@@ -33,9 +33,15 @@ export function expressionOf(typed: FilterBoxText): string {
   return typed.q.trim() === '' ? '' : typed.q;
 }
 
-export function filterOf(typed: FilterBoxText, codec: string | undefined): FilterDefinition {
+/** `cel1` is the text of a saved filter with `cel_version` 1. The version applies until the text is edited. */
+export function filterOf(typed: FilterBoxText, codec: string | undefined, cel1?: string): FilterDefinition {
   // The service refuses a codec that it doesn't know.
-  return { dialect: 'cel', filter: expressionOf(typed) || 'true', ...(codec && { codec: codec as PayloadCodec }) };
+  return {
+    dialect: 'cel',
+    filter: expressionOf(typed) || 'true',
+    ...(codec && { codec: codec as PayloadCodec }),
+    ...(typed.q === cel1 && { cel_version: 1 }),
+  };
 }
 
 /** Returns a filter that selects only what both select. */
@@ -58,7 +64,10 @@ export function buildSearchQuery(scope: SearchScope, params: Params, nowMs: numb
     ...(params['key'] && { key: params['key'] }),
     ...(params['latest'] === '1' && { latest: true }),
     // Only `all` parses and reports every malformed record. A text search covers those anyway, so it skips that.
-    filter: { ...filterOf(typed, params['codec']), validate: isPlainText(typed) ? 'candidates' : 'all' },
+    filter: {
+      ...filterOf(typed, params['codec'], params['cel1']),
+      validate: isPlainText(typed) ? 'candidates' : 'all',
+    },
     order: params['order'] === 'oldest' && !isLive(params) ? 'oldest' : 'newest',
     ...(since && { since }),
     ...(until && { until }),

@@ -55,7 +55,7 @@ import { TopicPicker } from './topic-picker.js';
 const NARROWING = ['q', 'partitions', 'from', 'to', 'since', 'until', 'key', 'latest'];
 
 /** A change of one of these starts another search. */
-const QUERY_PARAMS = [...NARROWING, 'as', 'codec', 'order', 'live'];
+const QUERY_PARAMS = [...NARROWING, 'as', 'codec', 'cel1', 'order', 'live'];
 
 /** A link can name any number of columns, and each costs a cell in every visible row. */
 const COLUMNS_MAX = 100;
@@ -99,7 +99,7 @@ function change(changes: Params): void {
 
 function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }): VNode {
   const session = useSession();
-  const { q = '', as, codec, split } = params;
+  const { q = '', as, codec, cel1, split } = params;
   const place = 'topic' in scope ? scope : undefined;
   const [draft, setDraft] = useState<FilterBoxText>({ q, as });
   useImperativeHandle(DRAFT, () => draft, [draft]);
@@ -108,7 +108,7 @@ function ScopeSearch({ scope, params }: { scope: SearchScope; params: Params }):
   const { run, error, submit } = useRun(scope, params);
   useLayoutEffect(() => setDraft({ q, as }), [run, error]);
   useEffect(() => place && rememberFilter(place, q), [q]);
-  const filter = useMemo(() => filterOf({ q, as }, codec), [q, as, codec]);
+  const filter = useMemo(() => filterOf({ q, as }, codec, cel1), [q, as, codec, cel1]);
   const hasFilter = q.trim() !== '';
   const sample = useSample(scope, run?.rows ?? [], filter.codec);
   const [opened, setOpened] = useState<readonly string[]>([]);

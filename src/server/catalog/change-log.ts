@@ -5,6 +5,7 @@
 import { namesOf, viewKey } from '../../core/view-key.js';
 import type { Mutation, OperationOutcome } from './catalog.js';
 import type { Sql, SqlRow } from './db/database.js';
+import { celVersionOfRow } from './rows.js';
 
 /** Fits any hand-written filter. Log collectors split or drop lines over 16 KiB, and a character can take 6 bytes. */
 const LOGGED_CHARACTERS_MAX = 2000;
@@ -13,7 +14,7 @@ export type LogLine = readonly [fields: object, message: string];
 
 const REMOVALS = new Set(['drop', 'unbind', 'release', 'delete_group_filter', 'delete_group', 'delete_view']);
 
-const SELECT_TEXT = `SELECT f.name, r.filter_id, r.revision, r.dialect, r.filter_text, r.beside
+const SELECT_TEXT = `SELECT f.name, r.filter_id, r.revision, r.dialect, r.filter_text, r.beside, r.cel_version
   FROM filter_revisions r JOIN filters f ON f.id = r.filter_id`;
 
 /** Call this before a mutation. It returns the filter that the mutation would remove. */
@@ -59,13 +60,15 @@ async function readAffectedFilter(sql: Sql, mutation: Mutation): Promise<SqlRow 
   return (await sql.rows(saved, mutation.filter_id, 'revision' in mutation ? mutation.revision : null))[0];
 }
 
-function filterFields({ name, filter_text, beside, ...more }: SqlRow): object {
+function filterFields(row: SqlRow): object {
+  const { name, filter_text, beside, cel_version: _version, ...more } = row;
   const text = String(filter_text);
   const shown = text.slice(0, LOGGED_CHARACTERS_MAX).replace(/\p{Surrogate}$/u, '');
   return {
     filter: name,
     ...more,
     options: beside,
+    ...celVersionOfRow(row),
     filter_text: shown,
     ...(shown !== text && { filter_text_cut: true }),
   };

@@ -75,8 +75,8 @@ export async function revise(
   change: Change,
   request: { readonly filter_id: number; readonly expected_revision: number; readonly definition: Definition },
 ): Promise<Revision> {
-  const encoded = encodeDefinition(request.definition);
   const filter = await livingFilter(change.sql, request.filter_id);
+  const encoded = encodeDefinition(request.definition, await readRevision(change.sql, filter.id, filter.revision));
   if (filter.revision !== request.expected_revision) {
     refuse(
       'conflict',

@@ -10,8 +10,8 @@ import { refuse } from '../../core/error-codes.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
 import { compareByCodePoint } from '../../core/text-order.js';
 import type { Mutation, Operation, OperationOutcome } from './catalog.js';
-import type { Sql } from './db/database.js';
-import { textOf } from './rows.js';
+import type { Sql, SqlRow } from './db/database.js';
+import { celVersionOfRow, textOf } from './rows.js';
 
 const OPERATION_ID_MAX = 2n ** 128n - 1n;
 
@@ -43,7 +43,7 @@ export async function findOutcome(sql: Sql, asked: OperationRequest): Promise<Op
   );
   if (row === undefined) return undefined;
   refuseReusedId(asked, { caller: textOf(row, 'caller'), content: textOf(row, 'content') });
-  return JSON.parse(textOf(row, 'outcome')) as OperationOutcome;
+  return parseOutcome(sql, row);
 }
 
 /** Returns the outcome of one of `caller`'s operations. Throws `not_found` for anyone else's. */
@@ -55,7 +55,17 @@ export async function readOutcome(sql: Sql, operationId: string, caller: string)
   );
   if (row === undefined)
     refuse('not_found', 'Unknown operation id. Only the caller that sent an operation can see it.');
-  return JSON.parse(textOf(row, 'outcome')) as OperationOutcome;
+  return parseOutcome(sql, row);
+}
+
+/** An earlier release stored a revision in an outcome without its `cel_version`, so take that from the revision's row. */
+async function parseOutcome(sql: Sql, row: SqlRow): Promise<OperationOutcome> {
+  const outcome = JSON.parse(textOf(row, 'outcome')) as OperationOutcome;
+  if (outcome.status !== 'applied' || !('beside' in outcome.result)) return outcome;
+  const { result } = outcome;
+  const select = 'SELECT dialect, filter_text, cel_version FROM filter_revisions WHERE filter_id = ? AND revision = ?';
+  const [saved = {}] = await sql.rows(select, result.filter_id, result.revision);
+  return { ...outcome, result: { ...result, beside: { ...result.beside, ...celVersionOfRow(saved) } } };
 }
 
 export async function saveOutcome(sql: Sql, asked: OperationRequest, outcome: OperationOutcome): Promise<void> {

@@ -3,12 +3,13 @@
  * its filter. Only its `enabled` flag ever changes.
  */
 import { refuse } from '../../core/error-codes.js';
+import { withKeptCelVersion } from '../../core/options/cel-version.js';
 import type { Definition, Revision } from './catalog.js';
 import type { Change } from './change.js';
 import { REVISION_COLUMNS } from './db/columns.js';
 import type { Sql, SqlRow } from './db/database.js';
 import { checkText, storableText } from './naming.js';
-import { revisionOf } from './rows.js';
+import { optionColumnsOf, revisionOf } from './rows.js';
 import { selectionOf } from './selection.js';
 
 /** A definition prepared for storage. */
@@ -16,21 +17,24 @@ export interface Encoded {
   readonly definition: Definition;
   /** `definition.beside` as JSON: the options that accompany the filter's text, such as `codec`. */
   readonly beside: string;
+  readonly celVersion: number | null;
   /** The size that counts towards the `revision_bytes` limit. */
   readonly bytes: number;
   readonly selection: string;
 }
 
-export function encodeDefinition(definition: Definition): Encoded {
+/** `present` is the definition that `sent` replaces, if any. */
+export function encodeDefinition(sent: Definition, present?: Definition): Encoded {
+  const definition = withKeptCelVersion(sent, present);
   const { dialect, filter_text, digest, options } = definition;
-  const beside = JSON.stringify(definition.beside);
+  const [beside, celVersion] = optionColumnsOf(definition);
   const texts = { dialect, filter_text, digest, options, beside };
   let bytes = 0;
   for (const [field, text] of Object.entries(texts)) {
     checkText(text, field);
     bytes += Buffer.byteLength(text, 'utf8');
   }
-  return { definition, beside, bytes, selection: selectionOf(definition) };
+  return { definition, beside, celVersion, bytes, selection: selectionOf(definition) };
 }
 
 /** Throws if saving the definition would exceed `revision_bytes`. */
@@ -43,13 +47,13 @@ export async function insertRevision(
   change: Change,
   filterId: number,
   revision: number,
-  { definition, beside, bytes, selection }: Encoded,
+  { definition, beside, celVersion, bytes, selection }: Encoded,
 ): Promise<Revision> {
   const { dialect, filter_text, digest, options } = definition;
   const created_by = change.author && storableText(change.author);
   await change.sql.run(
     'INSERT INTO filter_revisions (filter_id, revision, dialect, filter_text, digest, options, beside, selection, ' +
-      'created_at_micros, created_by, enabled) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 1)',
+      'cel_version, created_at_micros, created_by, enabled) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 1)',
     filterId,
     revision,
     dialect,
@@ -58,6 +62,7 @@ export async function insertRevision(
     options,
     beside,
     selection,
+    celVersion,
     change.nowMicros,
     created_by ?? null,
   );

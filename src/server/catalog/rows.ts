@@ -3,6 +3,7 @@
  * default.
  */
 import { refuse } from '../../core/error-codes.js';
+import { hasCelVersion1, takesCelVersion, withoutCelVersion } from '../../core/options/cel-version.js';
 import { isViewKey } from '../../core/view-key.js';
 import type { Binding } from '../../api/catalog.js';
 import type { Definition, FilterObject, FilterState, GroupIdentity, GroupObject, Revision } from './catalog.js';
@@ -47,8 +48,23 @@ export function definitionOfRow(row: SqlRow): Definition {
     filter_text: textOf(row, 'filter_text'),
     digest: textOf(row, 'digest'),
     options: textOf(row, 'options'),
-    beside: JSON.parse(textOf(row, 'beside')) as Definition['beside'],
+    beside: { ...(JSON.parse(textOf(row, 'beside')) as Definition['beside']), ...celVersionOfRow(row) },
   };
+}
+
+/**
+ * Returns the option `cel_version` if it is 1. A row without a version was saved by an earlier release, so its CEL
+ * filter has version 1. The filters `true` and `false` mean the same in both versions, and get none.
+ */
+export function celVersionOfRow({ dialect, filter_text, cel_version }: SqlRow): { cel_version?: number } {
+  const version =
+    cel_version ?? (takesCelVersion(dialect) && filter_text !== 'true' && filter_text !== 'false' ? 1 : 2);
+  return version === 2 ? {} : { cel_version: integerOf({ cel_version: version }, 'cel_version') };
+}
+
+/** Returns the values of the columns `beside` and `cel_version`. */
+export function optionColumnsOf({ dialect, beside }: Definition): [beside: string, celVersion: number | null] {
+  return [JSON.stringify(withoutCelVersion(beside)), !takesCelVersion(dialect) ? null : hasCelVersion1(beside) ? 1 : 2];
 }
 
 /** The row of a group's current identity in `group_identities`. */

@@ -27,13 +27,15 @@ export type DefineContext = RegistryChoice & Pick<DefineTask, 'isPrivate'>;
 
 /**
  * Returns what the catalog saves for a filter: its canonical text and its options, with defaults spelled out.
- * `validate` is there only if it was given, so that earlier releases can run all other filters.
+ * `validate` is there only if it was given, so that earlier releases can run all other filters. `cel_version` is there
+ * if the request names it, even as 2, so that the catalog can tell whether to keep the present version.
  */
-export function definitionOf({ filter }: DefineTask, compiled: DefinedFilter): Definition {
+export function definitionOf({ filter }: DefineTask, compiled: DefinedFilter, cel_version?: number): Definition {
   const { canonical, digest, options } = compiled;
   const beside = {
     ...writtenOptions(filter),
     ...(filter.validate && { validate: validationOf(options, filter.validate) }),
+    ...(cel_version !== undefined && { cel_version }),
   };
   return { dialect: filter.dialect, filter_text: canonical, digest, options, beside };
 }

@@ -390,7 +390,7 @@ export class Runner {
   async define(request: DefineRequest & DefineContext, asker: TaskContext, signal: AbortSignal): Promise<Definition> {
     const task = { ...planDefine(request), isPrivate: request.isPrivate };
     const registry = this.registries.choose(request, asker.rights, [task.filter]);
-    return definitionOf(task, await this.task<DefinedFilter>(task, registry, asker, signal));
+    return definitionOf(task, await this.task<DefinedFilter>(task, registry, asker, signal), request.cel_version);
   }
 
   /** `POST /v1/filters/test` (docs/contract/scan-protocol.md §2). Throws the filter's or the record's refusal. */

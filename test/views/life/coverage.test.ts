@@ -11,6 +11,7 @@ type Exemptions = Readonly<Record<string, readonly string[]>>;
 
 const OTHER_LANGUAGE = 'The model knows only CEL, which has no such option.';
 const SCHEMAS = "A life's records are JSON without a schema.";
+const VERSIONS = "A life's filters and records mean the same in both versions of CEL.";
 const FAULTS = 'A view of faults has no definition of its own, and needs a second view.';
 const REQUEST_ONLY = "It is about the one request, and isn't part of the view.";
 const ALWAYS = 'Every life gives it, and it never changes.';
@@ -21,6 +22,7 @@ const MEMBERS: Exemptions = {
   [OPERATION]: ['paused'],
   [OTHER_LANGUAGE]: ['strict', 'net_compat', 'document', 'portable', 'input_schema', 'output_schema'],
   [SCHEMAS]: ['schema_refs', 'reader_schema', 'schemas', 'registry'],
+  [VERSIONS]: ['cel_version'],
   [FAULTS]: ['faults_of'],
   [REQUEST_ONLY]: ['expect_digest', 'operation_id', 'widen'],
 };
@@ -29,6 +31,7 @@ const FLAGS: Exemptions = {
   [ALWAYS]: ['--topic', '--dialect'],
   [OTHER_LANGUAGE]: ['--net-compat', '--document', '--portable', '--input-schema', '--output-schema'],
   [SCHEMAS]: ['--schemas', '--schema-ref', '--reader-schema', '--schema-registry', '--schema-id-bytes'],
+  [VERSIONS]: ['--cel-version'],
   [FAULTS]: ['--faults-of'],
   [REQUEST_ONLY]: ['--strict', '--yes', '--widen', '--reset-options', '--json'],
   'It says how to reach the service.': ['--address', '--token', '--token-file', '--tls-ca', '--tls-cert', '--tls-key'],

@@ -71,6 +71,7 @@ const OPEN_DRIFT = { schema_drift: { fields: ['region'], partition_id: 0, offset
 const REPAIRED_DRIFT = { field: 'region', ended_by: 'repair', ranges: [{ offset: 39, end_offset: 80 }] };
 const REWIND = { group: 'invoices', to_change: 1, since_micros: Date.parse('2026-01-31T08:00Z') * 1000, offsets: [0] };
 
+const VERSION_LINE = /^cel_version = 1\n/gm;
 const TENANT_LINE = /^tenant_condition = 'region == "(eu|us)"'\n/gm;
 
 interface Release {
@@ -201,11 +202,13 @@ describe.each(RELEASES)('release $release', ({ release, key, views, applied = []
     expect(await shown()).toMatchObject({ binding, policy_generation, private: true, tenant: { name: 'eu' } });
   });
 
-  it('the exported file shows no difference, and is exported again', async () => {
+  it('the exported file shows no difference, and is exported again with cel_version 1', async () => {
     const address = ['--address', service.address];
     const apply = ['apply', join(folder, 'views.toml'), '--prune', '--dry-run', '--exit-code'];
     expect(await runHere([...apply, ...address])).toMatchObject({ code: 0 });
-    const { out } = await runHere(['export', ...address]);
+    const exported = (await runHere(['export', ...address])).out;
+    expect(exported.match(VERSION_LINE)).toHaveLength(exported.match(/^filter = (?!"true")/gm)!.length);
+    const out = exported.replaceAll(VERSION_LINE, '');
     expect(exportsTenants ? out : out.replaceAll(TENANT_LINE, '')).toBe(textOf('views.toml'));
     expect(out.match(TENANT_LINE) ?? []).toHaveLength(exportsTenants ? 3 : 2 * applied.length);
   });

@@ -7,7 +7,7 @@ export const FILTER_COLUMNS = `id, name, description, state, owner_stream, owner
   revision, revision_bytes, changed_at`;
 
 export const REVISION_COLUMNS = `filter_id, revision, dialect, filter_text, digest, options, beside, selection,
-  created_at_micros, created_by, enabled`;
+  cel_version, created_at_micros, created_by, enabled`;
 
 /** The columns of "group_identities". The query must alias that table as "g". */
 export const GROUP_COLUMNS = `g.identity, g.stream, g.topic, g.group_name, g.source_generation, g.group_id,

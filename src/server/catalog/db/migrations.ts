@@ -187,6 +187,15 @@ const VIEW_HISTORIES: readonly string[] = [
   )`,
 ];
 
+/**
+ * The option `cel_version`. NULL in a row that an earlier release writes, also after this migration (`catalog/rows.ts`).
+ * It isn't in `beside`, because a replica of 0.9.0 would then refuse to serve the filter.
+ */
+const CEL_VERSIONS: readonly string[] = [
+  'ALTER TABLE filter_revisions ADD COLUMN cel_version SMALLINT',
+  'ALTER TABLE past_views ADD COLUMN cel_version SMALLINT',
+];
+
 export interface Migration {
   /** They must work in both databases. */
   readonly statements: readonly string[];
@@ -208,6 +217,7 @@ export const MIGRATIONS: readonly Migration[] = [
   { statements: VIEW_INDEXES, oldest: 5 },
   { statements: REVISION_AUTHORS, oldest: 5 },
   { statements: [...START_FACTS, ...VIEW_TENANTS, ...VIEW_RATES, ...VIEW_HISTORIES], oldest: 5 },
+  { statements: CEL_VERSIONS, oldest: 5 },
 ];
 
 /** The first schema that has epochs. */

@@ -8,10 +8,13 @@
  * Invariants:
  * - A group changes its selection only with `replace`, so no stored offset covers two filters by accident. Without
  *   `replace`, the only change allowed is to accept more schema ids.
+ * - The selection's hash leaves out `cel_version`, so that a replica of 0.9.0 computes the same hash. Another version
+ *   still counts as another selection.
  * - Every change of the binding increases the policy generation, unless only the option `validate` changes.
  * - A filter that a group or a view owns is never bound to another.
  */
 import { refuse } from '../../../core/error-codes.js';
+import { differInCelVersion } from '../../../core/options/cel-version.js';
 import { withoutSchemaStream } from '../../../core/schema-stream.js';
 import { commandText } from '../../../core/shell-word.js';
 import { isViewKey } from '../../../core/view-key.js';
@@ -45,6 +48,9 @@ interface Bindable {
   readonly selection: string;
 }
 
+const SELECT_BY_SELECTION = `SELECT ${REVISION_COLUMNS} FROM filter_revisions WHERE filter_id = ? AND selection = ?
+  ORDER BY revision DESC`;
+
 export async function bind(change: Change, asked: MutationOfKind<'bind'>): Promise<GroupObject> {
   const row = await groupRow(change.sql, asked.group);
   const saved = await readBindable(change.sql, asked.filter_id, asked.revision);
@@ -76,13 +82,14 @@ export async function configureGroup(change: Change, asked: MutationOfKind<'conf
  * created. A new definition is saved in the filter that the group owns, so no later step may refuse the mutation.
  *
  * A binding with the same selection stays, even to another revision, unless its `validate` differs. `replace` binds
- * exactly what is asked for.
+ * exactly what is asked for. `deleted` is the last definition of a deleted view with the same name.
  */
 export async function chooseFilter(
   change: Change,
   key: GroupKey,
   row: GroupRow | undefined,
   { use, named_codec, replace }: FilterUse,
+  deleted?: Definition,
 ): Promise<Bindable | undefined> {
   const { sql } = change;
   const bound = await boundRevision(sql, row?.group);
@@ -90,10 +97,13 @@ export async function chooseFilter(
   const kept = replace || bound?.beside['validate'] === undefined ? {} : { validate: bound.beside['validate'] };
   const wanted =
     'definition' in use
-      ? encodeDefinition({
-          ...(replace ? use.definition : keepBoundText(use.definition, bound)),
-          beside: { ...kept, ...use.definition.beside },
-        })
+      ? encodeDefinition(
+          {
+            ...(replace ? use.definition : keepBoundText(use.definition, bound)),
+            beside: { ...kept, ...use.definition.beside },
+          },
+          bound ?? deleted ?? (row && (await findLastRun(sql, row))),
+        )
       : await readBindable(sql, use.filter_id, use.revision);
   if (row !== undefined && !replace) await refuseOtherSelection(sql, row, wanted);
   const { validate } = wanted.definition.beside;
@@ -103,7 +113,9 @@ export async function chooseFilter(
       `Revision ${bound.revision} of filter ${bound.filter_id} is paused. Resume it to change validate.`,
     );
   const fits = ({ beside }: Definition): boolean =>
-    (named_codec === undefined || beside['codec'] === named_codec) && beside['validate'] === validate;
+    (named_codec === undefined || beside['codec'] === named_codec) &&
+    beside['validate'] === validate &&
+    !differInCelVersion(beside, wanted.definition.beside);
   if (bound !== undefined && row!.ran?.selection === wanted.selection && fits(bound)) {
     const isRequestedRevision =
       'filterId' in wanted
@@ -213,11 +225,7 @@ async function saveOwn(
     return { filterId: id, revision: 1, definition, selection };
   }
   refuseArchived(own);
-  const rows = await sql.rows(
-    `SELECT ${REVISION_COLUMNS} FROM filter_revisions WHERE filter_id = ? AND selection = ? ORDER BY revision DESC`,
-    own.id,
-    selection,
-  );
+  const rows = await sql.rows(SELECT_BY_SELECTION, own.id, selection);
   const saved = rows.map(revisionOf).find(fits) ?? (await addRevision(change, own, encoded));
   return { filterId: own.id, revision: saved.revision, definition: saved, selection };
 }
@@ -236,20 +244,15 @@ async function freeName(change: Change, owner: GroupKey): Promise<string> {
  */
 async function refuseOtherSelection(
   sql: Sql,
-  { ran, group }: GroupRow,
+  row: GroupRow,
   { selection, definition }: Pick<Bindable, 'selection' | 'definition'>,
 ): Promise<void> {
-  if (ran === undefined || ran.selection === selection) return;
+  const { ran, group } = row;
+  if (ran === undefined) return;
   const { digest } = definition;
-  if (ran.digest === digest) {
-    // The group's row has only the selection's hash. Find a revision with that hash, to learn its schema ids.
-    const filterId = group.binding?.filter_id ?? (await ownFilter(sql, group))?.id ?? 0;
-    const [before] = await sql.rows(
-      `SELECT ${REVISION_COLUMNS} FROM filter_revisions WHERE filter_id = ? AND selection = ? LIMIT 1`,
-      filterId,
-      ran.selection,
-    );
-    if (before !== undefined && allowsMoreSchemas(revisionOf(before), definition)) return;
+  const before = await findLastRun(sql, row);
+  if (before === undefined || !differInCelVersion(before.beside, definition.beside)) {
+    if (ran.selection === selection || (before !== undefined && allowsMoreSchemas(before, definition))) return;
   }
   const other = isViewKey(group) ? 'another filter' : `the filter with the digest ${ran.digest}`;
   const difference = ran.digest === digest ? 'the same filter with other options' : other;
@@ -261,6 +264,13 @@ async function refuseOtherSelection(
       : `This group has already used ${difference}, and its offsets are only valid for that selection. To go on from ` +
           'them with the new filter, run `winnow group configure --replace` (`?replace=true`). Or create another group.',
   );
+}
+
+/** Returns the group's revision. After a release, that is the newest one with its last selection in its own filter. */
+async function findLastRun(sql: Sql, { ran, group }: GroupRow): Promise<Revision | undefined> {
+  if (group.binding !== undefined || ran === undefined) return boundRevision(sql, group);
+  const [row] = await sql.rows(SELECT_BY_SELECTION, (await ownFilter(sql, group))?.id ?? 0, ran.selection);
+  return row && revisionOf(row);
 }
 
 function checkBindable(filter: FilterObject, { stream, topic, group }: GroupKey): void {
@@ -287,7 +297,10 @@ export async function setBinding(
 ): Promise<GroupObject> {
   const { digest } = to.definition;
   const before = ran?.selection === to.selection ? await boundRevision(change.sql, group) : undefined;
-  const isValidateChange = before !== undefined && before.beside['validate'] !== to.definition.beside['validate'];
+  const isSameSelection =
+    ran?.selection === to.selection && !(before && differInCelVersion(before.beside, to.definition.beside));
+  const isValidateChange =
+    isSameSelection && before !== undefined && before.beside['validate'] !== to.definition.beside['validate'];
   const generation = isValidateChange ? group.policy_generation : change.nextGeneration(group.policy_generation);
   const changedAt = change.make();
   await change.sql.run(
@@ -304,7 +317,7 @@ export async function setBinding(
     identity,
   );
   // Clear the group's faults. Each names its revision, and would apply again if the group returned to that revision.
-  if (ran?.selection !== to.selection || isValidateChange)
+  if (!isSameSelection || isValidateChange)
     await change.sql.run('UPDATE group_faults SET is_reset = 1 WHERE identity = ?', identity);
   return {
     ...group,

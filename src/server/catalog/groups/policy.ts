@@ -17,7 +17,7 @@ import { checkFollowing } from '../views/following.js';
 
 /** A single query, to save round trips. The binding comes from the group's row, so a lost revision is noticed. */
 const SELECT_POLICY = `SELECT ${GROUP_COLUMNS}, r.dialect, r.filter_text, r.options, r.beside, r.created_at_micros, r.enabled,
-    catalog_position,
+    r.cel_version, catalog_position,
     (SELECT MIN(o.created_at_micros) FROM filter_revisions o WHERE o.filter_id = g.filter_id AND o.digest = g.digest) AS since
   FROM catalog_state, group_identities g
   LEFT JOIN filter_revisions r ON r.filter_id = g.filter_id AND r.revision = g.revision AND r.digest = g.digest

@@ -14,11 +14,11 @@ import { refuse } from '../../../core/error-codes.js';
 import { PAST_VIEW_BYTES_MIN, PAST_VIEWS_BYTES_MAX } from '../../../core/limits/catalog-limits.js';
 import type { Delivery, LastDelivery } from '../catalog.js';
 import type { Sql, SqlRow } from '../db/database.js';
-import { definitionOfRow, integerOf, textOf } from '../rows.js';
+import { definitionOfRow, integerOf, optionColumnsOf, textOf } from '../rows.js';
 import type { StoredView, ViewName } from './view.js';
 import { findView } from './views.js';
 
-const DEFINITION_COLUMNS = 'dialect, filter_text, digest, options, beside';
+const DEFINITION_COLUMNS = 'dialect, filter_text, digest, options, beside, cel_version';
 
 const SELECT_IDENTITY = `SELECT max(identity) AS identity FROM group_identities
   WHERE stream = ? AND topic = ? AND group_name = ''`;
@@ -29,7 +29,7 @@ const SELECT_PAST_PRIVATE = `SELECT base, was_private, ${DEFINITION_COLUMNS} FRO
     WHERE stream = ? AND topic = ? AND group_name = '')
   ORDER BY identity DESC LIMIT 1`;
 const SAVE_PAST = `INSERT INTO past_views (identity, bytes_through, base, was_private, ${DEFINITION_COLUMNS})
-  VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`;
+  VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`;
 
 export async function readLastDelivery(sql: Sql, named: ViewName): Promise<LastDelivery> {
   const identity = await latestIdentity(sql, named);
@@ -59,12 +59,13 @@ export async function checkStillLast(sql: Sql, named: ViewName, mark: string): P
 export async function rememberDelivery(sql: Sql, view: StoredView): Promise<void> {
   const delivery = await deliveryOf(sql, view);
   if (delivery === undefined || (await hasBrokenSeal(sql, view))) return;
-  const { dialect, filter_text, digest, options, beside } = delivery.definition;
-  const texts = [dialect, filter_text, digest, options, JSON.stringify(beside)];
+  const { dialect, filter_text, digest, options } = delivery.definition;
+  const [beside, celVersion] = optionColumnsOf(delivery.definition);
+  const texts = [dialect, filter_text, digest, options, beside];
   const [newest] = await sql.rows('SELECT coalesce(max(bytes_through), 0) AS bytes FROM past_views');
   const through = integerOf(newest!, 'bytes') + Math.max(Buffer.byteLength(texts.join('')), PAST_VIEW_BYTES_MIN);
   const identity = await latestIdentity(sql, view);
-  await sql.run(SAVE_PAST, identity!, through, view.topic, view.private ? 1 : 0, ...texts);
+  await sql.run(SAVE_PAST, identity!, through, view.topic, view.private ? 1 : 0, ...texts, celVersion);
   await sql.run('DELETE FROM past_views WHERE bytes_through <= ?', through - PAST_VIEWS_BYTES_MAX);
 }
 

@@ -35,7 +35,7 @@ import { checkFollowable, checkSameKind, followedIn } from './fault-views.js';
 import { renewFollowers } from './following.js';
 import { checkListsNamed } from './hiding.js';
 import { dropHistory, noteChange } from './history.js';
-import { rememberDelivery } from './last-delivery.js';
+import { readLastDelivery, rememberDelivery } from './last-delivery.js';
 import { checkPrivateFilter, checkSamePrivacy, sealOf } from './privacy.js';
 import { checkSameForm } from './table-form.js';
 import { dropDriftNote } from '../groups/drift-notes.js';
@@ -74,7 +74,8 @@ export async function putView(
   const current = await findGroupRow(sql, key);
   if (current === undefined) await checkCanAddGroup(change, key);
   const kept = living && current;
-  const chosen = await chooseFilter(change, key, kept, asked);
+  const deleted = living ? undefined : (await readLastDelivery(sql, asked)).delivery?.definition;
+  const chosen = await chooseFilter(change, key, kept, asked, deleted);
   const { byte_rate = living?.byte_rate ?? null } = asked;
   const view = { ...asked, byte_rate, state: living?.state ?? 'active' };
   if (chosen === undefined) return setProperties(change, living!, view, snapshot);

@@ -181,9 +181,9 @@ export const CAPABILITIES_EXAMPLE: Capabilities = {
     },
     {
       name: 'cel',
-      versions: [1],
+      versions: [1, 2],
       codecs: ['auto', ...CODEC_NAMES.filter((codec) => codec !== 'auto')],
-      beside: optionsTakenBy({ codecs: CODEC_NAMES, members: [] }),
+      beside: optionsTakenBy({ codecs: CODEC_NAMES, members: ['cel_version'] }),
       limits: {
         ...CEL_LIMITS,
         header_key_bytes_max: 256,

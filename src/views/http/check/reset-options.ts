@@ -5,8 +5,8 @@ import type { Finding } from '../../../api/filter-request.js';
 import { note } from '../../../api/findings.js';
 import type { ViewChange } from './view-change.js';
 
-/** The options that decide how records are decoded, and what happens on a fault. Field lists are checked elsewhere. */
-const OPTIONS = FILTER_OPTION_LIST.filter(({ scope }) => scope !== 'view');
+/** The options that decide how records are decoded, and what happens on a fault. Field lists are checked elsewhere, and a new text is meant to get the new `cel_version`. */
+const OPTIONS = FILTER_OPTION_LIST.filter(({ name, scope }) => scope !== 'view' && name !== 'cel_version');
 
 /** The finding is only a note, because programs may rely on getting the defaults. */
 export function resetOptionFindings({ given, last, definition, mayRead, isReplacing }: ViewChange): Finding[] {

@@ -2,6 +2,7 @@
  * Says what a change of a view does to its readers' tables (docs/guides/copy-part-of-a-table.md "Change the filter").
  */
 import { REBUILD } from '../../../server/catalog/views/table-form.js';
+import { differInCelVersion } from '../../../core/options/cel-version.js';
 import { tableFormOf } from '../../../core/options/filter-options.js';
 import type { Finding } from '../../../api/filter-request.js';
 import { mistake, note } from '../../../api/findings.js';
@@ -11,10 +12,11 @@ export function tableChangeFindings({ last, definition, isStrict }: ViewChange):
   const before = last.delivery?.definition;
   if (before === undefined) return [];
   const [old, next] = [tableFormOf(before.beside), tableFormOf(definition.beside)];
-  if (old === next && (old === undefined || before.digest === definition.digest)) return [];
+  const isSameFilter = before.digest === definition.digest && !differInCelVersion(before.beside, definition.beside);
+  if (old === next && (old === undefined || isSameFilter)) return [];
   if (next === undefined)
     return [note('table_changed', "Without as_table, rows that stop matching stay in readers' tables.")];
-  if (old === undefined || before.digest === definition.digest)
+  if (old === undefined || isSameFilter)
     return [note('table_changed', `Rows that have left the view earlier may still be in readers' tables. ${REBUILD}`)];
   // Only a note under `views.strict`: that setting is about leaks, and would refuse a mistake with no way to override.
   const hint = `Readers' tables keep the rows that only the old filter selects, and lack those that only the new one does. ${REBUILD}`;

@@ -9,6 +9,7 @@ import { listsIn } from '../../../server/catalog/views/hiding.js';
 import type { ViewName } from '../../../server/catalog/views/view.js';
 import { mayDo } from '../../../core/access/caller.js';
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
+import { hasCelVersion1, withKeptCelVersion } from '../../../core/options/cel-version.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
 import { secretMarkIn } from '../../../core/options/secret-mark.js';
 import { type Gain, plainGain } from '../../../api/view-gain.js';
@@ -46,18 +47,17 @@ export interface ViewChange extends ViewRequest {
   readonly twinNotes: readonly Finding[];
 }
 
-export async function compareChange(
-  call: RouteCall,
-  request: ViewRequest,
-  definition: Definition,
-): Promise<ViewChange> {
+export async function compareChange(call: RouteCall, request: ViewRequest, sent: Definition): Promise<ViewChange> {
   const { stream, name } = request.view;
   const { caller } = call.trace;
   const last = await call.catalog().lastDelivery(stream, name);
+  const isSaved = request.wanted.filter_id !== undefined;
+  const definition = isSaved ? sent : withKeptCelVersion(sent, last.delivery?.definition);
   const next = { ...request.view, definition };
   const needsComparison = (isGuarded(next) || wasGuarded(last)) && !isUnchanged(last, next);
   return {
     ...request,
+    ...(!isSaved && hasCelVersion1(definition.beside) && { wanted: { ...request.wanted, cel_version: 1 } }),
     definition,
     ...(needsComparison && last.state !== 'unused' ? await compared(call, last, next) : { last, gains: [] }),
     isStrict: needsComparison && call.config.views.strict,
@@ -103,7 +103,7 @@ function comparedParts({ topic, private: isPrivate, definition }: Delivery): unk
   const { dialect, digest, options, beside } = definition;
   const parts = JSON.parse(options) as unknown[];
   const withoutSecret = secretMarkIn(options) === undefined ? parts : parts.slice(0, -1);
-  return [topic, isPrivate, dialect, digest, beside['codec'], withoutSecret];
+  return [topic, isPrivate, dialect, digest, beside['codec'], beside['cel_version'], withoutSecret];
 }
 
 async function gainsOf(call: RouteCall, before: Delivery | undefined, after: Delivery): Promise<Gain[]> {

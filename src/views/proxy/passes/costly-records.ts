@@ -86,8 +86,8 @@ export class CostlyRecords {
 }
 
 /** Identifies a filter. It is unchanged when the filter is planned again, and equal for a view and its faults view. */
-const digestOf = onceForEach(({ entry: { dialect, text, savedOptions, validate } }: PlannedFilter) =>
-  domainDigest('winnow.costly-records', JSON.stringify([dialect, text, savedOptions, validate])),
+const digestOf = onceForEach(({ entry: { dialect, text, savedOptions, validate, filterOptions } }: PlannedFilter) =>
+  domainDigest('winnow.costly-records', JSON.stringify([dialect, text, savedOptions, validate, filterOptions])),
 );
 
 function keyOf({ filter, topic, partition }: FilterPosition): string {

@@ -94,6 +94,7 @@ function recordGains(before: Compiled, after: Compiled, { regex, hasSchemas }: C
   if (matchesEverything(next.root))
     return [plainGain('records', 'The view no longer has a filter, so readers get every record.', 'filter')];
   if (readingOf(before) !== readingOf(after)) return [otherReading];
+  if (earlier.followsCelGo !== next.followsCelGo) return [versionGain(earlier.followsCelGo ? 2 : 1)];
   const isSame = isDeepStrictEqual(earlier.root, next.root);
   // A `pass` policy delivers the records that the filter can't evaluate. Any edit of the filter can add such records.
   const passing = POLICIES.find(([policy]) => next[policy] === 'pass' && !(isSame && earlier[policy] === 'pass'));
@@ -103,6 +104,11 @@ function recordGains(before: Compiled, after: Compiled, { regex, hasSchemas }: C
   const meetsEnums = hasSchemas && next.findsSchemas === true;
   if (seesAlike && (isSame || implies(next.root, earlier.root, { regex, meetsEnums }))) return [];
   return [plainGain('records', "The new filter may select records that the earlier one didn't.")];
+}
+
+function versionGain(earlier: number): Gain {
+  const text = `With cel_version ${3 - earlier}, the filter may select records that it wouldn't with the earlier version. To keep that version, give cel_version ${earlier}.`;
+  return plainGain('records', text);
 }
 
 function tableGains(before: Compiled, after: Compiled, { regex, hasSchemas }: CompareDeps): Gain[] {

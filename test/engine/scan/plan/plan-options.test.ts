@@ -29,7 +29,7 @@ describe('what stands beside a filter', () => {
 
   test('is by default the first codec, the fault policy of the language, and reject', () => {
     const common = { schemaRefs: [], foreignPolicy: 'reject', mismatchPolicy: 'reject' };
-    const own = { netCompat: false, document: 'payload' };
+    const own = { netCompat: false, document: 'payload', celVersion: 2 };
     expect(planOptions(PLAIN, {}, '')).toEqual({ codec: 'json', faultPolicy: 'drop', ...common, ...own });
     expect(planOptions(RICH, {}, '')).toEqual({ codec: 'cbor', faultPolicy: 'stop', ...common, ...own });
   });
@@ -46,6 +46,7 @@ describe('what stands beside a filter', () => {
       output_schema: 'true',
     };
     expect(planOptions(RICH, entry, '')).toEqual({
+      celVersion: 2,
       codec: 'avro',
       schemaRefs: [0, 7, 4_294_967_295],
       faultPolicy: 'pass',
