@@ -57,7 +57,9 @@ const UNIT_NANOS: Readonly<Record<string, bigint>> = {
   s: SECOND_NANOS,
   ms: 1_000_000n,
   us: 1000n,
-  µs: 1000n,
+  // The micro sign, and the Greek letter that looks the same.
+  '\u00b5s': 1000n,
+  '\u03bcs': 1000n,
   ns: 1n,
 };
 
@@ -68,7 +70,9 @@ export function parseDuration(text: string): Nanos | undefined {
   if (parts === '0') return nanosOf('duration', 0n);
   let nanos = 0n;
   let read = 0;
-  for (const [part, whole, fraction = '', unit] of parts.matchAll(/(?=\.?\d)(\d*)(?:\.(\d*))?([muµn]s|[hms])/gy)) {
+  for (const [part, whole, fraction = '', unit] of parts.matchAll(
+    /(?=\.?\d)(\d*)(?:\.(\d*))?([mu\u00b5\u03bcn]s|[hms])/gy,
+  )) {
     nanos += (BigInt(whole + fraction) * UNIT_NANOS[unit!]!) / 10n ** BigInt(fraction.length);
     read += part.length;
   }

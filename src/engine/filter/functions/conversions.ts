@@ -45,7 +45,7 @@ export const STRING_OF_ATOM: Callee = {
   ],
 };
 
-const BOOLEAN_TEXT = textFor(parseBoolean, 'It takes true, True, TRUE, t and 1, and false in the same ways');
+const BOOLEAN_TEXT = textFor(parseBoolean, 'It takes true, True, TRUE, t, T and 1, and false in the same ways');
 
 export const CONVERSIONS: readonly CelFunction[] = [
   {
@@ -137,7 +137,11 @@ export const CONVERSIONS: readonly CelFunction[] = [
 ];
 
 function parseBoolean(text: string): boolean | undefined {
-  return /^(?:1|t|true|True|TRUE)$/.test(text) ? true : /^(?:0|f|false|False|FALSE)$/.test(text) ? false : undefined;
+  return /^(?:1|t|T|true|True|TRUE)$/.test(text)
+    ? true
+    : /^(?:0|f|F|false|False|FALSE)$/.test(text)
+      ? false
+      : undefined;
 }
 
 function signed(integer: bigint | undefined): bigint | undefined {

@@ -15,9 +15,9 @@ const SHORT_NAME = /^(?:CET|EET|EST|GMT|HST|MET|MST|PRC|ROC|ROK|UCT|UTC|WET)$/i;
 /** Cached formatters by lower-case zone name. Only existing zones are cached, and there are about 600. */
 const formats = new Map<string, Intl.DateTimeFormat>();
 
-/** `zone` is a name such as `Europe/Berlin`, or an offset such as `+05:30`. Returns undefined for any other text. */
+/** `zone` is a name such as `Europe/Berlin`, an offset such as `+05:30`, or empty for UTC. Others give undefined. */
 export function offsetSecondsIn(zone: string, timeMs: number): number | undefined {
-  if (zone === 'UTC') return 0;
+  if (zone === 'UTC' || zone === '') return 0;
   if (!NAME.test(zone)) return secondsIn(zone);
   // It prints "2026, GMT+01:00", and in some versions only "2026, GMT" for no offset.
   const offset = formatOf(zone)?.format(timeMs).split('GMT')[1];

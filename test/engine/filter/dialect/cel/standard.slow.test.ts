@@ -47,6 +47,8 @@ describe('on a record', () => {
     'timestamp(spring).getHours("Europe/Berlin") == 3 && timestamp(spring).getMinutes(zone) == 45',
     '(timestamp(spring) - duration("1ns")).getHours("Europe/Berlin") == 1',
     'duration("123.321456789s").getMilliseconds() == 123321',
+    'duration(string(a[0]) + "\\u03bcs") == duration("1us") && timestamp(spring).getHours("") == 1',
+    'bool("T") && !bool("F")',
     '7 / 2 == 3.5',
   ])('`%s` holds', (text) => {
     expect(agreedVerdict(text, RECORD)).toBe('selected');
