@@ -86,7 +86,7 @@ export const ValidateReplySchema = Type.Object(
     cost: Type.Object({
       class: words(
         ['headers', 'indexed', 'decode', 'heavy'],
-        'The kind of work needed per record. For `heavy`, `warnings` lists the expensive predicates.',
+        'The kind of work needed per record. `heavy` stands for a regex, a search, a loop or a match that ignores case.',
       ),
       score: Type.Integer({
         minimum: 1,

@@ -33,6 +33,14 @@ export function hintWarning({ text }: { readonly text: string }): Warning {
   return warning('no_record_fits', text);
 }
 
+/** The warnings about a CEL test that is right for most records. A sample shows if it isn't, and then gives a hint. */
+const GUESSES: ReadonlySet<string> = new Set(['not_over_missing', 'null_not_missing', 'time_as_text', 'heavy']);
+
+/** Drops the warnings that only `validate` gives, because they don't show a mistake. Only CEL's have a `position`. */
+export function withoutGuesses<Given extends Warning>(warnings: readonly Given[]): Given[] {
+  return warnings.filter(({ reason, position }) => position === undefined || !GUESSES.has(reason));
+}
+
 /** Adds the code's default level to a warning without one. An unknown code, or one with no default, is a `mistake`. */
 export function withLevel(given: Warning): Finding {
   const usual = usualLevelOf(given.reason);

@@ -1,6 +1,7 @@
 /** Prints the warnings and notes from validating and checking a filter. They never change an exit code. */
 import { Refusal } from '../core/error-codes.js';
 import { caretLines } from '../core/text-place.js';
+import { withoutGuesses } from '../api/findings.js';
 import type { Warning } from '../api/warnings.js';
 import type { CommandOutput } from './command-output.js';
 import type { GivenFilter } from './filter-options.js';
@@ -44,7 +45,7 @@ export async function printFilterWarnings(
       { shard: 'cli', arrivedAtMs: clock.nowMs() },
       new AbortController().signal,
     );
-    printWarnings(output, warnings, filter.filter_text);
+    printWarnings(output, withoutGuesses(warnings), filter.filter_text);
   } catch (thrown) {
     // Ignore a failed validation: if its cause matters, the search itself fails with the same error.
     if (!(thrown instanceof Refusal)) throw thrown;

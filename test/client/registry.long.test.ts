@@ -115,9 +115,9 @@ it('group configure takes the same filter without its list of ids', async () => 
 
 it("a scan's first page has the filter's warnings", async () => {
   const place = { v: 1, source: { stream: 'fleet', topic: 'telemetry' }, partition_id: 0, store: 'data' } as const;
-  const filters = [{ id: 'f', dialect: 'cel', filter_text: 'qty != 5' }];
+  const filters = [{ id: 'f', dialect: 'cel', filter_text: '!(qty in [5, 5])' }];
   const warnings = [];
   for await (const page of winnow.scan({ ...place, filters, count: 1, pages: 2, partial: true }))
     warnings.push(page.warnings);
-  expect(warnings).toMatchObject([[{ reason: 'not_over_missing' }], undefined]);
+  expect(warnings).toMatchObject([[{ reason: 'in_repeated_item' }], undefined]);
 });

@@ -1,4 +1,5 @@
 /** Has the service validate a filter, and maps its errors and warnings to ranges in the editor's text. */
+import { withoutGuesses } from '../../api/findings.js';
 import { ServiceError, type Winnow } from '../../client/client.js';
 import { suggestionIn } from '../../core/suggestion.js';
 import { OFFERED_FUNCTIONS } from '../cel/functions.js';
@@ -26,7 +27,7 @@ export async function fetchFindings(
     const { warnings } = await withRegistry(place, (named) =>
       winnow.filters.validate({ dialect: 'cel', filter: text, ...named }, named && source),
     );
-    return warnings.map(({ reason, hint, position = 0 }) =>
+    return withoutGuesses(warnings).map(({ reason, hint, position = 0 }) =>
       reason === 'not_checked' ? { level: 'unchecked', message: hint } : locateFinding('warning', hint, text, position),
     );
   } catch (thrown) {

@@ -121,21 +121,23 @@ describe('a field that no record has', () => {
   const create = (): string => `group create shop sparse ${name}`;
 
   it.each([
-    '!has(payload.x)',
     'has(payload.a) && payload.a.b == 1',
     'payload.opt != null && payload.opt.a == 1',
     'null == opt || opt.a == 1',
     '!has(opt.a) || opt.a > 1',
     '"opt" in payload && opt == region',
-    'has(opt) ? opt.a == 1 : true',
     'has(opt) && opt.exists(one, one.a == 1)',
     'gift != null && gift.price > 1',
     'gift != null && gift > 1',
     'has(box.weight) && box.weight > 1',
-    '!has(headers.trace) || headers.trace == "a"',
   ])('is only a note if the filter treats it as optional: %s', async (cel) => {
     expect(await expectPass(create(), '--where', cel)).toContain('optional_field_absent');
   });
+
+  it.each(['!has(payload.x)', 'has(opt) ? opt.a == 1 : true', '!has(headers.trace) || headers.trace == "a"'])(
+    'gets no finding if the filter treats it as optional, and has matches: %s',
+    async (cel) => expect(await expectPass(create(), '--where', cel)).toBe(''),
+  );
 
   it.each([
     '!has(regoin)',

@@ -6,7 +6,13 @@ import { ask, scanBody, serviceWith, stopServices, type TestService } from '../.
 import { LogBroker } from '../../support/kafka/log-broker.js';
 import { runHere } from '../run-here.js';
 
-const LINES = [{ error: null, at: '2026-03-02T21:00:00Z', message: 'an error\b' }].map((one) => JSON.stringify(one));
+const LINES = Array.from({ length: 20 }, (_, n) =>
+  JSON.stringify({
+    ...(n % 2 === 0 && { error: null }),
+    at: `2026-03-02T21:00:00${n % 2 === 0 ? 'Z' : '+02:00'}`,
+    message: 'an error\b',
+  }),
+);
 
 let broker: LogBroker;
 let removeCatalog: () => Promise<void>;
@@ -14,7 +20,7 @@ let service: TestService;
 
 beforeAll(async () => {
   broker = await LogBroker.start();
-  broker.add('calls', { partitions: 1 });
+  for (const topic of ['calls', 'empty']) broker.add(topic, { partitions: 1 });
   broker.log('calls').append(LINES);
   const { catalog, remove } = await newCatalog();
   removeCatalog = remove;
@@ -33,22 +39,31 @@ async function post(path: string, request: object): Promise<string> {
   return text;
 }
 
+// `validate` has no records. Where there are some, what they show takes the place of its first two warnings.
 describe.each([
-  ['null_not_missing', 'error == null', 'calls'],
-  ['time_as_text', 'at >= "2026-03-02T20:00:00Z"', 'calls'],
-  ['control_character', String.raw`message.endsWith("error\b")`, 'calls'],
-])('%s', (reason, text, topic) => {
+  ['null_not_missing', 'no_record_fits', 'error == null'],
+  ['time_as_text', 'no_record_fits', 'at >= "2026-03-02T20:00:00Z"'],
+  ['control_character', 'control_character', String.raw`message.endsWith("error\b")`],
+])('%s', (ofText, reason, text) => {
+  const topic = 'calls';
+  const said = reason === ofText ? /is a backspace/ : / in 10 of 20 \w+ records/;
   const filter = { dialect: 'cel', filter_text: text };
-  const segments = [{ records: [{ offset: 0, payload_text: LINES[0] }] }];
+  const segments = [{ records: LINES.map((payload_text, offset) => ({ offset, payload_text })) }];
   const { source } = JSON.parse(scanBody());
 
   it.each([
-    ['/v1/filters/validate', () => ({ ...filter, strict: true })],
     ['/v1/scan', () => JSON.parse(scanBody({ segments, filters: [{ id: 'f', ...filter }] }))],
     ['/v1/filters/preview', () => ({ ...filter, source, partition_id: 0, segments })],
     ['/v1/search', () => ({ ...filter, source: { stream: 'kafka', topic }, broker: 'kafka' })],
   ])('is in the reply of %s', async (path, request) => {
-    expect(await post(path, request())).toContain(`"reason":"${reason}"`);
+    const reply = await post(path, request());
+    expect(reply).toMatch(said);
+    expect(reply).not.toMatch(/null_not_missing|time_as_text/);
+  });
+
+  it('is a note in the check of a view whose topic has no records', async () => {
+    const { findings } = JSON.parse(await post('/v1/filters/check', { ...filter, view: 'new', topic: 'empty' }));
+    expect(findings).toContainEqual(expect.objectContaining({ level: 'note', reason: ofText }));
   });
 
   it('is a note in the check of a view', async () => {
@@ -57,15 +72,15 @@ describe.each([
   });
 
   it('is printed once by a strict `view create`, which creates the view under views.strict', async () => {
-    const line = ['view', 'create', reason, '--topic', topic, '--where', text, '--strict'];
+    const line = ['view', 'create', ofText, '--topic', topic, '--where', text, '--strict'];
     const { code, error } = await runHere([...line, '--address', service.address]);
     expect([code, error.split(`${reason}. `).length - 1], error).toEqual([0, 1]);
   });
 
   it('is printed by a strict `validate` and a strict `grep`, which both succeed', async () => {
     const validated = await winnow(['validate', '--where', text, '--strict']);
-    expect(validated).toMatchObject({ code: 0, out: expect.stringContaining(reason) });
+    expect(validated).toMatchObject({ code: 0, out: expect.stringContaining(ofText) });
     const found = await winnow(['grep', text, `kafka://${broker.address}/${topic}`, '--strict']);
-    expect(found).toMatchObject({ code: 0, error: expect.stringContaining(reason) });
+    expect(found).toMatchObject({ code: 0, error: expect.stringMatching(said) });
   });
 });

@@ -9,7 +9,6 @@ import { winnow } from '../../support/command.js';
 import { ask, framesOfText, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
 import { decodeMsgpackFrames } from '../../support/msgpack-frames.js';
-import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 
 const RECORDS = Array.from({ length: 120 }, (_, n) => ({
   n,
@@ -20,6 +19,7 @@ const RECORDS = Array.from({ length: 120 }, (_, n) => ({
   headers: n % 4 === 0 ? {} : { host: 'a' },
   payload: { action: n % 4 === 0 ? 'opened' : 'closed' },
   code: n % 2 === 0 ? 500 - (n % 3) : String(500 - (n % 3)),
+  user: { name: n % 3 === 0 ? 'bot' : 'ann' },
   ids: [String(n % 8)],
   type: n % 2 === 0 ? 'order.paid' : 'user.new',
   at: `2026-03-02T${String(n % 24).padStart(2, '0')}:30:00Z`,
@@ -41,6 +41,11 @@ const MISTAKES: [filter: string, part: string, isMeant: (row: Row) => boolean, l
   ['7 in ids', '7 in ids', (row) => row.ids.includes('7'), 'note'],
   ['type == "order.*"', 'type == "order.*"', (row) => row.type.startsWith('order.'), 'note'],
   ['errorCode == null', 'errorCode == null', (row) => row.errorCode === undefined, 'note'],
+  ['errorCode != "Denied"', 'errorCode != "Denied"', (row) => row.errorCode === undefined, 'note'],
+  ['ids[-1] == "7"', 'ids[-1] == "7"', (row) => row.ids.at(-1) === '7', 'mistake'],
+  ['levle == "error" || n == 1', 'levle', (row) => row.level === 'error' || row.n === 1, 'mistake'],
+  ['user.?nmae.orValue("") != "bot"', 'user.?nmae', (row) => row.user.name !== 'bot', 'mistake'],
+  ['!has(erorCode)', 'erorCode', (row) => row.errorCode === undefined, 'mistake'],
   ['at >= "2026-03-02 20:00"', 'at >= "2026-03-02 20:00"', (row) => row.n % 24 >= 20, 'note'],
   [String.raw`text.matches("\berror\b")`, String.raw`"\berror\b"`, (row) => /\berror\b/.test(row.text), 'note'],
 ];
@@ -53,7 +58,6 @@ const KEYS = {
   member: 'source:read:*/*/* filter:read:*/*/*',
 };
 
-const schemas = newFolder();
 let broker: LogBroker;
 let service: TestService;
 let removeCatalog: () => Promise<void>;
@@ -63,11 +67,6 @@ beforeAll(async () => {
   broker = await LogBroker.start();
   broker.add('events', { partitions: 1 });
   broker.log('events', 0).append(RECORDS.map((row) => JSON.stringify(row)));
-  writeUnder(
-    schemas,
-    '1.Van.proto',
-    'syntax = "proto2"; message Van { optional int32 seats = 1 [default = 3]; optional int32 id = 2; }',
-  );
   const { catalog, remove } = await newCatalog();
   removeCatalog = remove;
   const keys = Object.entries(KEYS).map(
@@ -79,7 +78,6 @@ beforeAll(async () => {
       WINNOW_BROKERS_MAIN: `kafka://${broker.address}`,
       WINNOW_AUTH_KEYS: keys.join(),
       WINNOW_POOL_WORKERS: '1',
-      WINNOW_SCHEMAS_FOLDER: schemas,
     },
     { catalog },
   );
@@ -88,7 +86,6 @@ afterAll(async () => {
   await stopServices();
   broker.stop();
   await removeCatalog();
-  removeFolders();
   vi.unstubAllEnvs();
 });
 
@@ -113,12 +110,12 @@ function scan(place: object, filters: object[], more: object = {}, key?: string)
   return post('/v1/scan', body, key, 'pages' in more ? NDJSON : undefined);
 }
 
-/** The texts of all warnings and hints in a reply, apart from those that every negation or regex gets. */
+/** The texts of all warnings and hints in a reply, apart from a failed check against the topic's schema. */
 function hintsIn(frames: any[]): string[] {
   return frames
     .flatMap((frame) => [frame, ...(frame.filters ?? [])])
     .flatMap((part): Warning[] => [...(part.warnings ?? []), ...(part.hints ?? [])])
-    .filter(({ reason }) => !['not_over_missing', 'heavy', 'not_checked'].includes(reason))
+    .filter(({ reason }) => reason !== 'not_checked')
     .map(({ hint }) => hint);
 }
 
@@ -152,7 +149,7 @@ const ROUTES: Record<string, (filter: string) => Promise<string[]>> = {
 
 async function grep(words: string[], input?: string): Promise<string[]> {
   const { error } = await winnow(['grep', ...words], input);
-  return error.split('\n').filter((line) => line !== '' && !/not_over_missing|heavy/.test(line));
+  return error.split('\n').filter((line) => line !== '');
 }
 
 const offerIn = (hints: string[]): string | undefined => /(?:did you mean|write) `([^`]+)`/i.exec(hints.join(' '))?.[1];
@@ -176,14 +173,23 @@ describe.each(MISTAKES)('%s', (filter, part, isMeant, level) => {
   });
 });
 
-it.each(['payload.payload.action == "merged"', 'n > 5000', 'errorCode == "Other"', 'level == "error" && n < 50'])(
-  'the correct filter %s gets no hint on any route',
-  async (filter) => {
-    for (const [name, route] of Object.entries(ROUTES)) expect(await route(filter), name).toEqual([]);
-  },
-);
+it.each([
+  'payload.payload.action == "merged"',
+  'n > 5000',
+  'errorCode == "Other"',
+  'level == "error" && n < 50',
+  'level != "info" && !(n > 500)',
+  'level == null',
+  'level == "error" || level == "ERROR"',
+  '!has(refund) && user.?nick.orValue("") == ""',
+  '!has(errorCode) || errorCode != "Denied"',
+  'text.matches("error") && n / 7 > 2',
+  'at >= "2026-03-02T20:00:00Z"',
+])('the correct filter %s gets no hint on any route', async (filter) => {
+  for (const [name, route] of Object.entries(ROUTES)) expect(await route(filter), name).toEqual([]);
+});
 
-it.each(['levle == "error"', 'status != 200', 'code == 500'])(
+it.each(['levle == "error"', 'status != 200', 'code == 500', 'errorCode != "Other"', 'levle == "error" || n == 1'])(
   'grep on a topic, also through the service, gives one hint for %s',
   async (filter) => {
     const offer = offerIn(await ROUTES['page']!(filter))!;
@@ -197,36 +203,6 @@ it.each(['levle == "error"', 'status != 200', 'code == 500'])(
     }
   },
 );
-
-it('a proto2 default gets the same offer on every route, and that selects what was meant', async () => {
-  // Three seats, the default of three, and five.
-  const vans = ['\x08\x03', '\x10\x01', '\x08\x05'];
-  broker.add('vans', { partitions: 1 });
-  broker.log('vans', 0).append(vans);
-  const stored = { broker: 'main', source: { stream: 'main', topic: 'vans' } };
-  const sent = {
-    ...inline([]),
-    segments: [{ records: vans.map((payload_text, offset) => ({ offset, payload_text })) }],
-  };
-  const ofVans = (text: string) => ({ ...where(text), codec: 'protobuf', schema_refs: [1] });
-  const filter = ofVans('seats == 3');
-  const filters = [{ id: 'f', ...filter }];
-  const [{ findings }] = await post('/v1/filters/check', { view: 'new', topic: 'vans', ...filter });
-  const flags = ['--codec', 'protobuf', '--schema-ref', '1', '--schemas', schemas];
-  const offers = [
-    hintsIn(await scan(sent, filters)),
-    hintsIn(await scan(sent, filters, { pages: 0 })),
-    hintsIn(await scan(sent, filters, { pages: 0, sparse: true })),
-    hintsIn(await scan({ ...stored, partition_id: 0 }, filters, { pages: 0 })),
-    hintsIn(await post('/v1/search', { ...stored, ...filter }, 'owner', NDJSON)),
-    hintsIn([{ warnings: (await post('/v1/filters/preview', { ...sent, ...filter }))[0].warnings }]),
-    hintsIn([{ warnings: findings }]),
-    await grep(['seats == 3', `kafka://${broker.address}/vans`, ...flags]),
-  ].map(offerIn);
-  expect(offers).toEqual(offers.map(() => offers[0]));
-  const offsetsOf = async (text: string) => (await scan(sent, [{ id: 'f', ...ofVans(text) }]))[0].offsets;
-  expect([await offsetsOf('seats == 3'), await offsetsOf(offers[0]!)]).toEqual([[0], [0, 1]]);
-});
 
 describe("no reply of a scan quotes a record's value", () => {
   const SECRETS = Array.from({ length: 120 }, (_, n) => ({
@@ -255,6 +231,8 @@ describe("no reply of a scan quotes a record's value", () => {
     'by.state == "a"',
     'amount > 3',
     'crad == "a"',
+    'crad == "a" || pin > 0',
+    'balances.Ada.amount != 1',
   ])('in a hint about %s, also to another shard', async (filter) => {
     const sent = inline(SECRETS);
     const other = { ...inline([{}], sent.source.topic), partition_id: 1 };
@@ -273,9 +251,9 @@ describe("no reply of a scan quotes a record's value", () => {
 });
 
 describe("a scan's warnings never have a hint", () => {
-  // The negation gets a warning, and the other case gets a hint.
-  const filters = entries('level == "ERROR" && !(n > 500)');
-  const WARNINGS = [expect.objectContaining({ reason: 'not_over_missing' })];
+  // The repeated item gets a warning, and the other case gets a hint.
+  const filters = entries('level == "ERROR" && n in [1, 1]');
+  const WARNINGS = [expect.objectContaining({ reason: 'in_repeated_item' })];
   const HINTS = [expect.objectContaining({ reason: 'no_record_fits', hint: expect.stringContaining('"error"') })];
   const FROM_BROKER = { ...STORED, partition_id: 0 };
 

@@ -6,9 +6,8 @@ import { asRefusal } from '../../../core/error-codes.js';
 import { isPlainText } from '../../../core/record/compression.js';
 import { SELECTED, verdictOf } from '../../../core/record/verdict.js';
 import { shellWord } from '../../../core/shell-word.js';
-import { forTypesOnly, type HintLine, Hints, type Suspect } from '../../../engine/filter/advice/hints.js';
+import { despiteMatches, type HintLine, Hints, type Suspect } from '../../../engine/filter/advice/hints.js';
 import {
-  HINTS_MAX,
   selectHints,
   showsNoMistake,
   SAMPLE_BYTES_MAX,
@@ -152,17 +151,17 @@ export class WhySample {
     return hasMatch ? eachAdvice(list) : undefined;
   }
 
-  /** Returns the hints. After matches, only those on wrong types and fields shadowed by a name such as `record`. */
+  /** Returns the hints. After matches, only those on a mistake that may have selected wrong records. */
   async hints(payloads: Payloads, examined: number, hasSelected: boolean): Promise<HintLine[]> {
     const { records } = this;
     const needsAll = ({ root }: Suspect): boolean =>
       !hasSelected || (root !== undefined && records.some(({ payload }) => payload?.includes(root)));
     const all = suspectsIn(payloads);
-    const suspects = all.map((one) => (needsAll(one) ? one : forTypesOnly(one)));
+    const suspects = all.map((one) => (needsAll(one) ? one : despiteMatches(one)));
     const hints = new Hints(suspects, payloads.regex);
     const isThorough = suspects.some((one) => all.includes(one));
     let bytes = 0;
-    const isWanted = (): boolean => !(isThorough ? hints.isCleared : showsNoMistake(hints, bytes));
+    const isWanted = (): boolean => !(isThorough ? hints.isCleared : showsNoMistake(hints, bytes, hasSelected));
     const testsKey = !hasSelected && payloads.sources.some((one) => one.from === 'record' && one.field === 'key');
     for await (const { found, reading } of this.readings(payloads, isWanted)) {
       // This fetches the key's schema, so that a fix can name its fields.
@@ -170,8 +169,7 @@ export class WhySample {
       hints.add(reading);
       bytes += found.payload?.length ?? 0;
     }
-    const lines = selectHints(hints, records.length < examined ? records.length : 'all', hasSelected);
-    return lines.slice(0, HINTS_MAX);
+    return selectHints(hints, records.length < examined ? records.length : 'all', hasSelected);
   }
 }
 

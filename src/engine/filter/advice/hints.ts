@@ -5,9 +5,10 @@
  * wrong) and offer fixes, which the reference evaluator tries. A suspect that is *cleared* is no longer checked.
  *
  * Invariants:
- * - A suspect is cleared by the first record in which it works, or for which the check is inconclusive.
+ * - A suspect is cleared by the first record in which it works, or for which the check fails.
  * - A suspect for a mistake that only some records show isn't cleared by a good record, but may have a `recordsMax`.
- * - A hint speaks only of the records that were added. The state is plain data, under 500K characters.
+ * - A hint speaks only of the records that were added, and says "all" only if each of them has shown the symptom.
+ * - The state is plain data, under 500K characters.
  */
 import { decodeJson } from '../../codec/json/decode.js';
 import { childOf, plainOf, unwrapped, type Value } from '../../codec/value.js';
@@ -50,7 +51,10 @@ export interface Suspect {
 
 /** What is wrong in one record. Its sentence is `start`, then none, some or all of the records, then `end`. */
 export interface Symptom {
-  /** How far the check got, such as the number of path steps that exist. A symptom of a higher stage is preferred. */
+  /**
+   * How far the check got, such as the number of path steps that exist. A symptom of a higher stage is preferred.
+   * One of stage -1 is counted, but leads to no hint by itself.
+   */
   readonly stage: number;
   /** Set for a field of the payload that is missing, and for a value of the wrong type. */
   readonly kind?: 'missing' | 'mismatch';
@@ -63,6 +67,8 @@ export interface Symptom {
   readonly needsFix?: boolean;
   /** True if the filter itself tests whether the missing field exists, and the record has no similarly named field. */
   readonly isExpected?: boolean;
+  /** True if the missing field seems misspelt, and the filter can match without it, as with a default or `||`. */
+  readonly isMisspelt?: boolean;
   /** True if a value is read as the wrong type. The filter may then select wrong records, and not only too few. */
   readonly isOfType?: boolean;
   /** True for a guess about the records outside the sample. It is dropped if all records were examined. */
@@ -101,7 +107,7 @@ export interface HintLine {
   readonly fix?: string | undefined;
   /** See `Symptom.isAdvisory`. */
   readonly isAdvisory?: boolean | undefined;
-  /** True if it is about a field or header that no record has, and nothing suggests a mistake in its name. */
+  /** True if it is about a field or header that no record has a value for, and nothing suggests a mistake in its name. */
   readonly mayBeRare?: boolean;
 }
 
@@ -113,7 +119,8 @@ export interface HintState {
 
 interface Evidence {
   readonly symptom: Symptom;
-  count: number;
+  /** How many records have shown each symptom of the suspect, by `keyOf`. */
+  readonly counts: Record<string, number>;
   readonly fixes: Fix[];
   readonly forms: StorageForm[];
   /** True once a fix has made the condition hold in a record. `fixes` then has only that fix. */
@@ -156,7 +163,7 @@ export class Hints {
     this.mayQuote = mayQuote;
     this.suspects = suspects;
     this.regex = regex;
-    this.state = state ?? { records: 0, cases: suspects.map(() => newEvidence({ stage: -1 })) };
+    this.state = state ?? { records: 0, cases: suspects.map(() => ({ ...newEvidence({ stage: -1 }), counts: {} })) };
   }
 
   /** True if no record can lead to a hint any more. */
@@ -164,9 +171,15 @@ export class Hints {
     return this.state.cases.every((one) => one === null);
   }
 
-  /** True if the records so far have shown nothing of any suspect that is left. */
-  get isQuiet(): boolean {
-    return this.state.cases.every((one) => one === null || one.symptom.stage < 0);
+  /** True if the records so far have shown nothing worth a hint, given whether the filter has selected a record. */
+  isQuiet(hasSelected: boolean): boolean {
+    return this.state.cases.every((one) => !one || one.symptom.stage < 0 || (hasSelected && !maySelectWrongly(one)));
+  }
+
+  /** Clears the fields that the filter treats as optional, unless there is a fix. Call it if the filter has matches. */
+  clearOptionalFields(): void {
+    const { cases } = this.state;
+    for (const [at, known] of cases.entries()) if (known && isOptionalField(known)) cases[at] = null;
   }
 
   /** `reading` must have all the record's headers. */
@@ -191,7 +204,9 @@ export class Hints {
     const { cases, records } = this.state;
     const known = cases[at]!;
     const { symptom, form, fixes = [] } = suspect.symptomIn(record) ?? {};
-    const isSame = (symptom?.start ?? symptom?.end) === (known.symptom.start ?? known.symptom.end);
+    if (symptom !== undefined) known.counts[keyOf(symptom)] = (known.counts[keyOf(symptom)] ?? 0) + 1;
+    if (symptom?.stage === -1) return;
+    const isSame = symptom !== undefined && keyOf(symptom) === keyOf(known.symptom);
     // If records show several wrong types, report the first that has a hint.
     if (symptom?.isAdvisory && !isSame) {
       if (isReportable(known)) return;
@@ -204,11 +219,13 @@ export class Hints {
     }
     if (symptom.stage > known.symptom.stage) Object.assign(known, isSame ? { symptom } : newEvidence(symptom));
     else if (!isSame) return;
-    else if (known.symptom.isExpected && !symptom.isExpected && symptom.stage === known.symptom.stage)
+    else if (
+      symptom.stage === known.symptom.stage &&
+      (symptom.isMisspelt || (known.symptom.isExpected && !symptom.isExpected))
+    )
       Object.assign(known, { symptom });
     // Prefer a symptom that needs a fix: one that needs none, such as a time in 1970, may be a coincidence.
     else if (symptom.needsFix && !known.symptom.needsFix) Object.assign(known, { symptom });
-    known.count += 1;
     const isSeen = (one: StorageForm): boolean => JSON.stringify(one) === JSON.stringify(form);
     if (form && known.forms.length < FIXES_MAX && !known.forms.some(isSeen)) known.forms.push(form);
     if (known.isProven) return;
@@ -245,9 +262,7 @@ export class Hints {
 
   /** The indexes of the sentences about a field that the filter treats as optional, and for which there is no fix. */
   optionalFields(): number[] {
-    return this.hints('', '').flatMap(({ symptom, fixes }, hint) =>
-      symptom.isExpected && fixes.length === 0 ? hint : [],
-    );
+    return this.hints('', '').flatMap((one, hint) => (isOptionalField(one) ? hint : []));
   }
 
   /** The indexes of the sentences about a value of the wrong type. */
@@ -262,18 +277,19 @@ export class Hints {
 
   /**
    * Returns one line per hint. `sampled` is how many of the search's first records were examined. If the search has
-   * selected something, only hints about hidden fields and wrong types are returned.
+   * selected something, only hints about a mistake that may select wrong records are returned.
    */
   lines(sampled: number | 'all', hasSelected: boolean): HintLine[] {
     const first = sampled === 'all' ? undefined : `the first ${sampled.toLocaleString('en')} records`;
+    const isWanted = (hint: Hint): boolean =>
+      (!hint.symptom.isGuess || first !== undefined) &&
+      (maySelectWrongly(hint) || !(hasSelected || hint.suspect.isOptional || isOptionalField(hint)));
     return this.hints(first === undefined ? 'no record' : `none of ${first}`, '', first)
-      .filter(({ symptom }) => !symptom.isGuess || first !== undefined)
-      .filter(({ suspect, symptom, fixes: [fix] }) =>
-        hasSelected ? fix?.isOfHiddenField || symptom.isOfType : !suspect.isOptional,
-      )
-      .map(({ fact, fixes: [fix], fails, remedy, isProven, symptom: { kind, isAdvisory, records } }) => {
+      .filter(isWanted)
+      .map(({ fact, fixes: [fix], fails, remedy, isProven, symptom: { kind, isAdvisory, records, isOfType } }) => {
+        const hasNoValue = records === 'none' || (kind === 'mismatch' && !isOfType);
         // A fix that only quotes the name suggests no typo: it is offered for any missing field compared with text.
-        const mayBeRare = records === 'none' && (fix === undefined || (!isProven && fix.text.startsWith('"')));
+        const mayBeRare = hasNoValue && (fix === undefined || (!isProven && fix.text.startsWith('"')));
         const end = remedy === undefined ? '' : `; ${remedy}`;
         if (fix === undefined) return { text: fact + end, kind, isAdvisory, mayBeRare };
         // A sample seldom has a rare value, such as one id, so a fix that matches none of the sample may still help.
@@ -286,23 +302,22 @@ export class Hints {
   private hints(none: string, adjective: string, first?: string): Hint[] {
     const hints = new Map<string, Hint>();
     const reported = new Set<Suspect | undefined>();
+    const explained = new Set<Span>();
     for (const [at, suspect] of this.suspects.entries()) {
       const known = this.state.cases[at];
       if (!known || !isReportable(known) || reported.has(suspect.within)) continue;
-      const { symptom, count, forms } = known;
-      // A hint about all records says more than one about some.
-      if (!isMisread(forms) || (symptom.isAdvisory && [...reported].some((one) => one?.span === suspect.span)))
-        continue;
+      const { symptom, counts, forms } = known;
+      if (!isMisread(forms) || (symptom.isAdvisory && explained.has(suspect.span))) continue;
       const suitsAll = forms.every(({ test }) => test !== undefined && test === forms[0]!.test);
       const [fixes, isProven] = suitsAll ? [known.fixes, known.isProven] : [[], false];
       const names = [...new Set(forms.flatMap(({ name }) => name ?? []))];
       const isMixed = names.length > 1 || new Set(forms.flatMap(({ test }) => test ?? [])).size > 1;
       const start = (symptom.start ?? '') + (names.length > 0 ? `${names.join(' or ')} by the schema of ` : '');
-      const every =
-        count === 1 ? `the only ${adjective}record` : `all ${count.toLocaleString('en')} ${adjective}records`;
-      const all = (first ?? every) + (count < this.state.records ? ' with a value for it' : '');
+      const [count, total] = [counts[keyOf(symptom)]!, this.state.records].map((one) => one.toLocaleString('en'));
+      const some = `${count} of ${total} ${adjective || 'sampled '}records`;
+      const every = first ?? (total === '1' ? `the only ${adjective}record` : `all ${total} ${adjective}records`);
+      const all = count === total ? every : some;
       const end = (symptom.end ?? '') + (isMixed && !suitsAll ? NO_TEST_FITS : '');
-      const some = `${count.toLocaleString('en')} of ${this.state.records.toLocaleString('en')} ${adjective || 'sampled '}records`;
       const fact = start + (symptom.records ? { none, some, all }[symptom.records] : '') + end;
       // A fix that follows from a schema is right whatever it selects.
       const fails =
@@ -315,14 +330,31 @@ export class Hints {
       // Each test of a column has a fix of its own, as both ends of a range do.
       const key = fact + (names.length > 0 || symptom.isAdvisory ? (fixes[0]?.text ?? '') : '');
       if (isProven || !hints.has(key)) hints.set(key, { ...known, fixes, isProven, suspect, fact, fails, remedy });
-      if (!symptom.isAdvisory) reported.add(suspect);
+      if (symptom.isAdvisory) continue;
+      reported.add(suspect);
+      // A hint about all records says more than one about some, unless it only says that a field is missing.
+      if (symptom.records !== 'none' || fixes.length > 0) explained.add(suspect.span);
     }
     return [...hints.values()];
   }
 }
 
-function newEvidence(symptom: Symptom): Evidence {
-  return { symptom, count: 0, fixes: [], forms: [], isProven: false };
+function newEvidence(symptom: Symptom): Omit<Evidence, 'counts'> {
+  return { symptom, fixes: [], forms: [], isProven: false };
+}
+
+/** Records with the same key show the same mistake. */
+function keyOf({ start, end }: Symptom): string {
+  return start ?? end ?? '';
+}
+
+/** True if the hint holds even if the filter has matches. A misspelt name has some if it has a default, for example. */
+function maySelectWrongly({ symptom, fixes: [fix] }: Evidence): boolean {
+  return symptom.isOfType === true || fix?.isOfHiddenField === true || (symptom.isMisspelt === true && !!fix);
+}
+
+function isOptionalField({ symptom, fixes }: Evidence): boolean {
+  return symptom.isExpected === true && fixes.length === 0;
 }
 
 function isReportable(known: Evidence | null | undefined): boolean {
@@ -337,11 +369,11 @@ function isMisread(forms: readonly StorageForm[]): boolean {
   return forms.every(isWrong) || deciding.some(isWrong) || scales.size > 1;
 }
 
-/** Returns a suspect that shows only what is wrong with a type. Any other symptom costs no search for a fix. */
-export function forTypesOnly(suspect: Suspect): Suspect {
+/** Returns a suspect for a filter that has matches. It looks for a fix only if the mistake may select wrong records. */
+export function despiteMatches(suspect: Suspect): Suspect {
   const symptomIn: Suspect['symptomIn'] = (record) => {
     const seen = suspect.symptomIn(record);
-    return seen === undefined || seen.symptom.isOfType ? seen : { symptom: { stage: -1 } };
+    return seen === undefined || seen.symptom.isOfType || seen.symptom.isMisspelt ? seen : { symptom: seen.symptom };
   };
   return { ...suspect, symptomIn };
 }
@@ -391,16 +423,17 @@ export class SampledRecord {
     return rounds.map((variables) => this.valueOf(leaf, variables, rounds.length)).filter((one) => one !== undefined);
   }
 
-  /** The filter must have one condition, or several that are joined by `!` and `||`. */
   truthOf(filter: LoweredFilter, predicate: Predicate = filter.root): unknown {
     if (predicate.node === 'not') {
       const truth = this.truthOf(filter, predicate.child);
       return typeof truth === 'number' ? negate(truth as Truth) : truth;
     }
-    if (predicate.node !== 'any')
+    if (!('children' in predicate))
       return new Evaluator(filter, decodeJson, this.regex).truthOfLeaf(predicate as ExpressionLeaf, this.reading);
     const truths = predicate.children.map((child) => this.truthOf(filter, child));
-    return truths.includes(MATCH) ? MATCH : truths.every((truth) => truth === NO_MATCH) ? NO_MATCH : UNKNOWN;
+    const decisive = predicate.node === 'any' ? MATCH : NO_MATCH;
+    if (truths.includes(decisive)) return decisive;
+    return truths.every((truth) => truth === negate(decisive)) ? negate(decisive) : UNKNOWN;
   }
 
   private valueOf(leaf: ExpressionLeaf, variables: Value[], rounds: number): TermValue | undefined {

@@ -53,7 +53,7 @@ export const WARNING_REASONS = {
   smaller_payloads: 'so many conditions on array elements that the filter gets a lower payload size limit',
   shorter_texts: 'a regex so large that it cannot test the longest text of a payload',
   beyond_language: 'a filter that exceeds a limit of its language, so that other engines refuse it',
-  heavy: 'an expensive test: a regex, or a match that ignores case',
+  heavy: 'an expensive test, such as a regex; in CEL, only one that a cheaper test follows',
   heavy_first: 'a heavy text match that runs before cheaper tests of the same `all`',
 } as const;
 

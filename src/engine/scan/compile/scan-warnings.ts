@@ -8,7 +8,7 @@
  * The first warning about a segment goes to every filter, since all filters read that segment's records.
  */
 import { RecentlyUsed } from '../../../core/recently-used.js';
-import { hintWarning } from '../../../api/findings.js';
+import { hintWarning, withoutGuesses } from '../../../api/findings.js';
 import type { Warning } from '../../../api/warnings.js';
 import type { FilterHints } from '../hints/scan-hint.js';
 import type { FilterPolicy } from '../task.js';
@@ -82,7 +82,8 @@ export class ScanWarnings {
     if (spec.filters.length > WARNED_FILTERS_MAX) return [];
     if (filter.resolved !== undefined || filter.start.at === 'continue') return [];
     const key = JSON.stringify([schemas.key, filter.dialect, filter.filterOptions, filter.text]);
-    const warnings = this.kept.get(key) ?? validateFilter(this.compiler, { filter, schemas: spec.schemas }).warnings;
+    const warnings =
+      this.kept.get(key) ?? withoutGuesses(validateFilter(this.compiler, { filter, schemas: spec.schemas }).warnings);
     this.kept.set(key, warnings, key.length);
     return warnings;
   }

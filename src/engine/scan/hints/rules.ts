@@ -24,10 +24,10 @@ export const SAMPLE_RECORDS_MIN = 16;
 const QUIET_SAMPLE = { recordsMax: 100, bytesMax: 64 * 1024 };
 
 /** True if the records so far, which had `bytes` bytes, show no mistake in the filter, and sampling may end. */
-export function showsNoMistake(hints: Hints, bytes: number): boolean {
+export function showsNoMistake(hints: Hints, bytes: number, hasSelected: boolean = false): boolean {
   const { records } = hints.state;
   const isEnough = records >= QUIET_SAMPLE.recordsMax || bytes >= QUIET_SAMPLE.bytesMax;
-  return hints.isCleared || (hints.isQuiet && records >= SAMPLE_RECORDS_MIN && isEnough);
+  return hints.isCleared || (hints.isQuiet(hasSelected) && records >= SAMPLE_RECORDS_MIN && isEnough);
 }
 
 /** `dialect` is empty for a group without a filter. */

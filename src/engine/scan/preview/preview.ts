@@ -124,6 +124,7 @@ class PreviewExplainer implements Explainer<PreviewFound, PreviewReply> {
     for (const [reason, count] of Object.entries(totals.left_out ?? {}))
       addTo((verdicts.left_out ??= {}), reason, count);
     const { funnel, records, tenants, rejection } = this.judge;
+    if (verdicts.matched > 0) this.judge.hints.clearOptionalFields();
     const hints = this.judge.hints.sentences();
     const fixes = this.judge.hints.provenFixes();
     const optional_hints = this.judge.hints.optionalFields();

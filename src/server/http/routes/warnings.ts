@@ -6,6 +6,7 @@
  */
 import { Refusal } from '../../../core/error-codes.js';
 import type { ValidateReply, ValidateRequest } from '../../../api/filter-request.js';
+import { withoutGuesses } from '../../../api/findings.js';
 import type { DiffReply, DiffRequest, RangeRequest } from '../../../api/preview.js';
 import { notChecked } from '../../../api/not-checked.js';
 import type { Warning } from '../../../api/warnings.js';
@@ -47,7 +48,7 @@ export async function runValidation(call: ViewCall, filter: Filter, source: Sour
 /** Returns undefined if there are no warnings. */
 async function warningsOf(call: ViewCall, filter: Filter, source: Source = {}): Promise<Warning[] | undefined> {
   try {
-    const { warnings } = await runValidation(call, filter, source);
+    const warnings = withoutGuesses((await runValidation(call, filter, source)).warnings);
     return warnings.length === 0 ? undefined : warnings;
   } catch (thrown) {
     if (!(thrown instanceof Refusal)) throw thrown;

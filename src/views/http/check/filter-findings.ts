@@ -8,7 +8,7 @@ import { withoutLists } from '../../../server/catalog/views/hiding.js';
 import { askForAction } from '../../../core/access/advice.js';
 import { type GivenOptions, tableFormOf } from '../../../core/options/filter-options.js';
 import type { CheckSample, FilterCheck, Finding, ValidateReply, ValidateRequest } from '../../../api/filter-request.js';
-import { unchecked } from '../../../api/findings.js';
+import { hasCode, unchecked, withoutGuesses } from '../../../api/findings.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { visibleEntry } from '../../../server/http/routes/groups.js';
 import type { WantedFilter } from '../routes/view-filter.js';
@@ -90,7 +90,9 @@ async function checkOn(
   // instead.
   const advisesUpsert = tableForm === undefined && ofTopic.some(({ reason }) => reason === 'topic_compacted');
   const others = ofRecords.findings.filter(({ reason }) => !(advisesUpsert && reason === 'stale_rows'));
-  return { ...ofRecords, findings: [...findingsIn(summary), ...ofTopic, ...others] };
+  const hasSample = !others.some(hasCode('no_records', 'records_not_checked'));
+  const ofText = hasSample ? withoutGuesses(findingsIn(summary)) : findingsIn(summary);
+  return { ...ofRecords, findings: [...ofText, ...ofTopic, ...others] };
 }
 
 function findingsIn({ warnings }: ValidateReply): Finding[] {

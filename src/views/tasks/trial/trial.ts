@@ -176,6 +176,7 @@ class TrialProgram extends ExplainingProgram {
     const holdsFor = modelJudge(filter, this.evaluatorOf, this.limits);
     const { deleteMarks } = this.found.feed;
     const keepsDeletes = deleteMarks.length > 0 && mayMatchDelete(filter.root, holdsFor, deleteMarks);
+    if (this.found.ofMatches.records > 0) this.hints.clearOptionalFields();
     const hints = this.hints.sentences();
     const needsWholePayload = hints.some((hint) => hint.includes('`json(payload)'));
     const view = { filter, rules: this.rules, isPrivate, mayMatchDelete: keepsDeletes, needsWholePayload };

@@ -170,15 +170,6 @@ describe('the test that a hint offers selects the rows of SQL', () => {
     ['Decimal with the scale 4', FINER_MONEY, OF_DECIMALS],
     ['VariableScaleDecimal', ANY_SCALE, OF_DECIMALS],
     ['Decimal with two scales', [...MONEY, ...FINER_MONEY], [['$ > 0', '2378']]],
-    [
-      'CHAR(4)',
-      CHAR,
-      [
-        ['$ == "ab"', '2'],
-        ['$ != "ab"', '013'],
-        ['$ in ["abcd", "a"]', '01'],
-      ],
-    ],
   ])('for %s', (_, given, tests) => {
     for (const [at, [test, rows]] of tests.entries()) {
       const place = WITH_SCHEMA[at % WITH_SCHEMA.length]!;
@@ -244,9 +235,13 @@ it.each<[string, Cell[], Place?]>([
   expect(said(test, given, place)).toEqual([]);
 });
 
+it('offers the spaces that fill a CHAR(4) if an equality finds nothing', () => {
+  expect(said('$ == "ab"', CHAR, 'c')).toEqual(['No examined record has "ab" in `c`. Write `c == "ab  "`.']);
+});
+
 it("says what a decimal's test depends on, and how to get numbers", () => {
   expect(said('$ > 10', decimals(2, UNITS, 20))).toEqual([
-    '`payload.payload.c` is a decimal in base64 with the scale 2 by the schema of all 4 examined records with a value for it. ' +
+    '`payload.payload.c` is a decimal in base64 with the scale 2 by the schema of 4 of 5 examined records. ' +
       'As long as the scale stays 2 and no value has over 18 digits, those after the point included, ' +
       'write `bigEndian(base64.decode(payload.payload.c)) > 1000`. ' +
       "To get plain numbers, set the converter's decimal.format=NUMERIC, or Debezium's decimal.handling.mode=double.",

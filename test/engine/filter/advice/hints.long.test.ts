@@ -160,7 +160,7 @@ describe('a hint', () => {
 
   it('names the conversion that fails and one value, even without a fix', () => {
     expect(said('a == 1 && duration(took) > duration("1s")', '{"a":1,"took":30}', '{"took":40}', '{}')).toEqual([
-      '`duration(took)` fails in all 2 records with a value for it, as for 30',
+      '`duration(took)` fails in 2 of 3 sampled records, as for 30',
     ]);
   });
 

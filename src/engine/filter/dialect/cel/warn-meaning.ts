@@ -86,7 +86,7 @@ function replaceWith(replacement: string, part = 'test'): string {
 }
 
 /** Returns the field and the fields that contain it, the outermost first: `a`, `a.b` and `a.b.c`. */
-function levelsOf(field: CelNode): NodeOf<'member'>[] {
+export function levelsOf(field: CelNode): NodeOf<'member'>[] {
   return isNamed(field) ? [...levelsOf(field.of), field] : [];
 }
 
@@ -107,17 +107,29 @@ function nullHint(
   return `A missing field isn't null, so a record that lacks \`${shown(write(field))}\` isn't selected. To select it too, ${replaceWith(replacement)}`;
 }
 
-/** A date alone gets no warning: `day >= "2026-03-02"` is right as text, and `timestamp` reads no such field. */
 function timeHint(
   field: CelNode,
   test: CelNode,
   shapes: PathShape[],
   variables: readonly string[],
 ): string | undefined {
-  if (test.kind !== 'call' || !/^[<>]/.test(test.name)) return undefined;
   // A field that is no string gets `type_never_compares`.
   if (shapes.length > 0 && shapes.every((shape) => shape.kind === 'value' && !shape.types.has('string')))
     return undefined;
+  const meant = timeTestFor(field, test, variables);
+  if (meant === undefined) return undefined;
+  return (
+    'This compares text, which goes wrong if the times differ in their zone, their fraction of a second, or the `T`. ' +
+    `If the field has ISO 8601 times, ${replaceWith(meant)} A time without a zone then counts as UTC.`
+  );
+}
+
+/**
+ * Rewrites a test such as `at >= "2026-03-02 20:00"` so that it compares times. Returns undefined for any other test, and
+ * for a date alone: `day >= "2026-03-02"` is right as text, and `timestamp` reads no such field.
+ */
+export function timeTestFor(field: CelNode, test: CelNode, variables: readonly string[]): string | undefined {
+  if (test.kind !== 'call' || !/^[<>]/.test(test.name)) return undefined;
   const literal = textOf(test.args.find((arg) => arg !== field)!) ?? '';
   const [, day, minute, second = ':00', zone = 'Z'] = DATE_AND_TIME.exec(literal) ?? [];
   const time = `${day}T${minute}${second.replace(',', '.')}${zone.toUpperCase()}`;
@@ -125,10 +137,7 @@ function timeHint(
   const sides = test.args.map((arg) =>
     arg === field ? `timestamp(${canonicalText(field, variables)}, "UTC")` : `timestamp("${time}")`,
   );
-  return (
-    'This compares text, which goes wrong if the times differ in their zone, their fraction of a second, or the `T`. ' +
-    `If the field has ISO 8601 times, ${replaceWith(sides.join(` ${test.name} `))} A time without a zone then counts as UTC.`
-  );
+  return sides.join(` ${test.name} `);
 }
 
 /** `text` is the whole expression. A string that has nothing but escapes, such as `"\f"`, is meant as it is. */

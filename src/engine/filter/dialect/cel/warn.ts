@@ -22,6 +22,7 @@ import {
   ARITHMETIC,
   type CelNode,
   childrenOf,
+  equatedBy,
   isRecordKey,
   isRoot,
   type NodeOf,
@@ -122,8 +123,7 @@ class MistakeWalk {
     if (node.kind === 'member') this.negativeIndex(node);
     if (isNow(node)) this.now(node);
     if (node.kind === 'call') this.call(node, isNegated, followsNot);
-    if (node.kind !== 'call' || (node.name !== 'int' && node.name !== 'uint'))
-      childrenOf(node).forEach(this.division, this);
+    if (node.kind === 'call') (node.name === '%' ? node.args : equatedBy(node)).forEach(this.division, this);
     const negates = node.kind === 'call' && node.name === '!';
     for (const child of childrenOf(node)) this.visit(child, isNegated !== negates, negates);
   }
@@ -191,7 +191,7 @@ class MistakeWalk {
     }
   }
 
-  /** Warns that `/` keeps the fraction. It isn't called for the argument of `int` or `uint`, which drop it. */
+  /** Warns that `/` keeps the fraction. It is called only below `%` and an equality, where a fraction is seldom meant. */
   private division(node: CelNode): void {
     if (node.kind !== 'call' || node.name !== '/' || node.args.some(isDouble)) return;
     const [left, right] = node.args.map(quoted);
@@ -275,15 +275,23 @@ function costs({ root, origins }: LoweredCel): readonly CelWarning[] {
   const findings: CelWarning[] = [];
   const warn = (leaf: Predicate, reason: WarningReason, hint: string): number =>
     findings.push({ at: origins.get(leaf)!.start, reason, hint });
-  forEachLeaf(root, (leaf) => {
-    if (!readsPayload(leaf)) return;
-    // A test that stands alone can't be moved.
-    if (leaf !== root && isHeavyLeaf(leaf))
+  const isHeavy = (predicate: Predicate): boolean => {
+    let hasHeavyLeaf = false;
+    forEachLeaf(predicate, (leaf) => void (hasHeavyLeaf ||= isHeavyLeaf(leaf)));
+    return hasHeavyLeaf;
+  };
+  for (const group of origins.keys()) {
+    const tests = 'children' in group ? group.children.filter(readsPayload) : [];
+    const lastCheap = tests.findLastIndex((test) => !isHeavy(test));
+    for (const test of tests.filter((one, at) => at < lastCheap && isHeavy(one)))
       warn(
-        leaf,
+        test,
         'heavy',
         'This test costs more as the value grows. Payload tests run in written order, so put cheaper ones first.',
       );
+  }
+  forEachLeaf(root, (leaf) => {
+    if (!readsPayload(leaf)) return;
     const large = patternsOf(leaf).find((pattern) => subjectBytesMaxOf(pattern) < ORDINARY_PAYLOAD_BYTES);
     if (large !== undefined) warn(leaf, 'shorter_texts', `This pattern is large. ${longTextHint(large)}`);
   });

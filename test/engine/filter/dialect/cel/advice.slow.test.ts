@@ -33,8 +33,9 @@ describe('a warning', () => {
     ['n > "9"', 'number_against_text "9"'],
     ['headers.id == 1 || headers.ID == 1', 'header_key_case ID == 1'],
     ['a.contains("")', 'matches_any_text "")'],
-    ['b && a.matches("x+")', 'heavy a.matches("x+")'],
-    ['b && a.exists(e, e > 1)', 'heavy a.exists(e, e > 1)'],
+    ['a.matches("x+") && b', 'heavy a.matches("x+") && b'],
+    ['a.exists(e, e > 1) || b', 'heavy a.exists(e, e > 1) || b'],
+    ['a / 10 % 2 > 0', 'exact_division a / 10 % 2 > 0'],
   ])('points into %s', (text, warning) => {
     expect(warned(text)).toEqual([warning]);
   });
@@ -46,6 +47,8 @@ describe('a warning', () => {
     'has(a.b) && has(a.b.c)',
     'has(a) && a.b == 1',
     'a == 1 || a == 2',
+    'b && a.matches("x+") && c.matches("y+") && headers.h == 1',
+    'a / b > 0.5',
   ])('is not given for %s', (text) => {
     expect(warned(text)).toEqual([]);
   });

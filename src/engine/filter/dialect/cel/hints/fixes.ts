@@ -39,6 +39,10 @@ export interface Site {
   readonly above: readonly CelNode[];
   /** False if the filter's other conditions already decide this record. */
   readonly decides: (record: SampledRecord) => boolean;
+  /** False if a condition that a match needs is unknown, as for a record of another kind, or if `decides` is false. */
+  readonly isOfWantedKind: (record: SampledRecord) => boolean;
+  /** True if another branch of `||` can select a record in place of this condition. */
+  readonly hasAlternative: boolean;
   /** The innermost condition around the node, and the variables of the loops around it. */
   readonly condition: CelNode;
   readonly variables: readonly string[];
@@ -46,6 +50,8 @@ export interface Site {
   readonly loops: readonly NodeOf<'loop'>[];
   /** True if the filter asks anywhere whether this field, or one inside it, is there or null. */
   readonly isGuarded: (owner: CelNode, path: Path) => boolean;
+  /** True if the filter reads this field anywhere, or one inside it. With `text`: if it compares the field with that. */
+  readonly isRead: (owner: CelNode, path: Path, text?: string) => boolean;
   /** Evaluates a node inside the same loops, or a text that needs no loop, such as `payload`. One value per element. */
   readonly valuesOf: (record: SampledRecord, node: CelNode | string) => TermValue[];
 }
@@ -308,16 +314,6 @@ function timeFixes(site: Site, field: string, value: TermValue | undefined, lite
   );
 }
 
-/** Fixes the texts that are compared with a `CHAR(n)`, if this value is one of them with spaces after it. */
-export function paddingFixes(record: SampledRecord, site: Site, value: string, literals: readonly CelNode[]): Fix[] {
-  const width = [...value].length;
-  const padded = literals.map((one) => textOf(one)! + ' '.repeat(Math.max(0, width - [...textOf(one)!].length)));
-  if (!padded.includes(value)) return [];
-  if (!record.mayQuote)
-    return wholeConditionFix(edited(site, [site.node, `${canonicalText(site.node, site.variables)}.trim()`]));
-  return wholeConditionFix(edited(site, ...literals.map((one, at): Edit => [one, literalText(padded[at]!)])));
-}
-
 /** Returns what a relation, or `in` with a list, compares the operand with. */
 export function comparedWith(operand: CelNode, test: CelNode | undefined): readonly CelNode[] {
   if (test?.kind !== 'call') return [];
@@ -343,7 +339,10 @@ export function areTimes(site: Site, nodes: readonly CelNode[]): boolean {
   return isCompared && nodes.every((one) => typedLiteral(site, one, 'timestamp') !== undefined);
 }
 
-/** Fixes a text that differs from the literal only in letter case. With `isPart`, it has to contain the literal. */
+/**
+ * Fixes a text that differs from the literal only in letter case, or by the spaces that fill SQL's `CHAR(n)`. With
+ * `isPart`, it has to contain the literal.
+ */
 export function* caseFixes(
   record: SampledRecord,
   site: Site,
@@ -354,12 +353,16 @@ export function* caseFixes(
   const lower = textOf(literal)!.toLowerCase();
   const lowerAscii = (text: string): string => text.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase());
   const asked = lowerAscii(textOf(literal)!);
-  const lowered: Edit = [site.node, `${canonicalText(site.node, site.variables)}.lowerAscii()`];
+  const calling = (method: string): Edit => [site.node, `${canonicalText(site.node, site.variables)}.${method}()`];
+  const { owner, path } = partsOf(site.node);
   for (const value of values) {
-    if (isPart ? !value.toLowerCase().includes(lower) : value.toLowerCase() !== lower) continue;
+    const isPadded = !isPart && value.trimEnd() === textOf(literal);
+    if (!isPadded && (isPart ? !value.toLowerCase().includes(lower) : value.toLowerCase() !== lower)) continue;
+    if (site.isRead(owner, path, value)) continue;
     if (!isPart && record.mayQuote) yield* wholeConditionFix(edited(site, [literal, JSON.stringify(value)]));
+    else if (isPadded) yield* wholeConditionFix(edited(site, calling('trim')));
     else if (lowerAscii(value).includes(asked))
-      yield* wholeConditionFix(edited(site, lowered, [literal, JSON.stringify(asked)]));
+      yield* wholeConditionFix(edited(site, calling('lowerAscii'), [literal, JSON.stringify(asked)]));
   }
 }
 

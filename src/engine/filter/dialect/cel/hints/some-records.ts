@@ -1,14 +1,17 @@
 /**
  * Finds mistakes that only some records show: a field that has a second type, such as "500" beside 500, an IPv4-mapped
- * address, and a pattern that is read as plain text, as in `type == "order.*"`. Their hints are only warnings.
+ * address, a pattern that is read as plain text, as in `type == "order.*"`, a negation of a field that some records
+ * lack, and times that sort wrongly as text. Their hints are only warnings.
  */
 import { Typed } from '../../../../codec/value.js';
-import { MATCH, NO_MATCH } from '../../../../../core/record/truth.js';
+import { MATCH, NO_MATCH, UNKNOWN } from '../../../../../core/record/truth.js';
 import type { Fix, SampledRecord, Suspect } from '../../../advice/hints.js';
 import type { TermValue } from '../../../typed-values.js';
 import { shown } from '../../filter-reader.js';
 import { canonicalText, literalText } from '../canonical.js';
-import { type CelNode, type NodeOf, RELATIONS, textOf } from '../tree.js';
+import { type CelNode, equatedBy, type NodeOf, RELATIONS, textOf } from '../tree.js';
+import { levelsOf, timeTestFor } from '../warn-meaning.js';
+import { absenceOf, DEBEZIUM_ROW_FIELDS } from '../warn.js';
 import { columnOf } from './connect-columns.js';
 import {
   convert,
@@ -27,6 +30,10 @@ type Finding = ReturnType<Suspect['symptomIn']>;
 
 /** A field is watched for a second type in this many records, so that a correct filter soon costs nothing. */
 const WATCHED_RECORDS_MAX = 100;
+/** In previews and `grep`, a field is watched in this many records for being missing or out of order. */
+const SAMPLED_RECORDS_MAX = 1_000;
+/** A longer test isn't repeated in its hint. */
+const QUOTED_TEST_MAX = 100;
 const NOTHING: Finding = { symptom: { stage: -1 } };
 const TAKES_ADDRESS: ReadonlySet<string> = new Set(['containsIP', 'ip', 'isIP']);
 const TYPE_TESTS: Record<string, string> = {
@@ -54,7 +61,67 @@ export function advisorySuspects(suspect: Suspect, site: Site, expects: (kind: s
     const symptomIn = (record: SampledRecord): Finding => diagnoseInvalidAddress(record, site);
     suspects.push({ ...advisory, recordsMax: WATCHED_RECORDS_MAX, symptomIn });
   }
+  for (const symptomIn of [absenceCheck(site, suspect), timeOrderCheck(site, suspect)])
+    if (symptomIn !== undefined) suspects.push({ ...advisory, recordsMax: SAMPLED_RECORDS_MAX, symptomIn });
   return suspects;
+}
+
+/** Returns the check for `a != 1`, `!a`, `a == null` or `!has(a.b)`, none of which selects a record that lacks `a`. */
+function absenceCheck(site: Site, { wanted, compile }: Suspect): Suspect['symptomIn'] | undefined {
+  const { node, parent, above, text, variables, valuesOf } = site;
+  const test = node === site.condition ? node : parent!;
+  const operator = test.kind === 'call' ? test.name : '';
+  const isEquality = test.kind === 'call' && equatedBy(test).length > 0;
+  const isNullTest = isEquality && equatedBy(test).some((one) => one.kind === 'literal' && one.value === null);
+  const negations = above.filter((one) => one.kind === 'call' && one.name === '!').length;
+  const isInverted = (wanted !== MATCH) !== (negations % 2 === 1);
+  // Nobody expects `a == 1` or `a != null` to select a missing field.
+  if (test !== site.condition || test.kind === 'loop' || (isInverted !== (operator === '!=')) === isNullTest)
+    return undefined;
+  const levels = levelsOf(node);
+  const field = levels.at(operator === 'has' ? -2 : -1);
+  if (field === undefined) return undefined;
+  const write = (one: CelNode): string => canonicalText(one, variables);
+  const row = levels.slice(0, -1).findLast(({ key }) => DEBEZIUM_ROW_FIELDS.includes(textOf(key)));
+  const presence = levels.filter((one) => one !== node || operator !== 'has').map((one) => `has(${write(one)})`);
+  const isThere = row === undefined ? presence.join(' && ') : `!(${absenceOf(node, write)})`;
+  const guard = isInverted ? `${isThere} &&` : `${absenceOf(node, write)} ||`;
+  const written = text.slice(test.start, test.end);
+  const quoted = written.length > QUOTED_TEST_MAX ? '…' : written;
+  const advice = `to select them, write \`(${guard} ${quoted})\` in place of \`${shown(written)}\``;
+  const fixes = fix(`(${guard} ${quoted})`, advice, edited(site, [test, `(${guard} ${written})`]));
+  const [start, end] = [`\`${shown(write(field))}\` is missing in `, ", which this test doesn't select"];
+  const symptom = { stage: 0, start, records: 'some', end, isOfType: true, isAdvisory: true } as const;
+  const always: CelNode = { start: node.start, end: node.end, at: node.at, kind: 'literal', value: true };
+  return (record) => {
+    if (valuesOf(record, field).length === valuesOf(record, always).length) return NOTHING;
+    // A tombstone, and a change event without that row, may belong to any row.
+    const isDelete =
+      record.payload === null || (row !== undefined && valuesOf(record, row).every((one) => one === null));
+    const condition = compile(text);
+    const isLeftOut = !isDelete && condition !== undefined && record.truthOf(condition) === UNKNOWN;
+    return isLeftOut && site.isOfWantedKind(record) ? { symptom, fixes } : countOnly(start);
+  };
+}
+
+/** Returns the check for `at >= "2026-03-02 20:00"`, which is only wrong for a time that is written in another form. */
+function timeOrderCheck(site: Site, suspect: Suspect): Suspect['symptomIn'] | undefined {
+  const { node, parent, variables } = site;
+  const meant = parent && timeTestFor(node, parent, variables);
+  const [ofTimes] =
+    meant === undefined ? [] : wholeConditionFix(edited(site, [parent!, meant]), 'to compare times, write');
+  if (ofTimes === undefined) return undefined;
+  const start = `\`${shown(canonicalText(node, variables))}\` is compared as text, which gives another result than the time in `;
+  const symptom = { stage: 0, start, records: 'some', isOfType: true, isAdvisory: true } as const;
+  return (record) => {
+    if (!changesResult(record, site, suspect, ofTimes)) return NOTHING;
+    return site.decides(record) ? { symptom, fixes: [ofTimes] } : countOnly(start);
+  };
+}
+
+/** For a record that has the symptom, but that other conditions decide. Such a record alone leads to no hint. */
+function countOnly(start: string): Finding {
+  return { symptom: { stage: -1, start } };
 }
 
 /** Ways in which servers log an IPv4 client that `ip()` refuses, such as `::ffff:10.0.0.1` and `10.0.0.1:443`. */
@@ -76,8 +143,9 @@ function diagnoseInvalidAddress(record: SampledRecord, site: Site): Finding {
   const { node, text } = site;
   const texts = site.valuesOf(record, node).filter((value) => typeof value === 'string');
   const form = INVALID_ADDRESSES.find(({ pattern }) => texts.some((value) => pattern.test(value)));
-  if (form === undefined || !site.decides(record)) return NOTHING;
+  if (form === undefined) return NOTHING;
   const start = `\`${shown(canonicalText(node, site.variables))}\` is ${form.name} in `;
+  if (!site.decides(record)) return countOnly(start);
   const field = text.slice(node.start, node.end);
   const meant = form.repair(field);
   return {
@@ -104,7 +172,7 @@ function diagnoseSecondType(
     const decides = site.decides(record);
     const start = `\`${shown(canonicalText(node, site.variables))}\` ${what} in `;
     const symptom = { stage: 0, start, records: 'some', end, needsFix: fixes !== undefined } as const;
-    if (!decides && fixes === undefined) return NOTHING;
+    if (!decides && fixes === undefined) return countOnly(start);
     return { symptom: { ...symptom, isOfType: true, isAdvisory: true }, fixes: decides ? (fixes ?? []) : [] };
   };
   const offer = (replaced: CelNode, meant: string | undefined): Fix[] =>

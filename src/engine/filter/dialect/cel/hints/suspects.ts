@@ -38,7 +38,7 @@ import { keyFixes, diagnoseSearch, otherEncodingOf } from './encodings.js';
 import {
   areTimes,
   caseFixes,
-  comparedWith,
+  edited,
   compressionIn,
   conversionFixes,
   entryFixes,
@@ -51,13 +51,13 @@ import {
   likelyUnitOf,
   nameFixes,
   nearName,
-  paddingFixes,
   partsOf,
   searchFixes,
   type Site,
   sizeFixes,
   timeForms,
   useOf,
+  wholeConditionFix,
 } from './fixes.js';
 import { FIX_LENGTH_MAX, validTree } from './habits.js';
 import { advisorySuspects } from './some-records.js';
@@ -68,13 +68,24 @@ type Finding = ReturnType<Suspect['symptomIn']>;
 interface Gathered {
   /** The fields that the filter treats as optional. */
   readonly guards: Set<string>;
+  /** The fields that the filter reads, those that contain them, and each field with each text that it is compared with. */
+  readonly reads: Set<string>;
   /** Each field with each kind of value that the filter expects in it. See `expectedKinds`. */
   readonly expected: Set<string>;
   readonly advisory: Suspect[];
 }
 
+/** The rest of the filter, as one of its conditions sees it. The texts are only written if a record needs them. */
+interface OtherConditions {
+  /** What must hold of the other conditions for this one to matter. */
+  readonly undecided: () => string[];
+  /** Those of them that every match needs, and that aren't meant to hold for a missing field. */
+  readonly needed: () => string[];
+  readonly hasAlternative: boolean;
+}
+
 /** A symptom of a higher stage is preferred. A missing field's stage is its depth, so these rank above all of those. */
-const [STAGE_NULL, STAGE_VALUE, STAGE_PADDED, STAGE_HIDING] = [100, 101, 102, 103];
+const [STAGE_NULL, STAGE_VALUE, STAGE_HIDING] = [100, 101, 102];
 const NOTHING: Finding = { symptom: { stage: -1 } };
 /** Never reported, because it has no fix. It keeps the suspect under examination until a record has a value. */
 const NULL_IN_COLUMN: Finding = { symptom: { stage: STAGE_NULL, needsFix: true, isOfType: true } };
@@ -82,6 +93,8 @@ const ANY_KIND = 'any';
 const KEYS_SHOWN = 8;
 /** The longest text of the other conditions, which are evaluated on each record to see whether a suspect matters. */
 const CONTEXT_LENGTH_MAX = 2 * FIX_LENGTH_MAX;
+/** A negation or `== null`. Such a condition may be meant to hold for a missing field, although it is then unknown. */
+const MAY_WANT_ABSENCE = /!(?!=\s*null)|==\s*null/;
 const YEAR_NANOS = 365n * 86_400n * SECOND_NANOS;
 
 /** The base64 of 1 to 8 bytes that ends in padding, as that of most decimals does. */
@@ -93,31 +106,43 @@ const known = new WeakMap<LoweredFilter, readonly Suspect[]>();
 export function suspectsOf(filter: LoweredFilter, regex: RegexEngine): readonly Suspect[] {
   if (known.has(filter)) return known.get(filter)!;
   const suspects: Suspect[] = [];
-  const gathered: Gathered = { guards: new Set(), expected: new Set(), advisory: [] };
+  const gathered: Gathered = { guards: new Set(), reads: new Set(), expected: new Set(), advisory: [] };
   const written = (one: Predicate): string => {
     if ('children' in one) return `(${one.children.map(written).join(one.node === 'all' ? ' && ' : ' || ')})`;
     return one.node === 'not' ? `!${written(one.child)}` : `(${filter.spans!.get(one)!.text})`;
   };
-  // `context` has what must hold of the other conditions for this one to matter.
-  const visit = (predicate: Predicate, wanted: Truth, context: () => string[]): void => {
+  const truthOfAll = (context: () => string[]): ((record: SampledRecord) => unknown) => {
+    const whole = cached(() => {
+      const text = context().join(' && ');
+      return text === '' || text.length > CONTEXT_LENGTH_MAX
+        ? undefined
+        : compiled(`(${text} ? 1 : 0) == 1`, filter, regex);
+    });
+    return (record) => (whole(0) ? record.truthOf(whole(0)!) : MATCH);
+  };
+  const visit = (predicate: Predicate, wanted: Truth, outer: OtherConditions): void => {
     if ('children' in predicate) {
       const open = (one: Predicate): string => (predicate.node === 'all' ? '' : '!') + written(one);
-      for (const child of predicate.children)
-        visit(child, wanted, () => [...context(), ...predicate.children.filter((one) => one !== child).map(open)]);
-    } else if (predicate.node === 'not') visit(predicate.child, negate(wanted), context);
+      const needsAll = (predicate.node === 'all') === (wanted === MATCH);
+      for (const child of predicate.children) {
+        const others = (): string[] => predicate.children.filter((one) => one !== child).map(open);
+        visit(child, wanted, {
+          undecided: () => [...outer.undecided(), ...others()],
+          needed: () => [...outer.needed(), ...(needsAll ? others().filter((one) => !MAY_WANT_ABSENCE.test(one)) : [])],
+          hasAlternative: outer.hasAlternative || !needsAll,
+        });
+      }
+    } else if (predicate.node === 'not') visit(predicate.child, negate(wanted), outer);
     else if (suspects.length < SUSPECTS_MAX) {
-      const contextOf = cached(() => {
-        const text = context().join(' && ');
-        return text === '' || text.length > CONTEXT_LENGTH_MAX
-          ? undefined
-          : compiled(`(${text} ? 1 : 0) == 1`, filter, regex);
-      });
-      const decides = (record: SampledRecord): boolean => !contextOf(0) || record.truthOf(contextOf(0)!) !== NO_MATCH;
+      const [undecided, needed] = [truthOfAll(outer.undecided), truthOfAll(outer.needed)];
+      const decides = (record: SampledRecord): boolean => undecided(record) !== NO_MATCH;
+      const isOfWantedKind = (record: SampledRecord): boolean => decides(record) && needed(record) === MATCH;
+      const others = { decides, isOfWantedKind, hasAlternative: outer.hasAlternative };
       suspects.push(...searchSuspects(predicate, wanted, filter, regex));
-      suspects.push(...suspectsIn(filter.spans!.get(predicate)!, wanted, filter, regex, gathered, decides));
+      suspects.push(...suspectsIn(filter.spans!.get(predicate)!, wanted, filter, regex, gathered, others));
     }
   };
-  visit(filter.root, MATCH, () => []);
+  visit(filter.root, MATCH, { undecided: () => [], needed: () => [], hasAlternative: false });
   return known.set(filter, [...suspects, ...gathered.advisory].slice(0, SUSPECTS_MAX)).get(filter)!;
 }
 
@@ -142,8 +167,8 @@ function suspectsIn(
   wanted: Truth,
   filter: LoweredFilter,
   regex: RegexEngine,
-  { guards, expected, advisory }: Gathered,
-  decides: Site['decides'],
+  { guards, reads, expected, advisory }: Gathered,
+  others: Pick<Site, 'decides' | 'isOfWantedKind' | 'hasAlternative'>,
 ): Suspect[] {
   if (parseTextList(span.text, refuseIn(span.text)) !== undefined) return [];
   // Fixes are made in the written text, because only that tells `a-b` from `a - b`. But they must fit on one line.
@@ -168,11 +193,12 @@ function suspectsIn(
       node,
       parent,
       above,
-      decides,
+      ...others,
       condition: [...above, node].findLast((one, at) => at === 0 || takesAsCondition(above[at - 1]!, one))!,
       variables,
       loops,
       isGuarded: (owner, path) => guards.has(keyOf(owner, path)),
+      isRead: (owner, path, literal = '') => reads.has(keyOf(owner, path) + literal),
       valuesOf: (record, one) => record.valuesOf(lower(one), typeof one === 'string' ? [] : lists()),
     };
     const isHyphenated = node.kind === 'call' && /^[\w.]+(?:-[\w.]+)+$/.test(text.slice(node.start, node.end));
@@ -200,9 +226,11 @@ function suspectsIn(
       const { owner, path } = partsOf(node);
       const keyFor = (kind: string, steps: Path = path): string => `${keyOf(owner, steps)} ${kind}`;
       for (const kind of expectedKinds(site)) expected.add(keyFor(kind));
-      path.forEach((step, at) =>
-        expected.add(keyFor(typeof step === 'number' ? 'a list' : 'an object', path.slice(0, at))),
-      );
+      path.forEach((step, at) => {
+        expected.add(keyFor(typeof step === 'number' ? 'a list' : 'an object', path.slice(0, at)));
+        reads.add(keyOf(owner, path.slice(0, at + 1)));
+      });
+      for (const literal of useOf(site).literals) reads.add(keyOf(owner, path) + (textOf(literal) ?? ''));
       const expects = (kind: string): boolean => expected.has(keyFor(kind)) || expected.has(keyFor(ANY_KIND));
       if (path.length > 0 && advisory.length < SUSPECTS_MAX)
         advisory.push(...advisorySuspects(suspect!, site, expects));
@@ -356,19 +384,6 @@ function diagnoseColumn(record: SampledRecord, site: Site, value: TermValue, nam
   return { symptom, form, fixes };
 }
 
-/** SQL ignores the spaces that fill a `CHAR(n)`. Returns undefined unless the text may have some. */
-function diagnosePadding(record: SampledRecord, site: Site, value: TermValue, name: string): Finding {
-  const literals =
-    site.parent?.kind === 'call' && /^[<>]/.test(site.parent.name) ? [] : comparedWith(site.node, site.parent);
-  const texts = literals.map(textOf);
-  if (typeof value !== 'string' || texts.includes(undefined)) return undefined;
-  if (!texts.some((one) => one !== '' && one!.length < value.length)) return undefined;
-  const fixes = value.endsWith(' ') && !texts.includes(value) ? paddingFixes(record, site, value, literals) : [];
-  if (fixes.length === 0 || !site.decides(record)) return NOTHING;
-  const symptom = { stage: STAGE_PADDED, start: `${name} is filled up with spaces`, isOfType: true };
-  return { symptom, form: { test: fixes[0]!.text, fit: 'wrong', decides: true }, fixes };
-}
-
 /** Returns the field `payload` if the node is the whole payload and hides it. `string(payload)` has its text too. */
 function innerPayloadOf(
   record: SampledRecord,
@@ -431,18 +446,34 @@ function diagnoseField(record: SampledRecord, site: Site, wanted: Truth): Findin
   const hasDetail = keys.length > 0 && (record.mayQuote || (stage === 0 && top === 'payload'));
   // For `a.b` where `a` is null, it is `a` that counts as missing.
   const lacked = path.slice(0, plain === null ? stage : stage + 1);
-  const isExpected = isGuarded(owner, lacked) && nearName(String(path[stage]), keys) === undefined;
+  // A filter that reads both `userId` and `user_id` has misspelt neither, and `line2` is no misspelling of `line1`.
+  const mayBeMeant = (key: string): boolean =>
+    !site.isRead(owner, [...path.slice(0, stage), key]) && withoutDigits(key) !== withoutDigits(String(path[stage]));
+  const near = nearName(String(path[stage]), keys);
+  const isMisspelt = near !== undefined && mayBeMeant(near);
   return {
     symptom: {
       stage,
       kind: 'missing',
       records: 'none',
       end: ` has the field ${name}`,
-      isExpected,
+      isMisspelt: isMisspelt && mayMatchWithout(site, wanted),
+      isExpected: isGuarded(owner, lacked) && !isMisspelt,
       ...(hasDetail && { detail }),
     },
     fixes,
   };
+}
+
+/** False if each match has the field, so that a match shows that its name is right. `orValue` is a `? :` here. */
+function mayMatchWithout({ above, hasAlternative }: Site, wanted: Truth): boolean {
+  const isLenient = (one: CelNode): boolean =>
+    one.kind === 'loop' ? one.quantifier !== 'exists' : one.kind === 'call' && ['?:', '||', '!'].includes(one.name);
+  return hasAlternative || wanted !== MATCH || above.some(isLenient);
+}
+
+function withoutDigits(name: string): string {
+  return name.replaceAll(/\d/g, '');
 }
 
 /** Looks at a field that is there: its kind, and then its letter case. */
@@ -452,6 +483,13 @@ function diagnoseValues(record: SampledRecord, values: TermValue[], site: Site, 
   const operator = site.parent?.kind === 'call' ? site.parent.name : '';
   const ofType = diagnoseColumn(record, site, value, name);
   if (ofType !== undefined) return ofType;
+  const index = site.parent?.kind === 'member' && site.parent.of === site.node ? site.parent.key : undefined;
+  if (Array.isArray(value) && index?.kind === 'literal' && typeof index.value === 'bigint' && index.value < 0n) {
+    const [start, end] = [`${name} is a list in `, ', so a negative index finds nothing'];
+    const fromEnd = `size(${canonicalText(site.node, site.variables)}) - ${-index.value}`;
+    const symptom = { stage: STAGE_VALUE, start, records: 'all', end, isOfType: true } as const;
+    return { symptom, fixes: wholeConditionFix(edited(site, [index, fromEnd])) };
+  }
   const compression = compressionIn(value);
   if (compression !== undefined && (operator === 'string' || kinds.includes('text'))) {
     // `start` is the same as for uncompressed bytes, so that records of both kinds count as one symptom.
@@ -488,12 +526,10 @@ function diagnoseValues(record: SampledRecord, values: TermValue[], site: Site, 
     const symptom = { stage: STAGE_VALUE, start, records: 'all', end } as const;
     return { symptom, fixes: keyFixes(record, site, value, literals) };
   }
-  const padding = diagnosePadding(record, site, value, name);
-  if (padding !== undefined && padding !== NOTHING) return padding;
   const [literal] = literals;
   const text = literal && textOf(literal);
   const isPart = textTestOf(operator) !== undefined;
-  if (wanted !== MATCH || literals.length !== 1 || !text || !(isPart || operator === '==')) return padding;
+  if (wanted !== MATCH || literals.length !== 1 || !text || !(isPart || operator === '==')) return undefined;
   const texts = values.map(byName).filter((one) => typeof one === 'string');
   if (texts.some((one) => (isPart ? one.includes(text) : one === text))) return undefined;
   if (values.some((one) => isNamed(one, text))) return undefined;
