@@ -5,12 +5,19 @@ import { searchParamsOf } from '../../src/console/deliver/definition.js';
 import { kcatLine, propertyLines } from '../../src/console/deliver/lines.js';
 import { whyNotPrivate } from '../../src/console/deliver/privacy.js';
 import { listSampleWarnings } from '../../src/console/deliver/sample.js';
+import { filterOf } from '../../src/console/search/question.js';
 
 const READING = { address: 'winnow.example:9192', tls: true, topic: '-orders', group: ` it's $é\\\n` };
 
 it('marks the text of a search link as a filter only if it would pass for plain text', () => {
   const marks = ['a == 1', 'paid'].map((filter) => searchParamsOf({ dialect: 'cel', filter })!['as']);
   expect(marks).toEqual([undefined, 'filter']);
+});
+
+it("searches with a saved filter's cel_version until its text is edited", () => {
+  const { q, as, cel1 } = searchParamsOf({ dialect: 'cel', filter: 'has(a)', cel_version: 1 })!;
+  expect(filterOf({ q: q!, as }, undefined, cel1)).toEqual({ dialect: 'cel', filter: 'has(a)', cel_version: 1 });
+  expect(filterOf({ q: 'has(b)', as }, undefined, cel1)).toEqual({ dialect: 'cel', filter: 'has(b)' });
 });
 
 it('keeps each name one argument of kcat', () => {

@@ -97,6 +97,21 @@ it('shows what would come and go before it replaces a filter, and keeps its opti
   expect(await filterOf('billing')).toMatchObject({ filter_text: 'id > 2', ...options });
 });
 
+it.each([
+  ['keeps cel_version 1 if only a policy changes', 'same', EU, 1],
+  ['gives another text the current cel_version', 'other', UK, undefined],
+])('%s', async (_, name, text, version) => {
+  await group(name, 'torn').create({ filter: { ...cel`region == "eu"`, cel_version: 1 } });
+  const dialog = await begin('Give to a group', name, UK, 'torn');
+  await press(dialog, 'Give the filter');
+  await retype(dialog.getByRole('textbox', { name: 'New filter' }), `${text} `);
+  await dialog.getByLabel("If the filter can't evaluate").selectOption('drop');
+  await press(dialog, 'Change the filter');
+  await dialog.getByRole('link', { name: `Open the group ${name}` }).waitFor();
+  const { filter_text, beside } = (await group(name, 'torn').filter().get()).revision;
+  expect([filter_text, beside['fault_policy'], beside['cel_version']]).toEqual([text, 'drop', version]);
+});
+
 it("doesn't overwrite a change that someone else has made meanwhile", async () => {
   await group('audit').create();
   const dialog = await begin('Give to a group', 'audit', UK);

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { startService } from '../../support/service-process.js';
-import { backupCatalog } from '../../../src/server/catalog/backup.js';
+import { backupCatalog, restoreCatalog } from '../../../src/server/catalog/backup.js';
 import { Winnow } from '../../../src/client/client.js';
 import { Consumer } from '../proxy/view-logs/consumer.js';
 import { cachedRelease } from '../../support/build-release.js';
@@ -51,16 +51,15 @@ it('the old replica serves and changes a drifted view, and its new view of that 
   expect(await scene.driftOf(name, await scene.replica())).toBeUndefined();
 }, 120_000);
 
-it("the old release restores today's backup, checks it and backs it up again, with the drifts", async () => {
+it("the old release checks today's catalog, but only today's restores its backup, with the drifts", async () => {
   const { name } = await drifted();
   const file = stage.env['WINNOW_CATALOG_FILE']!;
   const runOld = (catalog: string, ...words: string[]) =>
     promisify(execFile)(process.execPath, [oldMain, 'catalog', ...words], { env: { WINNOW_CATALOG_FILE: catalog } });
   await backupCatalog({ file, url: '' }, `${file}.1.jsonl`);
-  await runOld(`${file}.1`, 'restore', `${file}.1.jsonl`);
-  await runOld(`${file}.1`, 'check');
-  await runOld(`${file}.1`, 'backup', `${file}.2.jsonl`);
-  await runOld(`${file}.2`, 'restore', `${file}.2.jsonl`);
+  await runOld(file, 'check');
+  await expect(runOld(`${file}.1`, 'restore', `${file}.1.jsonl`)).rejects.toThrow('use the version that wrote it');
+  await restoreCatalog({ file: `${file}.2`, url: '' }, `${file}.1.jsonl`);
   const { service } = await scene.replica({ WINNOW_CATALOG_FILE: `${file}.2` });
   expect((await new Winnow({ address: service.address }).view(name).status()).schema_drift).toMatchObject({
     offset: 50,

@@ -113,6 +113,7 @@ const FILTER: Makers<Omit<FilterEntryInput, 'id' | 'start'>> = {
   mismatch_policy: oneOf('pass'),
   validate: oneOf('all', 'candidates'),
   net_compat: flag,
+  cel_version: oneOf(1, 2),
   document: oneOf('input'),
   portable: flag,
   revision: oneOf({ filter_id: 1, revision: 1 }),

@@ -42,7 +42,7 @@ describe('the capabilities', () => {
       { name: 'laser', versions: [1], beside: ['validate'], limits: { canonical_bytes_max: 8192 } },
       { name: 'net', versions: [1], codecs: ['json'], limits: { canonical_bytes_max: 8192 } },
       { name: 'iii', versions: [1], codecs: ['json', 'cbor', 'avro', 'protobuf'] },
-      { name: 'cel', versions: [1] },
+      { name: 'cel', versions: [1, 2] },
     ]);
     expect(details[1]).toMatchObject({ beside: expect.arrayContaining(['fault_policy', 'net_compat']) });
     // A number that JSON readers may round is text.
