@@ -27,6 +27,7 @@ import { ProtobufKernelWalker } from './protobuf/kernel-walker.js';
 import type { IndexedMessage } from './protobuf/message.js';
 import { compileProtoText } from './protobuf/proto-text.js';
 import { compileProtobuf, type ProtobufSchema } from './protobuf/schema.js';
+import { someUnknownField } from './protobuf/unknown-fields.js';
 import type { SchemaDecoder } from './schema-decoders.js';
 import { SchemaPrefix } from './schema-prefix.js';
 import {
@@ -171,6 +172,8 @@ export function decodersOfSchema(
   const ofMessages = new Map<WriterSchema, SchemaDecoder>();
   return {
     ...common,
+    isRootUncertain: writer.isRootUncertain,
+    someUnknownField: (datum, test) => someUnknownField(writer.root, datum, test),
     message(named) {
       const schema = named instanceof Uint8Array ? messageNamed(writer, named, 0, named.length) : messageAt(named);
       if (!schema) return undefined;

@@ -19,6 +19,10 @@ export interface SchemaDecoder {
   readonly encrypted?: EncryptedFields | undefined;
   /** Returns the full name of a valid datum's record, message or union branch. */
   readonly typeName?: (datum: Uint8Array) => string | undefined;
+  /** Protobuf: as in `ProtobufSchema`. */
+  readonly isRootUncertain?: boolean | undefined;
+  /** Protobuf: true if `test` is true for one of a valid datum's unknown fields (`protobuf/unknown-fields.ts`). */
+  readonly someUnknownField?: (datum: Uint8Array, test: (content: Uint8Array) => boolean) => boolean;
   /** Avro: returns the eight bytes by which a single-object prefix names the schema. */
   readonly fingerprint?: () => Uint8Array;
   /** Avro: returns the decoder for what Confluent's serializers write. */

@@ -20,6 +20,7 @@ import {
   isGlueFrame,
 } from '../../core/record/glue-frame.js';
 import { SCHEMA_ID_MAX } from '../../core/record/header-value.js';
+import { mayLackIndexes } from '../../core/record/message-indexes.js';
 import type { SchemaHeaders } from '../../core/record/schema-headers.js';
 import { SLOT_OBJECT, SLOT_STRING, type Slots } from '../../core/record/slots.js';
 import {
@@ -34,6 +35,7 @@ import {
 import { fingerprintOf } from './avro/fingerprint.js';
 import type { AvroSchema } from './avro/schema.js';
 import type { IndexedMessage, ProtobufSchema } from './protobuf/message.js';
+import { someUnknownField } from './protobuf/unknown-fields.js';
 import { asConfluentWrites, messageNamed, namedTypeOf } from './schema-roots.js';
 import type { EncryptedFields, Encryption, FoundSchema, IdKind, SchemaFinder, SchemaName } from './schema-source.js';
 import { isAt, UuidNames } from './uuid-names.js';
@@ -66,6 +68,7 @@ export class SchemaPrefix implements NameReader<Schema> {
   name: SchemaName = NO_ID;
   id = NO_ID;
   datumStart = 0;
+  lacksIndexes = false;
   /** Set if the schema that was found last is a JSON Schema. */
   jsonSchema: FoundSchema<Schema>['jsonSchema'];
   private form = IN_PREFIX;
@@ -130,6 +133,7 @@ export class SchemaPrefix implements NameReader<Schema> {
 
   resolve(bytes: Uint8Array): Schema | null | Reason {
     const { form } = this;
+    this.lacksIndexes = false;
     const schema = this.schemaOf(
       form === AS_FINGERPRINT ? this.fingerprinted(bytes) : this.name,
       form === IN_APICURIO_HEADER ? this.kind : undefined,
@@ -187,6 +191,10 @@ export class SchemaPrefix implements NameReader<Schema> {
     return TYPE_NAMES.get(type)!;
   }
 
+  someUnknownField(schema: Schema, datum: Uint8Array, test: (content: Uint8Array) => boolean): boolean {
+    return schema.family === 'protobuf' && someUnknownField(schema.root, datum, test);
+  }
+
   private find(name: SchemaName, kind?: IdKind): FoundSchema<Schema> | Reason {
     if (name === NO_ID) return UNKNOWN_SCHEMA;
     if (this.listed === null || typeof name === 'string') return this.finder.named(name, kind);
@@ -228,7 +236,12 @@ export class SchemaPrefix implements NameReader<Schema> {
         return message;
       }
     }
-    return this.byIndexes(schema, bytes);
+    const indexed = this.byIndexes(schema, bytes);
+    if (typeof indexed !== 'number' || form !== IN_PREFIX || this.rules.findsSchemas !== true) return indexed;
+    if (schema.isRootUncertain === true || !mayLackIndexes(bytes, at, end)) return indexed;
+    this.datumStart = at;
+    this.lacksIndexes = true;
+    return schema;
   }
 
   private byIndexes(schema: ProtobufSchema, bytes: Uint8Array): Schema | Reason {

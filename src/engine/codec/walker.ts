@@ -159,6 +159,8 @@ export interface NameReader<Schema> {
   readonly datumStart: number;
   /** True if the name came from a zlib-compressed AWS Glue frame, so the datum must be decompressed first. */
   readonly isPacked: boolean;
+  /** True if `resolve` has found a Protobuf message right after the id or GUID, without message indexes. */
+  readonly lacksIndexes: boolean;
   /** Returns false if the bytes don't begin like a prefix. */
   readPrefix(bytes: Uint8Array, start: number, end: number): boolean;
   /** Reads the schema name from the record's headers. Returns NO_REASON, MISSING_SCHEMA or MALFORMED. */
@@ -181,4 +183,6 @@ export interface NameReader<Schema> {
   encryptedInJson(bytes: Uint8Array, slots: Slots, headers: SchemaHeaders<number>): EncryptedFields | null | Reason;
   /** Returns the full name, in UTF-8, of the type of the valid datum at `start`. Null if the type has no name. */
   typeName(schema: Schema, bytes: Uint8Array, start: number): Uint8Array | null;
+  /** True if `test` is true for one of the valid datum's unknown Protobuf fields (`protobuf/unknown-fields.ts`). */
+  someUnknownField(schema: Schema, datum: Uint8Array, test: (content: Uint8Array) => boolean): boolean;
 }

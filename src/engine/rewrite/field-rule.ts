@@ -10,6 +10,7 @@
  * - Under a flattened name, a value that can't be entered or hashed doesn't make the record fail.
  * - Rules are created when a record first needs them. Under `**` they form cycles, so a traversal must limit itself.
  */
+import { isUtf8 } from '../../core/utf8.js';
 import { BoundedMemory } from './bounded-memory.js';
 import { FlattenedNames, type NamePart, NameState } from './flattened-names.js';
 import { EVERY_KEY, inLowerCase, type ListedPath, type ListedPaths } from './listed-path.js';
@@ -147,6 +148,12 @@ export class FieldRule {
     const { names, flattenedNames } = this.family;
     const found = names.find(bytes, start, end) ?? flattenedNames.afterName(this.beforeParts, bytes, start, end);
     return found === undefined ? this.unnamed : this.memberFor(found);
+  }
+
+  /** Like `memberAt`, for the key of an Avro or Protobuf map. Invalid UTF-8 counts as U+FFFD, as readers see it. */
+  memberAtKey(bytes: Uint8Array, start: number, end: number): FieldRule {
+    if (isUtf8(bytes, start, end)) return this.memberAt(bytes, start, end);
+    return this.member(Buffer.from(bytes.subarray(start, end)).toString());
   }
 
   /** Like `member`, for a name from the paths, or for the state that a flattened name reaches from `beforeParts`. */

@@ -67,6 +67,10 @@ export class PartRewriter {
   private readonly setting: PartSetting;
   /** Looks up JSON Schemas. A filter reads JSON without its schema, so `reading` doesn't always look the schema up. */
   private readonly jsonNames: SchemaPrefix;
+  private readonly values = {
+    isRepaired: false,
+    read: (rewriter: ValueRewriter, start: number, end: number): Reason => this.tryWith(rewriter, start, end),
+  };
   private readonly plainJson: ValueRewriter;
   private readonly bySchema = new WeakMap<object, ValueRewriter>();
   /** Where the current part begins in the record, and in `out`. */
@@ -83,7 +87,7 @@ export class PartRewriter {
       ...setting,
       names: this.names,
       walks: { reader: undefined, of: (schema) => this.rewriterOf(schema) },
-      values: { read: (rewriter, start, end) => this.tryWith(rewriter, start, end) },
+      values: this.values,
       readJson: needsSchema(filter.codec) ? null : (start, end) => this.tryJson(start, end),
     });
   }
@@ -139,6 +143,7 @@ export class PartRewriter {
     try {
       codecs.out.copy(record.bytes, this.start, datumStart);
       rewriter.rewrite(record.bytes, datumStart, end);
+      this.values.isRepaired = rewriter.isRepaired === true;
       return NO_REASON;
     } catch (thrown) {
       if (!(thrown instanceof RewriteFault) || thrown.reason === NOT_REWRITABLE) throw thrown;

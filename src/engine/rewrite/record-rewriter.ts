@@ -250,6 +250,7 @@ function toolsFor(limits: DecoderLimits, { hasher, kernel }: RewriterSetting): P
     hasher,
     kernel,
     maxDepth,
+    repairs: limits.isTyped === true,
     isLenientJson,
     allowsNonFinite,
     enterText: (rule, bytes, start, end) => new JsonEdit(tools, bytes, start, end).wholeText(rule, 0),

@@ -20,6 +20,10 @@ const KAFKA_CODECS: Partial<Record<Compression, number>> = { gzip: 1, snappy: 2,
  */
 const UNDECODED_SHARE = 1 / 32;
 
+/** Where a zstd frame says that it needs a dictionary (`kafka/zstd-frame.ts`). */
+const ZSTD_DESCRIPTOR_AT = 4;
+const ZSTD_DICTIONARY_BITS = 0b11;
+
 interface Inflated {
   readonly buffer: Buffer;
   readonly engine: Inflate;
@@ -64,6 +68,8 @@ export function unpackPayload(payload: Uint8Array, bytesMax: number, isKey = fal
   else unpackedTotal += fault === 'unpacked_size' ? Math.ceil(bytesMax * UNDECODED_SHARE) : payload.length;
   if (fault === 'unpacked_size')
     return { detail: `${compressed}, and decompresses to over ${bytesMax} bytes`, cause: 'compressed' };
+  if (fault !== '' && name === 'zstd' && (payload[start + ZSTD_DESCRIPTOR_AT]! & ZSTD_DICTIONARY_BITS) !== 0)
+    return { detail: `${compressed} and a dictionary, which Winnow doesn't have`, cause: 'compressed' };
   if (fault !== '') return { detail: `${part} begins like ${name}, but is damaged or cut off` };
   const whole = Buffer.concat([payload.subarray(0, start), unpacked.bytes.subarray(unpacked.start, unpacked.end)]);
   if (isGlue) whole[1] = GLUE_PLAIN;

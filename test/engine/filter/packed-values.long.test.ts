@@ -99,6 +99,7 @@ describe('a compressed payload', () => {
 
   it.each([
     ['is in xz', UNREADABLE, "the payload is compressed with xz, which Winnow can't decompress"],
+    ['needs a dictionary', '28b52ffd 21 07 02 110000 7b7d', 'is compressed with zstd and a dictionary'],
     ['unpacks to too much', packed('20'.repeat(5000)), 'decompresses to over 4096 bytes'],
     ['is damaged', `${packed(ORDER).slice(0, -16)}${'00'.repeat(8)}`, 'begins like gzip, but is damaged'],
     ['is compressed twice', packed(packed(ORDER), 'zstd'), 'is compressed with gzip inside another compression'],

@@ -228,10 +228,10 @@ function trialOf(seed: number) {
     schema,
     lists,
     about: `seed ${seed}, ${JSON.stringify(lists)}, ${text}`,
-    rewrite: binaryRewriting(schema, lists),
+    rewrite: binaryRewriting(schema, lists, undefined, true),
     write: (planter: Planter) => peer.toBuffer(planted(planter, schema.root, place)),
     read: (result: Buffer | string) => (typeof result === 'string' ? result : comparable(peer.fromBuffer(result))),
-    expected: (stored: Buffer) => comparable(orFault(() => obvious(schema.root, peer.fromBuffer(stored), place))),
+    expected: (stored: Buffer) => comparable(orFault(() => obvious(schema.root, peer.decode(stored).value, place))),
   };
 }
 
@@ -254,8 +254,11 @@ it('a rewritten Avro datum is what the obvious rewriter makes, and has no plante
 it('a damaged or oddly written Avro datum is rewritten only if the decoder reads it', FUZZ_SUITE, () => {
   const seen = { broken: 0, rewritten: 0 };
   for (let round = 0; round < SCHEMAS; round++) {
-    const { random, schema, about, rewrite, write, read, expected } = trialOf(fuzzSeed(500_000) + round);
-    const isValid = (bytes: Buffer): boolean => avroDecoder(schema)(bytes, { ...LIMITS, isTyped: true }).ok;
+    const { random, schema, lists, about, rewrite, write, read, expected } = trialOf(fuzzSeed(500_000) + round);
+    const isValid = (bytes: Buffer, repairs = true): boolean => {
+      const decoded = avroDecoder(schema)(bytes, { ...LIMITS, isTyped: true });
+      return decoded.ok && (repairs || decoded.isRepaired !== true);
+    };
     for (let count = 0; count < DATUMS; count++) {
       const whole = random.chance(0.5) ? write(new Planter(random)) : Buffer.from(randomAvroDatum(random, schema.root));
       const stored = random.chance(0.7) ? mutated(random, whole) : whole;
@@ -264,7 +267,9 @@ it('a damaged or oddly written Avro datum is rewritten only if the decoder reads
         expect(['malformed', 'too_large', 'too_deep'], about).toContain(result);
         seen.broken++;
       } else if (result !== 'not_rewritable') {
-        expect(read(result), about).toEqual(expected(stored));
+        // The obvious rewriter sees only decoded texts, but invalid UTF-8 is hashed as it is stored.
+        const mayHashInvalidText = (lists.hash ?? []).length > 0 && !isValid(stored, false);
+        if (!mayHashInvalidText) expect(read(result), about).toEqual(expected(stored));
         expect(isValid(result as Buffer), about).toBe(true);
         seen.rewritten++;
       }

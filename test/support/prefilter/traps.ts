@@ -30,6 +30,7 @@ const FOLDER = new Map([
   [2, record({ name: 'a', type: CODE })],
   [3, record({ name: 'a', type: 'string' }, { name: 'c', type: 'string', default: 'north' })],
   [4, { kind: 'proto_text', text: PROTO, messageType: '' } as const],
+  [8, { kind: 'proto_text', text: PROTO, messageType: 'Plain' } as const],
   [5, record({ name: 'a', type: { type: 'fixed', name: 'Id', size: 16, logicalType: 'uuid' } })],
   [6, record({ name: 'a', type: 'bytes' })],
   [7, record({ name: 'a', type: 'string' }, { name: 'c', type: 'bytes', default: 'north' })],
@@ -87,6 +88,8 @@ const exact = (text: string): FilterEntry => ({ filter_text: text, validate: 'al
 const IN_HEADER = [['__value_schema_id', bytesOf('00 00000001')]] as const;
 const GZIP = COMPRESSORS.gzip(Buffer.from('safe')).toString('hex');
 const BROTLI = brotliCompressSync(`${'fesa'.repeat(50)}`).toString('hex');
+/** `{"a": "fesafesazqzq"}` in the LZ4 extension of MessagePack-CSharp. The block lacks the bytes `safe`. */
+const MSGPACK_LZ4 = 'c7 15 63 d2 00000010 80 81a161ac `fesa` 0400 40 `zqzq`';
 const BARE = { filter_text: SAFE, schema_refs: [1] };
 const GZIP_BYTES = GZIP.length / 2;
 const hexByte = (value: number): string => value.toString(16).padStart(2, '0');
@@ -251,16 +254,29 @@ export const TRAPS: readonly Trap[] = [
     ['a UUID', `a == "${UUID_TEXT}"`, `a1 61 \`a\` d90025 50 ${UUID}`, SELECTED],
     ['a part of a UUID', 'search("d9cb-469f")', `a1 61 \`a\` d825 50 ${UUID}`, SELECTED],
     ['an integer key', '"17" in payload', 'a1 11 00', SELECTED],
+    ['invalid UTF-8', 'a == "safe\uFFFD"', 'a1 61 `a` 65 `safe` ff', SELECTED],
     ['the text inside a longer one', SAFE, 'a1 61 `a` 66 `unsafe`', RULED_OUT],
   ]),
   ...trapsIn('msgpack', [
     ['a padded length', SAFE, '81 a1 `a` da 0004 `safe`', SELECTED],
     ['an integer key', '"17" in payload', '81 11 00', SELECTED],
+    ['invalid UTF-8', 'a == "safe\uFFFD"', '81 a1 `a` a5 `safe` ff', SELECTED],
+    ['a text that only LZ4 holds', 'a.contains("safe")', MSGPACK_LZ4, SELECTED],
     ['a time', 'a.startsWith("1970-01-01T")', '81 a1 `a` d6ff 00000001', SELECTED],
     ['an extension', '"data" in a', '81 a1 `a` d4 09 09', SELECTED],
     ['the text inside a longer one', SAFE, '81 a1 `a` a6 `unsafe`', RULED_OUT],
   ]),
   ...trapsIn('protobuf', [
+    ['invalid UTF-8', 'a == "safe\uFFFD"', '00 00000004 00 0a05 `safe` ff', SELECTED],
+    ['a text in an unknown field', 'search("lock")', '00 00000004 00 7a04 `lock`', SELECTED],
+    ['no indexes', SAFE, '00 00000008 0a04 `safe`', SELECTED, { dull: '00 00000008 00 0a02 `zq`' }],
+    [
+      'an enum among records without indexes',
+      SAFE,
+      '00 00000008 0202 0801',
+      SELECTED,
+      { dull: '00 00000008 0a02 `zq`' },
+    ],
     ['an enum in an Any', 'event.a == "safe"', envelope('Coded', '01'), SELECTED, IN_ENVELOPES],
     ['an Any of an unknown type', 'event.a == "safe"', envelope('Other', '01'), 'stops packed', IN_ENVELOPES],
     ['an Any of an unknown type in a search', 'search("safe")', envelope('Other', '01'), 'stops packed', IN_ENVELOPES],
@@ -311,6 +327,9 @@ export const TRAPS: readonly Trap[] = [
       SELECTED,
       { dull: '00 00000006 00' },
     ],
+    ['invalid UTF-8', 'a == "\uFFFDsafe"', '00 00000001 0a ff `safe`', SELECTED],
+    ['invalid UTF-8, under `all`', exact('a == "\uFFFDsafe"'), '00 00000001 0a ff `safe`', SELECTED],
+    ['zero bytes after the datum', exact(SAFE), '00 00000001 08 `safe` 0000', SELECTED],
     ['xz behind the prefix', SAFE, `00 00000001 ${XZ.toString('hex')}`, 'stops malformed'],
   ]),
   ...trapsIn('cbor', [['gzip in bytes', 'search("safe")', `81 58 ${hexByte(GZIP_BYTES)} ${GZIP}`, SELECTED]]),
@@ -332,6 +351,7 @@ export const TRAPS: readonly Trap[] = [
       ([name, compress]) =>
         [name, 'payload.contains("safe")', compress(Buffer.from('fesa'.repeat(20))).toString('hex'), SELECTED] as const,
     ),
+    ["MessagePack's LZ4", 'payload.contains("safe")', MSGPACK_LZ4, SELECTED],
     ['bytes that are not UTF-8', 'payload == "ab\uFFFDc"', '`ab` ff `c`', SELECTED],
     ['another text', 'payload == "safe"', '`lock`', RULED_OUT],
   ]),

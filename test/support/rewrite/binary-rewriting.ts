@@ -45,13 +45,15 @@ export function binaryRewriting(
   schema: WriterSchema,
   { keep, hide = [], hash = [] }: Lists,
   tell = (fault: RewriteFault): string => REASON_NAMES[fault.reason]!,
+  repairs = false,
 ): (stored: Uint8Array) => Buffer | string {
   const listed = (steps: Steps): ListedPath => ({
     text: steps.join('.'),
     steps: steps.map((step) => (step === EVERY ? EVERY_KEY : step === DEEP ? ANY_DEPTH : step)),
   });
   const rule = FieldRule.of({ keep: keep?.map(listed) ?? null, hide: hide.map(listed), hash: hash.map(listed) }, true);
-  const rewriter = schema.family === 'avro' ? avroRewriter(schema, rule, tools) : protobufRewriter(schema, rule, tools);
+  const own = { ...tools, repairs };
+  const rewriter = schema.family === 'avro' ? avroRewriter(schema, rule, own) : protobufRewriter(schema, rule, own);
   return (stored) => {
     out.begin(LIMITS.maxPayloadBytes);
     out.copy(AROUND);

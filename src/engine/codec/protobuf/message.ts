@@ -9,6 +9,8 @@ import type { FieldType, Presence } from './declaration.js';
 export interface ProtobufSchema {
   readonly family: 'protobuf';
   readonly root: ProtobufMessage;
+  /** True if `root` is only the file's first message, and the file has other messages that aren't parts of `root`. */
+  readonly isRootUncertain?: boolean;
   /** The top-level messages of the file that declares `root`. Confluent's message indexes start at this list. */
   readonly messages: readonly IndexedMessage[];
   /** The `schema` of every message in that file, nested ones too, sorted by full name. AWS Glue indexes this list. */

@@ -64,13 +64,21 @@ export function compileProtoText(
     for (const name of imports) if (!files.has(name)) files.set(name, builtInFile(name));
   }
   try {
-    return linkSchema([...files.values()], messageType === '' ? firstMessage(own, files) : messageType);
+    const schema = linkSchema([...files.values()], messageType === '' ? firstMessage(own, files) : messageType);
+    return messageType === '' && hasOtherRoots(schema) ? Object.assign(schema, { isRootUncertain: true }) : schema;
   } catch (thrown) {
     const at = read.findIndex(({ imports }) => !imports.every(isAvailable));
     if (!(thrown instanceof Refusal) || at < 0) throw thrown;
     const path = read[at]!.imports.find((one) => !isAvailable(one))!;
     return refuseImport(texts[at]!.text, path, thrown.problem.detail);
   }
+}
+
+/** True if the file has a top-level message that the root message doesn't contain, at any depth. */
+function hasOtherRoots({ root, messages }: ProtobufSchema): boolean {
+  const parts = new Set([root]);
+  for (const { fields } of parts) for (const { message } of fields) if (message !== null) parts.add(message);
+  return messages.some(({ schema }) => schema === null || !parts.has(schema.root));
 }
 
 /**

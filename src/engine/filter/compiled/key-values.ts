@@ -48,9 +48,11 @@ export interface KeyValues {
   isEncrypted(read: ValueRead): boolean;
   /** Returns the parts of the loaded key that couldn't be unpacked, such as a Protobuf `Any` of an unknown type. */
   packed(): PackedParts | undefined;
+  /** True if `test` is true for an unknown Protobuf field of the loaded key, which must be `structured`. */
+  someUnknownField(test: (content: Uint8Array) => boolean): boolean;
   /** True if the key in this range names a schema, as any in AWS Glue's format does. The headers must be valid. */
   namesSchema(start: number, end: number): boolean;
-  /** The key's registry prefix and schema (null for JSON). Undefined without one, or if a field is encrypted. */
+  /** The key's registry prefix and schema (null for JSON). Undefined without a whole one, or if a field is encrypted. */
   prefixed(): { readonly prefix: Uint8Array; readonly schema: FamilySchema | null } | undefined;
 }
 
@@ -104,6 +106,7 @@ export function keyValues<Schema extends FamilySchema>(
     unpacked: null as Uint8Array | null,
     end: 0,
     packed: (): PackedParts | undefined => (key.state === 'structured' ? key.values.packed : undefined),
+    someUnknownField: (test: (content: Uint8Array) => boolean) => reader.reading.someUnknownField(test),
     namesSchema: (start: number, end: number) =>
       stored.reading.namesSchema(start, end) ||
       isLikelyGlueFrame(record.bytes, start, end) ||
@@ -114,7 +117,8 @@ export function keyValues<Schema extends FamilySchema>(
       const start = (marks & MARK_KEY_LAST) === 0 ? end : deps.recordKeyStart(bytes, headersStart, end);
       if (start === end || !names.readPrefix(bytes, start, end)) return undefined;
       const schema = names.resolve(bytes);
-      if (typeof schema === 'number' || names.encryptedFields(schema, undefined) !== null) return undefined;
+      if (typeof schema === 'number' || names.lacksIndexes || names.encryptedFields(schema, undefined) !== null)
+        return undefined;
       return { prefix: bytes.slice(start, names.datumStart), schema };
     },
     isEncrypted: (value: ValueRead): boolean =>

@@ -98,6 +98,16 @@ export class PayloadValues {
     return this.currentWalk!.walker.packed;
   }
 
+  /** As in `PayloadWalker`. The last read must have succeeded. */
+  get isRepaired(): boolean {
+    return this.currentWalk!.walker.isRepaired === true;
+  }
+
+  /** As in `PayloadWalker`. The last read must have succeeded. */
+  get lacksUnknownFields(): boolean {
+    return this.currentWalk!.walker.lacksUnknownFields === true;
+  }
+
   /** Returns the result of `walk` on these bytes of the current record. It walks only if it has to. */
   read(walk: Walk, start: number, end: number): Reason {
     const { record } = this;

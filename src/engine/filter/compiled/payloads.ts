@@ -39,7 +39,10 @@ export interface Payload {
   readonly slots: ReadonlyMap<string, number>;
   readonly values: PayloadValues;
   /** Knows the schema of the loaded payload. Null if the filters don't look for one. */
-  readonly named: Pick<SchemaReading, 'id' | 'findId' | 'typeName' | 'lacksSchemas' | 'writer'> | null;
+  readonly named: Pick<
+    SchemaReading,
+    'id' | 'findId' | 'typeName' | 'lacksSchemas' | 'writer' | 'someUnknownField'
+  > | null;
   /** Returns null if the current record has no payload, is foreign, or has headers or a schema that can't be read. */
   format(): PayloadFormat | null;
   /** Returns the walk for the schema of a payload format. */

@@ -4,6 +4,7 @@
  *
  * Invariant: a result never depends on what the worker has cached, unless it is SCHEMA_PENDING.
  */
+import { mayRepair } from '../../codec/repairs.js';
 import { type EncryptedFields, hasRegistryFor, type SchemaFinder } from '../../codec/schema-source.js';
 import { type NameReader, type NameRules, NO_ID } from '../../codec/walker.js';
 import { pastByteOrderMark } from '../../../core/record/byte-order-mark.js';
@@ -45,7 +46,7 @@ export interface ReadingParts<Schema extends FamilySchema, Reader> {
   /** The slots of the headers that name a schema. */
   readonly headers: SchemaHeaders<number>;
   readonly isKey: boolean;
-  readonly values: { read(reader: Reader, start: number, end: number): Reason };
+  readonly values: { read(reader: Reader, start: number, end: number): Reason; readonly isRepaired: boolean };
   readonly walks: Pick<SchemaWalks<Schema>, 'reader'> & { of(schema: Schema): Reader | null };
   /** Null if the codec is `avro` or `protobuf`. */
   readonly readJson: ((start: number, end: number) => Reason) | null;
@@ -62,6 +63,9 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
   /** The schema that was read with, or null for JSON, and where its datum begins. */
   private schema: Schema | null = null;
   private datumStart = 0;
+  /** The range that `read` was given. */
+  private start = 0;
+  private end = 0;
   private readonly rules: NameRules;
   private readonly parts: ReadingParts<Schema, Reader>;
   private readonly hasRegistry: boolean;
@@ -85,6 +89,8 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     const { record, readJson } = this.parts;
     this.isLookedUp = this.isSchemaless = false;
     this.encrypted = null;
+    this.start = start;
+    this.end = end;
     if (readJson !== null) {
       if (this.isJsonOnly) return readJson(this.jsonStart(start, end), end);
       if (this.firstToken(start, end) === OPEN_OBJECT) {
@@ -129,9 +135,11 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     else if (inHeader !== MISSING_SCHEMA) {
       schema = inHeader === NO_REASON ? names.resolve(bytes) : inHeader;
       datumStart = this.startBehindHeaders(schema, start, end);
-    } else if (isLenient && names.readPrefix(bytes, start, end))
+    } else if (isLenient && names.readPrefix(bytes, start, end)) {
       [schema, datumStart] = [names.resolve(bytes), names.datumStart];
-    else if (this.onlyId !== NO_ID) schema = names.schemaOf(this.onlyId);
+      // Records of other messages begin with the same bytes, followed by their indexes.
+      if (names.lacksIndexes) return null;
+    } else if (this.onlyId !== NO_ID) schema = names.schemaOf(this.onlyId);
     else isNamed = false;
     if (typeof schema === 'number' || (schema !== null && walks.of(schema) === null)) return null;
     const encrypted = isNamed ? names.encryptedFields(schema, walks.reader) : null;
@@ -176,6 +184,14 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
   typeName(): Uint8Array | null {
     const { names, record } = this.parts;
     return this.isLookedUp && this.schema !== null ? names.typeName(this.schema, record.bytes, this.datumStart) : null;
+  }
+
+  /** True if `test` is true for an unknown Protobuf field of what was read. The last read must have succeeded. */
+  someUnknownField(test: (content: Uint8Array) => boolean): boolean {
+    const { names, record } = this.parts;
+    const { writer } = this;
+    if (writer?.family !== 'protobuf') return false;
+    return names.someUnknownField(writer, record.bytes.subarray(this.datumStart, this.end), test);
   }
 
   /** Sets `id` after a payload was read. JSON is read without its schema, so a schema GUID may still need a lookup. */
@@ -244,7 +260,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     const { names, record } = this.parts;
     const schema = names.schemaOf(id);
     if (schema === UNKNOWN_SCHEMA && this.rules.schemaRefs.length > 0) return SCHEMA_NOT_ALLOWED;
-    const bare = this.readWith(schema, start, end);
+    const bare = this.readWith(schema, start, end, true);
     if (bare === NO_REASON || typeof schema === 'number') return bare;
     if (this.rules.isLenient !== true || !names.readPrefix(record.bytes, start, end)) return bare;
     const prefixed = this.readWith(names.resolve(record.bytes), names.datumStart, end);
@@ -281,17 +297,18 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
   private readBare(start: number, end: number): Reason {
     if (this.rules.findsSchemas !== true) return MISSING_SCHEMA;
     const schema = this.parts.names.schemaOf(this.onlyId);
-    return typeof schema === 'number' ? MISSING_SCHEMA_FAULT : this.readWith(schema, start, end);
+    return typeof schema === 'number' ? MISSING_SCHEMA_FAULT : this.readWith(schema, start, end, true);
   }
 
-  /** `schema` is what `names` has just returned. */
-  private readWith(schema: Schema | null | Reason, start: number, end: number): Reason {
+  /** `schema` is what `names` has just returned. For `mayHavePrefix`, see `mayRepair`. */
+  private readWith(schema: Schema | null | Reason, start: number, end: number, mayHavePrefix = false): Reason {
     if (typeof schema === 'number') return schema;
     const { names, values, walks, readJson } = this.parts;
     const walk = schema && walks.of(schema);
     if (schema !== null && walk === null) return UNKNOWN_SCHEMA;
     const reason = walk === null ? readJson!(start, end) : values.read(walk, start, end);
     if (reason === NO_REASON) {
+      if (values.isRepaired && !mayRepair(this.parts.record.bytes, this.start, end, mayHavePrefix)) return MALFORMED;
       this.isLookedUp = true;
       this.schema = schema;
       this.id = names.id;

@@ -2,6 +2,7 @@
  * Finds the schema of a payload or key and decodes it, following docs/contract/schema-payloads.md step by step. This is
  * the reference evaluator's version. It shares no code with the fast evaluator's, so that tests can compare the two.
  */
+import { mayRepair } from '../../codec/repairs.js';
 import type { RecordDecoders, SchemaDecoder } from '../../codec/schema-decoders.js';
 import {
   type EncryptedFields,
@@ -17,6 +18,7 @@ import { SCHEMA_DEPTH_MAX } from '../../../core/limits/limits.js';
 import { pastByteOrderMark } from '../../../core/record/byte-order-mark.js';
 import { type Cause, NOT_LOOKED_UP } from '../../../core/record/diagnosis.js';
 import { type HeaderValue, SCHEMA_ID_KEY, SCHEMA_ID_MAX } from '../../../core/record/header-value.js';
+import { mayLackIndexes } from '../../../core/record/message-indexes.js';
 import { KEY_SCHEMA_HEADERS, PAYLOAD_SCHEMA_HEADERS } from '../../../core/record/schema-headers.js';
 import {
   MALFORMED,
@@ -43,6 +45,7 @@ export interface Datum {
     readonly typeName: string | undefined;
     readonly describe?: SchemaDecoder['describe'];
     readonly rootNames?: SchemaDecoder['rootNames'];
+    readonly someUnknownField?: SchemaDecoder['someUnknownField'];
   };
   /** The JSON Schema that was looked up for it. */
   readonly jsonSchema?: { readonly id: number | undefined };
@@ -73,6 +76,9 @@ const STRICT_RULE =
   'the payload has a schema prefix, which the stricter rules of laser do not allow; cel and iii read it';
 /** Matches a version 4 UUID, the kind that AWS Glue uses for schema versions. */
 const RANDOM_UUID = /-4\w{3}-[89ab]\w{3}-\w{12}$/;
+const OTHER_FRAMING = 'the payload begins like a schema prefix or like compressed data, and is not valid as it is';
+const UNCERTAIN_ROOT =
+  '; if the producer writes no indexes, name its message: add the schema to the schema folder as ID.PACKAGE.MESSAGE.proto';
 const NO_NAME = 'the record names no schema, so schema_refs must list exactly one of this codec';
 
 export class DatumReader {
@@ -187,7 +193,7 @@ export class DatumReader {
     if (schemaRefs.length > 0 && !schemaRefs.includes(id)) return { ...failure(SCHEMA_NOT_ALLOWED), name: id };
     const found = this.#find(id, `the header ${SCHEMA_ID_KEY}`);
     if ('decoded' in found) return { ...found, name: id };
-    const bare = { ...this.#decode(found, found.schema, this.#bytes), name: id };
+    const bare = { ...this.#decode(found, found.schema, this.#bytes, true), name: id };
     if (bare.decoded.ok || this.#prefix === undefined) return bare;
     if (isLenient !== true) return this.#strictly(bare);
     const prefixed = this.#byNaming(this.#prefix);
@@ -224,7 +230,7 @@ export class DatumReader {
     if (findsSchemas !== true) return failure(MISSING_SCHEMA);
     const found = schemaRefs.length === 1 ? this.#find(schemaRefs[0]!, 'the filter') : undefined;
     if (found === undefined || 'decoded' in found) return failure(MISSING_SCHEMA_FAULT, NO_NAME);
-    return this.#decode(found, found.schema, this.#bytes);
+    return this.#decode(found, found.schema, this.#bytes, true);
   }
 
   #byNaming(naming: Naming): Datum {
@@ -319,26 +325,42 @@ export class DatumReader {
     const named = isName ? schema.message?.(rest.subarray(3, 1 + length)) : undefined;
     if (named !== undefined) return decode(named, rest.subarray(1 + length));
     const read = readIndexes(rest);
+    const message = read && schema.message?.(read.indexes);
+    if (message !== undefined) return decode(message, read!.rest);
+    const isBare = findsSchemas && !isInHeader && mayLackIndexes(rest, 0, rest.length);
+    if (isBare && schema.isRootUncertain !== true) return decode(schema, rest);
+    const advice = isBare ? UNCERTAIN_ROOT : '';
     if (read === undefined) {
       const at = isInHeader ? '' : `byte ${this.#bytes.length - rest.length + 1}: `;
-      return failure(MALFORMED, `${at}expected the message indexes of ${referenceLocation}`);
+      return failure(MALFORMED, `${at}expected the message indexes of ${referenceLocation}${advice}`);
     }
-    const message = schema.message?.(read.indexes);
-    return message === undefined
-      ? noMessage(`at the indexes [${read.indexes.join(', ')}]`)
-      : decode(message, read.rest);
+    // Bytes that may be the message itself must not be quoted.
+    return noMessage(isBare ? `at the record's indexes${advice}` : `at the indexes [${read.indexes.join(', ')}]`);
   }
 
-  #decode({ id, encryption }: FoundSchema<SchemaDecoder>, decoder: SchemaDecoder | null, bytes: Uint8Array): Datum {
+  /** `bytes` are the end of the payload or key. For `mayHavePrefix`, see `mayRepair`. */
+  #decode(
+    { id, encryption }: FoundSchema<SchemaDecoder>,
+    decoder: SchemaDecoder | null,
+    bytes: Uint8Array,
+    mayHavePrefix = false,
+  ): Datum {
     if (decoder === null)
       return { ...this.#asJson(bytes), jsonSchema: { id }, encrypted: encryption?.fieldsOf(null, undefined) };
     const decoded = decoder.decode(bytes, this.#setting.limits);
-    if (!decoded.ok) return { decoded };
+    if (!decoded.ok) {
+      if (decoded.position === undefined) return { decoded };
+      const byte = this.#bytes.length - bytes.length + decoded.position + 1;
+      return failure(decoded.reason, `byte ${byte}: ${decoded.detail}`);
+    }
+    if (decoded.isRepaired && !mayRepair(this.#bytes, 0, this.#bytes.length, mayHavePrefix))
+      return failure(MALFORMED, `byte 1: ${OTHER_FRAMING}`);
     const writer = {
       id,
       typeName: decoder.typeName?.(bytes),
       describe: decoder.describe,
       rootNames: decoder.rootNames,
+      someUnknownField: decoder.someUnknownField,
     };
     return { decoded, bytes, writer, encrypted: decoder.encrypted };
   }

@@ -67,10 +67,14 @@ export function searchRecord(
     if (typed instanceof Typed && typed.meaning.kind === 'uuid') return sought.isInUuid(Buffer.from(value as string));
     return has(value instanceof Uint8Array ? value : shownText(typed, value));
   };
+  const isInUnknownField = (content: Uint8Array): boolean => {
+    spend(content.length);
+    return sought.isInBytes(content);
+  };
   const isInDatum = ({ decoded, writer, bytes }: Datum, stored: Uint8Array, mayBeJson: boolean): boolean => {
     if (decoded.ok && (writer !== undefined || !mayBeJson)) {
       spend(TERM_WORK + shownWork(decoded.value, sought.mayBeInNumber, true));
-      return isInValue(decoded.value);
+      return isInValue(decoded.value) || writer?.someUnknownField?.(bytes!, isInUnknownField) === true;
     }
     // The key's bytes were already charged to the work budget, before the key was decoded.
     if (stored !== key) spend((decoded.ok ? bytes! : stored).length);

@@ -24,17 +24,22 @@ const viewOf = onceForEach((bytes: Uint8Array) => new DataView(bytes.buffer, byt
 export class AvroReader extends BinaryCursor {
   /** The end position that the last opened array or map block declares, or `UNSIZED`. */
   blockEnd = UNSIZED;
+  /** True if the datum had invalid UTF-8, or zero bytes after it. */
+  isRepaired = false;
   private view = NO_VIEW;
   private valuesLeft = 0;
   private readonly maxDepth: number;
+  private readonly repairs: boolean;
 
-  constructor({ out, maxDepth }: Pick<RewriteTools, 'out' | 'maxDepth'>) {
+  constructor({ out, maxDepth, repairs = false }: Pick<RewriteTools, 'out' | 'maxDepth' | 'repairs'>) {
     super(out, 'the Avro datum');
     this.maxDepth = maxDepth;
+    this.repairs = repairs;
   }
 
   override begin(bytes: Uint8Array, start: number, end: number): void {
     super.begin(bytes, start, end);
+    this.isRepaired = false;
     this.view = viewOf(bytes);
     this.valuesLeft = end - start + AVRO_FREE_VALUES_MAX;
     this.count(1);
@@ -101,7 +106,7 @@ export class AvroReader extends BinaryCursor {
     let at = start;
     // PERF: most of a datum is ASCII, so this takes four bytes at a time.
     while (at + 4 <= end && (view.getInt32(at, true) & 0x8080_8080) === 0) at += 4;
-    if (!isUtf8(this.bytes, at, end)) this.fail("has a string that isn't UTF-8");
+    if (!isUtf8(this.bytes, at, end)) this.repair("has a string that isn't UTF-8");
     return start;
   }
 
@@ -128,9 +133,19 @@ export class AvroReader extends BinaryCursor {
     if (blockEnd !== UNSIZED && blockEnd !== this.at) this.fail('has a block whose byte size is wrong');
   }
 
-  /** Rejects trailing bytes. Some deserializers ignore them, so they could leak data unnoticed. */
+  /**
+   * Rejects trailing bytes. Some deserializers ignore them, so they could leak data unnoticed. Zero bytes are accepted
+   * but never copied: in a buffer of fixed size, their number would tell the length of the hidden fields.
+   */
   expectEnd(): void {
-    if (this.at < this.end) this.fail('is followed by more bytes');
+    if (this.at === this.end) return;
+    if (this.bytes.subarray(this.at, this.end).some((byte) => byte !== 0)) this.fail('is followed by more bytes');
+    this.repair('is followed by more bytes');
+  }
+
+  private repair(mistake: string): void {
+    if (!this.repairs) this.fail(mistake);
+    this.isRepaired = true;
   }
 
   private skipBlocks({ kind, parts }: Plan, depth: number): void {

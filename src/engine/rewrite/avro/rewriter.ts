@@ -7,6 +7,7 @@
 import type { RootedAvro } from '../../codec/schema-roots.js';
 import { NOT_REWRITABLE } from '../../../core/record/verdict.js';
 import { fillVarint, writeVarint } from '../binary-cursor.js';
+import { enterText } from '../enter-text.js';
 import { cannotEnter, cannotHash, RewriteFault, tooDeep } from '../fault.js';
 import type { FieldRule } from '../field-rule.js';
 import { HASH_BYTES } from '../hash.js';
@@ -40,6 +41,10 @@ class AvroRewriter implements ValueRewriter {
     this.tools = tools;
     this.reader = new AvroReader(tools);
     this.emptyValues = new EmptyValues(tools);
+  }
+
+  get isRepaired(): boolean {
+    return this.reader.isRepaired;
   }
 
   rewrite(bytes: Uint8Array, start: number, end: number): void {
@@ -137,7 +142,7 @@ class AvroRewriter implements ValueRewriter {
     const { reader } = this;
     const start = reader.at;
     const keyStart = reader.skipText();
-    const rule = map.rule.memberAt(reader.bytes, keyStart, reader.at);
+    const rule = map.rule.memberAtKey(reader.bytes, keyStart, reader.at);
     const kept = map.parts[0]!;
     const plan = rule.action === 'keep' ? kept : planOf(kept.type, rule);
     if (plan.action === 'hide') {
@@ -158,7 +163,7 @@ class AvroRewriter implements ValueRewriter {
     if (start === end || isPlaceholder(bytes, start, end)) return;
     reader.cut(head);
     const lengthPosition = out.reserve(1);
-    if (action === 'enter') tools.enterText(rule, bytes, start, end);
+    if (action === 'enter') enterText(tools, rule, bytes, start, end);
     else if (kind === 'string') hasher.writeText(out, bytes, start, end);
     else hasher.writeBytes(out, bytes, start, end);
     fillVarint(out, lengthPosition, 2 * (out.length - lengthPosition - 1));

@@ -7,7 +7,7 @@ const STEP = Buffer.alloc(String(-(2n ** 63n)).length);
 
 /** The key's value is at `start`…`end`. An entry without a key has no bytes there, which gives the default. */
 export function ruleOfKey({ rule, keyType }: EntryPlan, bytes: Uint8Array, start: number, end: number): FieldRule {
-  if (keyType === 'string') return rule.memberAt(bytes, start, end);
+  if (keyType === 'string') return rule.memberAtKey(bytes, start, end);
   const base = keyType.includes('fixed') ? 0x100 : 0x80;
   let word = 0n;
   for (let at = end - 1; at >= start; at--) word = word * BigInt(base) + BigInt(bytes[at]! % base);

@@ -6,6 +6,7 @@
  */
 import type { ProtobufField, ProtobufSchema } from '../../codec/protobuf/message.js';
 import { fillVarint } from '../binary-cursor.js';
+import { enterText } from '../enter-text.js';
 import { cannotEnter, cannotHash, tooDeep } from '../fault.js';
 import type { FieldRule } from '../field-rule.js';
 import { isPlaceholder } from '../placeholder.js';
@@ -109,7 +110,7 @@ class ProtobufRewriter implements ValueRewriter {
     if (type === 'bytes') tools.hasher.writeBytes(tools.out, bytes, start, end);
     else if (type !== 'string') (action === 'hash' ? cannotHash : cannotEnter)(rule, NOUNS[type] ?? 'a number');
     else if (action === 'hash') tools.hasher.writeText(tools.out, bytes, start, end);
-    else tools.enterText(rule, bytes, start, end);
+    else enterText(tools, rule, bytes, start, end);
     this.fillLength(lengthPosition);
   }
 

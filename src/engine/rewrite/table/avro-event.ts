@@ -12,7 +12,7 @@ import type { ValueRewriter } from '../value-rewriter.js';
 import { cannotEdit, type Edit, type FieldEdits } from './event-edit.js';
 
 export function avroEventEditor(schema: RootedAvro, edits: FieldEdits, out: Splice, maxDepth: number): ValueRewriter {
-  const reader = new AvroReader({ out, maxDepth });
+  const reader = new AvroReader({ out, maxDepth, repairs: true });
 
   const value = (name: string, plan: Plan, edit: Edit | undefined, depth: number): void => {
     if (edit === undefined || plan.kind === 'null') return reader.skipValue(plan, depth);
@@ -40,6 +40,9 @@ export function avroEventEditor(schema: RootedAvro, edits: FieldEdits, out: Spli
   };
 
   return {
+    get isRepaired(): boolean {
+      return reader.isRepaired;
+    },
     rewrite(bytes, start, end) {
       reader.begin(bytes, start, end);
       try {

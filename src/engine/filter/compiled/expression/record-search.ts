@@ -168,14 +168,19 @@ export class RecordSearch {
 
   private isInPayload(): boolean {
     const { bytes, payloadStart, payloadEnd, isPayloadNull } = this.record;
-    const { source, values } = this.payload;
+    const { source, values, named } = this.payload;
     if (isPayloadNull) return false;
     if (!source.isReady)
       return this.spend(payloadEnd - payloadStart) && this.sought.isIn(bytes, payloadStart, payloadEnd);
     const start = this.mayBeJson ? values.plainStart : -1;
-    if (start < 0) return this.isOnTape(this.inPayload);
-    return this.spend(payloadEnd - start) && this.isInJson(bytes, start, payloadEnd);
+    if (start >= 0) return this.spend(payloadEnd - start) && this.isInJson(bytes, start, payloadEnd);
+    if (this.isOnTape(this.inPayload)) return true;
+    return !values.lacksUnknownFields && named?.someUnknownField(this.isInUnknownField) === true;
   }
+
+  /** True also ends the search if the work is used up, which the caller sees. */
+  private readonly isInUnknownField = (content: Uint8Array): boolean =>
+    !this.spend(content.length) || this.sought.isInBytes(content);
 
   /** A quick check on the key's raw bytes, because decoding a key allocates. */
   private mayBeInKey(start: number): boolean {
@@ -192,7 +197,8 @@ export class RecordSearch {
     const fault = isNamed || bytes[start] === OPEN_OBJECT ? key.load() : MALFORMED;
     if (fault === NO_REASON && key.state === 'structured') {
       const { plainStart } = key.values;
-      return plainStart < 0 ? this.isOnTape(this.inKey) : this.isInJson(key.unpacked ?? bytes, plainStart, key.end);
+      if (plainStart >= 0) return this.isInJson(key.unpacked ?? bytes, plainStart, key.end);
+      return this.isOnTape(this.inKey) || key.someUnknownField(this.isInUnknownField);
     }
     if (isNamed && fault !== NO_REASON && !mayBeBinaryId(fault, bytes, start, end)) this.unreadReason = fault;
     if (fault === SCHEMA_PENDING) return false;

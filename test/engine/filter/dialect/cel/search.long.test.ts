@@ -41,7 +41,7 @@ function verdictWith(source: SchemaSource, text: string, payload: string): strin
 describe('the corpus', () => {
   const cases = corpus<Case>('cel-text');
 
-  it('is whole', () => expect(new Set(cases.map(({ id }) => id)).size).toBe(69));
+  it('is whole', () => expect(new Set(cases.map(({ id }) => id)).size).toBe(70));
 
   it.each(cases)('$id', ({ filter, codec = 'auto', schemas, record, expect: wanted }) => {
     const world = schemas === undefined ? {} : { registry: SHOP };
