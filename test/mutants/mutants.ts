@@ -230,7 +230,7 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'bytes after an Avro datum are malformed',
       file: 'workers/kernel/avro/avro.ts',
-      from: 'return p == end ? NO_REASON : MALFORMED;',
+      from: 'return p == end ? NO_REASON : checkPadding(p, end);',
       to: 'return NO_REASON;',
     },
     {
