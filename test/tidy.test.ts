@@ -157,7 +157,7 @@ const NARROWED: readonly { from: string; to: readonly string[]; files: RegExp; w
     from: 'filter',
     to: ['codec'],
     files:
-      /^src\/engine\/codec\/(value|slots|walker|heap-budget|path-trie|repairs|schema-(shape|source|decoders)|json\/decode)\.ts$/,
+      /^src\/engine\/codec\/(value|map-keys|slots|walker|adapter|heap-budget|path-trie|repairs|schema-(shape|source|decoders)|json\/decode)\.ts$/,
     why: 'a filter knows values, slots and the JSON in `json(text)`, never the codec of a payload',
   },
   {

@@ -148,6 +148,8 @@ export interface KernelExports {
   /** Like `writeProtobufTape`, but leaves all of the value to `writeProtobufTapePart`. */
   beginProtobufValue(place: number, turn: number): void;
   readonly writeProtobufTapePart: (base: number) => number;
+  /** Returns 0 if the field of a path's node is set, 1 if it is implicit and zero, and 2 if it only has a default. */
+  protobufPresence(place: number): number;
   /** Writes the integer or boolean map key at address `key` as text to PROTOBUF_KEY, and returns its length. */
   printProtobufKey(type: number, key: number): number;
   /** Returns 1 if a string with invalid UTF-8 was met since the last call, otherwise 0. */

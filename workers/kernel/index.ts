@@ -87,6 +87,7 @@ export { readLines } from './lines';
 export { unpackLz4 } from './lz4';
 export { walkProtobuf } from './protobuf/protobuf';
 export { printProtobufKey } from './protobuf/protobuf-maps';
+export { protobufPresence } from './protobuf/protobuf-places';
 export { beginProtobufValue, writeProtobufTape, writeProtobufTapePart } from './protobuf/protobuf-tape';
 export { judgeRows } from './row-filters';
 export { countAlikeRows } from './alike-rows';

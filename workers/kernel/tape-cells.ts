@@ -10,6 +10,9 @@
 import { PART_AT, PART_CELLS, PART_ENDS_AT, TAPE_AT, TAPE_CELLS } from './layout';
 import { openCells } from './slots';
 
+/** The kind of a key that is an integer or a boolean: SLOT_TYPED + SLOT_STRING_ESCAPED. */
+export const TYPED_KEY: u8 = 25;
+
 /** The number that cell 0 has on the host's tape. */
 let base: i32 = 0;
 let pastsAt: usize = 0;

@@ -52,6 +52,16 @@ function isUtf8(start: usize, end: usize): bool {
   return true;
 }
 
+/** The ASCII of `true` and `false`, as little-endian words. */
+const TRUE_TEXT: u64 = 0x65757274;
+const FALSE_TEXT: u64 = 0x65736c6166;
+
+/** Writes `true` or `false` to the address `to`, and returns its length. */
+export function printBoolean(value: bool, to: usize): u32 {
+  store<u64>(to, value ? TRUE_TEXT : FALSE_TEXT);
+  return value ? 4 : 5;
+}
+
 function noteInvalid(): bool {
   hasInvalidText = true;
   return false;

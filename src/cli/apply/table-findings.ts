@@ -84,8 +84,7 @@ function typeFinding(type: FieldType, value: TenantValue): Finding | undefined {
   if (types.length === 0 || (at !== 0 && value !== 0n)) return undefined;
   return found(
     'note',
-    `This tenant is the zero value of ${path}. In proto3, it also gets every record whose producer didn't set that ` +
-      'field, unless the field is optional.',
+    `This tenant is the zero value of ${path}. In Protobuf, it also gets every record whose producer didn't set that field.`,
   );
 }
 

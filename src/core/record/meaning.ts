@@ -14,7 +14,8 @@
  * | `enum` | integer | each of `names`; there are none if the schema doesn't know the number |
  * | `Decimal`, `Timestamp`, `Duration` | an object with the fields of that Protobuf message | a decimal, a time, a duration |
  * | `wrapper` | a message with the fields `names` | the one field that is set, or null |
- * | `message` | any other message | itself, but its fields `names` are null if they are unset |
+ * | `message` | any other message | itself, but its fields `names` are null if they are unset. See also `fields` |
+ * | `key` | integer | the decimal text of a map's key |
  */
 import { SLOT_FLOAT, SLOT_PLAIN, SLOT_STRING, SLOT_STRING_ESCAPED, SLOT_TYPED, type Slots } from './slots.js';
 
@@ -33,6 +34,7 @@ export const MEANING_KINDS = [
   'float',
   'bytes',
   'uuid',
+  'key',
 ] as const;
 
 /** The kinds of integers and texts that mean a time, or a time of day. */
@@ -45,7 +47,16 @@ export const DECIMAL_SCALE_MAX = 150;
 /** The most seconds in a `Timestamp` or `Duration`. Protobuf allows 10,000 years, which is a third of this. */
 export const MESSAGE_SECONDS_MAX = 1e12;
 
+/** How CEL reads the fields of one Protobuf message type. */
+export interface FieldRules {
+  /** The fields without presence. Such a field counts as set unless it has its zero value. */
+  readonly implicit: ReadonlySet<string>;
+  /** Returns the decoded value that an unset field with presence reads as, or undefined if the field is missing. */
+  defaultOf(name: string): unknown;
+}
+
 interface MeaningParts {
+  readonly fields?: FieldRules | undefined;
   readonly scale?: number;
   readonly names?: readonly string[];
   readonly symbols?: ReadonlyMap<number, Meaning>;
@@ -60,17 +71,19 @@ export class Meaning {
   readonly symbols: ReadonlyMap<number, Meaning> | undefined;
   /** True if `search` sees the plain integer as well as what it means. */
   readonly searchesRawInteger: boolean;
+  readonly fields: FieldRules | undefined;
   #utf8: readonly Uint8Array[] | undefined;
 
   constructor(
     kind: Meaning['kind'],
-    { scale = 0, names = [], symbols, searchesRawInteger = false }: MeaningParts = {},
+    { scale = 0, names = [], symbols, searchesRawInteger = false, fields }: MeaningParts = {},
   ) {
     this.kind = kind;
     this.scale = scale;
     this.names = names;
     this.symbols = symbols;
     this.searchesRawInteger = searchesRawInteger;
+    this.fields = fields;
   }
 
   /** For a list or an object: false if its meaning can't be compared with a number, a text, a boolean or null. */
@@ -91,6 +104,7 @@ export const SPANS: readonly Meaning[] = Array.from({ length: 10 }, (_, scale) =
 export const BYTES_MEANING = new Meaning('bytes');
 export const FLOAT_MEANING = new Meaning('float');
 export const UUID_MEANING = new Meaning('uuid');
+export const KEY_MEANING = new Meaning('key');
 
 /** A decoder that puts values with meanings into slots (`slots.ts`). The slots hold indexes into `meanings`. */
 export interface MeaningSource {

@@ -84,8 +84,8 @@ export class ValueTape {
   /** For each cell, the first cell after its value. */
   past: Int32Array;
   /**
-   * The key of each cell that is an object member: SLOT_STRING or SLOT_STRING_ESCAPED, and a range. Meaningless for
-   * other cells.
+   * The key of each cell that is an object member: SLOT_STRING or SLOT_STRING_ESCAPED, and a range. SLOT_TYPED is added
+   * if the key is the text of an integer or a boolean. Meaningless for other cells.
    */
   keyKinds: Uint8Array;
   keyStarts: Int32Array;
@@ -213,7 +213,7 @@ function listOf({ slots, past, keyStarts, keyEnds, keyKinds }: TapeColumns): Tap
   return [numbers, high, low, starts, ends, kinds, past, keyStarts, keyEnds, keyKinds];
 }
 
-function newMemory(cells: number): TapeMemory {
+export function newMemory(cells: number): TapeMemory {
   return { buffer: new ArrayBuffer(cells * CELL_BYTES), at: 0, cells };
 }
 

@@ -22,11 +22,13 @@ import {
   SLOT_OBJECT,
   SLOT_STRING_ESCAPED,
   SLOT_TRUE,
+  SLOT_TYPED,
   SLOT_UNSET,
   Slots,
 } from '../../core/record/slots.js';
 import type { ValueTape } from '../../core/record/value-tape.js';
 import { NO_REASON, type Reason } from '../../core/record/verdict.js';
+import { hasTypedKey } from './map-keys.js';
 import type { PackedParts } from './schema-source.js';
 import {
   childOf,
@@ -34,11 +36,12 @@ import {
   type PayloadDecoder,
   plainOf,
   type PlainValue,
+  presenceAt,
   Typed,
   UNSET,
   type Value,
 } from './value.js';
-import type { DecoderLimits, SchemaWalker } from './walker.js';
+import type { DecoderLimits, Presence, SchemaWalker } from './walker.js';
 
 export class Adapter implements SchemaWalker {
   readonly slots: Slots;
@@ -54,6 +57,7 @@ export class Adapter implements SchemaWalker {
   /** The value of each slot, and the texts that slots and cells refer to. Both belong to the last valid payload. */
   private values: (Value | undefined)[] = [];
   private texts: string[] = [];
+  private root: Value | undefined;
 
   /**
    * `decoders` has one decoder for each schema, or just one. The adapter fills the current row of `slots`, and adds
@@ -94,12 +98,14 @@ export class Adapter implements SchemaWalker {
     this.packed = decoded.packed;
     this.isRepaired = decoded.isRepaired === true;
     this.texts = [];
+    this.root = decoded.value;
     this.values = this.paths.map((path) => path.reduce(childOf, decoded.value));
     this.values.forEach((value, slot) => this.put(this.slots, this.slots.base + slot, value));
     return NO_REASON;
   }
 
   private readonly release = (): void => {
+    this.root = undefined;
     this.values = [];
     this.texts = [];
     this.unescaped = new Uint8Array(0);
@@ -108,6 +114,10 @@ export class Adapter implements SchemaWalker {
   unescape(_bytes: Uint8Array, start: number): number {
     this.unescaped = Buffer.from(this.texts[start]!);
     return this.unescaped.length;
+  }
+
+  presenceOf(slot: number): Presence {
+    return presenceAt(this.root, this.paths[slot]!);
   }
 
   writeTape(tape: ValueTape, _bytes: Uint8Array, slot: number): void {
@@ -123,7 +133,7 @@ export class Adapter implements SchemaWalker {
     if (value instanceof Map) {
       for (const [key, member] of value) {
         const at = this.writeTapeValue(tape, member);
-        tape.keyKinds[at] = SLOT_STRING_ESCAPED;
+        tape.keyKinds[at] = SLOT_STRING_ESCAPED + (hasTypedKey(value, key) ? SLOT_TYPED : 0);
         tape.keyStarts[at] = tape.keyEnds[at] = this.texts.push(key) - 1;
       }
     }

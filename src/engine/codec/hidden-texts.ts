@@ -9,7 +9,7 @@
  * | a default of the reader schema | `region == "north"` |
  * | an integer or boolean key of a Protobuf map | `"7" in stock` |
  * | a UUID in 16 bytes | `id == "0f8fad5b-d9cb-469f-a165-70867728950e"` |
- * | the empty text of an unset Protobuf field | `note == ""` |
+ * | the default of an unset Protobuf field | `note == ""`, `currency == "EUR"` |
  *
  * Numbers, decimals, times and durations don't count as texts. Only `search` converts them to text, and `SoughtText`
  * knows if that matters. A `google.protobuf.Any` can hide any text, but only from a filter that reads its contents.
@@ -155,7 +155,7 @@ function partsOf(type: AvroType): readonly AvroType[] {
 }
 
 function* inProtobuf({ root }: ProtobufSchema, steps: string[]): Iterable<string> {
-  let reached: Pick<ProtobufField, 'message' | 'enumeration'> | undefined = { message: root };
+  let reached: Pick<ProtobufField, 'message' | 'enumeration' | 'defaultText'> | undefined = { message: root };
   for (const step of steps) {
     const message: ProtobufMessage | null | undefined = reached?.message;
     // A step into a map or a wrapper needn't name a field, so all that is inside counts.
@@ -164,7 +164,8 @@ function* inProtobuf({ root }: ProtobufSchema, steps: string[]): Iterable<string
   }
   const fields = reached ? [reached] : [];
   const seen = new Set<ProtobufMessage>();
-  for (const { message, enumeration } of fields) {
+  for (const { message, enumeration, defaultText } of fields) {
+    if (defaultText !== undefined) yield defaultText;
     for (const { names } of enumeration?.symbols?.values() ?? []) yield* names;
     if (message === null || seen.has(message)) continue;
     seen.add(message);

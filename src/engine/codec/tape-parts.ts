@@ -75,7 +75,7 @@ function append(tape: ValueTape, part: ValueTape, count: number): void {
     copy(tape.slots.starts, slots.starts);
     copy(tape.slots.ends, slots.ends);
   }
-  if (has(part.keyKinds, SLOT_STRING, SLOT_STRING_ESCAPED)) {
+  if (has(part.keyKinds, SLOT_STRING, SLOT_STRING_ESCAPED, SLOT_TYPED + SLOT_STRING_ESCAPED)) {
     copy(tape.keyKinds, part.keyKinds);
     copy(tape.keyStarts, part.keyStarts);
     copy(tape.keyEnds, part.keyEnds);

@@ -5,9 +5,11 @@
 import type { SchemaCodec } from '../../core/codecs.js';
 import type { Diagnosis } from '../../core/record/diagnosis.js';
 import { Meaning } from '../../core/record/meaning.js';
+import type { Path } from '../../core/record/path.js';
 import type { Reason } from '../../core/record/verdict.js';
+import { hasTypedKey } from './map-keys.js';
 import type { PackedParts } from './schema-source.js';
-import type { DecoderLimits } from './walker.js';
+import type { DecoderLimits, Presence } from './walker.js';
 
 /**
  * A `bigint` is an integer in −2^63 … 2^64−1 and a `number` is a double, so `5n` and `5` have different kinds
@@ -49,15 +51,38 @@ export function unwrapped<Other>(value: Typed | Other): Value | Other {
 
 /**
  * Returns the member or element `step` of a value. In a wrapper, a step that names one of the wrapper's own fields
- * returns that field. Any other step is applied to the wrapped value.
+ * returns that field. Any other step is applied to the wrapped value. A number also finds an integer key of a map.
  */
 export function childOf(value: Value | undefined, step: string | number): Value | undefined {
   const isNamed = value instanceof Typed && value.meaning.names.some((name) => name === step);
   if (!isNamed && value instanceof Typed && value.meaning.kind === 'wrapper') return childOf(unwrapped(value), step);
   const parent = plainOf(value);
-  if (typeof step === 'number') return Array.isArray(parent) ? parent[step] : undefined;
-  if (!(parent instanceof Map)) return undefined;
-  return isNamed && value.meaning.kind === 'message' && !parent.has(step) ? UNSET : parent.get(step);
+  if (!(parent instanceof Map)) return Array.isArray(parent) && typeof step === 'number' ? parent[step] : undefined;
+  if (typeof step === 'number') return hasTypedKey(parent, String(step)) ? parent.get(String(step)) : undefined;
+  if (!(value instanceof Typed) || value.meaning.kind !== 'message' || parent.has(step)) return parent.get(step);
+  return isNamed ? UNSET : (value.meaning.fields?.defaultOf(step) as Value | undefined);
+}
+
+/** Says how the value at `path` is there. The result means nothing if that value is missing. */
+export function presenceAt(root: Value | undefined, path: Path): Presence {
+  let [value, presence]: [Value | undefined, Presence] = [root, 'set'];
+  for (const step of path) {
+    const holder = unwrapped(value);
+    const fields = holder instanceof Typed && typeof step === 'string' ? holder.meaning.fields : undefined;
+    const isOwnOfWrapper = holder !== value && (value as Typed).meaning.names.includes(step as string);
+    value = childOf(value, step);
+    if (fields === undefined || isOwnOfWrapper) presence = 'set';
+    else if (!(plainOf(holder) as Map<string, Value>).has(step as string)) return 'default';
+    else presence = fields.implicit.has(step as string) && isZero(value!) ? 'zero' : 'set';
+  }
+  return presence;
+}
+
+/** As in Protobuf, −0.0 isn't zero. */
+export function isZero(value: Value): boolean {
+  const plain = plainOf(value);
+  if (typeof plain !== 'object') return !plain && !Object.is(plain, -0) && !Number.isNaN(plain);
+  return (plain instanceof Map ? plain.size : plain?.length) === 0;
 }
 
 /**

@@ -45,8 +45,8 @@ export interface DecoderLimits {
 }
 
 /**
- * What a filter sees as cel-go does: which fields of a Protobuf message are set, and which keys of a map are integers
- * or booleans. With `all`, an unset field with explicit presence also has its default, and isn't missing.
+ * What a filter sees from `cel_version` 2 on: which fields of a Protobuf message are set, which keys of a map are
+ * integers or booleans, CBOR's infinities, and MessagePack inside LZ4. With `all`, an unset field with explicit presence also has its default, and isn't missing.
  */
 export type CelRules = 'all' | 'without_defaults';
 

@@ -348,8 +348,13 @@ export function celRulesOf(filter: LoweredFilter): CelRules | undefined {
 }
 
 /** True if a JSON key may have an unpaired surrogate or a byte order mark. `NaN` is allowed with every codec. */
-export function readsKeysLeniently({ codec }: LoweredFilter): boolean {
+function readsKeysLeniently({ codec }: LoweredFilter): boolean {
   return codec === 'auto';
+}
+
+/** Filters with the same result see the same values in a key. */
+export function keyRulesOf(filter: LoweredFilter): string {
+  return `${readsKeysLeniently(filter)} ${celRulesOf({ ...filter, ...KEY_RULES })}`;
 }
 
 export function keyLimitsFor(filter: LoweredFilter, limits: EvaluationLimits): DecoderLimits {

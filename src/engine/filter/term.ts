@@ -60,6 +60,8 @@ export interface SearchInput {
   /** At least one, and none is empty. */
   readonly texts: readonly string[];
   readonly ignoresCase: boolean;
+  /** In version 1, a search skips the Protobuf fields that the schema doesn't declare. */
+  readonly isVersion1?: true;
   /** Always empty, because a search reads the whole payload. */
   readonly path: readonly [];
   /** The work limit per record. Like each expression leaf, each search has its own share of `FILTER_WORK_MAX`. */
@@ -79,8 +81,11 @@ export type Term =
   | { readonly term: 'variable'; readonly level: number }
   /** A key in an object, or a whole number (`1` or `1.0`) in a list. Every other pair of values is *absent*. */
   | { readonly term: 'member'; readonly of: Term; readonly key: Term }
-  /** Whether a value is an object with this key. */
-  | { readonly term: 'has'; readonly of: Term; readonly key: string }
+  /**
+   * Whether a value is an object with this key, or a Protobuf message in which this field is set. In version 1, it is
+   * *absent* if the value is an unset Protobuf wrapper.
+   */
+  | { readonly term: 'has'; readonly of: Term; readonly key: string; readonly isVersion1?: true }
   /**
    * The bytes of a text, or of a list of integers from 0 to 255, which is how payloads hold bytes. Every other value
    * stays as it is.
@@ -98,8 +103,8 @@ export type Term =
    * others take two numbers, texts, booleans, bytes, times or durations. With NaN only `ne` is true.
    */
   | { readonly term: 'relation'; readonly op: Relation; readonly left: Term; readonly right: Term }
-  /** Whether `item` equals an element of a list, or a key of an object. A key can't be null or a container. */
-  | { readonly term: 'in'; readonly item: Term; readonly of: Term }
+  /** Whether `item` equals an element of a list, or a key of an object. In version 1, it is an error to look for null or a container among keys. */
+  | { readonly term: 'in'; readonly item: Term; readonly of: Term; readonly isVersion1?: true }
   /** Whether `item` equals one of `among`. All of them are evaluated, so an error in any is the result. */
   | { readonly term: 'among'; readonly item: Term; readonly among: readonly Term[] }
   /** Takes a text. The pattern is in the regex engine's syntax; a text over its bound is a `too_large` fault. */

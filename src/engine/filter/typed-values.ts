@@ -27,6 +27,8 @@ export function meantOf(value: unknown): Scaled | Nanos | Uint8Array | string | 
   switch (kind) {
     case 'enum':
       return names[0];
+    case 'key':
+      return String(value.plain as bigint);
     case 'float':
       return shortestOf(value.plain as number);
     case 'bytes':
@@ -91,7 +93,7 @@ function areAlike(a: TypedReading, b: TypedReading): boolean {
   return isAtom(a) && isAtom(b) && orderAtoms(a, b) !== undefined;
 }
 
-/** Returns an enum's name, a UUID's text, and the plain reading of any other value. */
+/** Returns an enum's name, the text of a UUID or of an integer key, and the plain reading of any other value. */
 export function byName(value: TermValue): TypedReading {
   const meant = meantOf(value);
   return typeof meant === 'string' ? meant : plainOf(value);

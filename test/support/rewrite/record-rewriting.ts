@@ -115,6 +115,7 @@ export function decoded(bytes: Buffer): KafkaRecord {
   const field = (): Buffer => bytes.subarray(at + 5, (at += 5 + bytes.readUInt32LE(at + 1)));
   const headers: [string, Buffer][] = [];
   for (let left = headersEnd - at; left > 0; left = headersEnd - at) headers.push([String(field()), field()]);
+  for (const header of headers) if (header[0] === 'agdx.ct') header[1] = Buffer.from(String(header[1][0]));
   const key = (marks & MARK_KEY_LAST) === 0 ? null : headers.pop()![1];
   return { payload: bytes.subarray(payloadStart, payloadEnd), headers, key };
 }

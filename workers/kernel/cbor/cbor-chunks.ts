@@ -1,10 +1,14 @@
 /**
- * Reads CBOR strings that come in chunks (RFC 8949 §3.2.3), and integer map keys. Their text isn't one span of the
+ * Reads CBOR strings that come in chunks (RFC 8949 §3.2.3), and integer and boolean map keys. Their text isn't one span of the
  * payload. So they are treated like JSON strings with escapes: the item's range is stored, and decoded on demand.
  */
 import { argumentAt, BREAK, BYTES, contentAt, INDEFINITE, pastOdd, TEXT } from './cbor-heads';
 import { pastHead, spellInteger } from './cbor-tags';
+import { isTyped } from './cbor-tree';
 import { JSON_TEXT_AT, READ_BUFFER_AT } from '../layout';
+import { printBoolean } from '../texts';
+
+const FALSE: u32 = 0xf4;
 
 /** Returns the end of the chunked string at `start`, or 0 if it is malformed. Each chunk of a text must be UTF-8. */
 export function pastChunks(start: usize, end: usize): usize {
@@ -21,17 +25,19 @@ export function isPlainKey(p: usize): bool {
   return <u32>load<u8>(p) - TEXT < INDEFINITE;
 }
 
-/** Returns the end of the integer or chunked text at `p` (an *odd* key), or 0 if it is malformed or anything else. */
+/** Returns the end of the integer, boolean or chunked text at `p` (an *odd* key), or 0 if it is anything else. */
 export function pastOddKey(p: usize, end: usize): usize {
   const head = <u32>load<u8>(p);
   if (head < BYTES) return pastHead(p, end);
+  if (head - FALSE < 2) return isTyped() ? p + 1 : 0;
   return head == TEXT + INDEFINITE ? pastChunks(p, end) : 0;
 }
 
-/** Writes the valid chunked string or integer at `start` of the read buffer to JSON_TEXT. Returns its length. */
+/** Writes the valid chunked string or odd key at `start` of the read buffer to JSON_TEXT. Returns its length. */
 export function unescapeCbor(start: usize): u32 {
   let p = READ_BUFFER_AT + start;
   if (<u32>load<u8>(p) < BYTES) return <u32>(spellInteger(p, JSON_TEXT_AT) - JSON_TEXT_AT);
+  if (<u32>load<u8>(p) >= FALSE) return printBoolean(<u32>load<u8>(p) != FALSE, JSON_TEXT_AT);
   let to = JSON_TEXT_AT;
   p++;
   while (load<u8>(p) != BREAK) {

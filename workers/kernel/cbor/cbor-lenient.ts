@@ -32,6 +32,7 @@ import {
   firstIndexOf,
   hashOf,
   hashOfText,
+  hasCelRules,
   indexOf,
   isMarked,
   keyMarksOf,
@@ -52,6 +53,8 @@ const NO_REASON: i32 = 0;
 const MALFORMED: i32 = 6;
 const TOO_LARGE: i32 = 7;
 const TOO_DEEP: i32 = 8;
+
+const ZERO: u32 = 0x30;
 
 /** The count of a container that ends with a break. */
 const UNTIL_BREAK: i32 = -1;
@@ -157,6 +160,7 @@ function readElements(first: usize, end: usize, count: i32, node: usize, room: i
 function readMembers(first: usize, end: usize, count: i32, node: usize, room: i32): usize {
   let p = first;
   const marks = node == NO_NODE ? 0 : keyMarksOf(node);
+  const hasIndexes = node != NO_NODE && firstIndexOf(node) != NO_NODE && hasCelRules();
   for (let index = 0; index != count; index++) {
     if (p >= end) return 0;
     const key = p;
@@ -173,6 +177,7 @@ function readMembers(first: usize, end: usize, count: i32, node: usize, room: i3
       if (p == 0) return 0;
     }
     if (room == 0) return tooDeep();
+    if (hasIndexes && !readByIndex(node, key, p, end, room)) return 0;
     const child = mayBeWanted ? childAt(node, key, p) : NO_NODE;
     // The key may be a repeated one, whose last value counts.
     if (child != NO_NODE) clearSubtree(child);
@@ -180,6 +185,28 @@ function readMembers(first: usize, end: usize, count: i32, node: usize, room: i3
     if (p == 0) return 0;
   }
   return p;
+}
+
+/**
+ * Reads a member for a path that has its key as an index, such as `registers[7]`. A later key "7" replaces the key 7,
+ * but no index finds it. Returns false at an error.
+ */
+function readByIndex(node: usize, key: usize, past: usize, end: usize, room: i32): bool {
+  const text = isPlainKey(key) ? contentAt(key) : JSON_TEXT_AT;
+  const length = isPlainKey(key) ? <u32>(past - text) : unescapeCbor(key - READ_BUFFER_AT);
+  if (length - 1 > 9 || (length > 1 && load<u8>(text) == ZERO)) return true;
+  let index: u64 = 0;
+  for (let at: usize = 0; at < <usize>length; at++) {
+    const digit = <u32>load<u8>(text + at) - ZERO;
+    if (digit > 9) return true;
+    index = index * 10 + <u64>digit;
+  }
+  let child = firstIndexOf(node);
+  while (child != NO_NODE && <u64>indexOf(child) < index) child = nextIndexOf(child);
+  if (child == NO_NODE || <u64>indexOf(child) != index) return true;
+  clearSubtree(child);
+  if (slotOf(child) >= 0) putKind(slotOf(child), 0);
+  return <u32>load<u8>(key) >= BYTES || readItem(past, end, child, room - 1) != 0;
 }
 
 /** Returns the child of `node` for the valid key at `key`…`past`, or NO_NODE. */

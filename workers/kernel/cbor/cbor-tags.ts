@@ -17,7 +17,7 @@ import {
   TAG,
   TEXT,
 } from './cbor-heads';
-import { isTyped } from './cbor-tree';
+import { hasCelRules } from './cbor-tree';
 import { putSimple } from './cbor-values';
 import { putJsonNumber, readDouble } from '../json/json-numbers';
 import { putKind, putNumber, SLOT_DOUBLE, SLOT_NULL } from '../slots';
@@ -114,7 +114,7 @@ function isHuge(p: usize): bool {
 export function putOddNumber(slot: i32, p: usize): void {
   putKind(slot, SLOT_NULL);
   if (<u32>load<u8>(p) >= SIMPLE) {
-    if (isTyped()) putSimple(slot, load<u8>(p), p);
+    if (hasCelRules()) putSimple(slot, load<u8>(p), p);
     return;
   }
   let past: usize;

@@ -20,6 +20,7 @@ import {
   TEXT,
 } from './cbor-heads';
 import { isTag, isUuid, pastTaggedNumber, pastTags, putOddNumber } from './cbor-tags';
+import { hasCelRules } from './cbor-tree';
 import { MEANS_BYTES, MEANS_UUID, putType, putValue } from './cbor-values';
 import { READ_BUFFER_AT, READ_BUFFER_BYTES } from '../layout';
 import {
@@ -32,7 +33,7 @@ import {
   SLOT_STRING,
   SLOT_STRING_ESCAPED,
 } from '../slots';
-import { endCell, endContainer, onTape, openPart, openTape, putMemberKey } from '../tape-cells';
+import { endCell, endContainer, onTape, openPart, openTape, putMemberKey, TYPED_KEY } from '../tape-cells';
 
 /**
  * The stack of open containers, each with its remaining entries, major type, additional information and cell. It has
@@ -93,7 +94,8 @@ function fill(first: i32, cells: i32, isLenient: bool): i32 {
     if (isLenient && parent == MAP && !isPlainKey(p)) {
       const key = p;
       p = pastOddKey(key, END);
-      putMemberKey(cell, SLOT_STRING_ESCAPED, key - READ_BUFFER_AT, p - READ_BUFFER_AT);
+      const isTyped = hasCelRules() && load<u8>(key) != TEXT + INDEFINITE;
+      putMemberKey(cell, isTyped ? TYPED_KEY : SLOT_STRING_ESCAPED, key - READ_BUFFER_AT, p - READ_BUFFER_AT);
     } else if (parent == MAP) {
       const key = contentAt(p);
       p = key + <usize>argumentAt(p);

@@ -3,7 +3,7 @@
  * identified by address. A node's *slot* receives its value. `src/engine/codec/cbor/kernel-tree.ts` builds the tree.
  *
  * The header has 32-bit words for the payload size limit, the depth limit, the slots per record, and whether values
- * are typed. Random bytes for the duplicate checks follow, and then the root node. A node's keyed children are in a
+ * are typed. Random bytes for the duplicate checks follow, then `hasCelRules` and the root node. A node's keyed children are in a
  * chained hash table.
  */
 import { shortText, SHORT_TEXT_BYTES } from './cbor-heads';
@@ -33,6 +33,10 @@ export function slotCount(): usize {
 /** True if byte strings, floats and UUIDs are to be tagged with their type (see `putType`). */
 export function isTyped(): bool {
   return load<u32>(CBOR_IMAGE_AT, 12) != 0;
+}
+/** True if an index finds an integer key, the tape marks the keys that are no texts, and a float may be infinite. */
+export function hasCelRules(): bool {
+  return load<u32>(CBOR_IMAGE_AT, 40) != 0;
 }
 /** Returns a secret odd number. */
 export function cellFactor(): u64 {

@@ -16,6 +16,7 @@ import {
   SLOT_NEGATIVE_WIDE,
   SLOT_OBJECT,
   SLOT_STRING,
+  SLOT_STRING_ESCAPED,
   SLOT_TRUE,
 } from '../slots';
 
@@ -42,21 +43,33 @@ const SAFE_MAX: i64 = 9007199254740991;
 /** Fills `slot` with the value at `from`, or with the default if that is 0. A container gets only its kind. */
 export function capture(field: ImageField, from: usize, slot: i32): void {
   const type = field.type;
-  if (type == STRING) {
+  if (type == STRING && from == 0 && field.defaultHigh != 0) {
+    putKind(slot, SLOT_STRING_ESCAPED);
+    putRange(slot, field.defaultLow, field.defaultHigh);
+  } else if (type == STRING) {
     const start: usize = from == 0 ? 0 : afterVarint(from) - READ_BUFFER_AT;
     putKind(slot, SLOT_STRING);
     putRange(slot, start, from == 0 ? 0 : start + <usize>lengthAt(from));
   } else if (type == MESSAGE) putKind(slot, SLOT_OBJECT);
   else if (type == BYTES) putKind(slot, SLOT_ARRAY);
-  else if (type == DOUBLE) putDouble(slot, from == 0 ? 0 : load<f64>(from));
-  else if (type == FLOAT) putDouble(slot, from == 0 ? 0 : <f64>load<f32>(from));
+  else if (type == DOUBLE) putDouble(slot, from == 0 ? reinterpret<f64>(defaultOf(field)) : load<f64>(from));
+  else if (type == FLOAT) putDouble(slot, from == 0 ? reinterpret<f64>(defaultOf(field)) : <f64>load<f32>(from));
   else {
-    const value = from == 0 ? <u64>field.defaultNumber : inline.always(integerAt(type, from));
+    const value = from == 0 ? defaultOf(field) : inline.always(integerAt(type, from));
     if (type == BOOL) putKind(slot, value == 0 ? SLOT_FALSE : SLOT_TRUE);
     else if (isUnsigned(type)) putUnsigned(slot, value);
     else inline.always(putSigned(slot, <i64>value));
   }
   if (field.meaning != 0) putMeaning(slot, field.meaning);
+}
+
+function defaultOf(field: ImageField): u64 {
+  return ((<u64>field.defaultHigh) << 32) | <u64>field.defaultLow;
+}
+
+/** True if the value at `from` is 0, false or empty. As in Protobuf, −0.0 isn't. */
+export function isZero(type: i32, from: usize): bool {
+  return integerAt(type == DOUBLE ? FIXED64 : type == FLOAT ? FIXED32 : type, from) == 0;
 }
 
 /** Returns the integer or boolean at `from`, extended to 64 bits. */

@@ -14,6 +14,8 @@ export const REPEATED: u32 = 1;
 export const MAP: u32 = 2;
 export const HAS_DEFAULT: u32 = 1;
 export const IS_NULLABLE: u32 = 2;
+export const IMPLICIT: u32 = HAS_DEFAULT + 2;
+export const EXPLICIT: u32 = HAS_DEFAULT + 4;
 export const OP_MASK: u32 = 15;
 export const IS_WANTED: u32 = 1 << 4;
 export const IS_REQUIRED: u32 = 1 << 5;
@@ -33,6 +35,8 @@ export class Header {
   readonly seed: u64;
   /** Not 0 if NaN and the infinities are valid. */
   readonly isTyped: u32;
+  /** Not 0 if the tape marks the keys of maps that are integers or booleans. */
+  readonly hasTypedKeys: u32;
 }
 
 /**
@@ -76,7 +80,9 @@ export class ImageField {
   readonly op: u32;
   readonly type: i32;
   readonly shape: u32;
-  readonly defaultNumber: i32;
+  /** The 64 bits of a number's default, or the range of a string's default in the host's table of names. */
+  readonly defaultLow: u32;
+  readonly defaultHigh: u32;
   /** The name's range in the host's table of names. */
   readonly nameStart: i32;
   readonly nameEnd: i32;
@@ -96,7 +102,7 @@ export class ImagePathNode extends ImageField {
   readonly sibling: ImagePathNode | null;
   /** The index of an element or byte. Siblings are in ascending order. */
   readonly index: u32;
-  /** What the node holds if its field isn't written: 0 for nothing, HAS_DEFAULT or IS_NULLABLE. */
+  /** What the node holds if its field isn't written: 0 for nothing, IS_NULLABLE, or a code with HAS_DEFAULT. */
   readonly whenUnset: u32;
   /** For a member of a oneof: a word that holds the member that was set last. */
   readonly chosenAt: usize;

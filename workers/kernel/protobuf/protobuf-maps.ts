@@ -3,6 +3,7 @@
  * the address of its value, or 0 if it isn't written (`protobuf-chains.ts`).
  */
 import { PROTOBUF_KEY_AT } from '../layout';
+import { printBoolean } from '../texts';
 import { BOOL, integerAt, isUnsigned, STRING } from './protobuf-capture';
 import { link } from './protobuf-chains';
 import { header, ImageMessage, ImagePathNode, shortCode, WantedKey } from './protobuf-image';
@@ -90,19 +91,13 @@ function mix(value: u64): u64 {
   return (value ^ (value >> 32)) * MIXER;
 }
 
-/** The ASCII of `true` and `false`, as little-endian words. */
-const TRUE_TEXT: u64 = 0x65757274;
-const FALSE_TEXT: u64 = 0x65736c6166;
 const MINUS: u8 = 0x2d;
 const ZERO: u8 = 0x30;
 
 /** Writes an integer or boolean key as text to PROTOBUF_KEY_AT, and returns its length. */
 export function printProtobufKey(type: i32, key: usize): usize {
   let number = keyNumber(type, key);
-  if (type == BOOL) {
-    store<u64>(PROTOBUF_KEY_AT, number == 0 ? FALSE_TEXT : TRUE_TEXT);
-    return number == 0 ? 5 : 4;
-  }
+  if (type == BOOL) return printBoolean(number != 0, PROTOBUF_KEY_AT);
   let length: usize = 1;
   if (<i64>number < 0 && !isUnsigned(type)) {
     store<u8>(PROTOBUF_KEY_AT, MINUS);

@@ -6,9 +6,19 @@
  * logical timestamp when its value begins, and counts as set only if it is younger than its parent. So a field costs
  * the same however many paths lead through it, and a new timestamp on the root forgets the last payload.
  */
-import { BYTES, capture, elementEnd } from './protobuf-capture';
-import { link, PACKED } from './protobuf-chains';
-import { HAS_DEFAULT, IS_NULLABLE, MAP, ImageMessage, ImagePathNode, REPEATED, SINGULAR } from './protobuf-image';
+import { BYTES, capture, elementEnd, isZero } from './protobuf-capture';
+import { link, nextOf, PACKED } from './protobuf-chains';
+import {
+  EXPLICIT,
+  HAS_DEFAULT,
+  IMPLICIT,
+  IS_NULLABLE,
+  MAP,
+  ImageMessage,
+  ImagePathNode,
+  REPEATED,
+  SINGULAR,
+} from './protobuf-image';
 import { entryKey, placeOfKey, readEntry, valueFirst, valueLast } from './protobuf-maps';
 import { afterVarint, lengthAt } from './protobuf-wire';
 import { putKind, SLOT_ARRAY, SLOT_OBJECT, SLOT_UNSET } from '../slots';
@@ -91,7 +101,7 @@ function noteEntry(map: ImagePathNode, from: usize): void {
 export function fillBelow(parent: ImagePathNode): void {
   let place = parent.child;
   while (place != null) {
-    if (place.born < parent.born && place.whenUnset == HAS_DEFAULT) begin(place, 0);
+    if (place.born < parent.born && (place.whenUnset & HAS_DEFAULT) != 0) begin(place, 0);
     if (place.born > parent.born) fill(place);
     else if (place.whenUnset == IS_NULLABLE && place.slot >= 0) putKind(place.slot, SLOT_UNSET);
     place = place.sibling;
@@ -106,6 +116,20 @@ function fill(place: ImagePathNode): void {
   if (place.child == null) return;
   if (place.type == BYTES && place.shape == SINGULAR) noteBytes(place);
   fillBelow(place);
+}
+
+/** For a node whose slot has a value: returns 0 if the field is set, 1 if it is implicit and zero, 2 for a default. */
+export function protobufPresence(address: usize): i32 {
+  const place = changetype<ImagePathNode>(address);
+  for (let node = place; changetype<usize>(node) != 0; node = node.parent) {
+    if (node.whenUnset == EXPLICIT && node.last == 0) return 2;
+  }
+  if (place.whenUnset != IMPLICIT) return 0;
+  if (place.shape == SINGULAR) return i32(place.last == 0 || isZero(place.type, place.last));
+  for (let at = place.first; at != 0; at = nextOf(at, place.last)) {
+    if ((at & PACKED) == 0 || lengthAt(at & ~PACKED) != 0) return 0;
+  }
+  return 1;
 }
 
 /** Notes the bytes that are wanted by index from a `bytes` value. */

@@ -9,11 +9,11 @@
 import { READ_BUFFER_AT } from '../layout';
 import { BYTES, capture, elementEnd, MESSAGE, putSmall, STRING } from './protobuf-capture';
 import { gather, Group, GROUP_BYTES, nextOf, NO_GROUPS, PACKED, pushGroup } from './protobuf-chains';
-import { ImageField, MAP, ImagePathNode, SINGULAR } from './protobuf-image';
+import { header, ImageField, MAP, ImagePathNode, SINGULAR } from './protobuf-image';
 import { entryKey, readEntry, valueFirst, valueLast } from './protobuf-maps';
 import { afterVarint, lengthAt } from './protobuf-wire';
 import { putKind, putMeaning, putRange, SLOT_ARRAY, SLOT_OBJECT, SLOT_STRING, SLOT_STRING_ESCAPED } from '../slots';
-import { endCell, endContainer, onTape, openPart, openTape, putMemberKey } from '../tape-cells';
+import { endCell, endContainer, onTape, openPart, openTape, putMemberKey, TYPED_KEY } from '../tape-cells';
 
 // What is left to do for a group. In the first three, `first`…`last` is a chain.
 const MEMBER: u32 = 0;
@@ -110,7 +110,8 @@ function writeEntry(map: ImageField, first: usize, last: usize): void {
   readEntry(map.message, first);
   const type = map.message.key.type;
   // A key that is no string becomes text only if the host asks for it, through `printProtobufKey`.
-  if (type != STRING) putMemberKey(cell, SLOT_STRING_ESCAPED, ~entryKey, type);
+  const printed = header().hasTypedKeys == 0 ? SLOT_STRING_ESCAPED : TYPED_KEY;
+  if (type != STRING) putMemberKey(cell, printed, ~entryKey, type);
   else if (entryKey == 0) putMemberKey(cell, SLOT_STRING, 0, 0);
   else {
     const start = afterVarint(entryKey) - READ_BUFFER_AT;

@@ -15,6 +15,7 @@ import { BYTES_MEANING, FLOAT_MEANING, type Meaning, UUID_MEANING } from '../../
 import { UUID_BYTES } from '../../../core/record/uuid.js';
 import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
+import { markKey } from '../map-keys.js';
 import { mayRepair } from '../repairs.js';
 import { type Decoded, type PlainValue, Typed, type Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
@@ -51,6 +52,7 @@ const BYTES = 2;
 const TEXT = 3;
 const ARRAY = 4;
 const MAP = 5;
+const [FALSE, TRUE] = [0xf4, 0xf5];
 const TAG = 6;
 
 const INDEFINITE = 31;
@@ -65,6 +67,7 @@ class Reader {
   readonly #maxDepth: number;
   readonly #isLenient: boolean;
   readonly #isTyped: boolean;
+  readonly #hasCelRules: boolean;
   readonly #heap = new HeapBudget();
   #at = 0;
   /** Whether invalid UTF-8 may become U+FFFD. Decided at the first such text. */
@@ -72,11 +75,12 @@ class Reader {
   /** The position of the last item's initial byte (its head), for error messages. */
   headAt = 0;
 
-  constructor(payload: Uint8Array, { maxDepth, isLenient = false, isTyped = false }: DecoderLimits) {
+  constructor(payload: Uint8Array, { maxDepth, isLenient = false, isTyped = false, celRules }: DecoderLimits) {
     this.#payload = payload;
     this.#view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
     this.#maxDepth = maxDepth;
     this.#isLenient = isLenient;
+    this.#hasCelRules = celRules !== undefined;
     this.#isTyped = isTyped;
   }
 
@@ -127,7 +131,9 @@ class Reader {
       case MAP: {
         const entries = new Map<string, Value>();
         for (let left = this.#entries(info, 2); this.#hasMore(left); left--) {
-          const key = this.#key();
+          const given = this.#key();
+          const key = String(given);
+          if (this.#hasCelRules) markKey(entries, key, typeof given !== 'string');
           if (entries.has(key)) this.#allow('a repeated key');
           entries.set(key, this.#item(depth + 1));
         }
@@ -177,13 +183,14 @@ class Reader {
     return true;
   }
 
-  #key(): string {
+  #key(): string | bigint | boolean {
     this.#heap.addValues();
     const head = this.#head();
     if (head >> 5 === TEXT) return this.#text(head & 31);
+    if (this.#isTyped && (head === FALSE || head === TRUE)) return head === TRUE;
     if (head >> 5 > NEGATIVE) throw malformed('a key that is neither a string nor an integer');
     this.#allow('an integer key');
-    return String(this.#integer(head));
+    return this.#integer(head);
   }
 
   #integer(head: number): bigint {
@@ -209,7 +216,7 @@ class Reader {
   }
 
   #float(value: number): Value {
-    if (Number.isFinite(value) || this.#isTyped) return value;
+    if (Number.isFinite(value) || this.#hasCelRules) return value;
     this.#allow('a float that is not finite');
     return null;
   }

@@ -36,6 +36,7 @@ export function cborTree(trie: PathTrie, limits: DecoderLimits, count: number, i
   const { table, marks, nextInBucket } = keyTable(trie);
   put(0, [limits.maxPayloadBytes, Math.min(limits.maxDepth, DEPTH_CEILING), count, Number(limits.isTyped === true)]);
   randomFillSync(image, SEED_AT, SEED_BYTES);
+  put(SEED_AT + SEED_BYTES, [Number(limits.celRules !== undefined)]);
   for (let node = 0; node < nodes; node++) {
     put((HEADER_WORDS + node * NODE_WORDS) * 4, [
       trie.slotOf[node]!,

@@ -12,6 +12,7 @@ import { isMsgpackLz4 } from '../../../core/record/compression.js';
 import { BYTES_MEANING, FLOAT_MEANING, Meaning } from '../../../core/record/meaning.js';
 import { MALFORMED, type Reason, TOO_DEEP, TOO_LARGE } from '../../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
+import { markKey } from '../map-keys.js';
 import { mayRepair } from '../repairs.js';
 import { type Decoded, type PlainValue, Typed, type Value } from '../value.js';
 import type { DecoderLimits } from '../walker.js';
@@ -53,16 +54,19 @@ class PayloadReader extends MsgpackReader {
   /** The position of the last value's first byte, for error messages. */
   private headAt = 0;
   private mayRepair: boolean | undefined;
+  private readonly hasCelRules: boolean;
 
-  constructor(payload: Uint8Array, { maxDepth, isTyped = false }: DecoderLimits) {
+  constructor(payload: Uint8Array, { maxDepth, isTyped = false, celRules }: DecoderLimits) {
     super(payload);
+    this.hasCelRules = celRules !== undefined;
     this.isTyped = isTyped;
     this.maxDepth = maxDepth;
   }
 
   readWhole(): Value {
     // The wrapper is valid MessagePack too, but evaluators decompress only a payload that doesn't decode.
-    if (isMsgpackLz4(this.bytes, 0, this.bytes.length)) this.fail('the value is compressed with LZ4');
+    if (this.hasCelRules && isMsgpackLz4(this.bytes, 0, this.bytes.length))
+      this.fail('the value is compressed with LZ4');
     const value = this.value(0);
     this.headAt = this.at;
     if (this.at < this.bytes.length) this.fail('bytes after the value');
@@ -102,17 +106,21 @@ class PayloadReader extends MsgpackReader {
       }
       case 'map': {
         const members = new Map<string, Value>();
-        for (let left = head.length; left > 0; left--) members.set(this.key(), this.value(depth + 1));
+        for (let left = head.length; left > 0; left--) {
+          const key = this.key();
+          if (this.hasCelRules) markKey(members, String(key), typeof key !== 'string');
+          members.set(String(key), this.value(depth + 1));
+        }
         return members;
       }
     }
   }
 
-  private key(): string {
+  private key(): string | bigint | boolean {
     const head = this.head();
     if (head.is === 'text' || head.is === 'bytes') return this.text(head.length);
-    if (head.is === 'scalar' && typeof head.value === 'bigint') return String(head.value);
-    return this.fail('a key that is neither a string nor an integer');
+    if (head.is === 'scalar' && (typeof head.value === 'bigint' || typeof head.value === 'boolean')) return head.value;
+    return this.fail('a key that is not a string, an integer or a boolean');
   }
 
   private extensionValue(type: number, data: Uint8Array): Value {

@@ -11,9 +11,11 @@
 import type { Meaning } from '../../../core/record/meaning.js';
 import { Fault, MALFORMED, TOO_DEEP, TOO_LARGE } from '../../../core/record/verdict.js';
 import { HeapBudget } from '../heap-budget.js';
+import { markAllKeysTyped } from '../map-keys.js';
 import { PayloadTexts } from '../payload-texts.js';
 import { type Decoded, type PayloadDecoder, type PlainValue, Typed, type Value } from '../value.js';
-import type { DecoderLimits } from '../walker.js';
+import type { CelRules, DecoderLimits } from '../walker.js';
+import { zeroOf } from './defaults.js';
 import { meaningOfField, meaningOfMessage } from './meanings.js';
 import type { ProtobufField, ProtobufMessage, ProtobufSchema } from './message.js';
 import { withMaps } from './written-maps.js';
@@ -33,7 +35,7 @@ function decodePayload(root: ProtobufMessage, payload: Uint8Array, limits: Decod
   const reader = new Reader(payload, limits, heap);
   try {
     reader.readMessage(message, payload.length, 0);
-    const value = new Finisher(heap, limits.isTyped === true).message(message);
+    const value = new Finisher(heap, limits).message(message);
     return reader.texts.isRepaired ? { ok: true, value, isRepaired: true } : { ok: true, value };
   } catch (thrown) {
     if (!(thrown instanceof Fault)) throw thrown;
@@ -170,8 +172,8 @@ class Reader {
     if (depth > this.maxDepth) throw new Fault(TOO_DEEP);
     const keyField = entry.byNumber.get(1)!;
     const valueField = entry.byNumber.get(2)!;
-    let key = defaultOf(keyField);
-    let value = valueField.message === null ? defaultOf(valueField) : new Message(valueField.message, this.heap);
+    let key = zeroOf(keyField) as Part;
+    let value = valueField.message === null ? (zeroOf(valueField) as Part) : new Message(valueField.message, this.heap);
     while (this.at < end) {
       const { number, wireType } = this.tag(end);
       if (number === 1) {
@@ -324,32 +326,15 @@ function unzigzag(value: bigint): bigint {
   return (value >> 1n) ^ -(value & 1n);
 }
 
-/** Returns the value of an unset field that has implicit presence. */
-function defaultOf(field: ProtobufField): Part {
-  if (field.shape === 'map') return new Map();
-  if (field.shape === 'repeated') return [];
-  switch (field.type) {
-    case 'double':
-    case 'float':
-      return 0;
-    case 'bool':
-      return false;
-    case 'string':
-      return '';
-    case 'bytes':
-      return [];
-    default:
-      return BigInt(field.firstNumber);
-  }
-}
-
 /** Converts fully read messages to values. Fails if a required field is not set, or a float is not allowed. */
 class Finisher {
   private readonly heap: HeapBudget;
   private readonly isTyped: boolean;
+  private readonly rules: CelRules | undefined;
 
-  constructor(heap: HeapBudget, isTyped: boolean) {
+  constructor(heap: HeapBudget, { isTyped = false, celRules }: DecoderLimits) {
     this.heap = heap;
+    this.rules = celRules;
     this.isTyped = isTyped;
   }
 
@@ -359,9 +344,9 @@ class Finisher {
       const part = parts.get(field.number);
       if (part !== undefined) fields.set(field.name, this.part(part, field));
       else if (field.presence === 'required') throw new Fault(MALFORMED, `the required field ${field.name} is missing`);
-      else if (field.presence === 'implicit') fields.set(field.name, this.part(defaultOf(field), field));
+      else if (field.presence === 'implicit') fields.set(field.name, this.part(zeroOf(field) as Part, field));
     }
-    return this.typed(fields, meaningOfMessage(type));
+    return this.typed(fields, meaningOfMessage(type, this.rules));
   }
 
   /** `isList` is true for all elements of a repeated field. A single `bytes` is an array too. */
@@ -373,7 +358,9 @@ class Finisher {
     if (isList) return (part as Part[]).map((item) => this.part(item, field, false));
     if (part instanceof Map) {
       const valueField = field.message!.byNumber.get(2)!;
-      return new Map(Array.from(part, ([key, value]) => [key, this.part(value, valueField)]));
+      const map = new Map(Array.from(part, ([key, value]) => [key, this.part(value, valueField)]));
+      if (this.rules !== undefined && field.message!.byNumber.get(1)!.type !== 'string') markAllKeysTyped(map);
+      return map;
     }
     if (typeof part === 'number' && !Number.isFinite(part) && !this.isTyped)
       throw new Fault(MALFORMED, `a float that is not finite, in the field ${field.name}`);

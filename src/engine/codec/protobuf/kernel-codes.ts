@@ -25,6 +25,9 @@ export const SHAPES: Readonly<Record<FieldShape, number>> = { singular: 0, repea
 /** What a filter sees if a field is absent from the payload: the field's default, or null. */
 export const HAS_DEFAULT = 1;
 export const IS_NULLABLE = 2;
+/** Like HAS_DEFAULT, for a field whose presence CEL's `has` can tell: without explicit presence, and with it. */
+export const IMPLICIT = HAS_DEFAULT + 2;
+export const EXPLICIT = HAS_DEFAULT + 4;
 
 export const WIRE_VARINT = 0;
 export const WIRE_64 = 1;

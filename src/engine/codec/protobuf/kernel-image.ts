@@ -17,7 +17,7 @@ import { expandWrapperSteps } from './meanings.js';
 import type { ProtobufSchema } from './message.js';
 import { withMaps } from './written-maps.js';
 
-const HEADER_WORDS = 7;
+const HEADER_WORDS = 8;
 /** A group is a stack entry in which the kernel collects the occurrences of one field. It is not a Protobuf group. */
 const GROUP_BYTES = 16;
 /** Each level of nesting needs a group for each of its fields, and at most this many for work in progress. */
@@ -46,12 +46,20 @@ export function buildProtobufImage(
 ): ProtobufImage | null {
   if (paths.length * SLOT_BYTES > regions.PROTOBUF_SLOTS_BYTES.value) return null;
   const image = new ImageWords(regions.PROTOBUF_IMAGE_AT.value);
-  const { isTyped = false } = limits;
+  const { isTyped = false, celRules } = limits;
   const depthMax = Math.min(limits.maxDepth, DEPTH_CEILING);
   const header = image.reserve(HEADER_WORDS);
   const roots = image.reserve(schemas.length);
   const seed = crypto.getRandomValues(new Int32Array(2));
-  image.put(header, [limits.maxPayloadBytes, depthMax, paths.length, roots, ...seed, Number(isTyped)]);
+  image.put(header, [
+    limits.maxPayloadBytes,
+    depthMax,
+    paths.length,
+    roots,
+    ...seed,
+    Number(isTyped),
+    Number(celRules !== undefined),
+  ]);
   const meanings = new MeaningTable();
   const names = new NameTable();
   const spend = newBudget();
@@ -66,13 +74,13 @@ export function buildProtobufImage(
       slot,
       filled: tree.add(isTyped ? expandWrapperSteps(root, path) : path, slot),
     }));
-    const tables = new MessageTables(image, names, isTyped ? meanings : null, spend);
+    const tables = new MessageTables(image, names, isTyped ? meanings : null, celRules, spend);
     const places = new PathNodeWriter(image, tables);
     image.put(roots + index * 4, [places.addRoot(root, tree)]);
     tables.finish();
     bySchema.push(slots.map(({ filled }) => places.bySlot[filled] ?? 0));
     twins.push(slots.filter(({ slot, filled }) => slot !== filled));
-    if (image.bytes.length > regions.PROTOBUF_IMAGE_BYTES.value) return null;
+    if (places.needsDeclaredBytes || image.bytes.length > regions.PROTOBUF_IMAGE_BYTES.value) return null;
     if (stackBytes(depthMax + 1, tables.widest, limits) > regions.PROTOBUF_GROUPS_BYTES.value) return null;
   }
   return { bytes: image.bytes.slice(), names, places: bySchema, twins, meanings };

@@ -7,13 +7,14 @@
  * Invariant: recursion is no deeper than the paths.
  */
 import type { Path } from '../../../core/record/path.js';
+import { defaultOf } from './defaults.js';
 import type { ImageWords } from './image-words.js';
-import { HAS_DEFAULT, IS_NULLABLE, RAW_BYTE, SHAPES, TYPES } from './kernel-codes.js';
+import { EXPLICIT, HAS_DEFAULT, IMPLICIT, IS_NULLABLE, RAW_BYTE, SHAPES, TYPES } from './kernel-codes.js';
 import { type FieldRecord, fieldWords, type MessageTables, type FieldOverride } from './kernel-tables.js';
-import { isNullable, meaningOfMessage } from './meanings.js';
+import { isNullable, meaningOfMessage, readsAsDefault } from './meanings.js';
 import type { ProtobufField, ProtobufMessage } from './message.js';
 
-const NODE_WORDS = 26;
+const NODE_WORDS = 28;
 const NO_SLOT = -1;
 
 /** The root is read like a nameless field that holds a message. */
@@ -21,7 +22,7 @@ const ROOT: Omit<FieldRecord, 'meaning'> = {
   ...TYPES.message,
   requiredBit: 0,
   shape: SHAPES.singular,
-  defaultNumber: 0,
+  defaultWords: [0, 0],
   nameStart: 0,
   nameEnd: 0,
   groupAt: 0,
@@ -66,6 +67,8 @@ interface Step {
 export class PathNodeWriter {
   /** The address of the node that fills each slot. */
   readonly bySlot: number[] = [];
+  /** True if a path leads to bytes that declare a default, which the kernel can't give. */
+  needsDeclaredBytes = false;
   private readonly image: ImageWords;
   private readonly tables: MessageTables;
 
@@ -76,7 +79,7 @@ export class PathNodeWriter {
 
   /** Adds all nodes, and returns the root's address. */
   addRoot(message: ProtobufMessage, tree: PathNode): number {
-    const meaning = this.tables.meanings?.numberOf(meaningOfMessage(message)) ?? 0;
+    const meaning = this.tables.meanings?.numberOf(meaningOfMessage(message, this.tables.rules)) ?? 0;
     return this.add({ address: 0, child: 0 }, tree, { record: { ...ROOT, meaning }, message });
   }
 
@@ -85,12 +88,13 @@ export class PathNodeWriter {
     const imageNode: Parent = { address: this.image.reserve(NODE_WORDS), child: 0 };
     let table: number;
     let keyWords: number[] = [];
-    if (message === null || record.shape === SHAPES.repeated || node.keys.size === 0) {
+    const keys = record.shape === SHAPES.map ? this.wantedKeys(node, message!) : [...node.keys];
+    if (message === null || record.shape === SHAPES.repeated || keys.length === 0) {
       table = this.tables.plain(message);
       this.addElements(imageNode, node, step);
     } else if (record.shape === SHAPES.map) {
       table = this.addEntryTable(message);
-      keyWords = this.addKeys(imageNode, node, message);
+      keyWords = this.addKeys(imageNode, keys, message);
     } else {
       table = this.addFields(imageNode, node, message);
     }
@@ -122,16 +126,35 @@ export class PathNodeWriter {
       const child = node.keys.get(field.name);
       const chosenAt = oneofs.get(field.oneof) ?? 0;
       if (child === undefined && chosenAt === 0) continue;
-      const record = this.tables.recordOf(message, field);
-      const whenUnset =
-        field.presence === 'implicit' ? HAS_DEFAULT : record.meaning !== 0 && isNullable(field) ? IS_NULLABLE : 0;
-      const step = { record, message: field.message, whenUnset, chosenAt };
+      const step = { ...this.whenUnset(message, field), message: field.message, chosenAt };
       // A member that fills no slot stays out of its parent's list of children.
       const address =
         child === undefined ? this.add({ ...imageNode }, new PathNode(), step) : this.add(imageNode, child, step);
       own.set(field, { address, isWanted: true });
     }
     return this.tables.add(message, own);
+  }
+
+  private whenUnset(message: ProtobufMessage, field: ProtobufField): Pick<Step, 'record' | 'whenUnset'> {
+    const { rules, names } = this.tables;
+    const record = this.tables.recordOf(message, field);
+    const hasRules = rules !== undefined && meaningOfMessage(message, rules)?.fields !== undefined;
+    if (field.presence === 'implicit') return { record, whenUnset: hasRules ? IMPLICIT : HAS_DEFAULT };
+    if (!hasRules || !readsAsDefault(field, rules))
+      return { record, whenUnset: record.meaning !== 0 && isNullable(field) ? IS_NULLABLE : 0 };
+    const value = defaultOf(field);
+    const words = new Int32Array(2);
+    if (typeof value === 'string') words.set(value === '' ? [] : names.addAll([value]));
+    else if (typeof value === 'number') new Float64Array(words.buffer)[0] = value;
+    else if (Array.isArray(value)) this.needsDeclaredBytes ||= value.length > 0;
+    else new BigInt64Array(words.buffer)[0] = BigInt(value as bigint | boolean);
+    return { record: { ...record, defaultWords: [words[0]!, words[1]!] }, whenUnset: EXPLICIT };
+  }
+
+  private wantedKeys(node: PathNode, entry: ProtobufMessage): [string, PathNode][] {
+    const { type } = entry.byNumber.get(1)!;
+    const hasIntegerKeys = this.tables.rules !== undefined && type !== 'string' && type !== 'bool';
+    return [...node.keys, ...(hasIntegerKeys ? node.indexes : [])].map(([key, child]) => [String(key), child]);
   }
 
   /** Adds a map's entry table. It gets a private copy of the value field, which the kernel changes for each key. */
@@ -144,11 +167,11 @@ export class PathNodeWriter {
   }
 
   /** Adds the wanted values of a map. Returns the members `keys`, `keyCount` and `otherValues` of the map's node. */
-  private addKeys(imageNode: Parent, node: PathNode, entry: ProtobufMessage): number[] {
+  private addKeys(imageNode: Parent, wanted: readonly [string, PathNode][], entry: ProtobufMessage): number[] {
     const { image, tables } = this;
     const value = entry.byNumber.get(2)!;
     const step = { record: tables.recordOf(entry, value), message: value.message };
-    const keys = [...node.keys].flatMap(([key, child]) => {
+    const keys = wanted.flatMap(([key, child]) => {
       const number = keyNumber(entry.byNumber.get(1)!, key);
       return number === null ? [] : [{ number, text: Buffer.from(key), address: this.add(imageNode, child, step) }];
     });

@@ -8,6 +8,7 @@
  */
 import type { MeaningTable } from '../../../core/record/meaning.js';
 import type { NameTable } from '../name-table.js';
+import type { CelRules } from '../walker.js';
 import type { ImageWords } from './image-words.js';
 import { FIELD_SHIFT, IS_REQUIRED, IS_WANTED, OP_PACKED, SHAPES, TYPES, WIRE_BYTES } from './kernel-codes.js';
 import { meaningOfField } from './meanings.js';
@@ -33,7 +34,8 @@ export interface FieldRecord {
   readonly op: number;
   readonly type: number;
   readonly shape: number;
-  readonly defaultNumber: number;
+  /** The low and the high word of a number's default, or the range of a string's default in the table of names. */
+  readonly defaultWords: readonly [number, number];
   readonly nameStart: number;
   readonly nameEnd: number;
   readonly groupAt: number;
@@ -55,8 +57,8 @@ interface SharedParts {
 }
 
 export function fieldWords(table: number, record: FieldRecord): number[] {
-  const { requiredBit, op, type, shape, defaultNumber, nameStart, nameEnd, groupAt, meaning } = record;
-  return [table, requiredBit, op, type, shape, defaultNumber, nameStart, nameEnd, groupAt, meaning];
+  const { requiredBit, op, type, shape, defaultWords, nameStart, nameEnd, groupAt, meaning } = record;
+  return [table, requiredBit, op, type, shape, ...defaultWords, nameStart, nameEnd, groupAt, meaning];
 }
 
 export class MessageTables {
@@ -64,16 +66,24 @@ export class MessageTables {
   widest = 0;
   /** Null unless values are typed. */
   readonly meanings: MeaningTable | null;
+  readonly rules: CelRules | undefined;
+  readonly names: NameTable;
   private readonly image: ImageWords;
-  private readonly names: NameTable;
   private readonly spend: (words: number) => void;
   private readonly shared = new Map<ProtobufMessage, SharedParts>();
   private readonly plainTables = new Map<ProtobufMessage, number>();
   private readonly unfilled: (() => void)[] = [];
 
   /** `spend` is called with the size of each table's codes before they are reserved, and may throw to limit it. */
-  constructor(image: ImageWords, names: NameTable, meanings: MeaningTable | null, spend: (words: number) => void) {
+  constructor(
+    image: ImageWords,
+    names: NameTable,
+    meanings: MeaningTable | null,
+    rules: CelRules | undefined,
+    spend: (words: number) => void,
+  ) {
     this.meanings = meanings;
+    this.rules = rules;
     this.image = image;
     this.names = names;
     this.spend = spend;
@@ -144,11 +154,11 @@ export class MessageTables {
           op: TYPES[field.type].op,
           type: TYPES[field.type].type,
           shape: SHAPES[field.shape],
-          defaultNumber: field.firstNumber,
+          defaultWords: [field.firstNumber, field.firstNumber >> 31],
           nameStart: names[declared.get(field)!]!,
           nameEnd: names[declared.get(field)! + 1]!,
           groupAt: groups + (field.oneof >= 0 ? field.oneof : message.oneofCount + index) * 4,
-          meaning: this.meanings?.numberOf(meaningOfField(field)) ?? 0,
+          meaning: this.meanings?.numberOf(meaningOfField(field, this.rules)) ?? 0,
         };
         const row = field.number < dense ? field.number : dense + sparse.push(field.number) - 1;
         return [field, { record, address: image.add(fieldWords(0, record)), row }];

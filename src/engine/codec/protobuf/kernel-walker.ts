@@ -15,7 +15,7 @@ import { Adapter } from '../adapter.js';
 import { KernelWalker } from '../kernel-walker.js';
 import type { PackedParts, ValueRead } from '../schema-source.js';
 import { TapeParts } from '../tape-parts.js';
-import type { DecoderLimits } from '../walker.js';
+import type { DecoderLimits, Presence } from '../walker.js';
 import { hasAny, mayNeedUnpacking } from './any-places.js';
 import { allPacked, decodeUnpacked, unpackingDecoder } from './any.js';
 import { type ProtobufImage, buildProtobufImage } from './kernel-image.js';
@@ -23,6 +23,8 @@ import type { ProtobufSchema } from './schema.js';
 
 /** What the kernel returns for a valid message that has a field which its schema doesn't declare. */
 const HAS_UNKNOWN_FIELDS = -1;
+
+const PRESENCES: readonly Presence[] = ['set', 'zero', 'default'];
 
 export class ProtobufKernelWalker extends KernelWalker {
   readonly meanings: MeaningTable['meanings'];
@@ -83,6 +85,12 @@ export class ProtobufKernelWalker extends KernelWalker {
 
   get lacksUnknownFields(): boolean {
     return !this.isAdapted && !this.metUnknownField;
+  }
+
+  presenceOf(slot: number): Presence {
+    if (this.isAdapted) return this.adapter.presenceOf(slot);
+    if (this.kernel.protobufOwner !== this) this.walkInKernel(this.start, this.end);
+    return PRESENCES[this.kernel.exports.protobufPresence(this.image!.places[this.schema]![slot]!)]!;
   }
 
   loadImage(): void {

@@ -4,9 +4,12 @@
  * A schema may declare anything under a well-known name. So a message counts only if it has the expected fields too, and
  * whoever reads its value can rely on them.
  */
-import { BYTES_MEANING, FLOAT_MEANING, Meaning } from '../../../core/record/meaning.js';
+import { BYTES_MEANING, type FieldRules, FLOAT_MEANING, Meaning } from '../../../core/record/meaning.js';
 import type { Path } from '../../../core/record/path.js';
+import { Typed, type Value } from '../value.js';
+import type { CelRules } from '../walker.js';
 import type { DeclaredEnum } from './declaration.js';
+import { defaultOf, zeroOf } from './defaults.js';
 import type { ProtobufField, ProtobufMessage } from './message.js';
 
 const VALUE = 'google.protobuf.Value';
@@ -50,25 +53,64 @@ export function isNullable({ presence, message }: ProtobufField): boolean {
   return wellKnownKind(message) === 'wrapper' && message.fields[0]!.shape === 'singular';
 }
 
-const known = new WeakMap<ProtobufMessage, Meaning | undefined>();
+type KnownMeanings = WeakMap<ProtobufMessage, Meaning | undefined>;
 
-export function meaningOfMessage(message: ProtobufMessage): Meaning | undefined {
+const KNOWN: Record<CelRules | 'none', KnownMeanings> = {
+  all: new WeakMap(),
+  without_defaults: new WeakMap(),
+  none: new WeakMap(),
+};
+
+export function meaningOfMessage(message: ProtobufMessage, rules?: CelRules): Meaning | undefined {
+  const known = KNOWN[rules ?? 'none'];
   if (!known.has(message)) {
     const kind = wellKnownKind(message);
     const names = message.fields.filter((field) => kind === 'wrapper' || isNullable(field)).map(({ name }) => name);
-    known.set(
-      message,
-      kind === undefined && names.length === 0 ? undefined : new Meaning(kind ?? 'message', { names }),
-    );
+    const isOrdinary = kind === undefined && !message.isMapEntry && message.anyTypes === undefined;
+    const fields = isOrdinary && rules !== undefined ? fieldRulesOf(message, rules) : undefined;
+    const isPlain = kind === undefined && names.length === 0 && fields === undefined;
+    known.set(message, isPlain ? undefined : new Meaning(kind ?? 'message', { names, fields }));
   }
   return known.get(message);
 }
 
 /** Returns the meaning of one value of the field. */
-export function meaningOfField({ type, message, enumeration }: ProtobufField): Meaning | undefined {
+export function meaningOfField({ type, message, enumeration }: ProtobufField, rules?: CelRules): Meaning | undefined {
   if (type === 'bytes') return BYTES_MEANING;
   if (type === 'float') return FLOAT_MEANING;
-  return message === null ? enumeration : meaningOfMessage(message);
+  return message === null ? enumeration : meaningOfMessage(message, rules);
+}
+
+/** True if the field has presence, and reads as its default if it is unset. An unset `Any` holds no message to read. */
+export function readsAsDefault(field: ProtobufField, rules: CelRules | undefined): boolean {
+  return rules === 'all' && field.presence !== 'implicit' && !isNullable(field) && !field.message?.anyTypes;
+}
+
+function fieldRulesOf({ fields }: ProtobufMessage, rules: CelRules): FieldRules {
+  const byName = new Map(fields.filter((field) => readsAsDefault(field, rules)).map((field) => [field.name, field]));
+  const typed = (plain: Typed['plain'], field: ProtobufField): Value => {
+    const meaning = field.shape === 'singular' ? meaningOfField(field, rules) : undefined;
+    return meaning === undefined ? plain : new Typed(plain, meaning);
+  };
+  const known = new Map<string, Value>();
+  const unsetValue = (field: ProtobufField): Value => {
+    const members = field.message && withoutPresence(field.message.fields);
+    return typed(
+      members ? new Map(members.map((one) => [one.name, typed(zeroOf(one), one)])) : defaultOf(field),
+      field,
+    );
+  };
+  return {
+    implicit: new Set(withoutPresence(fields).map(({ name }) => name)),
+    defaultOf(name) {
+      if (byName.has(name) && !known.has(name)) known.set(name, unsetValue(byName.get(name)!));
+      return known.get(name);
+    },
+  };
+}
+
+function withoutPresence(fields: readonly ProtobufField[]): ProtobufField[] {
+  return fields.filter(({ presence }) => presence === 'implicit');
 }
 
 export function meaningOfEnum({ values }: DeclaredEnum): Meaning {

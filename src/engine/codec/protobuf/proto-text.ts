@@ -22,6 +22,7 @@ import {
   KEY_TYPES,
   type Presence,
 } from './declaration.js';
+import { unescapedBytes } from './defaults.js';
 import { declaredFile, readFileDescriptor } from './descriptor-set.js';
 import { parser } from './libraries.js';
 import { linkSchema, type ProtobufSchema } from './schema.js';
@@ -131,7 +132,7 @@ function parsedFile(name: string, text: string): DeclaredFile {
 function parse(text: string): protobuf.IParserResult {
   const library = parser();
   try {
-    return library.parse(withoutComments(text), new library.Root(), { keepCase: true });
+    return library.parse(withDefaultsAsHex(withoutComments(text)), new library.Root(), { keepCase: true });
   } catch (thrown) {
     if (!(thrown instanceof Error)) throw thrown;
     return refuse('invalid_request', `The .proto text cannot be parsed: ${shownMessage(thrown.message)}.`);
@@ -167,6 +168,29 @@ const COMMENT_OR_STRING = /\/\/[^\n]*|\/\*[^]*?(?:\*\/|$)|"(?:\\.|[^"\\\n])*"?|'
 /** Blanks comments, since the parser joins one to an adjacent word. An unclosed comment stays, and fails to parse. */
 function withoutComments(text: string): string {
   return text.replaceAll(COMMENT_OR_STRING, (match) => (/^\/(?:\/|\*[^]*\*\/$)/.test(match) ? blanked(match) : match));
+}
+
+const HEX_DEFAULT = '(winnow.hex_default)';
+const STRING = /"(?:\\.|[^"\\\n])*"?|'(?:\\.|[^'\\\n])*'?/g;
+const STRING_OR_DEFAULT = new RegExp(
+  String.raw`${STRING.source}|(?<=[[,]\s{0,99})default\s*=(\s*)((?:(?:${STRING.source})\s*)+|[-+\w.]+)`,
+  'g',
+);
+
+/** Carries each option `default` through the parser, which would round a 64-bit integer and drop some escapes. */
+function withDefaultsAsHex(text: string): string {
+  return text.replaceAll(STRING_OR_DEFAULT, (match, space?: string, value?: string) =>
+    value === undefined
+      ? match
+      : `${HEX_DEFAULT}=${space}"${Buffer.from(value).toString('hex')}"${value.replaceAll(/./g, '')}`,
+  );
+}
+
+/** Returns the option `default` as a descriptor has it: a string without escapes, and bytes with them. */
+function defaultTextOf({ options, type }: protobuf.Field): string {
+  const written = Buffer.from(String(options?.[HEX_DEFAULT] ?? ''), 'hex').toString();
+  const text = written.match(STRING)?.reduce((all, part) => all + part.slice(1, -1), '') ?? written;
+  return type === 'string' ? unescapedBytes(text).toString() : text;
 }
 
 /** Replaces all characters but newlines by spaces, so that positions and line numbers stay the same. */
@@ -292,7 +316,7 @@ function declaredField(field: protobuf.Field, features: Features, parent: protob
   const isGroup = group instanceof parser().Type && 'group' in group && group.group === true;
   const isOptional = field.options?.['proto3_optional'] === true;
   const oneof = field.partOf !== null && !isOptional ? parent.oneofsArray.indexOf(field.partOf) : -1;
-  const defaultText = String(field.options?.['default'] ?? '');
+  const defaultText = defaultTextOf(field);
   const presence = PRESENCES[features.presence] ?? 'explicit';
   return {
     ...singularField(field.name, field.id, isMap ? entryName(field) : field.type),

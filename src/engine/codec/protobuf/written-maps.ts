@@ -9,7 +9,8 @@ const known = new WeakMap<ProtobufSchema, { readonly key: string; readonly resul
 
 /**
  * Fields with a name in `entryLists` stay lists, because a filter reads them as such. With `tags.key` or `tags.value`
- * there, `tags` stays a list unless the map's values have a field of that name.
+ * there, `tags` stays a list unless the map's values have a field of that name. With `stock[]` there, the filter
+ * only indexes `stock` by a number, which is a key if the map's keys are integers.
  */
 export function withMaps(schema: ProtobufSchema, entryLists: readonly string[] = []): ProtobufSchema {
   const key = entryLists.join();
@@ -21,7 +22,8 @@ export function withMaps(schema: ProtobufSchema, entryLists: readonly string[] =
     const isWrittenMap = ({ name, shape, message }: ProtobufField): boolean =>
       shape === 'repeated' &&
       message?.isWrittenEntry === true &&
-      !entryLists.includes(name) &&
+      (!entryLists.includes(name) ||
+        (entryLists.includes(`${name}[]`) && message.byNumber.get(1)!.type !== 'string')) &&
       !readsEntry(name, message);
     known.set(schema, { key, result: { ...schema, root: rootWithMaps(schema.root, isWrittenMap) } });
   }

@@ -26,7 +26,7 @@ export interface Claim {
 
 export interface ProofSetting {
   readonly regex: RegexEngine;
-  /** True if a value may be an enum, which equals its number and each of its names. */
+  /** True if a record may be Protobuf, where an enum equals its number and each of its names. */
   readonly meetsEnums: boolean;
   readonly budget: WorkBudget;
 }
@@ -105,6 +105,8 @@ function isShorterList(inner: CompareLeaf, outer: CompareLeaf, { budget }: Proof
 function holdsForWitnesses(fact: Claim, goal: Claim, { regex, meetsEnums, budget }: ProofSetting): boolean {
   const leaves = [fact.leaf, goal.leaf];
   if (!leaves.every(hasWitnesses)) return false;
+  // An unset Protobuf field has a value, so no comparison shows that a field is set.
+  if (meetsEnums && goal.leaf.node === 'presence' && goal.leaf.source.from === 'payload') return false;
   const values = leaves.flatMap((leaf) => (leaf.node === 'compare' ? leaf.literals.map(valueOf) : []));
   const texts = values.filter((value) => typeof value === 'string');
   const numbers = values.filter((value) => typeof value === 'number' || typeof value === 'bigint').map(Number);

@@ -6,7 +6,7 @@
  */
 import { SLOT_NULL, type Slots } from '../../../core/record/slots.js';
 import { MATCH } from '../../../core/record/truth.js';
-import { type LoweredFilter, readsKeysLeniently, type Scalar } from '../ir.js';
+import { type LoweredFilter, keyRulesOf, type Scalar } from '../ir.js';
 import type { ExpressionLeaf } from '../term.js';
 import {
   type ComputedEquality,
@@ -228,7 +228,7 @@ export class IndexBuilder {
     if ('subject' in equality) {
       const filter = this.filters[index]!;
       const make = (): SubjectGate => new SubjectGate(filter, equality.subject, this.parts);
-      const name = `${equality.kind} ${readsKeysLeniently(filter)} ${equality.subject.text}`;
+      const name = `${equality.kind} ${keyRulesOf(filter)} ${equality.subject.text}`;
       lookup = this.join(index, node.gateOf(name, make));
     } else {
       const { earlyHazards, payloadUndecided } = this.equalities[index]!;

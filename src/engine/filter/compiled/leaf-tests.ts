@@ -28,7 +28,7 @@ import type { RegexEngine } from '../text/regex.js';
 import { compileText, TEXT_TOO_LARGE, TEXT_YES } from '../text/text.js';
 import { NULL, type Operand, TEXT } from './expression/operand.js';
 import { byName } from './expression/typed-operands.js';
-import { FAULTED, type SlotSource, type Texts } from './record.js';
+import { FAULTED, isSet, type SlotSource, type Texts } from './record.js';
 
 /** Match, no match or unknown, or FAULTED, which ends the evaluation of the filter. */
 export type TestResult = Truth | typeof FAULTED;
@@ -58,7 +58,8 @@ export function presenceTest(source: SlotSource, slot: number, leaf: PresenceLea
   const whenMissing = leaf.wanted ? NO_MATCH : MATCH;
   return () => {
     if (!source.isReady && !source.load()) return FAULTED;
-    return (kinds[slots.base + slot]! & SLOT_PLAIN) === SLOT_MISSING ? whenMissing : whenThere;
+    if ((kinds[slots.base + slot]! & SLOT_PLAIN) === SLOT_MISSING) return whenMissing;
+    return leaf.countsZero === true || isSet(source, slot) ? whenThere : whenMissing;
   };
 }
 

@@ -29,7 +29,7 @@ import { shortenFloat } from '../term-floats.js';
 import type { LiteralKind } from './equality.js';
 
 /** The part of a walker that decodes escaped text, and knows the meanings of typed values. */
-export type Unescaper = Pick<PayloadWalker, 'unescape' | 'unescaped' | 'memberOrder'> & MeaningSource;
+export type Unescaper = Pick<PayloadWalker, 'unescape' | 'unescaped' | 'memberOrder' | 'presenceOf'> & MeaningSource;
 
 /** The value has the literals' kind but equals none of them. Every equality in the table gives no match. */
 export const ABSENT = -1;

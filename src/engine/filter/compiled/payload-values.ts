@@ -8,20 +8,28 @@ import { needsSchema, takesSchemas } from '../../../core/codecs.js';
 import { SLOT_ARRAY, SLOT_MISSING, SLOT_OBJECT, SLOT_PLAIN, type Slots } from '../../../core/record/slots.js';
 import type { ValueTape } from '../../../core/record/value-tape.js';
 import { NO_REASON, type Reason } from '../../../core/record/verdict.js';
-import { type LoweredFilter, readsTyped } from '../ir.js';
+import { celRulesOf, type LoweredFilter, readsTyped } from '../ir.js';
 import { type ProgramRecord, type SlotSource, Texts } from './record.js';
 
 /** Filters with the same key have the same `PayloadValues`, so they can share what is on the tape. */
 export function valuesKey(filter: LoweredFilter): string {
   const { codec, payloadBytesMax, depthMax, readerSchema, findsSchemas, entryLists } = filter;
   if (needsSchema(codec))
-    return JSON.stringify([codec, payloadBytesMax, depthMax, readerSchema, findsSchemas, entryLists]);
+    return JSON.stringify([
+      codec,
+      payloadBytesMax,
+      depthMax,
+      readerSchema,
+      findsSchemas,
+      entryLists,
+      celRulesOf(filter),
+    ]);
   return walkersKey(filter);
 }
 
 /** Filters with the same key have the same paths, and the same walkers for payloads without a schema. */
 export function walkersKey(filter: LoweredFilter): string {
-  return isTypedWithoutSchema(filter) ? `typed ${filter.codec}` : plainCodecOf(filter);
+  return isTypedWithoutSchema(filter) ? `typed ${filter.codec} ${celRulesOf(filter)}` : plainCodecOf(filter);
 }
 
 /** `auto` reads a payload without a schema as JSON. */

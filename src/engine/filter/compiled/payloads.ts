@@ -16,6 +16,7 @@ import { PAYLOAD_SCHEMA_HEADERS, type SchemaHeaders } from '../../../core/record
 import { Slots } from '../../../core/record/slots.js';
 import { NO_REASON, type Reason, TOO_DEEP, TOO_LARGE } from '../../../core/record/verdict.js';
 import {
+  celRulesOf,
   forEachLeaf,
   limitsFor,
   type LoweredFilter,
@@ -78,6 +79,7 @@ export function payloadKey(filter: LoweredFilter): string {
     heedsHeaders,
     readsLeniently(filter),
     readsTyped(filter),
+    celRulesOf(filter),
     readsSchemaReference(filter) && filter.findsSchemas,
   ];
   const key = [
@@ -112,8 +114,8 @@ export function payloadSources<Schema extends FamilySchema>(
     const isAlone = readers.length === filters.filter(mayUseCodec).length;
     const plain = needsSchema(codec) ? null : plainReadings(codec, readers, paths, isAlone, setting);
     const readerGroups = groupBy(readers, (reader) => {
-      const { maxPayloadBytes, maxDepth, isTyped } = limitsFor(reader, deps.limits);
-      return `${maxPayloadBytes} ${maxDepth} ${isTyped} ${reader.readerSchema} ${JSON.stringify(reader.entryLists)}`;
+      const { maxPayloadBytes, maxDepth, isTyped, celRules, entryLists } = limitsFor(reader, deps.limits);
+      return JSON.stringify([maxPayloadBytes, maxDepth, isTyped, celRules, entryLists, reader.readerSchema]);
     });
     for (const readerGroup of readerGroups.values()) {
       const limits = limitsFor(readerGroup[0]!, deps.limits);
@@ -202,7 +204,7 @@ function plainReadings<Schema extends FamilySchema>(
   const depths = new Set(readers.map((reader) => limitsFor(reader, deps.limits).maxDepth));
   const least = Math.min(...depths);
   const areAllLenient = readers.every(readsLeniently);
-  const typing = isTypedWithoutSchema(readers[0]!) && { isTyped: true };
+  const typing = isTypedWithoutSchema(readers[0]!) && { isTyped: true, celRules: celRulesOf(readers[0]!) };
   const walks = new Map<string, Walk>();
   const walkOf = (maxDepth: number, isLenient: boolean): Walk => {
     const key = `${maxDepth} ${isLenient}`;

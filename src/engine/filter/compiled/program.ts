@@ -41,7 +41,7 @@ import {
   type Leaf,
   type LoweredFilter,
   type Predicate,
-  readsKeysLeniently,
+  keyRulesOf,
   readsPayload,
   type RecordPolicy,
   unpacks,
@@ -203,9 +203,9 @@ export function compileProgram<Schema extends FamilySchema>(
   const headerSource = new SlotSource(headers.slots, record.headerTexts, null, null);
   const setting = { record, deps, finder, keySlots };
   const payloads = payloadSources([...filters, ...readers], setting);
-  const keyReadings: Partial<Record<'lenient' | 'strict', KeyValues>> = {};
+  const keyReadings: Record<string, KeyValues> = {};
   const keyOf = (filter: LoweredFilter): KeyValues =>
-    (keyReadings[readsKeysLeniently(filter) ? 'lenient' : 'strict'] ??= keyValues(filter, keyPaths, setting));
+    (keyReadings[keyRulesOf(filter)] ??= keyValues(filter, keyPaths, setting));
   const payloadOf = (filter: LoweredFilter): Payload => {
     const payload = payloads.get(payloadKey(filter));
     if (payload === undefined) throw new Error('a filter without a payload codec reads the payload');

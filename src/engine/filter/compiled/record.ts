@@ -10,7 +10,7 @@
 import { contentTypesOf, type PayloadCodec } from '../../../core/codecs.js';
 import { CONTENT_TYPE_NAMES, SCHEMA_ID_MAX } from '../../../core/record/header-value.js';
 import { MARK_NULL_PAYLOAD, MARK_ODD_HEADERS } from '../../../core/record/record-marks.js';
-import { SLOT_INTEGER, SLOT_PLAIN, SLOT_STRING, type Slots } from '../../../core/record/slots.js';
+import { SLOT_INTEGER, SLOT_MISSING, SLOT_PLAIN, SLOT_STRING, type Slots } from '../../../core/record/slots.js';
 import type { ValueTape } from '../../../core/record/value-tape.js';
 import { FOREIGN_CODEC, NO_REASON, type Reason } from '../../../core/record/verdict.js';
 import type { HeaderReader } from './deps.js';
@@ -206,7 +206,7 @@ export class Texts {
 
   /** Like `ofValue`, for the key of an object's member. */
   ofKey(tape: ValueTape, member: number): Uint8Array {
-    return this.locate(tape.keyKinds[member]!, tape.keyStarts[member]!, tape.keyEnds[member]!);
+    return this.locate(tape.keyKinds[member]! & SLOT_PLAIN, tape.keyStarts[member]!, tape.keyEnds[member]!);
   }
 
   private locate(kind: number, start: number, end: number): Uint8Array {
@@ -220,6 +220,12 @@ export class Texts {
     this.end = this.walker.unescape(bytes, start, end);
     return this.walker.unescaped;
   }
+}
+
+/** True if `has` finds the value in `slot`. An unset Protobuf field may have a value all the same. */
+export function isSet({ slots, texts }: { readonly slots: Slots; readonly texts: Texts }, slot: number): boolean {
+  if ((slots.kinds[slots.base + slot]! & SLOT_PLAIN) === SLOT_MISSING) return false;
+  return texts.walker.presenceOf === undefined || texts.walker.presenceOf(slot) === 'set';
 }
 
 /** The record can't be evaluated. The reason is in `record.fault`. */

@@ -138,7 +138,12 @@ export class TapeTests {
   finder(filter: LoweredFilter, input: ValueSource): (keepsCells: boolean) => number {
     const { texts } = this.payloadOf(filter).source;
     const [value, steps] = this.findTapedAncestor(filter, input);
-    return (keepsCells) => stepInto(this.tape, texts, value.find(keepsCells), steps);
+    const own = 'path' in input ? this.taped.get(tapedKey(filter, input.path)) : undefined;
+    return (keepsCells) => {
+      const cell = stepInto(this.tape, texts, value.find(keepsCells), steps);
+      // A message on the tape lacks its unset fields, although those may have a default.
+      return cell === NOWHERE && own !== undefined ? own.find(keepsCells) : cell;
+    };
   }
 
   /** Returns a reader for a leaf's value if that has a logical type. Most values have none, so it is built lazily. */

@@ -1,5 +1,6 @@
 /** Reads one value of a program's current record exactly as a filter sees it, for column caches and for counts. */
 import type { ValueRead } from '../../codec/schema-source.js';
+import type { Presence } from '../../codec/walker.js';
 import { pathKey } from '../../../core/record/path.js';
 import { SLOT_MISSING, SLOT_PLAIN, type Slots } from '../../../core/record/slots.js';
 import type { ValueTape } from '../../../core/record/value-tape.js';
@@ -78,6 +79,10 @@ export class ValueReader {
   get kind(): number {
     const kind = this.slot < 0 ? SLOT_MISSING : this.slots.kinds[this.index]!;
     return this.isPlain ? kind & SLOT_PLAIN : kind;
+  }
+
+  get presence(): Presence {
+    return (this.kind & SLOT_PLAIN) === SLOT_MISSING ? 'set' : (this.texts.walker.presenceOf?.(this.slot) ?? 'set');
   }
 
   /** Writes an array or object of the payload to the tape, and returns its cell. */

@@ -68,6 +68,7 @@ export function searchRecord(
     return has(value instanceof Uint8Array ? value : shownText(typed, value));
   };
   const isInUnknownField = (content: Uint8Array): boolean => {
+    if (input.isVersion1) return false;
     spend(content.length);
     return sought.isInBytes(content);
   };

@@ -2,9 +2,10 @@
  * Evaluates an `expression` leaf for the reference evaluator. `term.ts` says what each term means, and
  * `core/limits/expression-limits.ts` what it costs.
  */
-import { childOf, plainOf, Typed, UNSET, unwrapped, type Value } from '../../codec/value.js';
+import { hasTypedKey } from '../../codec/map-keys.js';
+import { childOf, isZero, plainOf, Typed, UNSET, unwrapped, type Value } from '../../codec/value.js';
 import { HOLD_WORK, TERM_WORK } from '../../../core/limits/expression-limits.js';
-import { SPANS, TIME_KINDS } from '../../../core/record/meaning.js';
+import { KEY_MEANING, SPANS, TIME_KINDS } from '../../../core/record/meaning.js';
 import { MATCH, NO_MATCH, UNKNOWN } from '../../../core/record/truth.js';
 import { Fault, type Reason, TOO_LARGE } from '../../../core/record/verdict.js';
 import { applyCall } from '../functions/call.js';
@@ -12,7 +13,7 @@ import { BYTES, LIST } from '../functions/parameters.js';
 import { ComputedPatterns } from '../text/computed-pattern.js';
 import { subjectBytesMaxOf } from '../text/pattern-bound.js';
 import type { CompiledRegex, RegexEngine } from '../text/regex.js';
-import { type Arithmetic, calculate, isNumber, orderAtoms, relationHolds } from '../term-values.js';
+import { type Arithmetic, calculate, INT_MIN, isNumber, orderAtoms, relationHolds } from '../term-values.js';
 import { callWork, deepWork, patternWork, sizeWork } from '../term-work.js';
 import { type ExpressionLeaf, forEachTerm, operandsOf, type Term, type TermOf } from '../term.js';
 import {
@@ -35,15 +36,18 @@ type Result = TermValue | Failure;
 
 type Patterns = Map<string, { readonly regex: CompiledRegex; readonly bytesMax: number }>;
 
+/** False for the index of an input that is an unset Protobuf field. */
+type IsSet = (index: number) => boolean;
+
 /** Takes the values of the leaf's inputs, undefined where one is missing. Returns a reason if the record is a fault. */
-export type ExpressionJudge = (inputs: readonly (TermValue | undefined)[]) => Judgement | Reason;
+export type ExpressionJudge = (inputs: readonly (TermValue | undefined)[], isSet?: IsSet) => Judgement | Reason;
 
 /** Creates the judge for a leaf. Throws a `Refusal` if a pattern doesn't compile. */
 export function expressionJudge(leaf: ExpressionLeaf, engine: RegexEngine): ExpressionJudge {
   const patterns = patternsOf(leaf, engine);
-  return (inputs) => {
+  return (inputs, isSet) => {
     try {
-      const result = new Evaluation(inputs, patterns, engine, leaf.workMax).condition(leaf.term);
+      const result = new Evaluation(inputs, patterns, engine, leaf.workMax, isSet).condition(leaf.term);
       return { truth: isFailure(result) ? UNKNOWN : result ? MATCH : NO_MATCH, mismatch: result === MISMATCH };
     } catch (thrown) {
       if (thrown instanceof Fault) return thrown.reason;
@@ -75,12 +79,20 @@ function patternsOf(leaf: ExpressionLeaf, engine: RegexEngine): Patterns {
 
 class Evaluation {
   readonly #inputs: readonly (TermValue | undefined)[];
+  readonly #isSet: IsSet;
   readonly #patterns: Patterns;
   readonly #computedPatterns: ComputedPatterns;
   readonly #variables: Value[] = [];
   #workLeft: number;
 
-  constructor(inputs: readonly (TermValue | undefined)[], patterns: Patterns, engine: RegexEngine, workMax: number) {
+  constructor(
+    inputs: readonly (TermValue | undefined)[],
+    patterns: Patterns,
+    engine: RegexEngine,
+    workMax: number,
+    isSet: IsSet = () => true,
+  ) {
+    this.#isSet = isSet;
     this.#workLeft = workMax;
     this.#inputs = inputs;
     this.#patterns = patterns;
@@ -117,7 +129,7 @@ class Evaluation {
       case 'input':
         return orAbsent(this.#inputs[term.index]);
       case 'present':
-        return this.#inputs[term.index] !== undefined && this.#inputs[term.index] !== UNSET;
+        return this.#inputs[term.index] !== undefined && this.#inputs[term.index] !== UNSET && this.#isSet(term.index);
       case 'variable':
         return this.#variables[term.level]!;
       case 'and':
@@ -140,7 +152,8 @@ class Evaluation {
         for (const operand of operandsOf(term)) {
           const value = this.#evaluate(operand);
           if (isFailure(value)) return value;
-          if (value === UNSET && values.length === 0 && (term.term === 'member' || term.term === 'has')) return ABSENT;
+          const needsFields = term.term === 'member' || (term.term === 'has' && term.isVersion1 === true);
+          if (value === UNSET && values.length === 0 && needsFields) return ABSENT;
           values.push(value);
         }
         const result = this.#apply(term, values);
@@ -160,14 +173,19 @@ class Evaluation {
         const name = byName(second);
         if (plain instanceof Map) {
           const named = typeof name === 'string' ? childOf(holder as Value, name) : undefined;
-          return orAbsent(named === undefined ? plain.get(otherKeyOf(second)) : named);
+          return orAbsent(named === undefined ? memberOf(plain, second) : named);
         }
         return Array.isArray(plain) && isNumber(b) ? orAbsent(plain[Number(b)]) : ABSENT;
       }
       case 'has': {
         this.#spend(sizeWork(term.key));
-        const holder = plainOf(holderOf(values[0]!, term.key));
-        return holder instanceof Map && holder.has(term.key);
+        const holder = holderOf(values[0]!, term.key);
+        const plain = plainOf(holder);
+        const member = plain instanceof Map ? plain.get(term.key) : undefined;
+        const isImplicit = holder instanceof Typed && holder.meaning.fields?.implicit.has(term.key) === true;
+        if (member === undefined || !isImplicit) return member !== undefined;
+        this.#spend(TERM_WORK + sizeWork(member));
+        return !isZero(member);
       }
       case 'bytes':
         if (typeof a === 'string') return Buffer.from(a);
@@ -185,7 +203,7 @@ class Evaluation {
         return order === undefined ? undefined : relationHolds(term.op, order);
       }
       case 'in':
-        return this.#isIn(first, plainOf(holderOf(values[1]!, first)));
+        return this.#isIn(first, plainOf(holderOf(values[1]!, first)), term.isVersion1 === true);
       case 'among':
         return values.slice(1).some((value) => this.#equals(first, unwrapped(value)));
       case 'matches': {
@@ -266,7 +284,7 @@ class Evaluation {
     const range = plainOf(unwrapped(this.#evaluate(of)));
     if (isFailure(range)) return range;
     if (!isContainer(range)) return failureOf([range]);
-    return range instanceof Map ? range.keys() : range;
+    return range instanceof Map ? keysOf(range) : range;
   }
 
   #quantify({ quantifier, level, of, where }: TermOf<'quantify'>): boolean | Failure {
@@ -288,11 +306,11 @@ class Evaluation {
     return isAbsent ? ABSENT : count === 1;
   }
 
-  #isIn(item: TermValue, container: TypedReading): boolean | Failure {
+  #isIn(item: TermValue, container: TypedReading, needsKey: boolean): boolean | Failure {
     const key = byName(item);
     if (container instanceof Map) {
-      if (!isAtom(key)) return failureOf([key]);
-      return (typeof key === 'string' && container.has(key)) || container.has(otherKeyOf(item));
+      if (needsKey && !isAtom(key)) return failureOf([key]);
+      return memberOf(container, item) !== undefined;
     }
     if (!Array.isArray(container)) return failureOf([container]);
     return container.some((whole) => {
@@ -338,11 +356,23 @@ function holderOf(value: TermValue, key: TermValue): TermValue {
   return value instanceof Typed && value.meaning.names.some((name) => name === plainOf(key)) ? value : unwrapped(value);
 }
 
-/** Converts a key for a lookup in a map literal, whose keys may be integers or booleans. `1.0` finds the key `1`. */
-function otherKeyOf(key: TermValue): string {
-  const plain = plainOf(key);
-  // SAFETY: it is only looked up, and a `Map` takes any key.
-  return (Number.isInteger(plain) ? BigInt(plain as number) : plain) as string;
+/** Looks a key up. An enum is sought by its name, and then by its number. `1.0` finds the key `1`. */
+function memberOf(map: Map<string, Value>, key: TermValue): Value | undefined {
+  const [name, plain] = [byName(key), plainOf(key)];
+  if (typeof name === 'string' && map.has(name)) return map.get(name);
+  const other = Number.isInteger(plain) ? BigInt(plain as number) : plain;
+  if (typeof other !== 'bigint' && typeof other !== 'boolean') return undefined;
+  // SAFETY: a map literal has such keys as they are.
+  return map.get(hasTypedKey(map, String(other)) ? String(other) : (other as unknown as string));
+}
+
+/** Gives a map's keys with their types. An integer key also equals its text. */
+function* keysOf(map: Map<string, Value>): Iterable<Value> {
+  for (const key of map.keys()) {
+    if (!hasTypedKey(map, key)) yield key;
+    else if (key === 'true' || key === 'false') yield key === 'true';
+    else yield BigInt(key) < INT_MIN ? key : new Typed(BigInt(key), KEY_MEANING);
+  }
 }
 
 /** Does arithmetic. Two schema times subtract to a duration, which stays an integer count if both have one unit. */
@@ -368,9 +398,9 @@ function isEqual(left: TermValue, right: TermValue): boolean {
   const [a, b] = [comparedAs(first, second), comparedAs(second, first)];
   if (Array.isArray(a)) return Array.isArray(b) && a.length === b.length && a.every((item, i) => isEqual(item, b[i]!));
   if (a instanceof Map) {
-    return (
-      b instanceof Map && a.size === b.size && [...a].every(([key, value]) => b.has(key) && isEqual(value, b.get(key)!))
-    );
+    if (!(b instanceof Map) || a.size !== b.size) return false;
+    const others = Array.from(keysOf(a), (key) => memberOf(b, key));
+    return [...a.values()].every((value, at) => others[at] !== undefined && isEqual(value, others[at]));
   }
   return isAtom(a) && isAtom(b) ? orderAtoms(a, b) === 0 : a === b;
 }

@@ -44,11 +44,13 @@ import {
   type Predicate,
   readsPayload,
   unpacks,
+  type ValueSource,
 } from '../ir.js';
+import { presenceAt } from '../../codec/value.js';
 import { deriveRequirement } from '../requirement.js';
 import { packedCause } from '../term-packed.js';
 import { readsOf } from '../term-reads.js';
-import { type ExpressionLeaf, loneSearchOf, needsValidPayload } from '../term.js';
+import { type ExpressionLeaf, loneSearchOf, needsValidPayload, type TermInput } from '../term.js';
 import type { RegexEngine } from '../text/regex.js';
 import type { TermValue } from '../typed-values.js';
 import { type LeafJudge, leafJudge, SUBJECT_TOO_LARGE } from './evaluate-leaf.js';
@@ -154,7 +156,8 @@ export class Evaluator {
   #truthOfTest(leaf: Exclude<Leaf, ExpressionLeaf>, values: RecordValues): Truth | Unjudged {
     const found = values.find(leaf.source);
     if ('unjudged' in found) return found;
-    const judgement = this.#judges.get(leaf)!(found.subject);
+    const isUnset = leaf.node === 'presence' && leaf.countsZero !== true && !isSet(leaf.source, values);
+    const judgement = this.#judges.get(leaf)!(isUnset ? undefined : found.subject);
     if (judgement === SUBJECT_TOO_LARGE) return { unjudged: TOO_LARGE };
     if (judgement.mismatch) values.mismatched = true;
     return judgement.truth;
@@ -163,7 +166,7 @@ export class Evaluator {
   #truthOfExpression(leaf: ExpressionLeaf, values: RecordValues): Truth | Unjudged {
     const inputs = inputsOf(leaf, values);
     if ('unjudged' in inputs) return inputs.unjudged === PACKED ? UNKNOWN : inputs;
-    const judgement = this.#expressions.get(leaf)!(inputs);
+    const judgement = this.#expressions.get(leaf)!(inputs, (index) => isSet(leaf.inputs[index]!, values));
     if (typeof judgement === 'number') return { unjudged: judgement };
     // A field lookup in a plain-text key, such as `user-7`, counts as a type mismatch rather than a missing field.
     const readsPlainKey = leaf.inputs.some(({ from }) => from === 'key') && values.keyDatum?.decoded.ok === false;
@@ -227,6 +230,14 @@ export class Evaluator {
     const policy = reason === TYPE_MISMATCH ? this.filter.mismatchPolicy : this.filter.foreignPolicy;
     return outcome(policy === 'pass' ? FAULT : REJECTED, reason);
   }
+}
+
+/** False for an unset Protobuf field, which has a value although `has` is false for it. */
+function isSet(source: ValueSource | TermInput, values: RecordValues): boolean {
+  if (source.from !== 'payload' && source.from !== 'key') return true;
+  const [decoded, path] =
+    source.from === 'key' ? [values.keyDatum?.decoded, source.keyPath] : [values.decoded, source.path];
+  return decoded?.ok !== true || presenceAt(decoded.value, path) === 'set';
 }
 
 /** Returns the value of each input of an expression, or the first reason why one can't be read. */

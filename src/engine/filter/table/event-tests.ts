@@ -182,7 +182,12 @@ export function objectTest(path: Path): Predicate {
 
 export function absenceTest(paths: readonly Path[]): Predicate {
   return allOf(
-    ...paths.map((path): Predicate => ({ node: 'presence', source: { from: 'payload', path }, wanted: false })),
+    ...paths.map((path): Predicate => ({
+      node: 'presence',
+      source: { from: 'payload', path },
+      wanted: false,
+      countsZero: true,
+    })),
   );
 }
 
@@ -282,7 +287,7 @@ function isObjectId(path: Path): Predicate {
 }
 
 function isPresent(source: ValueSource): Predicate {
-  return { node: 'presence', source, wanted: true };
+  return { node: 'presence', source, wanted: true, countsZero: true };
 }
 
 /** Matches only the cases set in `undecided` (missing, null, not a string): the test `< ""` fails for every string. */

@@ -159,7 +159,7 @@ function sourceToRead(leaf: Leaf): ReadSource | undefined {
 function detailOf(leaf: Leaf): Detail {
   if (leaf.node === 'constant') return 'presence';
   if (needsTape(leaf)) return 'whole';
-  return leaf.node === 'presence' ? 'presence' : 'scalar';
+  return leaf.node === 'presence' && leaf.countsZero !== true ? 'presence' : 'scalar';
 }
 
 function onWholePayload(leaf: Leaf): Leaf {

@@ -5,7 +5,7 @@
  *             | SMALL_INTEGER i32 | (integer | double) f64 | (wide | negative wide) high:u32 low:u32
  *             | text | array value* END | object (text value)* END
  *             | unset | TYPED kind:u8 scale:u8 text* END value    a logical type with its names, then the stored value
- *     text    = string length:u8 bytes
+ *     text    = string length:u8 bytes                    a key that is an integer or a boolean has the kind typed string
  *
  * `CachedValueWalker` reads this encoding as if it were a codec, so the normal filter engine can run on cached values.
  */
@@ -53,7 +53,15 @@ export class ValueWriter {
   /** `reader.read` must have returned NO_REASON. */
   write(reader: ValueReader, detail: Detail): void {
     this.length = 0;
-    this.append(reader, detail);
+    if (detail === 'scalar' || reader.presence === 'set') this.append(reader, detail);
+    else if (detail === 'presence') this.byte(SLOT_MISSING);
+    // An expression may ask for both the value and the presence of an unset Protobuf field.
+    else this.giveUp();
+  }
+
+  /** Marks a value that has no encoding as too long, so that scans read the record itself. */
+  private giveUp(): void {
+    this.length = COLUMN_VALUE_BYTES_MAX + 1;
   }
 
   /** Like `write`, but keeps the values that are already written. Those must be within the length limit. */
@@ -61,11 +69,7 @@ export class ValueWriter {
     const kind = reader.kind & SLOT_PLAIN;
     if (detail === 'presence') return this.byte(kind === SLOT_MISSING ? SLOT_MISSING : SLOT_NULL);
     if (kind < SLOT_ARRAY) return this.scalar(reader.kind, reader.slots, reader.index, reader.texts);
-    if (detail === 'whole' && reader.isHeader) {
-      // A binary header has no encoding here. Mark it as too long, so that scans read the record itself.
-      this.length = COLUMN_VALUE_BYTES_MAX + 1;
-      return;
-    }
+    if (detail === 'whole' && reader.isHeader) return this.giveUp();
     const isMeant =
       reader.kind >= SLOT_TYPED && meaningAt(reader.texts.walker, reader.slots, reader.index).isComparableToLiterals;
     if (detail === 'whole' || isMeant) return this.cell(reader.tape, reader.writeTape(), reader.texts);
@@ -76,6 +80,9 @@ export class ValueWriter {
   private cell(tape: ValueTape, cell: number, texts: Texts): void {
     const kind = tape.slots.kinds[cell]! & SLOT_PLAIN;
     if (kind < SLOT_ARRAY) return this.scalar(tape.slots.kinds[cell]!, tape.slots, cell, texts);
+    const isTyped = tape.slots.kinds[cell]! >= SLOT_TYPED;
+    // A Protobuf message's presence and defaults are in its schema.
+    if (isTyped && meaningAt(texts.walker, tape.slots, cell).fields !== undefined) return this.giveUp();
     this.meaning(tape.slots, cell, texts);
     this.byte(kind);
     // Write the shared members (the schema's defaults) first, because the last member with a key wins.
@@ -87,7 +94,7 @@ export class ValueWriter {
   private children(tape: ValueTape, cell: number, hasKeys: boolean, texts: Texts): void {
     let child = hasKeys ? tape.firstMember(cell) : cell + 1;
     for (; child < tape.past[cell]! && this.length <= COLUMN_VALUE_BYTES_MAX; child = tape.past[child]!) {
-      if (hasKeys) this.text(texts.ofKey(tape, child), texts.start, texts.end);
+      if (hasKeys) this.text(texts.ofKey(tape, child), texts.start, texts.end, tape.keyKinds[child]! & SLOT_TYPED);
       this.cell(tape, child, texts);
     }
   }
@@ -126,12 +133,12 @@ export class ValueWriter {
     this.byte(END);
   }
 
-  private text(from: Uint8Array, start: number, end: number): void {
+  private text(from: Uint8Array, start: number, end: number, typed = 0): void {
     const { bytes } = this;
     let to = this.length;
     this.length = Math.min(to + 2 + end - start, COLUMN_VALUE_BYTES_MAX + 1);
     if (this.length > COLUMN_VALUE_BYTES_MAX) return;
-    bytes[to++] = SLOT_STRING;
+    bytes[to++] = SLOT_STRING + typed;
     bytes[to++] = end - start;
     for (let at = start; at < end; at++) bytes[to++] = from[at]!;
   }
@@ -189,10 +196,11 @@ export class CachedValueWalker implements PayloadWalker {
     if (kind !== SLOT_ARRAY && kind !== SLOT_OBJECT) return at;
     while (at < this.end && bytes[at] !== END) {
       const child = tape.count;
+      const keyKind = bytes[at]!;
       const keyStart = at + 2;
       const valueStart = kind === SLOT_OBJECT ? keyStart + bytes[at + 1]! : at;
       at = this.writeTapeValue(tape, valueStart);
-      tape.keyKinds[child] = SLOT_STRING;
+      tape.keyKinds[child] = keyKind;
       tape.keyStarts[child] = keyStart;
       tape.keyEnds[child] = valueStart;
     }

@@ -89,6 +89,7 @@ export function decodingOnce(decode: PayloadDecoder): PayloadDecoder {
       limits.isLenient === lastLimits.isLenient &&
       limits.isTyped === lastLimits.isTyped &&
       limits.entryLists === lastLimits.entryLists &&
+      limits.celRules === lastLimits.celRules &&
       limits.maxPayloadBytes === lastLimits.maxPayloadBytes;
     if (!isKnown || decoded === undefined) decoded = decode(payload, limits);
     last = payload;

@@ -29,9 +29,12 @@ export class PrintedValue {
     return this.#parts().values();
   }
 
-  /** The last of two equal keys wins. */
+  /** The last of two equal keys wins. An integer key is printed as a string, so an index finds such a string too. */
   at(path: Path): PrintedValue | undefined {
-    return path.reduce<PrintedValue | undefined>((parent, step) => parent && parent.#parts().get(step), this);
+    return path.reduce<PrintedValue | undefined>(
+      (parent, step) => parent && parent.#parts().get(parent.isList ? step : String(step)),
+      this,
+    );
   }
 
   /** Like `at`, but also finds the `type_url` of a decoded Protobuf `Any`, which is printed as `TYPE_MEMBER`. */

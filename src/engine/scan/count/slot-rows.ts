@@ -21,6 +21,7 @@ import {
   SLOT_INTEGER,
   SLOT_MISSING,
   SLOT_NULL,
+  SLOT_OBJECT,
   SLOT_PLAIN,
   SLOT_STRING,
   SLOT_STRING_ESCAPED,
@@ -52,6 +53,8 @@ interface FieldSlots {
   readonly parents: readonly ValueReader[];
   /** The member `type_url` of each parent. */
   readonly typeUrls: readonly ValueReader[];
+  /** The parents that a number follows in the path. In a printed object, that number finds a string key too. */
+  readonly indexed: readonly ValueReader[];
 }
 
 /** The logical types that are stored as a list or an object, but printed as one number or string. */
@@ -93,6 +96,9 @@ export class SlotRows {
       value: slotOf(path),
       parents: parentsOf(path).map(slotOf),
       typeUrls: typeUrlsOf(path).map(slotOf),
+      indexed: parentsOf(path)
+        .filter((_, depth) => typeof path[depth] === 'number')
+        .map(slotOf),
     }));
   }
 
@@ -105,7 +111,9 @@ export class SlotRows {
     writer.length = 0;
     for (let at = 0; at < fields.length; at++) {
       if (!this.determinesPrintedValue(fields[at]!)) return null;
-      writer.append(fields[at]!.value, 'whole');
+      const { value } = fields[at]!;
+      // The reader of the whole payload has no slot, so it stands for a missing value.
+      writer.append(value.presence === 'default' ? this.payload : value, 'whole');
       if (writer.length > COLUMN_VALUE_BYTES_MAX) return null;
     }
     const code = this.dictionary.codeOf(writer.bytes, writer.length);
@@ -113,17 +121,17 @@ export class SlotRows {
     return row === undefined ? this.learn(code) : row;
   }
 
-  private determinesPrintedValue({ value, parents, typeUrls }: FieldSlots): boolean {
+  private determinesPrintedValue({ value, parents, typeUrls, indexed }: FieldSlots): boolean {
     for (let at = 0; at < parents.length; at++) if (!isPrintedAsSeen(parents[at]!)) return false;
-    const { kind } = value;
+    const kind = printedKind(value);
     const plain = kind & SLOT_PLAIN;
-    if (plain === SLOT_MISSING) return typeUrls.every(isMissing);
+    if (plain === SLOT_MISSING) return typeUrls.every(isMissing) && !indexed.some(isObject);
     if (plain === SLOT_DOUBLE) return this.values.plainStart < 0;
     return plain < SLOT_ARRAY || (kind >= SLOT_TYPED && SCALAR_MEANINGS.includes(meaningOf(value)));
   }
 
   private learn(code: number): CountedRow | null {
-    const cells = this.fields.map(({ value }) => plainJson(value));
+    const cells = this.fields.map(({ value }) => (value.presence === 'default' ? undefined : plainJson(value)));
     const text = cells.every((json) => json !== null) ? rowText(cells) : undefined;
     const row = cells.some((json) => json?.includes(REPLACEMENT)) ? null : { text, count: 0 };
     if (code !== CODE_NOT_KEPT && code < KNOWN_ROWS_MAX) {
@@ -144,13 +152,22 @@ function typeUrlsOf(path: Path): Path[] {
   return parentsOf(path).map((parent) => [...parent, 'type_url']);
 }
 
-function isMissing({ kind }: ValueReader): boolean {
-  return kind === SLOT_MISSING;
+/** An unset Protobuf field with presence isn't printed, although a filter sees its default. */
+function printedKind(value: ValueReader): number {
+  return value.presence === 'default' ? SLOT_MISSING : value.kind;
+}
+
+function isObject({ kind }: ValueReader): boolean {
+  return (kind & SLOT_PLAIN) === SLOT_OBJECT;
+}
+
+function isMissing(value: ValueReader): boolean {
+  return printedKind(value) === SLOT_MISSING;
 }
 
 /** False for a value such as a `Timestamp`, whose `seconds` a filter sees although it is printed as a text. */
 function isPrintedAsSeen(parent: ValueReader): boolean {
-  const { kind } = parent;
+  const kind = printedKind(parent);
   return kind < SLOT_TYPED || (kind !== SLOT_UNSET && meaningOf(parent) === 'message');
 }
 

@@ -1,6 +1,6 @@
 /** A sampled record, decoded as a filter sees it. Values are looked up by `place`, a field's path in the record. */
 import { decodeJson } from '../../../engine/codec/json/decode.js';
-import { childOf, plainOf, unwrapped, type Value } from '../../../engine/codec/value.js';
+import { childOf, plainOf, presenceAt, unwrapped, type Value } from '../../../engine/codec/value.js';
 import { EMBEDDED_JSON_DEPTH_MAX } from '../../../core/limits/expression-limits.js';
 import { ORDINARY_PAYLOAD_BYTES } from '../../../core/limits/limits.js';
 import { EXPRESSIONS } from '../../../engine/filter/dialect/dialects.js';
@@ -56,7 +56,7 @@ export class DecodedRecord {
   /** Returns the value at a path, or undefined if the record has none there. */
   at(place: RecordFieldPath, from: Value = this.#root): Value | undefined {
     return place.reduce<Value | undefined>(
-      (value, step) => (step === null ? this.#jsonIn(plainOf(value)) : childOf(value, step)),
+      (value, step) => (step === null ? this.#jsonIn(plainOf(value)) : storedChildOf(value, step)),
       from,
     );
   }
@@ -95,6 +95,11 @@ export class DecodedRecord {
     }
     return this.#texts.get(text);
   }
+}
+
+/** The watch compares what producers write, so an unset Protobuf field doesn't have its default here. */
+function storedChildOf(value: Value | undefined, step: string | number): Value | undefined {
+  return presenceAt(value, [step]) === 'default' ? undefined : childOf(value, step);
 }
 
 /** Normalizes a name, so that `orderId` and `order_id` are equal. */

@@ -47,7 +47,7 @@ import {
   YES,
 } from './operand.js';
 import type { Payload } from '../payloads.js';
-import { FAULTED, type ProgramRecord, type SlotSource } from '../record.js';
+import { FAULTED, isSet, type ProgramRecord, type SlotSource } from '../record.js';
 import type { TapeTests } from '../tape-tests.js';
 import { headerMap } from './made-containers.js';
 import { RecordSearch, type SearchParts } from './record-search.js';
@@ -156,9 +156,10 @@ function inputOf(filter: LoweredFilter, input: Exclude<TermInput, SearchInput>, 
     const value = () => read(parts, out, parts.record.isPayloadNull ? null : named);
     return { value, isPresent: () => input.field === 'key' || value() !== IS_ABSENT };
   }
-  const [{ slots, record }, slot] = parts.slotFor(filter, input);
+  const [source, slot] = parts.slotFor(filter, input);
+  const { slots, record } = source;
   const cellOf = input.from === 'payload' ? parts.tapeTests.finder(filter, input) : null;
-  const isPresent = (): boolean => (slots.kinds[slots.base + slot]! & SLOT_PLAIN) !== SLOT_MISSING;
+  const isPresent = (): boolean => isSet(source, slot);
   if (input.from === 'payload' && input.isBytes && filter.codec === 'text') {
     const value = () =>
       isPresent() ? out.setBytes(BYTES, record.bytes, record.payloadStart, record.payloadEnd) : IS_ABSENT;
@@ -180,7 +181,6 @@ function inputOf(filter: LoweredFilter, input: Exclude<TermInput, SearchInput>, 
 /** Reads a value in the record's key. It is copied to the tape of `json(text)`, as the main tape is the payload's. */
 function keyInput(key: KeyValues, path: Path, { embedded, arena }: TermRun, out: Operand): CompiledInput {
   const slot = key.slots.get(pathKey(path))!;
-  const isPresent = () => key.state === 'structured' && (key.values.slots.kinds[slot]! & SLOT_PLAIN) !== SLOT_MISSING;
   const moveText = (kinds: Uint8Array, starts: Int32Array, ends: Int32Array, cell: number): void => {
     const { walker, record } = key.values.texts;
     const length = walker.unescape(record.bytes, starts[cell]!, ends[cell]!);
@@ -188,10 +188,10 @@ function keyInput(key: KeyValues, path: Path, { embedded, arena }: TermRun, out:
     kinds[cell]! += SLOT_STRING - SLOT_STRING_ESCAPED;
   };
   return {
-    isPresent,
+    isPresent: () => key.state === 'structured' && isSet(key.values, slot),
     value() {
       const { values } = key;
-      if (!isPresent())
+      if (key.state !== 'structured' || (values.slots.kinds[slot]! & SLOT_PLAIN) === SLOT_MISSING)
         return key.state === 'structured' && values.slots.kinds[slot] === SLOT_UNSET ? IS_UNSET : IS_ABSENT;
       embedded.keyWalker = values.texts.walker;
       const { tape } = embedded;

@@ -52,9 +52,9 @@ export class Operand {
   bytes: Uint8Array = NO_BYTES;
   start = 0;
   end = 0;
-  /** A list or object: its cell, whether that is from `json(text)`, and how many entries it has. */
+  /** A list or object: its cell, the `TermCells` that it is among, and how many entries it has. */
   cell = 0;
-  isEmbedded = false;
+  cells: object | null = null;
   entries = 0;
   /** Set for a value with a logical type, such as an enum. The other members hold the raw value, such as its number. */
   typing: Typing | null = null;

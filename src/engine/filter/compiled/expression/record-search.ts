@@ -62,6 +62,7 @@ export class RecordSearch {
   private readonly record: ProgramRecord;
   private readonly payload: Payload;
   private readonly mayBeJson: boolean;
+  private readonly readsUnknownFields: boolean;
   private readonly key: KeyValues;
   private readonly run: TermRun;
   private readonly inPayload: CompiledTerm;
@@ -87,6 +88,7 @@ export class RecordSearch {
     this.payload = parts.payloadOf(filter);
     this.mayBeJson = filter.codec === 'auto' || filter.codec === 'json';
     this.key = parts.keyOf(filter);
+    this.readsUnknownFields = input.isVersion1 !== true;
     this.run = termRunFor(parts.deps.tape);
     const sieve = new TapeSieve(this.sought, this.run, (value) => this.isInValue(value, 0));
     this.inPayload = () => {
@@ -180,7 +182,7 @@ export class RecordSearch {
 
   /** True also ends the search if the work is used up, which the caller sees. */
   private readonly isInUnknownField = (content: Uint8Array): boolean =>
-    !this.spend(content.length) || this.sought.isInBytes(content);
+    this.readsUnknownFields && (!this.spend(content.length) || this.sought.isInBytes(content));
 
   /** A quick check on the key's raw bytes, because decoding a key allocates. */
   private mayBeInKey(start: number): boolean {

@@ -13,6 +13,7 @@ import { TERM_MEMORY_BYTES_KEPT } from '../../../../core/limits/expression-limit
 import {
   DECIMAL_BYTES_MAX,
   DECIMAL_SCALE_MAX,
+  KEY_MEANING,
   type Meaning,
   meaningAt,
   type MeaningSource,
@@ -43,6 +44,7 @@ import { readNumber } from './number-text.js';
 import { EQUAL } from '../../compare.js';
 import {
   areAlike,
+  booleanOf,
   BYTES,
   DECIMAL,
   DOUBLE,
@@ -80,6 +82,8 @@ const HEAD_WORDS = 5;
 
 /** Word 0 is unused, so that 0 can mean "none". */
 const FIRST_INDEX = 1;
+
+const NINE = 0x39;
 
 /** The fields of Protobuf's well-known messages. */
 const SECONDS = new Operand().setConstant('seconds');
@@ -176,7 +180,7 @@ export class TermCells {
     const index = this.indexOf(cell);
     out.kind = (kind & SLOT_PLAIN) === SLOT_ARRAY ? LIST : OBJECT;
     out.cell = cell;
-    out.isEmbedded = this.texts === null;
+    out.cells = this;
     out.entries = this.pool[index + ENTRIES]!;
     if (kind < SLOT_TYPED) return out;
     const twin = withMeaning(out, this.meaningAt(slots, cell));
@@ -229,10 +233,22 @@ export class TermCells {
   keyOf(member: number, out: Operand): Operand {
     const { keyKinds, keyStarts, keyEnds } = this.tape;
     if (keyKinds[member] === HELD) return this.held[keyStarts[member]!]!;
-    return this.text(keyKinds[member]!, keyStarts[member]!, keyEnds[member]!, out);
+    return this.text(keyKinds[member]! & SLOT_PLAIN, keyStarts[member]!, keyEnds[member]!, out);
   }
 
-  /** Returns the cell of the member with this key, or NOWHERE. Only maps built by expressions have non-text keys. */
+  /** Like `keyOf`, but an integer or a boolean has its type. An integer key also equals its text. */
+  typedKeyOf(member: number, out: Operand): Operand {
+    const key = this.keyOf(member, out);
+    if (this.tape.keyKinds[member]! < SLOT_TYPED) return key;
+    const { bytes, start, end } = key;
+    if (bytes[start]! > NINE) return booleanOf(end - start === 'true'.length);
+    if (readNumber(bytes, start, end, out).kind !== INTEGER) return out.setBytes(TEXT, bytes, start, end);
+    const typed = withMeaning(out, KEY_MEANING);
+    typed.typing!.meant = typed.typing!.bytesOut.setBytes(TEXT, bytes, start, end);
+    return typed;
+  }
+
+  /** Returns the cell of the member with this key, or NOWHERE. A payload's keys are found by their text. */
   member(object: number, key: Operand): number {
     const index = this.indexOf(object);
     const entry = this.pool[this.bucketOf(index, key)]!;

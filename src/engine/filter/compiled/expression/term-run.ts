@@ -9,6 +9,7 @@ import { Fault, TOO_LARGE } from '../../../../core/record/verdict.js';
 import { EQUAL } from '../../compare.js';
 import type { ComputedPatterns } from '../../text/computed-pattern.js';
 import { EmbeddedJson } from './embedded-json.js';
+import { FieldDefaults } from './field-defaults.js';
 import {
   ABSENT,
   areAlike,
@@ -26,6 +27,7 @@ import {
 } from './operand.js';
 import type { Texts } from '../record.js';
 import { TermCells } from './term-cells.js';
+import { printScalar } from './term-conversions.js';
 import { TextArena } from './term-texts.js';
 import { byName, comparedAs, isNamed, unwrap } from './typed-operands.js';
 import { NOWHERE } from '../values.js';
@@ -48,6 +50,7 @@ export class TermRun {
   /** The parsed payload. `embedded` has the values of `json(text)`, and the containers that the expression builds. */
   readonly taped: TermCells;
   readonly embedded = new TermCells(new ValueTape(), this.arena);
+  readonly defaults = new FieldDefaults(this.arena);
   /** True once an operand may refer to the tape, which must then not be cleared. */
   holdsCells = false;
   workLeft = 0;
@@ -57,6 +60,7 @@ export class TermRun {
   /** Two operands for each level of the containers that are being compared. */
   private readonly scratchOperands: Operand[] = [];
   private readonly element = new Operand();
+  private readonly printed = new Operand();
 
   constructor(tape: ValueTape) {
     this.taped = new TermCells(tape, this.arena);
@@ -112,7 +116,7 @@ export class TermRun {
   };
 
   cellsOf(container: Operand): TermCells {
-    return container.isEmbedded ? this.embedded : this.taped;
+    return container.cells as TermCells;
   }
 
   json(text: Operand, out: Operand, isLenient: boolean): Operand {
@@ -145,8 +149,17 @@ export class TermRun {
     const cells = this.cellsOf(object);
     const name = byName(key);
     const cell = name.kind === TEXT ? cells.member(object.cell, name) : NOWHERE;
-    const mayBeHeld = cell === NOWHERE && object.isEmbedded && (key.isNumber || key.kind === BOOLEAN);
-    return mayBeHeld ? cells.member(object.cell, key) : cell;
+    if (cell !== NOWHERE || (key.kind !== BOOLEAN && !(key.isNumber && key.number % 1 === 0))) return cell;
+    const held = cells === this.embedded ? cells.member(object.cell, key) : NOWHERE;
+    if (held !== NOWHERE) return held;
+    const { arena, printed } = this;
+    const { used } = arena;
+    printed.number = key.number;
+    printed.rest = key.kind === INTEGER ? key.rest : 0;
+    const text = printScalar(key.kind === BOOLEAN ? key : printed.normalizeInteger(), printed, arena);
+    const member = cells.member(object.cell, text);
+    arena.used = used;
+    return member !== NOWHERE && cells.tape.keyKinds[member]! >= SLOT_TYPED ? member : NOWHERE;
   }
 
   /** True if the item is an element of the list or a key of the object. */
@@ -208,7 +221,7 @@ export class TermRun {
     for (let entryIndex = 0; entryIndex < left.entries && isEqual; entryIndex++) {
       const cell = lefts.entry(left, entryIndex);
       const other =
-        left.kind === LIST ? rights.entry(right, entryIndex) : rights.member(right.cell, lefts.keyOf(cell, first));
+        left.kind === LIST ? rights.entry(right, entryIndex) : this.memberCell(right, lefts.typedKeyOf(cell, first));
       isEqual = this.isEqual(lefts.value(cell, first), rights.value(other, second), depth + 1);
       this.arena.used = used;
     }

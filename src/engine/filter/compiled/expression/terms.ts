@@ -103,7 +103,7 @@ export class TermCompiler {
       case 'member':
         return this.member(term, out);
       case 'has':
-        return this.has(term.of, out.setConstant(term.key));
+        return this.has(term, out);
       case 'bytes':
         return this.unary(term.of, (of) => run.bytes(of, out));
       case 'list':
@@ -217,26 +217,31 @@ export class TermCompiler {
     const { run } = this;
     const ofTerm = this.compile(of);
     const keyTerm = this.compile(key);
+    const name = key.term === 'constant' && typeof key.value === 'string' ? key.value : undefined;
     return () => {
       const whole = run.countedWrapped(ofTerm());
       if (whole.kind >= ABSENT) return whole === IS_UNSET ? IS_ABSENT : whole;
       const step = run.counted(keyTerm());
-      return step.kind >= ABSENT ? step : memberOf(run, holderOf(whole, step), step, out);
+      return step.kind >= ABSENT ? step : memberOf(run, holderOf(whole, step), step, name, out);
     };
   }
 
-  private has(of: Term, key: Operand): CompiledTerm {
+  private has({ of, key: name, isVersion1 }: TermOf<'has'>, out: Operand): CompiledTerm {
     const { run } = this;
+    const key = new Operand().setConstant(name);
     const term = this.compile(of);
     return () => {
       const whole = run.countedWrapped(term());
-      if (whole.kind >= ABSENT) return whole === IS_UNSET ? IS_ABSENT : whole;
+      if (whole === IS_UNSET ? isVersion1 : whole.kind >= ABSENT) return whole === IS_UNSET ? IS_ABSENT : whole;
       const holder = holderOf(whole, key);
-      return booleanOf(run.spend(key.end - key.start) && holder.kind === OBJECT && run.contains(holder, key));
+      const cell = run.spend(key.end - key.start) && holder.kind === OBJECT ? run.memberCell(holder, key) : NOWHERE;
+      if (cell === NOWHERE || holder.typing?.meaning.fields?.implicit.has(name) !== true)
+        return booleanOf(cell !== NOWHERE);
+      return booleanOf(!isZero(run.counted(run.cellsOf(holder).value(cell, out))));
     };
   }
 
-  private membership({ item, of }: TermOf<'in'>): CompiledTerm {
+  private membership({ item, of, isVersion1 }: TermOf<'in'>): CompiledTerm {
     const { run } = this;
     const term = this.compile(of);
     return this.unary(item, (value) => {
@@ -244,7 +249,9 @@ export class TermCompiler {
       if (holder.kind < LIST || holder.kind >= ABSENT) return operandError(holder);
       if (holder.kind === LIST) return booleanOf(run.contains(holder, value));
       const key = byName(value);
-      return key.kind === NULL || key.kind >= LIST ? operandError(key) : booleanOf(run.contains(holder, value));
+      return isVersion1 && (key.kind === NULL || key.kind >= LIST)
+        ? operandError(key)
+        : booleanOf(run.contains(holder, value));
     });
   }
 
@@ -355,7 +362,7 @@ export class TermCompiler {
       const { range, order, entryIndex } = loop;
       const cells = run.cellsOf(range);
       const cell = order === undefined ? cells.entry(range, entryIndex) : order[entryIndex]!;
-      return range.kind === LIST ? cells.value(cell, out) : cells.keyOf(cell, out);
+      return range.kind === LIST ? cells.value(cell, out) : cells.typedKeyOf(cell, out);
     };
     return loop;
   }
@@ -395,15 +402,23 @@ function relationOf(run: TermRun, relation: Relation): Binary {
   };
 }
 
-function memberOf(run: TermRun, of: Operand, key: Operand, out: Operand): Operand {
+/** As in Protobuf, −0.0 isn't zero. */
+function isZero({ kind, number, start, end, entries }: Operand): boolean {
+  return kind >= LIST ? entries === 0 : kind === TEXT ? start === end : Object.is(number, 0);
+}
+
+/** `written` is the key if that is a string literal. */
+function memberOf(run: TermRun, of: Operand, key: Operand, written: string | undefined, out: Operand): Operand {
   const cells = run.cellsOf(of);
   if (of.kind === OBJECT) {
     const cell = run.memberCell(of, key);
     const name = byName(key);
     const meaning = cell === NOWHERE && name.kind === TEXT ? of.typing?.meaning : undefined;
-    return meaning?.kind === 'message' && hasName(meaning, name.bytes, name.start, name.end)
-      ? IS_UNSET
-      : cells.value(cell, out);
+    if (meaning?.kind !== 'message') return cells.value(cell, out);
+    if (hasName(meaning, name.bytes, name.start, name.end)) return IS_UNSET;
+    return meaning.fields
+      ? run.defaults.valueOf(meaning.fields, written ?? (name.toConstant() as string), out)
+      : IS_ABSENT;
   }
   const entryIndex = key.number | 0;
   const isElement =

@@ -51,7 +51,7 @@ export function hasName(meaning: Meaning, bytes: Uint8Array, start: number, end:
   return namesOf(meaning).table.findIndex(bytes, start, end) >= 0;
 }
 
-/** Returns a typed copy of `plain`. A scalar gets its logical value here; for a container, the caller sets it. */
+/** Returns a typed copy of `plain`. A scalar gets its logical value here; the caller sets any other. */
 export function withMeaning(plain: Operand, meaning: Meaning): Operand {
   const typed = (plain.typedCopy ??= new Operand());
   const typing = (typed.typing ??= new Typing(plain, meaning));
@@ -59,7 +59,7 @@ export function withMeaning(plain: Operand, meaning: Meaning): Operand {
   typed.number = plain.number;
   typed.rest = plain.rest;
   typed.cell = plain.cell;
-  typed.isEmbedded = plain.isEmbedded;
+  typed.cells = plain.cells;
   typed.entries = plain.entries;
   typing.meaning = meaning;
   typing.inner = null;
@@ -73,6 +73,7 @@ const FLOAT = new Float64Array(1);
 function meantOfScalar(plain: Operand, meaning: Meaning, out: Operand): Operand | null {
   switch (plain.kind) {
     case INTEGER:
+      if (meaning.kind === 'key') return null;
       return meaning.kind === 'enum' ? namesOf(meaning).first : nanosOfCount(plain, meaning, out);
     case DOUBLE:
       FLOAT[0] = plain.number;
@@ -126,7 +127,7 @@ export function holderOf(value: Operand, key: Operand): Operand {
   return key.kind === TEXT && hasName(typing.meaning, key.bytes, key.start, key.end) ? value : unwrap(value);
 }
 
-/** Returns an enum's name, a UUID's text, and any other operand as it is. */
+/** Returns an enum's name, the text of a UUID or of an integer key, and any other operand as it is. */
 export function byName(value: Operand): Operand {
   const meant = value.typing?.meant;
   return meant?.kind === TEXT ? meant : value;

@@ -112,7 +112,8 @@ function binaryProbeOf(wanted: WantedText, encoding: Exclude<Encoding, 'json'>):
 function mayBeMadeUp({ text, search }: WantedText, encoding: Exclude<Encoding, 'json'>): boolean {
   if (encoding === 'text') return false;
   if (search && SoughtText.of(search).mayBeInNumber) return true;
-  // Integer keys become texts. So do MessagePack's times, and its other extensions become `{"type": …, "data": …}`.
+  if (!search && (encoding === 'cbor' || encoding === 'msgpack') && 'true false'.includes(text)) return true;
+  // Like boolean keys, integer keys become texts. So do MessagePack's times, and its other extensions become `{"type": …, "data": …}`.
   if (encoding === 'cbor') return /^-?\d*$/.test(text);
   return encoding === 'msgpack' && (/^[-:.\dT]*Z?$/.test(text) || 'type data'.includes(text));
 }

@@ -57,7 +57,7 @@ const CONDITION: Types = ['a condition'];
 const TEXT: Types = ['a string'];
 const CONTAINER: Types = ['a list or an object'];
 const KEY: Types = ['a string', 'an integer', 'a condition'];
-const INDEX: Types = ['a string', 'an integer', 'a double'];
+const INDEX: Types = ['a string', 'an integer', 'a double', 'a condition'];
 const JOINED: Types = ['bytes', 'a list or an object'];
 const RECORD_FIELDS = new Map<string, Types>([
   ['key', TEXT],
@@ -205,7 +205,7 @@ class Check {
       return HEADER_TYPES;
     }
     this.expectContainer(of, name === undefined ? 'An index' : `The field \`${shown(name)}\``);
-    if (name === undefined) this.expect(key, isMade(of) ? [...INDEX, 'a condition'] : INDEX, 'An index');
+    if (name === undefined) this.expect(key, INDEX, 'An index');
     return isMade(of) ? ALL_TYPES : this.field;
   }
 

@@ -61,9 +61,9 @@ export function compileCel(text: string, options: CompileOptions): CompiledFilte
       'bytes in its canonical text',
     );
   const digest = domainDigest(DIGEST_DOMAIN, canonical);
-  const { root, origins } = lowerCel(tree, new Patterns(text, options.regex, refuseAt));
+  const { root, origins } = lowerCel(tree, new Patterns(text, options.regex, refuseAt), celVersion === 1);
   if (codec === 'auto') makeJsonCallsLenient(root);
-  const entryLists = takesSchemas(codec) ? entryListsOf(tree) : [];
+  const entryLists = takesSchemas(codec) ? entryListsOf(tree, celVersion !== 1) : [];
   if (takesSchemas(codec) && readsValueAsBytes(tree)) entryLists.push(ANY_BYTES);
   const lowered: LoweredFilter = {
     digest,

@@ -65,6 +65,8 @@ function settingsNotes({ codec, schemaRefs, faultPolicy, foreignPolicy, heedsHea
   const settings = [
     ...(codec === 'headers_only' ? [] : [`--codec ${codec}`]),
     ...schemaRefs.map((id) => `--schema-ref ${id}`),
+    // As in the other languages, an unset field of Protobuf then has no default.
+    ...(codec === 'protobuf' ? ['--cel-version 1'] : []),
     ...(faultPolicy === 'stop' ? [] : [`--fault-policy ${faultPolicy}`]),
     ...(foreignPolicy === 'reject' ? [] : [`--foreign-policy ${foreignPolicy}`]),
   ];

@@ -2,9 +2,9 @@
  * Finds the fields that an expression reads as lists of map entries, as in `tags.exists(t, t.key == "region")` or
  * `tags[0]`.
  *
- * A registry may serve a Protobuf map as such a list, and expressions see it as the map that it stands for. But a map's
- * keys are texts, also if the schema has integers. So no number indexes it, and the variable of a loop over it has no
- * members. Fields that are read in those ways stay lists, or the expression would silently select nothing.
+ * A registry may serve a Protobuf map as such a list, and expressions see it as the map that it stands for. But no number
+ * indexes a map whose keys are strings, and the variable of a loop over a map has no members.
+ * Fields that are read in those ways stay lists, or the expression would silently select nothing.
  */
 import type { Path } from '../../../../core/record/path.js';
 import { givesOnly } from '../../functions/table.js';
@@ -22,9 +22,18 @@ type Loops = readonly (string | undefined)[];
 
 /**
  * Returns the names of those fields, sorted. `tags[n].value` reads an entry only if the map's values have no field
- * `value`. The schema decides that, so the result has `tags.value` for it.
+ * `value`. The schema decides that, so the result has `tags.value` for it. Likewise, it has `stock[]`
+ * beside `stock` if the only sign is an index such as `stock[7]`, which may be an integer key.
  */
-export function entryListsOf(tree: CelNode): string[] {
+export function entryListsOf(tree: CelNode, findsIntegerKeys: boolean): string[] {
+  const lists = listsIn(tree, true);
+  const anyway = findsIntegerKeys ? listsIn(tree, false) : lists;
+  const onlyIndexed = lists.filter((name) => !anyway.includes(name)).map((name) => `${name}[]`);
+  return [...new Set([...lists, ...anyway, ...onlyIndexed])].sort();
+}
+
+/** Without `countsIndexes`, a number in brackets counts only before `.key` or `.value`. */
+function listsIn(tree: CelNode, countsIndexes: boolean): string[] {
   const names = new Set<string | undefined>();
   /** Fields that are compared, as wholes or by their elements. If one stays a list, the other must too. */
   const pairs: (string | undefined)[][] = [];
@@ -35,7 +44,9 @@ export function entryListsOf(tree: CelNode): string[] {
       return visit(node.where, [...loops, nameOf(unfiltered(node.of))]);
     }
     for (const child of childrenOf(node)) visit(child, loops);
-    if (node.kind === 'member') names.add(listReadBy(node.of, node.key, loops));
+    if (node.kind === 'member') names.add(listReadBy(node.of, node.key, loops, !countsIndexes));
+    if (node.kind === 'member' && !countsIndexes && isEntryPart(node.key) && ownerOf(node.of, loops) !== undefined)
+      names.add(`${ownerOf(node.of, loops)}.${textOf(node.key)}`);
     if (node.kind !== 'call') return;
     const [left, right] = node.args as [CelNode, CelNode];
     if (node.name === 'in') {
@@ -50,7 +61,7 @@ export function entryListsOf(tree: CelNode): string[] {
   // The loop also visits the names that it adds.
   for (const name of names)
     for (const pair of pairs) if (pair.includes(name) && !pair.includes(undefined)) names.add(pair[0]).add(pair[1]);
-  return [...(names as Set<string>)].sort();
+  return [...(names as Set<string>)];
 }
 
 /**
@@ -143,9 +154,9 @@ function isText(node: CelNode): boolean {
 }
 
 /** Returns the field that `of[key]`, or `key in of`, reads as a list. */
-function listReadBy(of: CelNode, key: CelNode, loops: Loops, isIn: boolean = false): string | undefined {
+function listReadBy(of: CelNode, key: CelNode, loops: Loops, isKey: boolean): string | undefined {
   if (of.kind === 'variable') return loops[of.level];
-  if (!isIn && isNumeric(key)) return nameOf(of);
+  if (!isKey && isNumeric(key)) return nameOf(of);
   if (of.kind !== 'member' || !isEntryPart(key)) return undefined;
   const name = nameOf(of.of);
   const isOwnKey = of.key.kind === 'variable' && loops[of.key.level] === name;

@@ -20,6 +20,7 @@ import { loneSearchOf, type TermInput } from '../../term.js';
 import { expressionLeaf, inputOf, soughtInput } from './lower-term.js';
 import type { Patterns } from './patterns.js';
 import { type CelNode, isPayload, type LiteralValue, type NodeOf, RELATIONS, textOf } from './tree.js';
+import { asVersion1 } from './version-1.js';
 
 const TYPED: Undecided = { missing: UNKNOWN, nullValue: UNKNOWN, incomparable: UNKNOWN, flagsMismatch: true };
 
@@ -29,7 +30,7 @@ export interface LoweredCel {
   readonly origins: ReadonlyMap<Predicate, CelNode>;
 }
 
-export function lowerCel(tree: CelNode, patterns: Patterns): LoweredCel {
+export function lowerCel(tree: CelNode, patterns: Patterns, isVersion1: boolean = false): LoweredCel {
   const origins = new Map<Predicate, CelNode>();
   const lower = (node: CelNode): Predicate => {
     let predicate: Predicate;
@@ -38,6 +39,7 @@ export function lowerCel(tree: CelNode, patterns: Patterns): LoweredCel {
     else if (node.name === '&&' || node.name === '||') {
       predicate = { node: node.name === '&&' ? 'all' : 'any', children: node.args.map(lower) };
     } else predicate = valueLeaf(node, patterns) ?? expressionLeaf(node, patterns);
+    if (isVersion1 && predicate.node === 'expression') predicate = asVersion1(predicate);
     origins.set(predicate, node);
     return predicate;
   };

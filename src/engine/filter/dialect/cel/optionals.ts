@@ -1,6 +1,6 @@
 /**
  * Rewrites CEL's optional fields to `has` and `? :` while the expression is parsed. For example,
- * `user.?name.orValue("")` becomes `has(user) && has(user.name) ? user.name : ""`. So no later stage sees an optional:
+ * `user.?name.orValue("")` becomes `has(user.name) ? user.name : ""`. So no later stage sees an optional:
  * not the checker, the canonical text or an evaluator.
  */
 import { CEL_LIMITS } from '../../../../core/limits/expression-limits.js';
@@ -37,9 +37,9 @@ export class OptionalRewriter {
     this.refuseAt = refuseAt;
   }
 
-  /** Makes a field or an element optional, and with it every step of its path. */
+  /** Makes a field or an element optional. The steps before the first `?` stay required. */
   select(owner: CelNode | Optional, member: NodeOf<'member'>): Optional {
-    const before = owner.kind === 'optional' ? owner.tests : testsOnPath(owner);
+    const before = owner.kind === 'optional' ? owner.tests : [];
     return { ...spanOf(member), kind: 'optional', tests: [...before, ...testsOfStep(member)], value: member };
   }
 
@@ -62,6 +62,13 @@ export class OptionalRewriter {
     return this.orValue(flag, { ...span, kind: 'literal', value: false }, span, depth);
   }
 
+  /** An unset Protobuf field has a default, so the plain path wouldn't be unknown. A member of an empty map is. */
+  value(optional: Optional, span: TextSpan, depth: number): CelNode {
+    const key: CelNode = { ...span, kind: 'literal', value: 'none' };
+    const none: CelNode = { ...span, kind: 'member', of: { ...span, kind: 'map', entries: [] }, key };
+    return this.orValue(optional, none, span, depth);
+  }
+
   /** Refuses a rewrite that is too large or too deep. The canonical text must stay within the limits of any text. */
   private bounded(node: CelNode, depth: number, at: number = node.at): CelNode {
     this.size += node.kind === 'literal' ? node.end - node.start : 1;
@@ -72,28 +79,29 @@ export class OptionalRewriter {
   }
 }
 
-/** For `a.b`, it returns `has(a)` and `has(a.b)`. */
-function testsOnPath(node: CelNode): CelNode[] {
-  return node.kind === 'member' ? [...testsOnPath(node.of), ...testsOfStep(node)] : [];
-}
-
 /** The conditions under which the last step of a path finds a value. `has` takes only names, so an index needs others. */
 function testsOfStep(member: NodeOf<'member'>): CelNode[] {
   const { key } = member;
   const span = spanOf(member);
   const make = (name: string, ...args: CelNode[]): CelNode => call(span, name, args);
   if (textOf(key) !== undefined) return [make('has', member)];
-  if (member.of.kind === 'map' || isRoot(member.of, 'headers')) return [make('in', key, member.of)];
+  // A key that is null or a list is in no map, but as an index it is an error. So is comparing it with itself.
+  const isKeyOf = (map: CelNode): CelNode =>
+    key.kind === 'literal'
+      ? make('in', key, map)
+      : make('||', make('in', key, map), make('<', make('dyn', key), make('dyn', key)));
+  if (member.of.kind === 'map' || isRoot(member.of, 'headers')) return [isKeyOf(member.of)];
   const of = isRecordKey(member.of) ? make('decoded', member.of) : member.of;
   const isOfType = (value: string): CelNode =>
     make('==', make('type', of), { ...span, kind: 'literal', value, isType: true });
   const isIndex = key.kind === 'literal' && typeof key.value === 'bigint' && key.value >= 0n;
-  if (isIndex && !isMade(of)) return [isOfType('list'), make('>', make('size', of), key)];
+  const isInMap = make('&&', isOfType('map'), isKeyOf(of));
+  if (isIndex && !isMade(of)) return [make('?:', isOfType('list'), make('>', make('size', of), key), isInMap)];
   // The key may be a name or an index, and without `dyn` the checker would refuse a name beside `<`.
   const index = make('dyn', key);
   const isNotNegative = make('>=', index, { ...span, kind: 'literal', value: 0n });
   const isInList = make('&&', isNotNegative, make('<', index, make('size', of)));
-  return [make('?:', isOfType('list'), isInList, make('&&', isOfType('map'), make('in', key, of)))];
+  return [make('?:', isOfType('list'), isInList, isInMap)];
 }
 
 function allOf(optional: Optional): CelNode {

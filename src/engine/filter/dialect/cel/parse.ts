@@ -242,7 +242,9 @@ class TreeBuilder {
     const textSpan = this.textSpan(index, [target, this.textSpan(index + 1)]);
     if (name === 'or') return this.optionals.or(target, optionalAt(1), textSpan, depth);
     if (name === 'orValue') return this.optionals.orValue(target, this.node(args[1]!, depth + 1), textSpan, depth);
-    return name === 'hasValue' ? this.optionals.hasValue(target, textSpan, depth) : { ...target.value, ...textSpan };
+    return name === 'hasValue'
+      ? this.optionals.hasValue(target, textSpan, depth)
+      : this.optionals.value(target, textSpan, depth);
   }
 
   private loop(
