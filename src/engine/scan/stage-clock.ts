@@ -4,7 +4,7 @@
  * Long reads and page encodings are rare, so each is timed. Decoding a record, or reading one alone, takes about a
  * microsecond, and reading the clock twice would add a tenth to that. So one in sixteen is timed and counted sixteen times.
  */
-import type { PayloadWalker, RowJudge, SchemaWalker } from '../codec/walker.js';
+import type { PayloadWalker, Presence, RowJudge, SchemaWalker } from '../codec/walker.js';
 import type { Clock } from '../../core/clock.js';
 import type { Slots } from '../../core/record/slots.js';
 import type { ValueTape } from '../../core/record/value-tape.js';
@@ -66,7 +66,8 @@ export class StageClock {
   }
 }
 
-class TimedWalker implements PayloadWalker {
+/** `Required` makes the compiler ask for each member that is added to the interface. */
+class TimedWalker implements Required<PayloadWalker> {
   readonly slots: Slots;
   readonly rowJudge: RowJudge | undefined;
   readonly validator: PayloadWalker['validator'];
@@ -91,12 +92,24 @@ class TimedWalker implements PayloadWalker {
     return this.walker.packed;
   }
 
+  get isRepaired(): boolean {
+    return this.walker.isRepaired === true;
+  }
+
+  get lacksUnknownFields(): boolean {
+    return this.walker.lacksUnknownFields === true;
+  }
+
   get unescaped(): Uint8Array {
     return this.walker.unescaped;
   }
 
   walk(bytes: Uint8Array, start: number, end: number): Reason {
     return this.stages.walk(this.walker, bytes, start, end);
+  }
+
+  presenceOf(slot: number): Presence {
+    return this.walker.presenceOf?.(slot) ?? 'set';
   }
 
   lendSlots(): void {

@@ -44,21 +44,38 @@ it('gives the value at the path or else the default, on random records', { timeo
         if (step === 1 && Array.isArray(valueAt(json.a, steps.slice(0, at)))) return `[${mark}one]`;
         return step === 'a' ? `.${mark}a` : `[${mark}${JSON.stringify(step)}]`;
       });
-      return { text: `a${written.join('')}`, value: valueAt(json.a, steps) };
+      const isReached =
+        valueAt(
+          json.a,
+          steps.slice(
+            0,
+            written.findIndex((step) => step.includes('?')),
+          ),
+        ) !== undefined;
+      return { text: `a${written.join('')}`, value: valueAt(json.a, steps), isReached };
     });
     const wanted = [first!.value, second!.value, 'none'].find((value) => value !== undefined);
     const filter =
       `${first!.text}.or(${second!.text}).orValue("none") == wanted && ` +
       `${first!.text}.hasValue() == ${first!.value !== undefined}`;
     const payload = JSON.stringify({ ...json, wanted });
-    expect(agreedVerdict(filter, { payload }), `${filter} on ${payload}`).toBe('selected');
-    if (wanted !== 'none') found += 1;
+    // The steps before the first `?` aren't optional.
+    const isKnown = first!.isReached && (first!.value !== undefined || second!.isReached);
+    for (const [text, verdict] of [
+      [filter, isKnown ? 'selected' : 'rejected'],
+      [`!(${filter})`, 'rejected'],
+    ] as const)
+      expect(agreedVerdict(text, { payload }), `${text} on ${payload}`).toBe(verdict);
+    if (isKnown && wanted !== 'none') found += 1;
   }
   expect(found).toBeGreaterThan(rounds / 10);
 });
 
 it.each([
-  ['user.?name.orValue("") != "bot"', '{}', 'selected'],
+  ['user.?name.orValue("") != "bot"', '{}', 'rejected'],
+  ['payload.?user.name.orValue("") != "bot"', '{}', 'selected'],
+  ['a[0].?c.orValue(0) == 0', '{"a":[]}', 'rejected'],
+  ['a[?k].orValue(0) == 0', '{"a":{},"k":null}', 'rejected'],
   ['user.?name.orValue("") != "bot"', '{"user":{"name":"bot"}}', 'rejected'],
   ['user.?name.orValue("") == null', '{"user":{"name":null}}', 'selected'],
   ['user.?name.value() != "bot"', '{"user":{}}', 'rejected'],
@@ -77,11 +94,15 @@ it.each([
 });
 
 it.each([
-  ['a.?b.orValue(0) > 1', '(has(a) && has(a.b) ? a.b : 0) > 1'],
+  ['a.?b.orValue(0) > 1', '(has(a.b) ? a.b : 0) > 1'],
+  ['payload.?a.?b.orValue(0) > 1', '(has(a) && has(a.b) ? a.b : 0) > 1'],
   ['payload.?a.orValue("") != "x"', '(has(a) ? a : "") != "x"'],
-  ['!a[?0].b.hasValue()', '!(has(a) && type(a) == list && size(a) > 0 && has(a[0].b) ? true : false)'],
-  ['a.?b.value() == 1', 'a.b == 1'],
-  ['a.?b.hasValue() && has(a.?c)', '(has(a) && has(a.b) ? true : false) && (has(a) && has(a.c) ? true : false)'],
+  [
+    '!payload.?a[0].b.hasValue()',
+    '!(has(a) && (type(a) == list ? size(a) > 0 : type(a) == map && 0 in a) && has(a[0].b) ? true : false)',
+  ],
+  ['a.?b.value() == 1', '(has(a.b) ? a.b : {}.none) == 1'],
+  ['a.?b.hasValue() && has(a.?c)', '(has(a.b) ? true : false) && (has(a.c) ? true : false)'],
   ['payload.?a.or(payload.?b).orValue(false)', 'has(a) || has(b) ? (has(a) ? a : b) : false'],
 ])('`%s` is short for `%s`, and gets no warning', (text, canonical) => {
   expect(compiled(text)).toMatchObject({ canonical, digest: compiled(canonical).digest, warnings: [] });
@@ -106,7 +127,9 @@ it(
 it("stays behind a tenant's condition", () => {
   const filter = TENANCY.filtersOf('org', 'payload.?org.orValue("b") == "b" || !a.?b.hasValue()')('a');
   expect(TENANCY.tenantIn(filter)).toMatchObject({ field: 'org', value: 'a' });
-  const verdicts = ['{"org":"a"}', '{"org":"b"}', '{}'].map((payload) => agreedVerdict(filter, { payload }));
+  const verdicts = ['{"org":"a","a":{}}', '{"org":"b","a":{}}', '{"a":{}}'].map((payload) =>
+    agreedVerdict(filter, { payload }),
+  );
   expect(verdicts).toEqual(['selected', 'rejected', 'rejected']);
 });
 
