@@ -27,7 +27,7 @@ import { ProtobufKernelWalker } from './protobuf/kernel-walker.js';
 import type { IndexedMessage } from './protobuf/message.js';
 import { compileProtoText } from './protobuf/proto-text.js';
 import { compileProtobuf, type ProtobufSchema } from './protobuf/schema.js';
-import { someUnknownField } from './protobuf/unknown-fields.js';
+import { hasKnownField, someUnknownField } from './protobuf/unknown-fields.js';
 import type { SchemaDecoder } from './schema-decoders.js';
 import { SchemaPrefix } from './schema-prefix.js';
 import {
@@ -173,6 +173,7 @@ export function decodersOfSchema(
   return {
     ...common,
     isRootUncertain: writer.isRootUncertain,
+    hasKnownField: (datum) => hasKnownField(writer.root, datum),
     someUnknownField: (datum, test) => someUnknownField(writer.root, datum, test),
     message(named) {
       const schema = named instanceof Uint8Array ? messageNamed(writer, named, 0, named.length) : messageAt(named);

@@ -21,6 +21,8 @@ export interface SchemaDecoder {
   readonly typeName?: (datum: Uint8Array) => string | undefined;
   /** Protobuf: as in `ProtobufSchema`. */
   readonly isRootUncertain?: boolean | undefined;
+  /** Protobuf: true if the schema declares one of the fields that a valid datum has. */
+  readonly hasKnownField?: (datum: Uint8Array) => boolean;
   /** Protobuf: true if `test` is true for one of a valid datum's unknown fields (`protobuf/unknown-fields.ts`). */
   readonly someUnknownField?: (datum: Uint8Array, test: (content: Uint8Array) => boolean) => boolean;
   /** Avro: returns the eight bytes by which a single-object prefix names the schema. */

@@ -9,6 +9,7 @@ import { winnow } from '../../support/command.js';
 import { ask, framesOfText, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
 import { decodeMsgpackFrames } from '../../support/msgpack-frames.js';
+import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 
 const RECORDS = Array.from({ length: 120 }, (_, n) => ({
   n,
@@ -58,6 +59,7 @@ const KEYS = {
   member: 'source:read:*/*/* filter:read:*/*/*',
 };
 
+const schemas = newFolder();
 let broker: LogBroker;
 let service: TestService;
 let removeCatalog: () => Promise<void>;
@@ -67,6 +69,7 @@ beforeAll(async () => {
   broker = await LogBroker.start();
   broker.add('events', { partitions: 1 });
   broker.log('events', 0).append(RECORDS.map((row) => JSON.stringify(row)));
+  writeUnder(schemas, '1.shop.Order.proto', 'syntax = "proto3"; package shop; message Order { string status = 2; }');
   const { catalog, remove } = await newCatalog();
   removeCatalog = remove;
   const keys = Object.entries(KEYS).map(
@@ -78,6 +81,7 @@ beforeAll(async () => {
       WINNOW_BROKERS_MAIN: `kafka://${broker.address}`,
       WINNOW_AUTH_KEYS: keys.join(),
       WINNOW_POOL_WORKERS: '1',
+      WINNOW_SCHEMAS_FOLDER: schemas,
     },
     { catalog },
   );
@@ -86,6 +90,7 @@ afterAll(async () => {
   await stopServices();
   broker.stop();
   await removeCatalog();
+  removeFolders();
   vi.unstubAllEnvs();
 });
 
@@ -203,6 +208,46 @@ it.each(['levle == "error"', 'status != 200', 'code == 500', 'errorCode != "Othe
     }
   },
 );
+
+describe('Protobuf records', () => {
+  const ORDER = '\x12\x04paid';
+  // A number in the field 10, and the order in the field 11.
+  const ENVELOPE = `\x50\x07\x5a\x06${ORDER}`;
+
+  /** The messages of a scan, a search, a preview, a check and `grep`. The last of the 20 records is `last`. */
+  async function saidOf(text: string, payload: string, last: string): Promise<string[][]> {
+    const topic = `orders-${topics++}`;
+    broker.add(topic, { partitions: 1 });
+    broker.log(topic, 0).append([...Array<string>(19).fill(payload), last]);
+    const stored = { broker: 'main', source: { stream: 'main', topic } };
+    const filter = { ...where(text), codec: 'protobuf', schema_refs: [1] };
+    const [{ findings }] = await post('/v1/filters/check', { view: 'new', topic, ...filter });
+    const flags = ['--codec', 'protobuf', '--schema-ref', '1', '--schemas', schemas];
+    return [
+      hintsIn(await scan({ ...stored, partition_id: 0 }, [{ id: 'f', ...filter }], { pages: 0 })),
+      hintsIn(await post('/v1/search', { ...stored, ...filter }, 'owner', NDJSON)),
+      (await post('/v1/filters/preview', { ...stored, ...filter }))[0].hints ?? [],
+      hintsIn([{ warnings: findings.filter(({ level }: Warning) => level === 'mistake') }]),
+      await grep([text, `kafka://${broker.address}/${topic}`, ...flags]),
+    ];
+  }
+
+  it.each(['status == "paid"', 'status != "paid"'])(
+    'of another message get a hint for %s on every route',
+    async (text) => {
+      const hint = expect.stringMatching(/`shop.Order` declares none of the fields in 19 of 20 \w+ records/);
+      expect(await saidOf(text, ENVELOPE, '')).toEqual(Array.from({ length: 5 }, () => [hint]));
+    },
+  );
+
+  it.each([
+    ['are empty', '', ''],
+    ['have a declared field behind unknown ones', ENVELOPE + ORDER, ENVELOPE + ORDER],
+    ['have a declared field only once', ENVELOPE, ORDER],
+  ])('that %s get none', async (_name, payload, last) => {
+    expect((await saidOf('status != "open"', payload, last)).flat()).toEqual([]);
+  });
+});
 
 describe("no reply of a scan quotes a record's value", () => {
   const SECRETS = Array.from({ length: 120 }, (_, n) => ({

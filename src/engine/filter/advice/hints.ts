@@ -396,6 +396,11 @@ export class SampledRecord {
     return this.reading.payload;
   }
 
+  /** The decoded payload, and how it was read. Null for a tombstone. */
+  get datum(): RecordValues['datum'] {
+    return this.reading.datum;
+  }
+
   /** True if the filter reads the payload as one text. */
   get isText(): boolean {
     return this.reading.filter.codec === 'text';

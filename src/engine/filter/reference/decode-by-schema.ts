@@ -45,6 +45,7 @@ export interface Datum {
     readonly typeName: string | undefined;
     readonly describe?: SchemaDecoder['describe'];
     readonly rootNames?: SchemaDecoder['rootNames'];
+    readonly hasKnownField?: SchemaDecoder['hasKnownField'];
     readonly someUnknownField?: SchemaDecoder['someUnknownField'];
   };
   /** The JSON Schema that was looked up for it. */
@@ -360,6 +361,7 @@ export class DatumReader {
       typeName: decoder.typeName?.(bytes),
       describe: decoder.describe,
       rootNames: decoder.rootNames,
+      hasKnownField: decoder.hasKnownField,
       someUnknownField: decoder.someUnknownField,
     };
     return { decoded, bytes, writer, encrypted: decoder.encrypted };

@@ -89,6 +89,7 @@ const [STAGE_NULL, STAGE_VALUE, STAGE_HIDING] = [100, 101, 102];
 const NOTHING: Finding = { symptom: { stage: -1 } };
 /** Never reported, because it has no fix. It keeps the suspect under examination until a record has a value. */
 const NULL_IN_COLUMN: Finding = { symptom: { stage: STAGE_NULL, needsFix: true, isOfType: true } };
+const OF_NO_FIELD = { isOptional: false, root: undefined, within: undefined, mayMisread: false } as const;
 const ANY_KIND = 'any';
 const KEYS_SHOWN = 8;
 /** The longest text of the other conditions, which are evaluated on each record to see whether a suspect matters. */
@@ -143,7 +144,24 @@ export function suspectsOf(filter: LoweredFilter, regex: RegexEngine): readonly 
     }
   };
   visit(filter.root, MATCH, { undecided: () => [], needed: () => [], hasAlternative: false });
+  if ([...gathered.reads].some((key) => key.startsWith('["payload"')))
+    suspects.unshift({
+      ...OF_NO_FIELD,
+      span: filter.spans!.get(filter.root)!,
+      wanted: MATCH,
+      symptomIn: diagnoseMessageType,
+      compile: () => undefined,
+    });
   return known.set(filter, [...suspects, ...gathered.advisory].slice(0, SUSPECTS_MAX)).get(filter)!;
+}
+
+/** Protobuf skips unknown fields, so a record of another message type, such as an envelope, reads as all defaults. */
+function diagnoseMessageType({ datum }: SampledRecord): Finding {
+  if (!datum?.decoded.ok || datum.bytes?.length === 0) return NOTHING;
+  if (datum.writer?.hasKnownField?.(datum.bytes!) !== false) return undefined;
+  const start = `the message \`${shown(datum.writer.typeName ?? '')}\` declares none of the fields in `;
+  const end = '; if the producer writes another message, such as an envelope, give the schema of that one';
+  return { symptom: { stage: 0, start, records: 'all', end, isOfType: true } };
 }
 
 /** Returns the suspect for a `search(…)`. It needs no parsing, so it also works for a long list of texts. */
@@ -158,8 +176,7 @@ function searchSuspects(leaf: Predicate, wanted: Truth, filter: LoweredFilter, r
     const read = (text: string): TermValue | undefined => record.valuesOf(lower(text))[0];
     return diagnoseSearch(record, input, read, (test) => holds(compile(test)));
   };
-  const plain = { isOptional: false, root: undefined, within: undefined, mayMisread: false };
-  return [{ ...plain, span: filter.spans!.get(leaf)!, wanted, isSearch: true, symptomIn, compile }];
+  return [{ ...OF_NO_FIELD, span: filter.spans!.get(leaf)!, wanted, isSearch: true, symptomIn, compile }];
 }
 
 function suspectsIn(
