@@ -44,7 +44,7 @@ const MISTAKES: [filter: string, part: string, isMeant: (row: Row) => boolean, l
   ['errorCode == null', 'errorCode == null', (row) => row.errorCode === undefined, 'note'],
   ['errorCode != "Denied"', 'errorCode != "Denied"', (row) => row.errorCode === undefined, 'note'],
   ['ids[-1] == "7"', 'ids[-1] == "7"', (row) => row.ids.at(-1) === '7', 'mistake'],
-  ['levle == "error" || n == 1', 'levle', (row) => row.level === 'error' || row.n === 1, 'mistake'],
+  ['levle == "error" || level == "info"', 'levle', () => true, 'mistake'],
   ['user.?nmae.orValue("") != "bot"', 'user.?nmae', (row) => row.user.name !== 'bot', 'mistake'],
   ['!has(erorCode)', 'erorCode', (row) => row.errorCode === undefined, 'mistake'],
   ['at >= "2026-03-02 20:00"', 'at >= "2026-03-02 20:00"', (row) => row.n % 24 >= 20, 'note'],

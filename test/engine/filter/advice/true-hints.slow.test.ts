@@ -109,6 +109,7 @@ it.each<[string, Row[]]>([
   ['order.total > 5 && order.state != "open"', [{ order: { total: 9, state: 'paid' } }, { login: 'ann' }]],
   ['after.state != "open"', [{ after: { state: 'paid' } }, { after: null }]],
   ['userId == 1 || user_id == 1', [{ user_id: 1 }]],
+  ['payload.?userId.or(payload.?user_id).orValue(0) == 1', [{ user_id: 1 }]],
   ['has(line2) || line1 == "a"', [{ line1: 'a' }]],
   ['payload.?line2.orValue("") == ""', [{ line1: 'a' }]],
 ])('a scan and grep say nothing about %s on %j', (text, rows) => {
@@ -128,4 +129,14 @@ it.each<[string, Row[], string]>([
     expect(first).toMatch(/is missing in 1 of 2 \w+ records/);
     expect(first).toContain(`write \`${offer}\``);
   }
+});
+
+it.each([
+  'level == "error" || levl == "warn"',
+  'level == "error" || Level == "warn"',
+  'level == "error" && payload.?levl.orValue("") != "debug"',
+  '!has(levl)',
+])('%s has a match, and is told of its misspelt name', (text) => {
+  for (const hints of Object.values(hintsFor(text, [{ level: 'error' }])))
+    expect(hints).toEqual([expect.stringMatching(/did you mean `(?:payload\.\?)?level`/)]);
 });

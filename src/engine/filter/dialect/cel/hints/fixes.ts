@@ -50,8 +50,8 @@ export interface Site {
   readonly loops: readonly NodeOf<'loop'>[];
   /** True if the filter asks anywhere whether this field, or one inside it, is there or null. */
   readonly isGuarded: (owner: CelNode, path: Path) => boolean;
-  /** True if the filter reads this field anywhere, or one inside it. With `text`: if it compares the field with that. */
-  readonly isRead: (owner: CelNode, path: Path, text?: string) => boolean;
+  /** True if the filter reads this field anywhere, or one inside it. With `literal`: if it compares the field with that. */
+  readonly isRead: (owner: CelNode, path: Path, literal?: string) => boolean;
   /** Evaluates a node inside the same loops, or a text that needs no loop, such as `payload`. One value per element. */
   readonly valuesOf: (record: SampledRecord, node: CelNode | string) => TermValue[];
 }
@@ -358,7 +358,7 @@ export function* caseFixes(
   for (const value of values) {
     const isPadded = !isPart && value.trimEnd() === textOf(literal);
     if (!isPadded && (isPart ? !value.toLowerCase().includes(lower) : value.toLowerCase() !== lower)) continue;
-    if (site.isRead(owner, path, value)) continue;
+    if (site.isRead(owner, path, literalText(value))) continue;
     if (!isPart && record.mayQuote) yield* wholeConditionFix(edited(site, [literal, JSON.stringify(value)]));
     else if (isPadded) yield* wholeConditionFix(edited(site, calling('trim')));
     else if (lowerAscii(value).includes(asked))
@@ -494,7 +494,7 @@ export function freeName({ text }: Site, depth: number): string {
 }
 
 /** A name without letter case and punctuation, so that `userId` is like `user_id`. */
-function normalizeName(name: string): string {
+export function normalizeName(name: string): string {
   return name.replaceAll(/[\s._@$-]/g, '').toLowerCase();
 }
 

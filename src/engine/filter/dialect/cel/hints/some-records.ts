@@ -94,7 +94,8 @@ function absenceCheck(site: Site, { wanted, compile }: Suspect): Suspect['sympto
   const symptom = { stage: 0, start, records: 'some', end, isOfType: true, isAdvisory: true } as const;
   const always: CelNode = { start: node.start, end: node.end, at: node.at, kind: 'literal', value: true };
   return (record) => {
-    if (valuesOf(record, field).length === valuesOf(record, always).length) return NOTHING;
+    const elements = variables.length === 0 ? 1 : valuesOf(record, always).length;
+    if (valuesOf(record, field).length === elements) return NOTHING;
     // A tombstone, and a change event without that row, may belong to any row.
     const isDelete =
       record.payload === null || (row !== undefined && valuesOf(record, row).every((one) => one === null));
