@@ -187,6 +187,7 @@ const AGAINST_LEAKS = [
   'engine/rewrite/random-json.long',
   'engine/rewrite/random-protobuf.long',
   'views/tasks/compare/random-pairs.long',
+  'views/topics/cel-version.long',
   'views/topics/private-views.long',
   'views/topics/strict.long',
   'views/topics/why.long',
