@@ -14,7 +14,8 @@ import { testDatabases } from '../../support/catalog/databases.js';
 import { type Ended, winnow } from '../../support/command.js';
 import { serviceWith } from '../../support/http-service.js';
 import { newFolder, removeFolders } from '../../support/scan/column-store.js';
-import { catalogSettings, FILTERS, ORDER_SCHEMA, orderClusters, Replica, where } from './cel-version-scene.js';
+import { Consumer } from '../proxy/view-logs/consumer.js';
+import { catalogSettings, FILTERS, ORDER_SCHEMA, orderClusters, ORDERS, Replica, where } from './cel-version-scene.js';
 
 const startCluster = orderClusters();
 const CONFLICT = { code: 'conflict' };
@@ -110,6 +111,15 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     await backupCatalog(service.catalog, backup);
     await restoreCatalog(copy, backup);
     await (await Service.start(copy, service.env)).expectVersion(1);
+  });
+
+  it('views with one text and both versions share a fetch, and each gets its own records', async () => {
+    const service = await upgraded({ WINNOW_KAFKA_FETCH_ONCE: 'true' });
+    for (const { name, text } of FILTERS) await service.winnow.view(`${name}-2`).create('orders', where(text));
+    const positions = Object.fromEntries(FILTERS.flatMap(({ name }) => [name, `${name}-2`].map((view) => [view, 0])));
+    const consumer = await Consumer.open((await service.winnow.view('cheap').status()).address!, positions, {});
+    while (consumer.places.some(({ offset }) => offset < ORDERS.length)) await consumer.poll();
+    expect(consumer.places.map(({ got }) => got)).toEqual(FILTERS.flatMap((filter) => [filter[1], filter[2]]));
   });
 
   it('an export gives another catalog the same records', async () => {

@@ -79,10 +79,10 @@ describe.each(testDatabases())('on %s', (_, databases) => {
       const rest = await second.frames('search', 'coupon', { ...search, continuation });
       expect(rest.filter(({ frame }) => frame === 'record').map(({ offset }) => offset)).toEqual([1, 2, 3]);
 
-      const scan = (start: unknown) => ({
+      const scan = (from: unknown) => ({
         v: 1,
         partition_id: 0,
-        filters: [{ id: 'a', group: 'coupon', start }],
+        filters: [{ id: 'a', group: 'coupon', start: from }],
         count: 1,
       });
       const page = (await first.frames('scan', 'orders', scan('first'))).find(({ records }) => records)!;
