@@ -68,7 +68,7 @@ export async function expectConformance(
     ...linesOf('iii-validate', 'iii-match', 'iii-normalize').map(iiiCase),
     ...corpus<CelLine>('cel-text').map(celCase),
   ];
-  expect(all).toHaveLength(1599);
+  expect(all).toHaveLength(1601);
   const cases = choose(all);
   const options = { cwd: folder, env, maxBuffer: Infinity };
   const running = promisify(execFile)(process.execPath, ['--input-type=module', '--eval', PROGRAM], options);

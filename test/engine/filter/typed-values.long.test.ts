@@ -192,7 +192,7 @@ describe('Protobuf values', () => {
       status == 2
       at.seconds > 0 && amount.scale == 2 && region.value == "north" && status + 1 == 3 && string(int(status)) == "2"
       meta.fields.color.string_value == "red" && meta.fields.gone.null_value == 0 && list.values[0].string_value == "a"
-      has(any.string_value) && !has(any.number_value) && has(note) && !("count" in payload)`,
+      has(any.string_value) && !has(any.number_value) && !has(note) && "note" in payload && !("count" in payload)`,
     ],
   ])('%s', (_what, conditions) => {
     expect(notHolding(conditions, PROTOBUF_ORDER, TYPED_PROTOBUF)).toEqual([]);
@@ -200,7 +200,7 @@ describe('Protobuf values', () => {
 
   it('have no fields in an unset wrapper', () => {
     const filters = ['count.value != 1', '!has(count.value)'].map((text) => cel(text, TYPED_PROTOBUF));
-    expect(verdicts(filters, [PROTOBUF_ORDER], TYPED_PROTOBUF)).toEqual(['rejected', 'rejected']);
+    expect(verdicts(filters, [PROTOBUF_ORDER], TYPED_PROTOBUF)).toEqual(['rejected', 'selected']);
   });
 
   it('stay plain if a message only has a well-known name', () => {

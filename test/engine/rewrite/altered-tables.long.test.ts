@@ -427,7 +427,7 @@ it.each([
   ['timestamp(after.c) > timestamp(0)', '2026-01-01T00:00:00Z', 'unknown', '1767225600'],
   ['duration(after.c) > duration("1m")', '1h', 'never', 'PT1H'],
   ['bool(after.c)', 'true', 'maybe', 'Y'],
-  ['bool(after.c)', 'true', '', 'T'],
+  ['bool(after.c)', 'true', '', 'ON'],
   ['double(after.c) > 5', '12.50', 'Rejected', { scale: 2, value: 'BOI=' }],
   ['double(after.c) > 5', '12.50', 'Free', 'EUR 12.50'],
   ['double(after.c) > 5', '12.50', 'A12', 'R$ 12,50'],

@@ -168,10 +168,11 @@ function mayAskForNull(leaf: Leaf, isNegated: boolean): boolean {
 
 /** Returns the columns whose presence is tested with `has()` or `in`. */
 function presenceTestedColumns(root: Predicate): Path[] {
-  const presenceTested = payloadReadsOf(root).flatMap(({ path, member }) =>
-    member === undefined ? [] : [[...path, member]],
-  );
+  const presenceTested: (Path[number] | null)[][] = [];
   forEachLeaf(root, (leaf) => {
+    if (needsOptional(leaf)) return;
+    for (const { path, member } of payloadReadsOf(leaf))
+      if (member !== undefined) presenceTested.push([...path, member]);
     if (leaf.node === 'presence' && leaf.source.from === 'payload') presenceTested.push([...leaf.source.path]);
     if (leaf.node !== 'expression') return;
     forEachTerm(leaf.term, (term) => {
@@ -180,6 +181,16 @@ function presenceTestedColumns(root: Predicate): Path[] {
     });
   });
   return presenceTested.flatMap((path) => columnOf(path, false).filter(({ length }) => length === path.length));
+}
+
+/** True for `a.?b.value()`, which tests for `b` only to fail without it. It is short for `has(a.b) ? a.b : {}.none`. */
+function needsOptional(leaf: Leaf): boolean {
+  let isFound = false;
+  if (leaf.node === 'expression')
+    forEachTerm(leaf.term, (term) => {
+      isFound ||= term.term === 'member' && term.of.term === 'map' && term.of.items.length === 0;
+    });
+  return isFound;
 }
 
 /** The types of the literals that each column is compared with. Any of them is fine: `a == 1 || a == true` has two. */

@@ -25,6 +25,7 @@ import {
   schemaIdsOf,
   sourcesOf,
 } from '../../filter/ir.js';
+import { forEachTerm } from '../../filter/term.js';
 import { type Border, findBorders, type Scale, scaleOf } from './ranked-rows.js';
 import type { Detail } from './value-bytes.js';
 
@@ -158,7 +159,9 @@ function sourceToRead(leaf: Leaf): ReadSource | undefined {
 
 function detailOf(leaf: Leaf): Detail {
   if (leaf.node === 'constant') return 'presence';
-  if (needsTape(leaf)) return 'whole';
+  let asksPresence = false;
+  if (leaf.node === 'expression') forEachTerm(leaf.term, ({ term }) => (asksPresence ||= term === 'present'));
+  if (needsTape(leaf)) return asksPresence ? 'whole_if_set' : 'whole';
   return leaf.node === 'presence' && leaf.countsZero !== true ? 'presence' : 'scalar';
 }
 

@@ -39,9 +39,10 @@ const TYPED = 14;
 
 /**
  * How much of a value a column stores. `presence`: only whether it exists. `scalar`: lists and objects are stored
- * empty, unless their logical type is a scalar, such as a decimal. `whole`: everything.
+ * empty, unless their logical type is a scalar, such as a decimal. `whole`: everything. `whole_if_set`: the same, but
+ * nothing of an unset Protobuf field, for an expression that asks for both the value and its presence.
  */
-export type Detail = 'presence' | 'scalar' | 'whole';
+export type Detail = 'presence' | 'scalar' | 'whole' | 'whole_if_set';
 
 /** Encodes one value at a time into `bytes[0, length)`. A length above COLUMN_VALUE_BYTES_MAX means it didn't fit. */
 export class ValueWriter {
@@ -53,9 +54,9 @@ export class ValueWriter {
   /** `reader.read` must have returned NO_REASON. */
   write(reader: ValueReader, detail: Detail): void {
     this.length = 0;
-    if (detail === 'scalar' || reader.presence === 'set') this.append(reader, detail);
-    else if (detail === 'presence') this.byte(SLOT_MISSING);
-    // An expression may ask for both the value and the presence of an unset Protobuf field.
+    if (detail === 'presence' && reader.presence !== 'set') this.byte(SLOT_MISSING);
+    else if (detail !== 'whole_if_set') this.append(reader, detail);
+    else if (reader.presence === 'set') this.append(reader, 'whole');
     else this.giveUp();
   }
 
