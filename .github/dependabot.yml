@@ -41,6 +41,12 @@ updates:
       go:
         patterns: ['*']
 
+  # The cel-go with which the release suite compares filters.
+  - package-ecosystem: gomod
+    directory: /test/engine/filter/dialect/cel/peers/cel-go
+    schedule: { interval: monthly }
+    cooldown: { default-days: 7 }
+
   - package-ecosystem: docker-compose
     directory: /config/deploy
     schedule: { interval: monthly }

@@ -1,4 +1,5 @@
 /** The brokers, client libraries and tools that tests need beside `node_modules`. All but Node are pinned. */
+import { CEL_GO } from '../engine/filter/dialect/cel/peers/cel-go.js';
 import { CLIENTS, MIRRORS } from '../integration/clients/clients.js';
 import { INSTALLS } from '../integration/clients/installs.js';
 import { GENERATOR_DOWNLOADS } from '../integration/generated-clients/generators.js';
@@ -45,7 +46,16 @@ export function downloads(): Download[] {
     },
     ...(testSuite === 'release' ? RELEASE_NODES : NEWEST_NODES).map(nodeDownload),
     ...(testSuite === 'release'
-      ? [DEBEZIUM, DUCKDB, KUBERNETES, ARCHIVE_TOOLS, INSTALLS.iam.download!, ...GLUE_DOWNLOADS, ...GENERATOR_DOWNLOADS]
+      ? [
+          CEL_GO,
+          DEBEZIUM,
+          DUCKDB,
+          KUBERNETES,
+          ARCHIVE_TOOLS,
+          INSTALLS.iam.download!,
+          ...GLUE_DOWNLOADS,
+          ...GENERATOR_DOWNLOADS,
+        ]
       : []),
     ...(findOnPath('helm') === undefined ? [HELM] : []),
   ];

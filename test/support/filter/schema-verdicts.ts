@@ -5,7 +5,7 @@ import type { FilterOptions } from '../../../src/engine/filter/dialect/compiled-
 import { compileProgram } from '../../../src/engine/filter/compiled/program.js';
 import type { EvaluationLimits, LoweredFilter } from '../../../src/engine/filter/ir.js';
 import { Evaluator } from '../../../src/engine/filter/reference/evaluate.js';
-import { encodeHeaders } from '../../../src/engine/segment/header-encode.js';
+import { encodeHeaders, type HeaderInput } from '../../../src/engine/segment/header-encode.js';
 import { loweredIn } from './languages.js';
 import { storedRecord } from './oracle.js';
 import { shown } from './program.js';
@@ -15,8 +15,8 @@ import { Seeded } from '../random/seeded.js';
 import { beginStaged, gapsFor, stageBatch } from '../codec/staged-batch.js';
 import { WALKER_ENGINES } from '../codec/walker-engines.js';
 
-/** A payload in hex, which may have spaces, and the header `agdx.sid` if there is one. */
-export type SchemaRecord = readonly [hex: string, id?: number | undefined];
+/** A payload in hex, which may have spaces, the header `agdx.sid` if there is one, and any other headers. */
+export type SchemaRecord = readonly [hex: string, id?: number | undefined, headers?: readonly HeaderInput[]];
 
 export function avroSource(schema: unknown): SchemaSource {
   return { kind: 'avro', schema: JSON.stringify(schema) };
@@ -38,9 +38,11 @@ export function agreedVerdicts(
   given: readonly SchemaRecord[],
   limits: EvaluationLimits = { maxPayloadBytes: 1 << 20 },
 ): string[] {
-  const records = given.map(([hex, id]) => ({
+  const records = given.map(([hex, id, headers = []]) => ({
     payload: Buffer.from(hex.replaceAll(' ', ''), 'hex'),
-    headerBlock: encodeHeaders(id === undefined ? [] : [{ key: 'agdx.sid', value: { kind: 'u32', value: id } }]),
+    headerBlock: encodeHeaders(
+      id === undefined ? headers : [...headers, { key: 'agdx.sid', value: { kind: 'u32', value: id } }],
+    ),
   }));
   const oracles = filters.map((filter) => new Evaluator(filter, decodersOf(filter, sources), cachedRegexEngine));
   const wanted = records.map(({ headerBlock, payload }) =>

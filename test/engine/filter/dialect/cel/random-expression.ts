@@ -17,8 +17,14 @@ const VALUES = {
   ],
 };
 
-/** A capital letter after `$` stands for another rule. `@` is the start of a path. The first forms don't recurse. */
-const RULES: Readonly<Record<string, { readonly flat: readonly string[]; readonly deep: readonly string[] }>> = {
+/** In a form, the character after `$` names a rule or a list of words, and `@` is the start of a path. */
+export interface Grammar {
+  /** The `flat` forms of a rule end the recursion. */
+  readonly rules: Readonly<Record<string, { readonly flat: readonly string[]; readonly deep: readonly string[] }>>;
+  readonly words: Readonly<Record<string, readonly string[]>>;
+}
+
+const RULES: Grammar['rules'] = {
   C: {
     flat: [
       '@b',
@@ -101,7 +107,7 @@ const RULES: Readonly<Record<string, { readonly flat: readonly string[]; readonl
   },
 };
 
-const WORDS: Readonly<Record<string, readonly string[]>> = {
+const WORDS: Grammar['words'] = {
   1: VALUES.n,
   2: VALUES.s,
   3: VALUES.t,
@@ -115,24 +121,42 @@ const WORDS: Readonly<Record<string, readonly string[]>> = {
   P: ['"^a"', '"(?i)^AB"', 'r"^-?\\d+\\z"', 'r"\\bc|\\s"', 'r"^\\W"', '"^.a?$"'],
 };
 
-export function randomExpression(random: Seeded): string {
+export const BASIC_GRAMMAR: Grammar = { rules: RULES, words: WORDS };
+
+/** Adds forms to the rules of a grammar, and adds new rules and words. */
+export function extendGrammar({ rules, words }: Grammar, more: Grammar): Grammar {
+  const extended = Object.entries(more.rules).map(([name, { flat, deep }]) => [
+    name,
+    { flat: [...(rules[name]?.flat ?? []), ...flat], deep: [...(rules[name]?.deep ?? []), ...deep] },
+  ]);
+  return { rules: { ...rules, ...Object.fromEntries(extended) }, words: { ...words, ...more.words } };
+}
+
+/** Returns a random condition. */
+export function randomExpression(random: Seeded, grammar: Grammar = BASIC_GRAMMAR): string {
+  // The library has no text for a list or an object. Ordering the text makes those an error for us too.
+  return expandForm(random, grammar, '$C', 3).replaceAll(/string\(([\w.]+)\)/g, 'string($& >= "" ? $1 : 0)');
+}
+
+/** Fills in a form such as `size($S)`. The greater `depthMax` is, the more often a rule takes a `deep` form. */
+export function expandForm(random: Seeded, { rules, words }: Grammar, start: string, depthMax: number): string {
   const expand = (form: string, depth: number, owners: readonly string[]): string =>
     form.replaceAll(/@|\$(\w)/g, (_, name: string | undefined) => {
       if (name === undefined) return random.pick(owners);
       if (name === 'I') return expand('$C', depth, ['i.', 'i.', '']);
-      const rule = RULES[name];
-      const forms = rule === undefined ? WORDS[name]! : random.chance(depth * 0.3) ? rule.deep : rule.flat;
+      const rule = rules[name];
+      const forms = rule === undefined ? words[name]! : random.chance(depth * 0.3) ? rule.deep : rule.flat;
       return expand(random.pick(forms), depth - 1, owners);
     });
-  // The library has no text for a list or an object. Ordering the text makes those an error for us too.
-  return expand('$C', 3, ['', '', 'o.', 'payload.']).replaceAll(/string\(([\w.]+)\)/g, 'string($& >= "" ? $1 : 0)');
+  return expand(start, depthMax, ['', '', 'o.', 'payload.']);
 }
 
 export function randomScalar(random: Seeded, kind: keyof typeof VALUES): string {
   return random.pick(VALUES[kind]);
 }
 
-export function randomPayload(random: Seeded): string {
+/** `members` are further fields of the root object, with their JSON. */
+export function randomPayload(random: Seeded, members: Readonly<Record<string, string>> = {}): string {
   const odd = (usual: string): string =>
     random.chance(0.08) ? random.pick(['null', 'true', '1', '"a"', '[]', '{}']) : usual;
   const list = (item: () => string): string => `[${Array.from({ length: random.below(4) }, () => odd(item())).join()}]`;
@@ -149,5 +173,6 @@ export function randomPayload(random: Seeded): string {
     ns: list(() => randomScalar(random, 'n')),
     ss: list(() => randomScalar(random, 's')),
     items: list(object),
+    ...members,
   });
 }

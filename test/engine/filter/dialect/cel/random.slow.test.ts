@@ -1,90 +1,38 @@
-/**
- * Compares our answers on random expressions and records with those of the library's own evaluator.
- *
- * The cases avoid three of its differences: it orders strings by UTF-16 unit, rounds an integer to compare it with a
- * double, and reads `timestamp(integer)` as milliseconds. It also has no `string` of a list or an object.
- */
-import { celEnv, celFunc, type CelInput, CelScalar, listType, mapType, parse, plan } from '@bufbuild/cel';
-import { strings } from '@bufbuild/cel/ext';
+/** Compares both evaluators with `@bufbuild/cel` on random conditions. `cel-go.release.test.ts` tries far more. */
 import { describe, expect, it } from 'vitest';
-import { decodeJson } from '../../../../../src/engine/codec/json/decode.js';
 import { Refusal } from '../../../../../src/core/error-codes.js';
-import { FUZZ_SUITE, fuzzScale, fuzzSeed, testSize } from '../../../../support/fuzz-mode.js';
-import { givenRecord } from '../../../../support/filter/oracle.js';
-import { DEFAULT_LIMITS } from '../../../../support/filter/program.js';
+import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../../../support/fuzz-mode.js';
 import { Seeded } from '../../../../support/random/seeded.js';
-import { celAnswerOf, compiled } from './judge.js';
-import { randomExpression, randomPayload } from './random-expression.js';
+import { compiled } from './judge.js';
+import { compareWithPeer, describeQuestion } from './peers/compare.js';
+import { STANDARD_GRAMMAR } from './peers/grammars.js';
+import { askLibrary } from './peers/library.js';
+import { FORMATS, randomRecord } from './peers/records.js';
+import { randomExpression } from './random-expression.js';
 
-const EXPRESSIONS = { quick: 200, full: 20_000, fuzz: 200_000 }[testSize];
-const { BOOL, DOUBLE, DYN, INT, STRING } = CelScalar;
-
-const MIXED: Record<string, (a: number, b: number) => number> = {
-  '_+_': (a, b) => a + b,
-  '_-_': (a, b) => a - b,
-  '_*_': (a, b) => a * b,
-  '_/_': (a, b) => a / b,
-};
-
-/** JavaScript ignores white space around a number, and CEL doesn't. */
-function numeral(text: string): string {
-  if (text === '' || text !== text.trim() || Number.isNaN(Number(text))) throw new Error('not a number');
-  return text;
-}
-
-const ENV = celEnv({
-  funcs: [
-    ...strings,
-    // The contract adds arithmetic between integers and doubles.
-    ...Object.entries(MIXED).flatMap(([name, apply]) => [
-      celFunc(name, [INT, DOUBLE], DOUBLE, (a, b) => apply(Number(a), b)),
-      celFunc(name, [DOUBLE, INT], DOUBLE, (a, b) => apply(a, Number(b))),
-    ]),
-    // By the contract, `+` doesn't join two fields, and those lists are empty. The library's macros append with it.
-    celFunc('_+_', [listType(DYN), listType(DYN)], listType(DYN), (left, right) => {
-      if (right.size === 0) throw new Error('no such overload');
-      return [...left, ...right];
-    }),
-    // The library reads "" as 0 and "a" as NaN, and takes a key whose value is null for absent.
-    celFunc('int', [STRING], INT, (text) => BigInt(numeral(text))),
-    celFunc('double', [STRING], DOUBLE, (text) => Number(numeral(text))),
-    celFunc('@in', [STRING, mapType(DYN, DYN)], BOOL, (key, map) => map.get(key) !== undefined),
-  ],
-});
-
-/** Makes the library's `has` see a null value too. */
-function forLibrary(text: string): string {
-  return text.replaceAll(/has\(([\w.]+)\.(\w+)\)/g, '($& || type($1) == map && "$2" in $1)');
-}
+const EXPRESSIONS = fuzzScale(6000, 60_000);
 
 describe('random expressions', FUZZ_SUITE, () => {
-  it(`get the library's answer in ${EXPRESSIONS} cases`, { timeout: 1_200_000 }, () => {
+  it.each(FORMATS)(`get the library's answer in ${EXPRESSIONS} cases of %s`, (format) => {
     const random = new Seeded(fuzzSeed(18));
-    const counts = new Map<unknown, number>();
+    const counts = new Map<string, number>();
     const differences: string[] = [];
     for (let round = 0; round < EXPRESSIONS && differences.length < 10; round++) {
-      const text = randomExpression(random);
-      const json = Buffer.from(randomPayload(random));
-      const headers = [
-        { key: 'n', value: { kind: 'int', value: BigInt(random.below(4)) } } as const,
-        { key: 's', value: { kind: 'string', value: random.pick(['a', '12', '2.5']) } } as const,
-      ].filter(() => random.chance(0.8));
-      const { value: payload } = decodeJson(json, DEFAULT_LIMITS) as { value: unknown } as {
-        value: Map<string, CelInput>;
+      const text = randomExpression(random, STANDARD_GRAMMAR);
+      // To the library, the message `o` is no map, so the map `m` takes its place.
+      const question = {
+        text: format === 'json' ? text : text.replaceAll(/(?<![\w.])o(?![\w.])/g, 'm'),
+        record: randomRecord(random, format),
       };
-      const scope = {
-        ...Object.fromEntries(payload),
-        payload,
-        headers: new Map(headers.map(({ key, value }) => [key, value.value])),
-      };
-      const result = plan(ENV, parse(forLibrary(text)))(scope);
-      const wanted = typeof result === 'boolean' ? result : 'error';
-      const answer = celAnswerOf(text, givenRecord(headers, json));
-      if (answer !== wanted) differences.push(`${text} is ${answer}, not ${wanted}, for ${json.toString()}`);
-      counts.set(wanted, (counts.get(wanted) ?? 0) + 1);
+      const wanted = askLibrary(question);
+      const comparison = compareWithPeer(question, wanted);
+      if (comparison !== 'same')
+        differences.push(`${comparison}, but ${wanted.text} in the library: ${describeQuestion(question)}`);
+      const answer = wanted.type === 'error' ? 'error' : wanted.text;
+      counts.set(answer, (counts.get(answer) ?? 0) + 1);
     }
     expect(differences).toEqual([]);
-    for (const answer of [true, false, 'error']) expect(counts.get(answer)).toBeGreaterThan(EXPRESSIONS / 8);
+    for (const answer of ['true', 'false', 'error']) expect(counts.get(answer)).toBeGreaterThan(EXPRESSIONS / 12);
   });
 
   it('are refused with a position when damaged, or else mean the same as their canonical text', () => {
