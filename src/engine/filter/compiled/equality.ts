@@ -181,7 +181,7 @@ function subjectText(term: Term, inputs: readonly TermInput[]): string | undefin
     inner &&
     (term.term === 'bytes'
       ? `${inner} as bytes`
-      : `${term.callee.name}(${[inner, ...term.words, term.isLenientJson].join()})`)
+      : `${term.callee.name}(${[inner, ...term.words, term.isLenientJson, term.isVersion1].join()})`)
   );
 }
 

@@ -14,6 +14,8 @@ export interface Call {
   readonly words: readonly string[];
   /** Set on a call of `json` under the codec `auto`. See `LENIENT_JSON`. */
   readonly isLenientJson?: true;
+  /** Set if `overloads` have the further mismatches of `cel_version: 1`. A fast body must have them too. */
+  readonly isVersion1?: true;
 }
 
 /** Creates a call site. `count` is the number of arguments before the keyword arguments `words`. */

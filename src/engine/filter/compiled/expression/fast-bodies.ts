@@ -18,7 +18,7 @@ import {
   INTEGER,
   IS_MISMATCH,
   LIST,
-  type Operand,
+  Operand,
   operandError,
   TEXT,
   TIME,
@@ -55,6 +55,8 @@ const TIME_FORMS: Readonly<Record<string, Conversion>> = {
   ns: (value, out) => timeOfCount(value, 1_000_000_000, out),
 };
 
+const GREEK_MU = new Operand().setConstant('\u03bc');
+
 export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
   Object.entries<BodyMaker>({
     [NEGATE.name]: converter(negated),
@@ -71,7 +73,11 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
       const [form] = call.words;
       return converter(form === undefined ? toTime : TIME_FORMS[form]!, TIME)(run, out, call);
     },
-    duration: converter(toDuration, DURATION),
+    duration(run, out, call) {
+      const convert = converter(toDuration, DURATION)(run, out, call);
+      if (call.isVersion1 !== true) return convert;
+      return (value) => (value.kind === TEXT && hasPart(value, GREEK_MU) ? IS_MISMATCH : convert(value));
+    },
     json: (run, out, call) => (given) => {
       const value = asBytes(given);
       const text = value.kind === BYTES ? textInBytes(value, out) : value;

@@ -3,15 +3,18 @@
  * (docs/contract/expressions.md "Saved filters of earlier releases"). What such a filter sees in a binary payload is up
  * to the decoders: see `CelRules` in `codec/walker.ts`.
  */
-import { createCall } from '../../functions/call.js';
-import type { Callee } from '../../functions/declaration.js';
-import { calleeNamed } from '../../functions/table.js';
-import { type ExpressionLeaf, mapOperands, type Term, type TermInput } from '../../term.js';
+import { TIME_PARTS } from '../../functions/time-parts.js';
+import { type ExpressionLeaf, mapOperands, type Term, type TermInput, type TermOf } from '../../term.js';
 
-/** The functions that had a mismatch for more arguments. */
-const STRICTER: ReadonlyMap<string, Callee> = new Map([
-  failingIf('base64.decode', (text) => /[\r\n]/.test(text as string)),
-  failingIf('indexOf', (text, _, start = 0n) => start !== 0n && (start as bigint) > Array.from(text as string).length),
+type ArgumentTest = (...values: unknown[]) => boolean;
+
+/** The functions that had a mismatch for more arguments, each with a test for those arguments. */
+const STRICTER: ReadonlyMap<string, ArgumentTest> = new Map<string, ArgumentTest>([
+  ['base64.decode', (text) => /[\r\n]/.test(text as string)],
+  ['indexOf', (text, _, start = 0n) => start !== 0n && (start as bigint) > Array.from(text as string).length],
+  ['bool', (text) => text === 'T' || text === 'F'],
+  ['duration', (text) => typeof text === 'string' && text.includes('\u03bc')],
+  ...TIME_PARTS.map(({ name }): [string, ArgumentTest] => [name, (_, zone) => zone === '']),
 ]);
 
 export function asVersion1(leaf: ExpressionLeaf): ExpressionLeaf {
@@ -35,18 +38,18 @@ function earlierInput(input: TermInput): TermInput {
 function earlierTerm(term: Term): Term {
   if (term.term === 'has' || term.term === 'in') return { ...term, isVersion1: true };
   if (term.term !== 'call') return term;
-  const { callee, args } = term;
-  if (callee.name === 'getMilliseconds')
-    return { term: 'arithmetic', op: 'remainder', left: term, right: { term: 'constant', value: 1000n } };
-  const stricter = STRICTER.get(callee.name);
-  return stricter === undefined ? term : { ...term, ...createCall(stricter, args.length) };
+  const left = withEarlierMismatches(term);
+  if (term.callee.name !== 'getMilliseconds') return left;
+  return { term: 'arithmetic', op: 'remainder', left, right: { term: 'constant', value: 1000n } };
 }
 
-function failingIf(name: string, fails: (...values: unknown[]) => boolean): [string, Callee] {
-  const callee = calleeNamed(name)!;
-  const overloads = callee.overloads.map((one) => ({
+/** The call keeps its callee, because the checks of a table's columns go by the function's name. */
+function withEarlierMismatches(call: TermOf<'call'>): Term {
+  const fails = STRICTER.get(call.callee.name);
+  if (fails === undefined) return call;
+  const overloads = call.overloads.map((one) => ({
     ...one,
     body: (...values: unknown[]) => (fails(...values) ? undefined : one.body(...values)),
   }));
-  return [name, { ...callee, name: `${name} of version 1`, overloads }];
+  return { ...call, overloads, isVersion1: true };
 }

@@ -140,13 +140,17 @@ export const DIFFERENCES: Readonly<Record<string, readonly Allowance[]>> = {
         LOOKUP.test(name) &&
         // `_._` and `_[_]` are optional steps too if they follow one.
         (name === 'has' || name.includes('?') || of!.type === 'optional_type') &&
-        (/^unsupported index (?:type 'string'|value)|^invalid qualifier type: types.(?:Time|Dur|Bytes)/.test(result.text) ||
+        (/^unsupported index (?:type 'string'|value)|^invalid qualifier type: types.(?:Time|Dur|Bytes)/.test(
+          result.text,
+        ) ||
           (key!.type === 'error' && !/^(?:list|map|error|optional_type)$/.test(of!.type))),
     },
     {
       example: '!o.?added.hasValue()',
       covers: ({ name, operands: [of], result }) =>
-        /^(?:has|_\?\._|_\[\?_\])$/.test(name) && /Record$|^optional/.test(of!.type) && /^no such (?:field|overload)/.test(result.text),
+        /^(?:has|_\?\._|_\[\?_\])$/.test(name) &&
+        /Record$|^optional/.test(of!.type) &&
+        /^no such (?:field|overload)/.test(result.text),
     },
   ],
   'Two negations cancel each other': [
