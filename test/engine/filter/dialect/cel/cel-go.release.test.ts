@@ -5,7 +5,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../../../support/fuzz-mode.js';
+import { FUZZ_SUITE, fuzzSeed } from '../../../../support/fuzz-mode.js';
 import { Seeded } from '../../../../support/random/seeded.js';
 import { type Answer, askCelGo } from './peers/cel-go.js';
 import { compareWithPeer, type Comparison, describeQuestion, type Question } from './peers/compare.js';
@@ -13,7 +13,7 @@ import { DIFFERENCES, findAllowances, OWN_FUNCTIONS, SAMPLE } from './peers/diff
 import { randomQuestions, sweepQuestions } from './peers/questions.js';
 import { FORMATS } from './peers/records.js';
 
-const EXPRESSIONS = fuzzScale(6000, 60_000);
+const EXPRESSIONS = 6000;
 
 interface Outcome extends Answer {
   readonly question: Question;

@@ -229,7 +229,8 @@ export const WHOLE_GRAMMAR: Grammar = extendGrammar(STANDARD_GRAMMAR, {
     A: {
       flat: ['$f', '$f', '$K', '$N', '$S'],
       deep: [
-        '($C)',
+        // Without `dyn`, cel-go reads `m[has(a.b)]` as `m[a.b]`.
+        'dyn($C)',
         '$N',
         '$Z',
         '$S',
