@@ -14,7 +14,7 @@ export const OFFERED_FUNCTIONS: readonly OfferedFunction[] = [
   {"name":"has","description":"whether the field is there","call":"has(|)"},
   {"name":"search","description":"whether a string is anywhere in the record","call":"search(\"|\")"},
   {"name":"size","description":"the length of a string, a list or an object","call":"size(|)"},
-  {"name":"int","description":"an integer, without any fraction; of a time, its seconds since 1970","call":"int(|)"},
+  {"name":"int","description":"an integer, without any fraction; of a time, its seconds since 1970; of a duration, its nanoseconds","call":"int(|)"},
   {"name":"uint","description":"an unsigned integer, without any fraction","call":"uint(|)"},
   {"name":"double","description":"a number that may have a fraction","call":"double(|)"},
   {"name":"string","description":"a value as a string; of bytes, their UTF-8; of a list or an object, its JSON","call":"string(|)"},

@@ -51,7 +51,7 @@ export const CONVERSIONS: readonly CelFunction[] = [
   {
     name: 'int',
     form: 'function',
-    description: 'an integer, without any fraction; of a time, its seconds since 1970',
+    description: 'an integer, without any fraction; of a time, its seconds since 1970; of a duration, its nanoseconds',
     example: { call: 'int(count)', payload: '{"count":"12"}', gives: '12' },
     isConversion: true,
     cost: { work: 0, score: 60, growth: 1 },
@@ -64,6 +64,7 @@ export const CONVERSIONS: readonly CelFunction[] = [
       overload([DECIMAL], 'an integer', (decimal) => signed(unitsAt(decimal, 0))),
       overload([TEXT], 'an integer', (text) => signed(parseInteger(text))),
       overload([TIME], 'an integer', ({ nanos }) => secondsOf(nanos)),
+      overload([DURATION], 'an integer', ({ nanos }) => nanos),
     ],
   },
   {

@@ -62,7 +62,7 @@ export const FAST_BODIES: ReadonlyMap<string, BodyMaker> = new Map(
     [NEGATE.name]: converter(negated),
     [STRING_OF_ATOM.name]: converter(printScalar, TEXT),
     size: (_run, out) => (value) => sizeOf(value, out),
-    int: converter(toInt),
+    int: (run, out, call) => converter(call.isVersion1 === true ? toIntOfVersion1 : toInt)(run, out, call),
     uint: converter(toUint),
     double: converter(toDouble),
     string(run, out, call) {
@@ -151,6 +151,10 @@ function smallInteger(integer: number, out: Operand): Operand {
   out.number = integer;
   out.rest = 0;
   return out;
+}
+
+function toIntOfVersion1(value: Operand, out: Operand): Operand {
+  return value.kind === DURATION ? IS_MISMATCH : toInt(value, out);
 }
 
 function textTest(test: (text: Operand, part: Operand) => boolean): BodyMaker {

@@ -64,6 +64,7 @@ export function printWork(value: Operand): number {
 
 export function toInt(value: Operand, out: Operand): Operand {
   if (value.kind === DOUBLE && value.number === -(2 ** 63)) return IS_MISMATCH;
+  if (value.kind === DURATION) return fromAtom((atomOf(value) as Nanos).nanos, out);
   const integer = value.kind === TIME ? wholePart(value, out) : toInteger(value, out);
   return integer.number > 2 ** 63 || (integer.number === 2 ** 63 && integer.rest >= 0) ? IS_MISMATCH : integer;
 }

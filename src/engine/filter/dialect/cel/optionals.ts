@@ -44,7 +44,10 @@ export class OptionalRewriter {
   }
 
   or(first: Optional, second: Optional, span: TextSpan, depth: number): Optional {
-    const either = call(span, '||', [...chainedBy('||', allOf(first)), ...chainedBy('||', allOf(second))]);
+    // `||` would absorb an unknown first optional, such as `a.?b` without `a`.
+    const either = isAlwaysKnown(allOf(first))
+      ? call(span, '||', [...chainedBy('||', allOf(first)), ...chainedBy('||', allOf(second))])
+      : call(span, '?:', [allOf(first), { ...span, kind: 'literal', value: true }, allOf(second)]);
     const value = this.orValue(first, second.value, span, depth);
     return { ...span, kind: 'optional', tests: [this.bounded(either, depth)], value };
   }
@@ -102,6 +105,16 @@ function testsOfStep(member: NodeOf<'member'>): CelNode[] {
   const isNotNegative = make('>=', index, { ...span, kind: 'literal', value: 0n });
   const isInList = make('&&', isNotNegative, make('<', index, make('size', of)));
   return [make('?:', isOfType('list'), isInList, isInMap)];
+}
+
+/** True for tests such as `has(a) && has(a.b)`, which begin at the top level and take only names. */
+function isAlwaysKnown(tests: CelNode): boolean {
+  return chainedBy('||', tests).every((path) => {
+    const fields = chainedBy('&&', path).map((test) =>
+      test.kind === 'call' && test.name === 'has' ? test.args[0]! : test,
+    );
+    return fields.every((field, at) => field.kind === 'member' && (at > 0 || field.of.kind === 'root'));
+  });
 }
 
 function allOf(optional: Optional): CelNode {

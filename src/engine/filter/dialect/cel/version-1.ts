@@ -4,6 +4,7 @@
  * to the decoders: see `CelRules` in `codec/walker.ts`.
  */
 import { TIME_PARTS } from '../../functions/time-parts.js';
+import { isNanos } from '../../term-values.js';
 import { type ExpressionLeaf, mapOperands, type Term, type TermInput, type TermOf } from '../../term.js';
 
 type ArgumentTest = (...values: unknown[]) => boolean;
@@ -12,6 +13,7 @@ type ArgumentTest = (...values: unknown[]) => boolean;
 const STRICTER: ReadonlyMap<string, ArgumentTest> = new Map<string, ArgumentTest>([
   ['base64.decode', (text) => /[\r\n]/.test(text as string)],
   ['indexOf', (text, _, start = 0n) => start !== 0n && (start as bigint) > Array.from(text as string).length],
+  ['int', (value) => isNanos(value) && value.kind === 'duration'],
   ['bool', (text) => text === 'T' || text === 'F'],
   ['duration', (text) => typeof text === 'string' && text.includes('\u03bc')],
   ...TIME_PARTS.map(({ name }): [string, ArgumentTest] => [name, (_, zone) => zone === '']),

@@ -64,6 +64,7 @@ describe('on a record', () => {
     ['ref.matches(broken)', 'type_mismatch'],
     ['timestamp(spring).getHours(name) >= 0', 'type_mismatch'],
     ['size(items.filter(i, i.qty > 2)) >= 0', 'rejected'],
+    ['missing.?z.or(o.?z).hasValue()', 'rejected'],
     ['[missing] != []', 'rejected'],
   ])('neither `%s` nor its negation holds', (text, verdict) => {
     expect([text, `!(${text})`].map((one) => agreedVerdict(one, RECORD))).toEqual([verdict, verdict]);

@@ -16,6 +16,7 @@ it.each<[string, CodecName, string]>([
   ['duration(d).getMilliseconds() > 500', 'json', json({ d: '2.1s' })],
   ['string(base64.decode(t)) == "hello!"', 'json', json({ t: 'aGVs\r\nbG8h' })],
   ['t.indexOf("a", 9) == -1', 'json', json({ t: 'abc' })],
+  ['int(dyn(duration(d))) == 2100000000', 'json', json({ d: '2.1s' })],
   ['bool(t)', 'json', json({ t: 'T' })],
   ['duration(d) > duration("0s")', 'json', json({ d: '7\u03bcs' })],
   ['timestamp(0).getHours(zone) == 0', 'json', json({ zone: '' })],
