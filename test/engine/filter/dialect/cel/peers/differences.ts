@@ -143,7 +143,7 @@ export const DIFFERENCES: Readonly<Record<string, readonly Allowance[]>> = {
         (/^unsupported index (?:type 'string'|value)|^invalid qualifier type: types.(?:Time|Dur|Bytes)/.test(
           result.text,
         ) ||
-          (key!.type === 'error' && !/^(?:list|map|error|optional_type)$/.test(of!.type))),
+          (/^(?:error|list|map|null_type)$/.test(key!.type) && !/^(?:list|map|error|optional_type)$/.test(of!.type))),
     },
     {
       example: '!o.?added.hasValue()',

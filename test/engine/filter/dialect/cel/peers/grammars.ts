@@ -90,6 +90,7 @@ export const WHOLE_GRAMMAR: Grammar = extendGrammar(STANDARD_GRAMMAR, {
         '$f.$Q(e, e == $A)',
         'items.$Q(i, has(i.$H))',
         'items.$Q(i, i.?$H.hasValue())',
+        '$O.or($O).hasValue()',
         'bool($S)',
         'bool($A)',
         'type($A) == $y',
@@ -122,6 +123,7 @@ export const WHOLE_GRAMMAR: Grammar = extendGrammar(STANDARD_GRAMMAR, {
         'int($A)',
         'int($N)',
         'int($T)',
+        'int($D)',
         'uint($A)',
         'uint($N)',
         'size($A)',
@@ -229,7 +231,7 @@ export const WHOLE_GRAMMAR: Grammar = extendGrammar(STANDARD_GRAMMAR, {
     A: {
       flat: ['$f', '$f', '$K', '$N', '$S'],
       deep: [
-        // Without `dyn`, cel-go reads `m[has(a.b)]` as `m[a.b]`.
+        // Without `dyn`, cel-go fails on the index in `m[has(a.?b.c)]`.
         'dyn($C)',
         '$N',
         '$Z',
