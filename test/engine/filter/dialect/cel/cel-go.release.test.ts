@@ -27,9 +27,8 @@ function compareAll(questions: readonly Question[]): Outcome[] {
   });
 }
 
-/** cel-go has no result to compare with if it panics, as it does when it looks for bytes among the keys of a literal. */
-function isDifferent({ comparison, result }: Outcome): boolean {
-  return (comparison === 'other' || comparison === 'unknown') && !result.text.startsWith('internal error: runtime');
+function isDifferent({ comparison }: Outcome): boolean {
+  return comparison === 'other' || comparison === 'unknown';
 }
 
 /** Describes the 30 shortest expressions whose difference no allowance covers. */

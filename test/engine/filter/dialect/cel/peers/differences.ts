@@ -165,7 +165,7 @@ export const DIFFERENCES: Readonly<Record<string, readonly Allowance[]>> = {
       example: 'b"a" == "a"',
       covers: (step, { text }) =>
         (/^(?:_\?_:_|orValue)$/.test(step.name) && step.result.type === 'list' && /\bb"|bytes\(|decode\(/.test(text)) ||
-        /^(?:bytes list|base64\.encode (?:string|list))$/.test(`${step.name} ${typesOf(step)}`) ||
+        /^(?:bytes list|@in bytes map|base64\.encode (?:string|list))$/.test(`${step.name} ${typesOf(step)}`) ||
         ((COMPARISON.test(step.name) || step.name === '_+_') &&
           /^(?:bytes (?:string|list)|(?:string|list) bytes)$/.test(typesOf(step))) ||
         (step.name === '@in' && step.operands[0]!.type === 'string' && /[[ ]b"/.test(step.operands[1]!.text)),
