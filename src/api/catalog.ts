@@ -143,12 +143,17 @@ export const RevisionSchema = Type.Object({
   dialect: Type.String(),
   filter_text: Type.String({ description: 'The filter in canonical form.' }),
   digest: Type.String({ description: 'The SHA-256 digest of the filter, in hex.' }),
+  cel_version: Type.Optional(
+    Type.Integer({
+      description: 'Present only if it is 1. To send the filter again, add it to the options in `beside`.',
+    }),
+  ),
   options: Type.String({
     description: 'The other settings that affect the selection, in canonical form: codec, policies, schema hashes.',
   }),
   beside: Type.Unsafe<Readonly<Record<string, unknown>>>({
     type: 'object',
-    description: 'The options that were sent next to the filter, such as `codec`.',
+    description: 'The options that were sent next to the filter, such as `codec`, except `cel_version`.',
   }),
   created_at_micros: Uint53,
   created_by: Type.Optional(

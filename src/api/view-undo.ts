@@ -2,6 +2,7 @@
  * The rules for restoring an earlier definition of a view, shared by `winnow view undo` and the console. Each writes
  * its own messages. The types declare only those members of a status or history that the rules read.
  */
+import { filterOfSaved, type SavedFilter } from '../core/options/saved-filter.js';
 import { withNamedCelVersion } from '../core/options/cel-version.js';
 import { rewritesRecords, tableFormOf } from '../core/options/filter-options.js';
 import { droppedLists, listsIn } from '../core/options/view-options.js';
@@ -11,10 +12,7 @@ interface FilterName {
   readonly revision: number;
 }
 
-interface Revision extends FilterName {
-  readonly dialect: string;
-  readonly filter_text: string;
-  readonly beside: Readonly<Record<string, unknown>>;
+interface Revision extends FilterName, SavedFilter {
   readonly enabled: boolean;
 }
 
@@ -73,11 +71,9 @@ export function optionsOff(wanted: Revision, present: Revision): object {
 
 /** The filter of the change that restores `wanted`. */
 export function restoredFilter(wanted: Revision, present: Revision): FilterName | { dialect: string; filter: string } {
-  const { filter_id, revision, beside, dialect, filter_text: filter } = wanted;
+  const { filter_id, revision, beside } = wanted;
   // To hide fields, send the filter as text: only then are the field lists and the current hash secret applied.
-  const named = rewritesRecords(beside)
-    ? withNamedCelVersion({ ...beside, dialect, filter }, present.beside)
-    : { filter_id, revision };
+  const named = rewritesRecords(beside) ? withNamedCelVersion(filterOfSaved(wanted), present) : { filter_id, revision };
   return { ...named, ...optionsOff(wanted, present) };
 }
 

@@ -5,6 +5,7 @@
 import { documentText } from '../client/document-text.js';
 import { compileSchema, type WriterSchema } from '../engine/codec/codecs.js';
 import type { SchemaFinder, SchemaSource } from '../engine/codec/schema-source.js';
+import { filterOfSaved, type SavedFilter } from '../core/options/saved-filter.js';
 import { refuse } from '../core/error-codes.js';
 import { withoutSchemaStream } from '../core/schema-stream.js';
 import type { Kernel } from '../core/kernel.js';
@@ -54,13 +55,7 @@ export interface GuardedPolicy {
   readonly digest?: string;
 }
 
-/** A catalog revision, as the service returns it. */
-export interface SavedFilter {
-  readonly dialect: string;
-  readonly filter_text: string;
-  /** The filter's options, such as its codec, which a request gives next to the filter's text. */
-  readonly beside: Readonly<Record<string, unknown>>;
-}
+export type { SavedFilter };
 
 export class FilterGuard {
   private readonly regex: RegexEngine;
@@ -100,20 +95,23 @@ export class FilterGuard {
     }
     const entry = given ?? entryOf(await bound());
     const { lowered, canonical, digest } = this.compile(entry);
+    // Neither a page nor a replica of 0.9.0 tells the filter's `cel_version`. If it is unknown, either version may fit.
+    const isUnknown = lowered.followsCelGo === true && entry.cel_version === undefined;
+    const inVersion1 = isUnknown ? this.compile({ ...entry, cel_version: 1 }) : undefined;
     const earlier = withoutSchemaStream(canonical);
-    if (digest !== policy.digest && this.compile({ ...entry, filter: earlier }).digest !== policy.digest) {
+    if (
+      digest !== policy.digest &&
+      (inVersion1?.digest ?? digest) !== policy.digest &&
+      this.compile({ ...entry, filter: earlier }).digest !== policy.digest
+    ) {
       refuse(
         'conflict',
         `the group uses the filter with digest ${policy.digest}, but the guard has ${digest}. Give the guard the group's filter.`,
       );
     }
     this.checkSchemas(lowered);
-    // Neither a page nor a replica of 0.9.0 tells the filter's `cel_version`. If it is unknown, either version may fit.
-    const isUnknown = lowered.followsCelGo === true && entry.cel_version === undefined;
-    const other = isUnknown
-      ? new RecordJudge(this.compile({ ...entry, cel_version: 1 }).lowered, this.schemas, regex, kernel)
-      : undefined;
-    return new RecordJudge(lowered, this.schemas, regex, kernel, other);
+    const other = inVersion1 && new RecordJudge(inVersion1.lowered, this.schemas, regex, kernel);
+    return digest !== policy.digest && other ? other : new RecordJudge(lowered, this.schemas, regex, kernel, other);
   }
 
   private compile({ filter, dialect: name = DEFAULT_DIALECT, strict = false, ...members }: GuardedFilter) {
@@ -132,12 +130,12 @@ export class FilterGuard {
 }
 
 /** The service validated the options when it saved them. An unknown one is refused: it may change what matches. */
-function entryOf({ dialect, filter_text: filter, beside }: SavedFilter): GuardedFilter {
-  const known: readonly string[] = optionMembers(dialectNamed(dialect));
-  const other = Object.keys(beside).find((member) => !known.includes(member));
+function entryOf(saved: SavedFilter): GuardedFilter {
+  const known: readonly string[] = optionMembers(dialectNamed(saved.dialect));
+  const other = Object.keys(saved.beside).find((member) => !known.includes(member));
   if (other !== undefined)
     refuse('unsupported', `its filter has the option "${other}". Upgrade Winnow in this program.`);
-  return { ...(beside as GivenOptions), dialect, filter };
+  return filterOfSaved(saved);
 }
 
 function filterOptionsOf({ name, filterOptions: rules }: Dialect, members: GivenOptions): FilterOptions | undefined {

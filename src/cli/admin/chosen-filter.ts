@@ -8,7 +8,7 @@ import type { Revision } from '../../client/change.js';
 import type { SavedFilters } from '../../client/filters.js';
 import type { ViewDefinition, ViewFilter } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
-import { hasCelVersion1, withoutCelVersion } from '../../core/options/cel-version.js';
+import { hasCelVersion1, mayHaveOptionals, takesCelVersion } from '../../core/options/cel-version.js';
 import { DELIVERY_OPTIONS, deliveryIn } from '../../core/options/view-options.js';
 import type { CheckArguments } from '../check/check-first.js';
 import { countOf } from '../command-output.js';
@@ -69,11 +69,13 @@ export async function chosenFilter(
 export function changedFilter(present: Revision, file: string | undefined, options: ChoiceArguments): ViewDefinition {
   const written = definitionOf(file, options, present);
   // The version belongs to the text. The service would keep it anyway, but a preview must be told.
-  const given =
-    written.filter === present.filter_text && hasCelVersion1(present.beside) ? { cel_version: 1, ...written } : written;
+  const mayBeSame =
+    written.filter === present.filter_text ||
+    (takesCelVersion(written.dialect) && mayHaveOptionals(String(written.filter)));
+  const given = mayBeSame && hasCelVersion1(present) ? { cel_version: 1, ...written } : written;
   // `--hash ''` also removes `hash_context`, because the service rejects a context when no field is hashed.
   const { hash_context: _context, ...withoutContext } = present.beside;
-  const kept = withoutCelVersion(options.hash === '' ? withoutContext : present.beside);
+  const kept = options.hash === '' ? withoutContext : present.beside;
   if (options.resetOptions === true) return { ...deliveryIn(kept), ...given };
   if ((given.dialect ?? present.dialect) !== present.dialect) {
     refuse(

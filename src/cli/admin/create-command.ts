@@ -1,5 +1,6 @@
 /** Builds the `winnow view create` command line that recreates an existing view, quoted for a POSIX shell. */
 import { writtenProperties } from '../../server/catalog/views/definition.js';
+import { savedOptionsOf } from '../../core/options/saved-filter.js';
 import { FILTER_OPTION_LIST } from '../../core/options/filter-options.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import type { Revision } from '../../client/change.js';
@@ -9,7 +10,8 @@ import { EXPRESSION_DIALECT } from '../filter-options.js';
 /** `revision` is the revision of the filter that the view currently uses. */
 export function createCommand(view: ViewStatus, revision: Revision): string {
   const { name, topic, saved_filter, faults_of } = view;
-  const { dialect, filter_text, beside } = revision;
+  const { dialect, filter_text } = revision;
+  const ofOptions = flagsOf(savedOptionsOf(revision));
   const ofProperties = writtenProperties(view).map(
     ([key, value]) => `--${key.replaceAll('_', '-')}${value === true ? '' : ` ${shellWord(String(value))}`}`,
   );
@@ -19,8 +21,8 @@ export function createCommand(view: ViewStatus, revision: Revision): string {
   if (saved_filter !== undefined)
     return create([name], `--saved ${revision.filter_id} --revision ${revision.revision}`);
   const text = shellWord(filter_text);
-  if (dialect === EXPRESSION_DIALECT) return create([name], `--where ${text}`, ...flagsOf(beside));
-  return `printf %s ${text} | ${create([name, '-'], `--dialect ${dialect}`, ...flagsOf(beside))}`;
+  if (dialect === EXPRESSION_DIALECT) return create([name], `--where ${text}`, ...ofOptions);
+  return `printf %s ${text} | ${create([name, '-'], `--dialect ${dialect}`, ...ofOptions)}`;
 }
 
 /** Returns the flags that set these filter options. Omits a value that is the default in every filter language. */

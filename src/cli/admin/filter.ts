@@ -236,6 +236,7 @@ function printRevision({ output }: ServiceAccess, { json }: ServiceArguments, re
     ['created', timeText(revision.created_at_micros)],
     ['by', revision.created_by],
     ['language', revision.dialect],
+    ['cel_version', revision.cel_version],
     ['digest', revision.digest],
     ['beside', JSON.stringify(revision.beside)],
     ['text', revision.filter_text],

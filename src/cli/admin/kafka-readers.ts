@@ -27,7 +27,7 @@ import type { ViewStatus } from '../../api/views.js';
 import { figure } from '../terminal-text.js';
 import { addGroupConditions, addViewConditions } from './kafka-conditions.js';
 import { fallbackWarning, repeatedFetches } from './kafka-fetching.js';
-import type { Delivery, KafkaFindings, ReaderDelivery } from './kafka-report.js';
+import type { Delivery, KafkaFindings, ReaderDelivery, ReaderName } from './kafka-report.js';
 import { everyFilter } from './saved-filter.js';
 import { type ServiceAccess, unless } from './service-command.js';
 import { isServed } from './view-status.js';
@@ -101,7 +101,9 @@ export async function checkReaders(
     for (const [name, filter] of clients) {
       readers.push({ kind: 'client', name, ...(await clientDelivery(name, filter, winnow.filters, findings)) });
     }
-    if (findings.ofCelVersion1.length > 0) findings.note('cel_version_1', celVersionText(findings.ofCelVersion1));
+    const { ofCelVersion1 } = findings;
+    if (ofCelVersion1.length > 0)
+      findings.note('cel_version_1', celVersionText(ofCelVersion1), { readers: ofCelVersion1 });
     if (readers.every(({ receives }) => receives === 'everything'))
       findings.warn('no_filters', `There is no view, and no group has a filter. Add a view with: ${CREATE_VIEW}`);
     return require_filter ? readers.map(waitingIfUnfiltered) : readers;
@@ -127,11 +129,12 @@ async function oldFloorWarnings({ connection }: ServiceAccess): Promise<string[]
   return warnings;
 }
 
-function celVersionText(readers: readonly string[]): string {
+function celVersionText(readers: readonly ReaderName[]): string {
+  const named = readers.slice(0, READERS_NAMED_MAX).map(({ kind, name }) => `${kind} ${name}`);
   const more = readers.length - READERS_NAMED_MAX;
-  const rest = more > 0 ? ` and ${figure(more)} more, which "winnow export" shows` : '';
+  const rest = more > 0 ? ` and ${figure(more)} more, which --json lists` : '';
   return (
-    `These filters have cel_version 1, and keep the results of Winnow 0.9.0: ${readers.slice(0, READERS_NAMED_MAX).join(', ')}${rest}. ` +
+    `These filters have cel_version 1, and keep the results of Winnow 0.9.0: ${named.join(', ')}${rest}. ` +
     'Compare the versions with "winnow view preview VIEW --cel-version 2", or "winnow diff INPUT --where FILTER ' +
     '--cel-version 1 --with-cel-version 2". Once all replicas are upgraded, move a filter with --cel-version 2, or ' +
     'with cel_version = 2 in the file of "winnow apply".'
@@ -157,7 +160,7 @@ async function viewReaders(
     const { name: view, topic, state, revision, groups } = status;
     if (state === 'deleted' && groups.length === 0) continue;
     addViewConditions(status, findings, told);
-    if (hasCelVersion1(revision?.beside)) findings.ofCelVersion1.push(`view ${view}`);
+    if (hasCelVersion1(revision)) findings.ofCelVersion1.push({ kind: 'view', name: view, topic });
     isAnyHiding ||= status.private === true || hidesFields(revision?.beside ?? {});
     for (const { reason, pointer, hint } of status.access?.warnings ?? []) {
       // Warn only of a wide ACL on the source topic. A prefixed ACL that covers the view may well be intended.
@@ -235,7 +238,8 @@ async function groupReaders(
   const revisionOf: RevisionOf = async (wanted) => revisions.get(keyOf(wanted)) ?? askRevision(winnow.filters, wanted);
   for await (const status of winnow.groups()) {
     const { group: name, topic } = status;
-    if (hasCelVersion1(status.revision?.beside)) findings.ofCelVersion1.push(`group ${name}`);
+    if (hasCelVersion1(status.revision))
+      findings.ofCelVersion1.push({ kind: 'group', name, stream: status.stream, topic });
     if (status.stream === stream)
       readers.push({ kind: 'group', name, topic, ...(await groupDelivery(status, revisionOf, findings)) });
     else if (status.binding !== undefined) otherStreams.set(name, status.stream);
@@ -283,7 +287,7 @@ async function clientDelivery(
     const wanted = { filter_id: id, revision };
     if (name !== filter || state !== 'active') continue;
     const found = await askRevision(filters, wanted);
-    if (hasCelVersion1(found?.beside)) findings.ofCelVersion1.push(`client ${clientId}`);
+    if (hasCelVersion1(found)) findings.ofCelVersion1.push({ kind: 'client', name: clientId });
     return revisionDelivery(`Client ${clientId}`, wanted, found, findings);
   }
   findings.problem(

@@ -7,9 +7,16 @@ import { aligned, cut, shown } from '../terminal-text.js';
 /** With the names before it, a filter of this length fits a wide terminal. */
 const FILTER_CHARACTERS_SHOWN = 80;
 
+export interface ReaderName extends Pick<ReaderDelivery, 'kind' | 'name' | 'topic'> {
+  /** Only for a group. */
+  readonly stream?: string;
+}
+
 interface About {
   readonly view?: string;
   readonly group?: string;
+  /** All readers that the finding is about, if its text may name only some. */
+  readonly readers?: readonly ReaderName[];
 }
 
 export interface KafkaFinding extends About {
@@ -19,8 +26,8 @@ export interface KafkaFinding extends About {
 }
 
 export class KafkaFindings {
-  /** The readers whose filter has `cel_version` 1, such as `view eu-orders`. They get one finding together. */
-  readonly ofCelVersion1: string[] = [];
+  /** The readers whose filter has `cel_version` 1. They get one finding together. */
+  readonly ofCelVersion1: ReaderName[] = [];
   readonly #all: KafkaFinding[] = [];
   /** The messages to print. They are sets, so that a message that several findings share is printed once. */
   readonly #texts = { problem: new Set<string>(), warning: new Set<string>(), note: new Set<string>() };
@@ -43,8 +50,8 @@ export class KafkaFindings {
     this.add({ code, severity: 'warning', ...about, detail });
   }
 
-  note(code: WarningCode, detail: string): void {
-    this.add({ code, severity: 'note', detail });
+  note(code: WarningCode, detail: string, about?: About): void {
+    this.add({ code, severity: 'note', ...about, detail });
   }
 
   members(): Pick<CheckReport, 'notes' | 'problems' | 'warnings' | 'findings'> {

@@ -9,10 +9,11 @@
 import { statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { listsIn, namesList, withoutLists } from '../../server/catalog/views/hiding.js';
-import type { FilterDefinition, Revision } from '../../client/change.js';
+import type { FilterDefinition } from '../../client/change.js';
 import { WinnowError } from '../../client/errors.js';
 import type { GroupFilter, GroupPreview } from '../../client/group-filter.js';
 import type { ViewDefinition } from '../../client/view.js';
+import { filterOfSaved } from '../../core/options/saved-filter.js';
 import { askForAction } from '../../core/access/advice.js';
 import { refuse } from '../../core/error-codes.js';
 import { DELIVERY_OPTIONS } from '../../core/options/view-options.js';
@@ -76,7 +77,8 @@ export async function previewGroup(
   const range = rangeOf(names, options);
   const place =
     names.length === 0 ? options.store !== undefined && { store: options.store } : await segmentSent(names, options);
-  if (place === undefined) return runPreview(names, givenOf(presentOf((await filter.get()).revision)), options, output);
+  if (place === undefined)
+    return runPreview(names, givenOf(filterOfSaved((await filter.get()).revision)), options, output);
   const asked = filter.preview({ ...place, ...range, ...shownOf(options), schemas: sentSchemasOf(options) });
   const reply = await asked.catch((thrown: unknown) => rethrowWithFormatHint(thrown, names, options));
   return printPreview({ reply }, options, output, GROUP_ADVISER);
@@ -108,7 +110,7 @@ export async function previewView(
       'forbidden',
       `Previewing a view's filter requires filter:read. ${askForAction(['filter:read'], viewKey(view.stream, view.name))}`,
     );
-  const present: ViewDefinition = presentOf(revision);
+  const present: ViewDefinition = filterOfSaved(revision);
   const next = changes(change) ? changedFilter(revision, options.filter, change) : present;
   const isHiding = rewritesRecords(present) || rewritesRecords(next);
   const [a, b] = [withoutLists(present), changes(withoutHidingFlags(change)) && withoutLists(next)];
@@ -174,10 +176,6 @@ function rangeOf(names: readonly string[], options: PreviewArguments): Omit<Chec
   if (partition === undefined && from !== undefined && names.length === 0)
     refuse('invalid_request', '--from goes with one partition. Add --partition.');
   return { ...boundsOf(options), ...(partition !== undefined && { partition_id: countOf(partition, '--partition') }) };
-}
-
-export function presentOf({ dialect, filter_text: filter, beside }: Revision): FilterDefinition {
-  return { ...beside, dialect, filter };
 }
 
 function givenOf({ filter, ...options }: FilterDefinition): GivenFilter {

@@ -1,6 +1,7 @@
 /** Shows a changed view's previous filter, and how many matches it drops and adds. Short labels keep the alignment. */
 import { changedParts, haveSameProperties, partsOf } from '../../server/catalog/views/definition.js';
 import type { FilterDefinition, Revision } from '../../client/change.js';
+import { savedOptionsOf } from '../../core/options/saved-filter.js';
 import { countingOptions } from '../../core/options/view-options.js';
 import type { Finding } from '../../api/filter-request.js';
 import type { ViewStatus } from '../../api/views.js';
@@ -35,6 +36,6 @@ export async function differenceMembers(
   return [was, ['drops', `${share} in ${figure(examined)} recent records, and adds ${figure(only_b.count)}`]];
 }
 
-function counting({ dialect, filter_text: filter, beside }: Revision): FilterDefinition {
-  return { ...countingOptions(beside), dialect, filter };
+function counting(revision: Revision): FilterDefinition {
+  return { ...countingOptions(savedOptionsOf(revision)), dialect: revision.dialect, filter: revision.filter_text };
 }

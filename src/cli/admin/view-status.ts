@@ -1,5 +1,6 @@
 /** Formats a view's status for `winnow view` and `winnow kafka check`. */
 import { listsIn, withoutLists } from '../../server/catalog/views/hiding.js';
+import { savedOptionsOf } from '../../core/options/saved-filter.js';
 import { hidesFields, tableFormOf } from '../../core/options/filter-options.js';
 import { deliveryIn } from '../../core/options/view-options.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
@@ -96,9 +97,10 @@ export function definitionLines(
   const resume = resumeHint(view);
   const isKept = view.state === 'deleted' && view.taken_over === true;
   const giveBack = commandText('winnow view delete', [name], '--give-back');
-  const options = setOptionsOf({ ...withoutLists(revision?.beside ?? {}), validate }, revision?.dialect).map(
-    ([option, value]) => `${option}=${String(value)}`,
-  );
+  const options = setOptionsOf(
+    { ...withoutLists(revision ? savedOptionsOf(revision) : {}), validate },
+    revision?.dialect,
+  ).map(([option, value]) => `${option}=${String(value)}`);
   const readRight = view.access?.policies === undefined ? 'Read' : TOPIC_ACTIONS.Read;
   return memberLines([
     ['view', name],

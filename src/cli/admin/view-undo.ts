@@ -8,6 +8,7 @@
 import type { Command } from 'commander';
 import { haveSameProperties } from '../../server/catalog/views/definition.js';
 import type { View } from '../../client/view.js';
+import { filterOfSaved } from '../../core/options/saved-filter.js';
 import { askForAction } from '../../core/access/advice.js';
 import { refuse } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
@@ -20,7 +21,6 @@ import type { ViewStatus } from '../../api/views.js';
 import { type CheckArguments, checkFirst, checkOptions, decide } from '../check/check-first.js';
 import { countOf } from '../command-output.js';
 import { printWarnings } from '../warnings.js';
-import { presentOf } from './preview-commands.js';
 import { commandFor, type ServiceAccess, type ServiceArguments, unless } from './service-command.js';
 import { differenceMembers } from './view-difference.js';
 import { consentOptions } from './view-filter.js';
@@ -99,7 +99,7 @@ async function restore(
     refuse('conflict', `The filter of change ${number} is paused, so consumers would wait. First run: ${enable}`);
   }
   const consent = { widen: options.widen, leaveTenant: options.leaveTenant, tenantCondition };
-  const [filter, present] = [restoredFilter(definition!, before.revision!), presentOf(before.revision!)];
+  const [filter, present] = [restoredFilter(definition!, before.revision!), filterOfSaved(before.revision!)];
   const proposal = {
     target: { view: name, ...consent },
     filter,

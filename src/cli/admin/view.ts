@@ -8,6 +8,7 @@ import { checkFollowable, checkSameKind } from '../../server/catalog/views/fault
 import { checkSamePrivacy } from '../../server/catalog/views/privacy.js';
 import type { Warned } from '../../client/change.js';
 import type { View, ViewFaults, ViewFilter } from '../../client/view.js';
+import { filterOfSaved } from '../../core/options/saved-filter.js';
 import { actionGrant } from '../../core/access/advice.js';
 import { refuse } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
@@ -22,7 +23,7 @@ import { byteRateOf } from './byte-rate.js';
 import { APPLIES_FROM_NOW, type ChoiceArguments, resetOption } from './chosen-filter.js';
 import { skipText } from './group-status.js';
 import { lostViewsIn, lostViewText, summaryOf } from './kafka-readers.js';
-import { presentOf, type PreviewArguments, previewView, viewPreviewOptions } from './preview-commands.js';
+import { type PreviewArguments, previewView, viewPreviewOptions } from './preview-commands.js';
 import {
   EXIT_DONE,
   type ServiceAccess,
@@ -264,7 +265,7 @@ async function change(call: ViewCall): Promise<Result> {
       ? { filter_id, revision }
       : await chosenViewFilter(winnow.filters, file, options, status);
   const meant = isSameFilter ? 'hash_secret' : options.resetOptions && 'option_reset';
-  const present = status.revision && presentOf(status.revision);
+  const present = status.revision && filterOfSaved(status.revision);
   const changed = await checkFirst(
     call,
     { target: { view: call.name, widen, leaveTenant }, filter, file, expectedReason: meant, present },

@@ -2,8 +2,9 @@
 import { validationOf } from '../../server/catalog/selection.js';
 import type { Revision } from '../../client/change.js';
 import { tomlKey, tomlValue } from '../../config/toml.js';
+import { savedOptionsOf } from '../../core/options/saved-filter.js';
 import { needsSchema } from '../../core/codecs.js';
-import { hasCelVersion1, withNamedCelVersion } from '../../core/options/cel-version.js';
+import { hasCelVersion1, mayHaveOptionals, withNamedCelVersion } from '../../core/options/cel-version.js';
 import type { GivenOptions, JsonSchemaName } from '../../core/options/filter-options.js';
 import type { DeliveryOptions } from '../../core/options/view-options.js';
 import type { TenantFilter } from '../../engine/filter/dialect/compiled-filter.js';
@@ -107,15 +108,20 @@ export function definitionOf(dialect: string, filter: string, options: object): 
 /** Refuses an option of a later release, because the filter could select more without it. */
 export function definitionIn(revision: Revision): AppliedFilter {
   planSavedFilter(revision, '');
-  return definitionOf(revision.dialect, revision.filter_text, revision.beside);
+  return definitionOf(revision.dialect, revision.filter_text, savedOptionsOf(revision));
 }
 
-/** If the file names no `cel_version`, an entry gets that of the first of `others` that has the same text. */
+/**
+ * If the file names no `cel_version`, an entry gets that of the first of `others` that has the same text. A text
+ * that may have optionals otherwise gets that of `others[0]`, which it replaces.
+ */
 export function withCelVersionOf(entry: ApplyEntry, ...others: readonly (AppliedFilter | undefined)[]): ApplyEntry {
   const { definition, celVersion } = entry;
   if (definition === undefined || celVersion !== undefined) return entry;
   const { dialect, filter, ...options } = definition;
-  if (!hasCelVersion1(others.find((other) => other?.dialect === dialect && other.filter === filter))) return entry;
+  const same = others.find((other) => other?.dialect === dialect && other.filter === filter);
+  const replaced = others[0]?.dialect === dialect && mayHaveOptionals(filter) ? others[0] : undefined;
+  if (!hasCelVersion1(same ?? replaced)) return entry;
   return { ...entry, definition: definitionOf(dialect, filter, { ...options, cel_version: 1 }) };
 }
 

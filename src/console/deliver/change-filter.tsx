@@ -3,7 +3,13 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { type FilterCheck, type FilterDefinition, ServiceError, type ViewFilter } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
-import { hasCelVersion1, withNamedCelVersion, withoutCelVersion } from '../../core/options/cel-version.js';
+import {
+  hasCelVersion1,
+  mayHaveOptionals,
+  takesCelVersion,
+  withNamedCelVersion,
+  withoutCelVersion,
+} from '../../core/options/cel-version.js';
 import { deliveryIn } from '../../core/options/view-options.js';
 import { withBracketedBranches } from '../cel/parts.js';
 import { Fold } from '../parts/controls.js';
@@ -217,14 +223,16 @@ export function ReviewDialog(props: ReviewProps): VNode {
   );
 }
 
-/** A revision has its own `cel_version`. A draft has that of `before`, as long as its text is unchanged. */
+/** A revision has its own `cel_version`. A draft has that of `before`, if the service would keep it. */
 function withCelVersionAfter(
   before: FilterDefinition | undefined,
   draft: FilterDefinition,
   isRevision = false,
 ): FilterDefinition {
   if (isRevision || before === undefined) return withNamedCelVersion(draft, before);
-  const isKept = hasCelVersion1(before) && textOf(comparable(before)) === textOf(comparable(draft));
+  const text = textOf(comparable(draft));
+  const mayBeSame = textOf(comparable(before)) === text || (takesCelVersion(draft.dialect) && mayHaveOptionals(text));
+  const isKept = hasCelVersion1(before) && mayBeSame;
   return isKept ? { ...draft, cel_version: 1 } : withoutCelVersion(draft);
 }
 

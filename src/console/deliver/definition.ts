@@ -6,6 +6,7 @@ import {
   type HidingOptions,
   readingOptionsOf,
 } from '../../core/options/filter-options.js';
+import { filterOfSaved } from '../../core/options/saved-filter.js';
 import { deliveryIn, withoutLists } from '../../core/options/view-options.js';
 import type { Params } from '../parts/address.js';
 import type { Session } from '../parts/session.js';
@@ -19,8 +20,8 @@ export const EVERY_RECORD: FilterDefinition = { dialect: 'cel', filter: 'true' }
 
 const USUAL_OPTION = /^(\w+: undefined|dialect: cel|codec: auto|as_table: none|\w+_policy: (stop|reject))$/;
 
-export function definitionOf({ dialect, filter_text: filter, beside }: Revision): FilterDefinition {
-  return { ...beside, dialect, filter };
+export function definitionOf(revision: Revision): FilterDefinition {
+  return filterOfSaved(revision);
 }
 
 /** Returns a view's lists of field paths (`keep`, `hide`, `hash`), without the empty ones. */

@@ -345,6 +345,8 @@ export interface DefinedFilter {
   readonly digest: string;
   /** The other options that decide the selection, as the canonical text that continuations are bound to. */
   readonly options: string;
+  /** The text and digest under `cel_version` 1, if they differ. */
+  readonly in_version_1?: { readonly filter_text: string; readonly digest: string };
 }
 
 export interface TestTask {

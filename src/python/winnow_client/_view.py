@@ -94,6 +94,8 @@ class View:
             raise refusal("forbidden", "Trying a view's filter requires filter:read.")
         revision = view["revision"]
         options = {name: value for name, value in revision["beside"].items() if name not in _VIEW_OPTIONS}
+        if "cel_version" in revision:
+            options["cel_version"] = revision["cel_version"]
         base = Topic(self._connection, TopicAddress(view["stream"], view["topic"], broker=view["stream"]))
         return base, Filter(revision["filter_text"], revision["dialect"], options)
 

@@ -35,12 +35,14 @@ pub struct Revision {
     dialect: String,
     filter_text: String,
     beside: Body,
+    cel_version: Option<u32>,
 }
 
 impl Revision {
     /// Returns the filter in canonical form, with its options. To run it, pass it to [`Group::change`].
     pub fn filter(&self) -> Filter {
-        Filter { dialect: self.dialect.clone(), text: self.filter_text.clone(), options: self.beside.clone() }
+        let options = self.beside.clone().with("cel_version", self.cel_version);
+        Filter { dialect: self.dialect.clone(), text: self.filter_text.clone(), options }
     }
 }
 

@@ -48,6 +48,10 @@ export interface Definition {
   readonly options: string;
   /** The options that were sent next to the filter, in request form (docs/contract/scan-protocol.md §1). */
   readonly beside: Readonly<Record<string, unknown>>;
+  /** Never in `beside`. Once saved, it is 1 or absent. Before that, it is what the request names. */
+  readonly cel_version?: number;
+  /** Only before it is saved: the text and digest if it keeps version 1, which expands optionals differently. */
+  readonly in_version_1?: Pick<Definition, 'filter_text' | 'digest'>;
 }
 
 export type FilterState = 'active' | 'archived' | 'dropped';

@@ -65,7 +65,7 @@ async function parseOutcome(sql: Sql, row: SqlRow): Promise<OperationOutcome> {
   const { result } = outcome;
   const select = 'SELECT dialect, filter_text, cel_version FROM filter_revisions WHERE filter_id = ? AND revision = ?';
   const [saved = {}] = await sql.rows(select, result.filter_id, result.revision);
-  return { ...outcome, result: { ...result, beside: { ...result.beside, ...celVersionOfRow(saved) } } };
+  return { ...outcome, result: { ...result, ...celVersionOfRow(saved) } };
 }
 
 export async function saveOutcome(sql: Sql, asked: OperationRequest, outcome: OperationOutcome): Promise<void> {

@@ -75,6 +75,7 @@ export async function insertRevision(
     digest,
     options,
     beside: definition.beside,
+    ...(celVersion === 1 && { cel_version: 1 }),
     created_at_micros: change.nowMicros,
     ...(created_by !== undefined && { created_by }),
     enabled: true,

@@ -3,7 +3,7 @@
  * default.
  */
 import { refuse } from '../../core/error-codes.js';
-import { hasCelVersion1, takesCelVersion, withoutCelVersion } from '../../core/options/cel-version.js';
+import { takesCelVersion } from '../../core/options/cel-version.js';
 import { isViewKey } from '../../core/view-key.js';
 import type { Binding } from '../../api/catalog.js';
 import type { Definition, FilterObject, FilterState, GroupIdentity, GroupObject, Revision } from './catalog.js';
@@ -48,12 +48,13 @@ export function definitionOfRow(row: SqlRow): Definition {
     filter_text: textOf(row, 'filter_text'),
     digest: textOf(row, 'digest'),
     options: textOf(row, 'options'),
-    beside: { ...(JSON.parse(textOf(row, 'beside')) as Definition['beside']), ...celVersionOfRow(row) },
+    beside: JSON.parse(textOf(row, 'beside')) as Definition['beside'],
+    ...celVersionOfRow(row),
   };
 }
 
 /**
- * Returns the option `cel_version` if it is 1. A row without a version was saved by an earlier release, so its CEL
+ * Returns `cel_version` if it is 1. A row without a version was saved by an earlier release, so its CEL
  * filter has version 1. The filters `true` and `false` mean the same in both versions, and get none.
  */
 export function celVersionOfRow({ dialect, filter_text, cel_version }: SqlRow): { cel_version?: number } {
@@ -63,8 +64,12 @@ export function celVersionOfRow({ dialect, filter_text, cel_version }: SqlRow): 
 }
 
 /** Returns the values of the columns `beside` and `cel_version`. */
-export function optionColumnsOf({ dialect, beside }: Definition): [beside: string, celVersion: number | null] {
-  return [JSON.stringify(withoutCelVersion(beside)), !takesCelVersion(dialect) ? null : hasCelVersion1(beside) ? 1 : 2];
+export function optionColumnsOf({
+  dialect,
+  beside,
+  cel_version = 2,
+}: Definition): [beside: string, celVersion: number | null] {
+  return [JSON.stringify(beside), takesCelVersion(dialect) ? cel_version : null];
 }
 
 /** The row of a group's current identity in `group_identities`. */

@@ -5,6 +5,7 @@
  */
 import type { Definition } from '../catalog/catalog.js';
 import { validationOf } from '../catalog/selection.js';
+import { savedOptionsOf } from '../../core/options/saved-filter.js';
 import { writtenOptions, type DefineRequest } from '../../engine/scan/plan/plan-filter.js';
 import { planSavedFilter } from '../../engine/scan/plan/plan-resolved.js';
 import type { DefinedFilter, DefineTask } from '../../engine/scan/task.js';
@@ -31,21 +32,27 @@ export type DefineContext = RegistryChoice & Pick<DefineTask, 'isPrivate'>;
  * if the request names it, even as 2, so that the catalog can tell whether to keep the present version.
  */
 export function definitionOf({ filter }: DefineTask, compiled: DefinedFilter, cel_version?: number): Definition {
-  const { canonical, digest, options } = compiled;
+  const { canonical, ...identity } = compiled;
   const beside = {
     ...writtenOptions(filter),
-    ...(filter.validate && { validate: validationOf(options, filter.validate) }),
+    ...(filter.validate && { validate: validationOf(compiled.options, filter.validate) }),
+  };
+  return {
+    dialect: filter.dialect,
+    filter_text: canonical,
+    ...identity,
+    beside,
     ...(cel_version !== undefined && { cel_version }),
   };
-  return { dialect: filter.dialect, filter_text: canonical, digest, options, beside };
 }
 
 /**
  * Turns a saved filter into a filter entry. The entry expects the saved digest, so if a later version reads the text as
  * a different filter, it is refused rather than run.
  */
-export function entryOf({ dialect, filter_text, digest, beside }: Definition): DefineRequest {
-  return { ...beside, dialect, filter_text, expect_digest: digest };
+export function entryOf(definition: Definition): DefineRequest {
+  const { dialect, filter_text, digest } = definition;
+  return { ...savedOptionsOf(definition), dialect, filter_text, expect_digest: digest };
 }
 
 /** Like {@link entryOf}, but throws `unsupported` if a later release has saved an option that we would ignore. */

@@ -9,6 +9,7 @@
  *   gaps merge only after the leader has confirmed them.
  * - Any gap may be forgotten at any time.
  */
+import { savedOptionsOf } from '../../core/options/saved-filter.js';
 import type { Clock } from '../../core/clock.js';
 import { domainDigest } from '../../core/digest.js';
 import { GAP_TOPICS_MAX, GAPS_PER_PARTITION } from '../../core/limits/gap-limits.js';
@@ -57,8 +58,9 @@ type Lists = Record<'committed' | 'uncommitted', Gap[]>;
 
 /** Returns a hash of everything that can change which records a filter delivers. */
 export const versionOf = onceForEach(({ policy, definition, isPrivate }: ResolvedEntry) => {
-  const { digest, options, beside } = definition ?? {};
-  return domainDigest('winnow.lag', JSON.stringify([policy, digest, options, beside, isPrivate]));
+  const { digest, options } = definition ?? {};
+  const saved = definition && savedOptionsOf(definition);
+  return domainDigest('winnow.lag', JSON.stringify([policy, digest, options, saved, isPrivate]));
 });
 
 export class Gaps {

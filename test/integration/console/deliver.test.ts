@@ -108,8 +108,8 @@ it.each([
   await dialog.getByLabel("If the filter can't evaluate").selectOption('drop');
   await press(dialog, 'Change the filter');
   await dialog.getByRole('link', { name: `Open the group ${name}` }).waitFor();
-  const { filter_text, beside } = (await group(name, 'torn').filter().get()).revision;
-  expect([filter_text, beside['fault_policy'], beside['cel_version']]).toEqual([text, 'drop', version]);
+  const { filter_text, beside, cel_version } = (await group(name, 'torn').filter().get()).revision;
+  expect([filter_text, beside['fault_policy'], cel_version]).toEqual([text, 'drop', version]);
 });
 
 it("doesn't overwrite a change that someone else has made meanwhile", async () => {

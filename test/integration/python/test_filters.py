@@ -130,6 +130,16 @@ def test_a_view_is_created_tried_changed_and_deleted(winnow, name):
     assert refused.value.code == "not_found"
 
 
+def test_a_view_is_tried_with_its_cel_version(winnow, name):
+    view = winnow.view(name)
+    whole_seconds = cel("duration(took).getMilliseconds() > 1000")
+    view.create("python-users", whole_seconds.with_options(cel_version=1))
+    assert verdict(view.test({"took": "2.1s"})) == "rejected"
+    view.change(whole_seconds.with_options(cel_version=2))
+    assert verdict(view.test({"took": "2.1s"})) == "selected"
+    view.delete(delete_topic=True)
+
+
 def test_a_byte_rate_is_set_and_removed(winnow, name):
     view = winnow.view(name)
     assert view.create("python-users", cel("region == 'eu'"), byte_rate=2048)["byte_rate"] == 2048

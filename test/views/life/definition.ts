@@ -2,6 +2,7 @@
  * The model of a view's definition: its properties, and what they mean for a record. It uses none of the product's code.
  * `coverage.test.ts` compares `PROPERTIES` with the schema of the request and with the flags of the commands.
  */
+import { savedOptionsOf } from '../../../src/core/options/saved-filter.js';
 import fc from 'fast-check';
 import type { ViewStatus } from '../../../src/api/views.js';
 import type { LogRecord, Row } from './records.js';
@@ -73,7 +74,7 @@ function option<Value extends string>(name: string, share: number, usual: Value,
     members: [name],
     flags: [`--${name.replace('_', '-')}`],
     written: (value) => value,
-    read: ({ revision }) => revision!.beside[name] as Value | undefined,
+    read: ({ revision }) => savedOptionsOf(revision!)[name] as Value | undefined,
   };
 }
 
@@ -86,7 +87,9 @@ function list<Field extends string>(name: string, others: Field[][], more: strin
     written: (fields) =>
       fields.length === 0 ? [] : [...more, ...fields.flatMap((one) => [`before.${one}`, `after.${one}`])],
     read: ({ revision }) =>
-      ((revision!.beside[name] ?? []) as string[]).flatMap((path) => (/^after\.(.*)/.exec(path)?.[1] as Field) ?? []),
+      ((savedOptionsOf(revision!)[name] ?? []) as string[]).flatMap(
+        (path) => (/^after\.(.*)/.exec(path)?.[1] as Field) ?? [],
+      ),
   };
 }
 

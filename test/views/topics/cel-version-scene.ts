@@ -1,14 +1,19 @@
 /** Protobuf orders on a mock cluster, and filters that select other orders with each `cel_version`. */
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { type ConsumerGroup, type FilterDefinition, Winnow } from '../../../src/client/client.js';
+import type { openLocalGuard } from '../../../src/guard/guard.js';
 import type { CatalogLocation } from '../../../src/server/catalog/open-catalog.js';
 import { framesOfText } from '../../support/http-service.js';
 import { LogBroker } from '../../support/kafka/log-broker.js';
 import { MockRegistry } from '../../support/mock-registry.js';
 import { Consumer } from '../proxy/view-logs/consumer.js';
 
-export const ORDER_SCHEMA = `syntax = "proto3";
+const ORDER_SCHEMA = `syntax = "proto3";
 message Order { string org = 1; string coupon = 2; optional int32 discount = 3; map<int32, int32> stock = 4; }`;
+
+export const GUARD_SCHEMAS = [
+  { id: 1, source: { kind: 'protobuf', schema: ORDER_SCHEMA, message_type: 'Order' } },
+] as const;
 
 /** Confluent's prefix for the first message of schema 1, and then `org: "a"`. */
 const START = '00 00000001 00 0a0161';
@@ -33,14 +38,23 @@ export function where(filter: string, more: object = {}): FilterDefinition {
   return { dialect: 'cel', filter, ...more };
 }
 
+/** The views and groups of `saveAll`, as a file for `apply`. */
+export function fileOf(line = ''): string {
+  const tables = FILTERS.flatMap(({ name, text }) => [
+    `[views.${name}]\ntopic = "orders"\nprivate = true\nfilter = '${text.replace(' < ', '<')}'`,
+    `[groups.kafka.orders.${name}]\nfilter = '${text}'`,
+  ]);
+  return tables.map((table) => `${table}\n${line}\n`).join('');
+}
+
 /** A service of any release. */
 export class Replica {
   readonly address: string;
   readonly winnow: Winnow;
 
-  constructor(address: string) {
+  constructor(address: string, winnow = new Winnow({ address })) {
     this.address = address;
-    this.winnow = new Winnow({ address });
+    this.winnow = winnow;
   }
 
   group(name: string): ConsumerGroup {
@@ -68,6 +82,15 @@ export class Replica {
     const filters = [{ id: 'a', group, start: 'first' }];
     const frames = await this.frames('scan', 'orders', { v: 1, partition_id: 0, filters, count: 100 });
     return frames.flatMap(({ records = [] }) => (records as { offset: number }[]).map(({ offset }) => offset));
+  }
+
+  async guardedOffsets(group: string, guard: Awaited<ReturnType<typeof openLocalGuard>>): Promise<number[]> {
+    const reader = await this.group(group).reader().partition(0).localGuard(guard).build();
+    try {
+      return (await reader.nextPage()).records.map(({ offset }) => offset);
+    } finally {
+      await reader.close();
+    }
   }
 
   /** Reads the view with a search and through the Kafka proxy, which must agree. */

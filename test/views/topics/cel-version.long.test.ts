@@ -6,6 +6,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { CheckReport } from '../../../src/cli/admin/kafka-report.js';
 import { openLocalGuard } from '../../../src/guard/guard.js';
 import { backupCatalog, restoreCatalog } from '../../../src/server/catalog/backup.js';
 import { type CatalogLocation, openDatabase } from '../../../src/server/catalog/open-catalog.js';
@@ -15,7 +16,16 @@ import { type Ended, winnow } from '../../support/command.js';
 import { serviceWith } from '../../support/http-service.js';
 import { newFolder, removeFolders } from '../../support/scan/column-store.js';
 import { Consumer } from '../proxy/view-logs/consumer.js';
-import { catalogSettings, FILTERS, ORDER_SCHEMA, orderClusters, ORDERS, Replica, where } from './cel-version-scene.js';
+import {
+  catalogSettings,
+  FILTERS,
+  fileOf,
+  GUARD_SCHEMAS,
+  orderClusters,
+  ORDERS,
+  Replica,
+  where,
+} from './cel-version-scene.js';
 
 const startCluster = orderClusters();
 const CONFLICT = { code: 'conflict' };
@@ -66,17 +76,8 @@ class Service extends Replica {
   }
 
   async versionOf(view: string): Promise<unknown> {
-    return (await this.winnow.view(view).status()).revision!.beside['cel_version'] ?? 2;
+    return (await this.winnow.view(view).status()).revision!.cel_version ?? 2;
   }
-}
-
-/** The views and groups of `saveAll`, as a file for `apply`. */
-function fileOf(line = ''): string {
-  const tables = FILTERS.flatMap(({ name, text }) => [
-    `[views.${name}]\ntopic = "orders"\nprivate = true\nfilter = '${text.replace(' < ', '<')}'`,
-    `[groups.kafka.orders.${name}]\nfilter = '${text}'`,
-  ]);
-  return tables.map((table) => `${table}\n${line}\n`).join('');
 }
 
 describe.each(testDatabases())('on %s', (_, databases) => {
@@ -281,7 +282,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     const operationId = '77';
     await before.winnow.filters.revise(1, 1, where('discount < 5'), { operationId });
     const service = await before.upgraded();
-    const kept = { beside: { cel_version: 1 } };
+    const kept = { cel_version: 1 };
     expect(await service.winnow.operation(operationId)).toMatchObject({ result: kept });
     expect(await service.winnow.filters.revise(1, 2, where('discount<5'))).toMatchObject(kept);
     expect(await service.apply(file())).toBe('No changes.\n');
@@ -293,15 +294,76 @@ describe.each(testDatabases())('on %s', (_, databases) => {
 
   it('the local guard accepts the pages of an old filter, unless it is told version 2', async () => {
     const service = await upgraded();
-    const schemas = [{ id: 1, source: { kind: 'protobuf', schema: ORDER_SCHEMA, message_type: 'Order' } }] as const;
-    const read = async (filter?: ReturnType<typeof where>) => {
-      const guard = await openLocalGuard({ schemas, ...(filter && { filter }) });
-      const reader = await service.group('coupon').reader().partition(0).localGuard(guard).build();
-      onTestFinished(() => reader.close());
-      return (await reader.nextPage()).records.map(({ offset }) => offset);
-    };
+    const read = async (filter?: ReturnType<typeof where>) =>
+      service.guardedOffsets('coupon', await openLocalGuard({ schemas: GUARD_SCHEMAS, ...(filter && { filter }) }));
     for (const filter of [undefined, where('has(coupon)')]) expect(await read(filter)).toEqual([0, 1, 2, 3]);
     await expect(read(where('has(coupon)', TO_2))).rejects.toThrow('record 1 was delivered');
+  });
+
+  it('every reply has the version beside the digest, and none has it in beside', async () => {
+    const service = await upgraded();
+    const [view, group] = [service.winnow.view('cheap'), service.group('cheap').filter()];
+    const { revision } = await group.get();
+    const revisions = [
+      revision,
+      (await view.status()).revision,
+      (await view.history()).changes.at(-1)!.definition,
+      (await service.winnow.filters.revisions(revision.filter_id))[0],
+      await group.revise(1, where('discount < 5', { fault_policy: 'drop' })),
+    ];
+    for (const one of revisions) {
+      expect(one).toMatchObject({ cel_version: 1 });
+      expect(one!.beside).not.toHaveProperty('cel_version');
+    }
+  });
+
+  it('commands show, preview and compare an old filter with its version', async () => {
+    const service = await upgraded();
+    const { filter_id } = (await service.winnow.view('cheap').status()).revision!;
+    expect(await service.done('view', 'show', 'cheap')).toContain('cel_version=1');
+    expect(await service.done('filter', 'show', String(filter_id), '--revision', '1')).toMatch(/^cel_version +1$/m);
+    for (const words of [
+      ['view', 'preview'],
+      ['group', 'preview', 'kafka', 'orders'],
+    ])
+      expect(JSON.parse(await service.done(...words, 'cheap', '--json'))).toMatchObject({ matched: 1 });
+    const moved = await service.done('view', 'change', 'cheap', '--cel-version', '2', '--yes');
+    expect(moved).toMatch(/with cel_version=1\n.*0 of the 1 matches in 4 recent records, and adds 2/);
+  });
+
+  it('a text with optionals keeps version 1, whether it is sent short, expanded or edited', async () => {
+    const text = '!stock.?b.hasValue() && discount < 5';
+    const service = await Service.start(databases.createPlace());
+    const [view, group] = [service.winnow.view('cheap'), service.group('cheap')];
+    await view.create('orders', where(text, { cel_version: 1 }), { private: true });
+    await group.create({ filter: where(text, { cel_version: 1 }) });
+    const file = `[views.cheap]\ntopic = "orders"\nprivate = true\nfilter = '${text}'\n[groups.kafka.orders.cheap]\nfilter = '${text}'`;
+    expect(await service.apply(file)).toBe('No changes.\n');
+    await service.done('view', 'change', 'cheap', '--where', text, '--yes');
+    expect(await view.change(where(text))).toMatchObject({ binding: { revision: 1 } });
+    expect(await group.filter().configure(where(text))).toMatchObject({ binding: { revision: 1 } });
+    const guard = await openLocalGuard({ schemas: GUARD_SCHEMAS, filter: where(text) });
+    expect(await service.guardedOffsets('cheap', guard)).toEqual([0]);
+
+    const { canonical } = await service.winnow.filters.validate(where(text));
+    for (const sent of [canonical, text.replace('5', '6')]) {
+      await view.change(where(sent));
+      expect(await service.offsetsOfView('cheap')).toEqual([0]);
+    }
+    await view.change(where(text, TO_2));
+    expect(await service.offsetsOfView('cheap')).toEqual([0, 1, 3]);
+    expect(await service.apply(file)).toBe('No changes.\n');
+  });
+
+  it("a table of tenants with optionals keeps its views' version", async () => {
+    const table = `[views."of-{tenant}"]\ntopic = "orders"\nprivate = true\ntenant_field = "org"\ntenants = ["a"]
+filter = '!stock.?b.hasValue() && discount < 5'`;
+    const service = await Service.start(databases.createPlace());
+    const saved = where('org == "a" && !stock.?b.hasValue() && discount < 5', { cel_version: 1 });
+    await service.winnow.view('of-a').create('orders', saved, { private: true });
+    await service.apply(table, '--widen');
+    expect(await service.offsetsOfView('of-a')).toEqual([0]);
+    expect(await service.apply(table)).toBe('No changes.\n');
   });
 
   it('kafka check names the old filters in one short note, and its commands compare the versions', async () => {
@@ -313,6 +375,14 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     const notes = (await service.done('kafka', 'check')).split('\n').filter((line) => line.includes('cel_version'));
     expect(notes).toEqual([expect.stringMatching(/^note: .*: view cheap, view coupon, .*, group \S+ and 1 more, /)]);
     expect(notes[0]).not.toMatch(/view (all|faults)/);
+
+    const { findings } = JSON.parse(await service.done('kafka', 'check', '--json')) as CheckReport;
+    const { readers } = findings.find(({ code }) => code === 'cel_version_1')!;
+    expect(readers).toHaveLength(11);
+    for (const { name } of FILTERS) {
+      expect(readers).toContainEqual({ kind: 'view', name, topic: 'orders' });
+      expect(readers).toContainEqual({ kind: 'group', name, stream: 'kafka', topic: 'orders' });
+    }
 
     const difference = { only_a: { count: 2 }, only_b: { count: 0 }, both: { count: 2 } };
     const preview = await service.run('view', 'preview', 'coupon', '--cel-version', '2', '--json');

@@ -1,6 +1,8 @@
 /** A replica of 0.9.0, built from git's history, saves CEL filters and serves beside this release. The cluster is a mock. */
 import { execFile } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { restoreCatalog } from '../../../src/server/catalog/backup.js';
@@ -10,7 +12,7 @@ import { newFolder, removeFolders } from '../../support/scan/column-store.js';
 import { startService } from '../../support/service-process.js';
 import { SETTINGS_OF_ANY_RELEASE } from '../../support/test-settings.js';
 import { MAIN } from '../../support/command.js';
-import { catalogSettings, FILTERS, orderClusters, Replica, where } from './cel-version-scene.js';
+import { catalogSettings, FILTERS, fileOf, GUARD_SCHEMAS, orderClusters, Replica, where } from './cel-version-scene.js';
 
 const RELEASE = '00b8dad6';
 
@@ -27,6 +29,31 @@ async function start(main: string, env: Record<string, string>): Promise<Replica
   const service = await startService({ ...SETTINGS_OF_ANY_RELEASE, ...env }, [], main);
   onTestFinished(() => service.stop());
   return new Replica(service.address);
+}
+
+async function runOld({ address }: Replica, ...words: string[]): Promise<string> {
+  return (await promisify(execFile)(process.execPath, [oldMain, ...words, '--address', address], { env: {} })).stdout;
+}
+
+function applyOld(replica: Replica, text: string): Promise<string> {
+  const file = join(newFolder(), 'filters.toml');
+  writeFileSync(file, text);
+  return runOld(replica, 'apply', file, '--yes');
+}
+
+function importOld<Module>(name: string): Promise<Module> {
+  return import(pathToFileURL(join(oldMain, `../../../bundle/${name}.js`)).href) as Promise<Module>;
+}
+
+/** Returns the same service behind the client of 0.9.0. */
+async function withOldClient({ address }: Replica): Promise<Replica> {
+  const { Winnow } = await importOld<typeof import('../../../src/client/client.js')>('client');
+  return new Replica(address, new Winnow({ address }));
+}
+
+async function readWithOldGuard(replica: Replica, group: string): Promise<number[]> {
+  const { openLocalGuard } = await importOld<typeof import('../../../src/guard/guard.js')>('guard');
+  return (await withOldClient(replica)).guardedOffsets(group, await openLocalGuard({ schemas: GUARD_SCHEMAS }));
 }
 
 describe.each(testDatabases())('on %s', (_, databases) => {
@@ -91,19 +118,68 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     }
   }, 120_000);
 
-  it('a stored filter with optionals keeps its digest, and its short form counts as another filter', async () => {
+  it("0.9.0's guard, commands and client work with the upgraded service, and change no version", async () => {
     const env = await startCluster(databases.createPlace());
     const old = await start(oldMain, env);
-    const texts = ['a.b.?c.orValue(0) == 0', 'a[?0].orValue(0) == 0', 'a.?b.value() == 1 || org == "a"'];
-    for (const [at, text] of texts.entries()) await old.group(`g${at}`).create({ filter: where(text) });
+    await old.saveAll();
+    const exported = await runOld(old, 'export');
     const next = await start(MAIN, env);
-    for (const [at, text] of texts.entries()) {
-      const group = next.group(`g${at}`);
-      const { filter_text, digest } = (await group.filter().get()).revision;
-      expect(filter_text).not.toMatch(/[.[]\?|orValue|value\(/);
-      expect(await next.offsetsOfGroup(`g${at}`)).toEqual(await old.offsetsOfGroup(`g${at}`));
-      expect(await group.filter().configure(where(filter_text))).toMatchObject({ binding: { revision: 1, digest } });
-      await expect(group.filter().configure(where(text))).rejects.toMatchObject({ code: 'conflict' });
+    const client = await withOldClient(next);
+    const { policy_generation } = await next.winnow.view('cheap').status();
+
+    for (const filter of FILTERS.filter((one) => one[1].length > 0))
+      expect(await readWithOldGuard(next, filter.name)).toEqual(filter[1]);
+    expect(await runOld(next, 'export')).toBe(exported);
+    for (const file of [exported, fileOf()]) expect(await applyOld(next, file)).toBe('No changes.\n');
+    expect(await runOld(next, 'view', 'show', 'cheap')).toMatch(/^filter +discount < 5$/m);
+    await client.saveAll();
+    for (const { name, text } of FILTERS) {
+      await client.winnow.view(name).change(where(text));
+      await client.group(name).filter().configure(where(text), { replace: true });
     }
+    expect(await next.winnow.view('cheap').status()).toMatchObject({ policy_generation, revision: { cel_version: 1 } });
+    await runOld(next, 'view', 'change', 'cheap', '--hide', 'coupon', '--yes');
+    await next.expectVersion(1);
+  }, 120_000);
+
+  it("0.9.0's guard stops at a page of version 2 with a record that version 1 doesn't select", async () => {
+    const next = await start(MAIN, await startCluster(databases.createPlace()));
+    await next.saveAll();
+    for (const name of ['coupon', 'not-stocked'])
+      expect(await readWithOldGuard(next, name)).toEqual(FILTERS.find((one) => one.name === name)![2]);
+    for (const name of ['no-coupon', 'cheap', 'stocked'])
+      await expect(readWithOldGuard(next, name)).rejects.toThrow(/record \d was delivered/);
+  }, 120_000);
+
+  it('a filter with optionals that 0.9.0 saved stays as it is when its short form is sent again', async () => {
+    const env = await startCluster(databases.createPlace());
+    const old = await start(oldMain, env);
+    const texts = [
+      '!stock.?b.hasValue() && discount < 5',
+      'a.b.?c.orValue(0) == 0',
+      'a[?0].orValue(0) == 0',
+      'a[?org].or(headers[?org]).orValue(0) == 0',
+      'a.?b.value() == 1 || discount < 5',
+    ];
+    for (const [at, text] of texts.entries()) {
+      await old.group(`g${at}`).create({ filter: where(text) });
+      await old.winnow.view(`v${at}`).create('orders', where(text), { private: true });
+    }
+    const next = await start(MAIN, env);
+    const client = await withOldClient(next);
+    for (const [at, text] of texts.entries()) {
+      const [group, view] = [client.group(`g${at}`), client.winnow.view(`v${at}`)];
+      const kept = { revision: { revision: 1, cel_version: 1 } };
+      await group.filter().configure(where(text), { replace: true });
+      await view.change(where(text));
+      await runOld(next, 'view', 'change', `v${at}`, '--where', text, '--yes');
+      expect(await next.offsetsOfGroup(`g${at}`), text).toEqual(await old.offsetsOfGroup(`g${at}`));
+      await group.create({ filter: where(text) });
+      await view.create('orders', where(text), { private: true });
+      expect([await group.filter().get(), await view.status()], text).toMatchObject([kept, kept]);
+    }
+    // `apply` sends the text as the service has expanded it.
+    await applyOld(next, `[views.v0]\ntopic = "orders"\nprivate = true\nfilter = '${texts[0]}'`);
+    expect(await next.offsetsOfView('v0')).toEqual([0]);
   }, 120_000);
 });

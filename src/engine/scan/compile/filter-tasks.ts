@@ -4,8 +4,9 @@
  *
  * A filter that doesn't compile is a refusal. A `fault` verdict is a normal answer.
  */
-import { refuse } from '../../../core/error-codes.js';
+import { Refusal, refuse } from '../../../core/error-codes.js';
 import { DEPTH_CEILING } from '../../../core/limits/limits.js';
+import { mayHaveOptionals } from '../../../core/options/cel-version.js';
 import { schemaMembers } from '../../../core/record/fault-advice.js';
 import { TRUTH_NAMES } from '../../../core/record/truth.js';
 import {
@@ -68,7 +69,19 @@ export function defineFilter(compiler: ScanCompiler, { filter, schemas, isPrivat
   const seen = compiler.schemaCache.seenBy(schemas);
   const { canonical, digest, options, lowered } = compiler.compileRunnable(filter, seen);
   if (isPrivate && filter.asTable === 'upsert' && scopeOf(lowered.root).length === 0) refuseUnscoped();
-  return { canonical, digest, options };
+  if (lowered.followsCelGo !== true || !mayHaveOptionals(canonical)) return { canonical, digest, options };
+  try {
+    const other = compiler.compileRunnable(
+      { ...filter, filterOptions: { ...filter.filterOptions!, celVersion: 1 } },
+      seen,
+    );
+    const in_version_1 = { filter_text: other.canonical, digest: other.digest };
+    return { canonical, digest, options, ...(other.digest !== digest && { in_version_1 }) };
+  } catch (thrown) {
+    // The longer expansion of version 1 may exceed a limit.
+    if (thrown instanceof Refusal) return { canonical, digest, options };
+    throw thrown;
+  }
 }
 
 function refuseUnscoped(): never {

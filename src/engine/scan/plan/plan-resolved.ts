@@ -6,6 +6,7 @@
  * - An entry runs unfiltered only if the catalog said that its group has no filter.
  * - A refusal reveals nothing about a saved filter, because a group's readers may not be allowed to see it.
  */
+import { type SavedFilter, savedOptionsOf } from '../../../core/options/saved-filter.js';
 import { refuse } from '../../../core/error-codes.js';
 import { OFFSET_MAX } from '../../../core/limits/limits.js';
 import { rewritesRecords, tableFormOf } from '../../../core/options/filter-options.js';
@@ -20,14 +21,10 @@ import type { FilterEntrySpec } from './spec.js';
 type FilterMembers = Partial<FilterEntryInput>;
 
 /** A filter as the catalog saved it. */
-export interface SavedDefinition {
-  readonly dialect: string;
-  readonly filter_text: string;
+export interface SavedDefinition extends SavedFilter {
   readonly digest: string;
   /** Everything other than the digest that decides the selection. See `optionsOf` in `scan/compile/bound-options.ts`. */
   readonly options: string;
-  /** The options next to the filter, as members of a filter entry. */
-  readonly beside: Readonly<Record<string, unknown>>;
   readonly created_at_micros?: number;
 }
 
@@ -132,7 +129,8 @@ export function tableTermsOf({ definition, isPrivate }: ResolvedEntry): FilterEn
 }
 
 /** Throws `unsupported` if the filter has anything that this release doesn't know. */
-export function planSavedFilter({ dialect, filter_text: text, beside }: SavedDefinition, pointer: string) {
+export function planSavedFilter(saved: SavedDefinition, pointer: string) {
+  const { dialect, filter_text: text } = saved;
   if (!DIALECTS.has(dialect)) {
     refuse(
       'unsupported',
@@ -143,7 +141,7 @@ export function planSavedFilter({ dialect, filter_text: text, beside }: SavedDef
     );
   }
   try {
-    return planFilterText({ ...checkedSavedMembers(beside), dialect, filter_text: text }, pointer);
+    return planFilterText({ ...checkedSavedMembers(savedOptionsOf(saved)), dialect, filter_text: text }, pointer);
   } catch {
     // Another version of the service saved it. Ignoring an unknown option could widen the filter.
     return refuse(

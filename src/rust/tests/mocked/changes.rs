@@ -78,3 +78,18 @@ async fn revisions_are_listed_across_pages_and_a_page_that_repeats_is_an_error()
     assert!(mock.requests()[2].head.starts_with("GET /v1/filters/7/revisions?page_size=200&before_id=3 "));
     assert!(matches!(group.revisions().await, Err(Error::Reply(_))));
 }
+
+#[tokio::test]
+async fn a_revisions_filter_is_sent_with_its_cel_version() {
+    let revision = json!({
+        "filter_id": 7, "revision": 1, "digest": "", "enabled": true, "created_at_micros": 1,
+        "dialect": "cel", "filter_text": "has(a)", "beside": {}, "cel_version": 1,
+    });
+    let replies = [ok(json!({ "revision": revision })), ok(json!({ "revisions": [revision] })), ok(json!({}))];
+    let mock = Mock::replying(replies).await;
+    let group = mock.topic().group("g");
+    let filter = group.revisions().await.unwrap()[0].filter();
+    // Only the request matters here.
+    let _ = group.revise(1, &filter).await;
+    assert_eq!(mock.requests()[2].body["cel_version"], 1);
+}

@@ -112,10 +112,10 @@ export async function chooseFilter(
       'conflict',
       `Revision ${bound.revision} of filter ${bound.filter_id} is paused. Resume it to change validate.`,
     );
-  const fits = ({ beside }: Definition): boolean =>
-    (named_codec === undefined || beside['codec'] === named_codec) &&
-    beside['validate'] === validate &&
-    !differInCelVersion(beside, wanted.definition.beside);
+  const fits = (saved: Definition): boolean =>
+    (named_codec === undefined || saved.beside['codec'] === named_codec) &&
+    saved.beside['validate'] === validate &&
+    !differInCelVersion(saved, wanted.definition);
   if (bound !== undefined && row!.ran?.selection === wanted.selection && fits(bound)) {
     const isRequestedRevision =
       'filterId' in wanted
@@ -251,7 +251,7 @@ async function refuseOtherSelection(
   if (ran === undefined) return;
   const { digest } = definition;
   const before = await findLastRun(sql, row);
-  if (before === undefined || !differInCelVersion(before.beside, definition.beside)) {
+  if (before === undefined || !differInCelVersion(before, definition)) {
     if (ran.selection === selection || (before !== undefined && allowsMoreSchemas(before, definition))) return;
   }
   const other = isViewKey(group) ? 'another filter' : `the filter with the digest ${ran.digest}`;
@@ -297,8 +297,7 @@ export async function setBinding(
 ): Promise<GroupObject> {
   const { digest } = to.definition;
   const before = ran?.selection === to.selection ? await boundRevision(change.sql, group) : undefined;
-  const isSameSelection =
-    ran?.selection === to.selection && !(before && differInCelVersion(before.beside, to.definition.beside));
+  const isSameSelection = ran?.selection === to.selection && !(before && differInCelVersion(before, to.definition));
   const isValidateChange =
     isSameSelection && before !== undefined && before.beside['validate'] !== to.definition.beside['validate'];
   const generation = isValidateChange ? group.policy_generation : change.nextGeneration(group.policy_generation);

@@ -6,6 +6,7 @@
  * To add a property, add it to `VIEW_PROPERTY_MEMBERS`. The compiler then asks for it here, and in `export`.
  */
 import type { ViewProperties } from '../../../api/catalog.js';
+import { savedOptionsOf } from '../../../core/options/saved-filter.js';
 import type { Definition } from '../catalog.js';
 
 /** A property's key for `winnow apply`, and its value. With dashes, the key is a flag of `winnow view create`. */
@@ -39,9 +40,10 @@ export function haveSameProperties(a: ViewProperties, b: ViewProperties): boolea
  * Returns all parts of a definition by name. For a view of faults (`fault-views.ts`), only `faults_of` and the
  * properties are returned, because its filter text is a placeholder.
  */
-export function partsOf({ filter_text, dialect, beside }: Definition, view: ViewProperties = {}): Map<string, unknown> {
-  const { faults_of } = beside;
-  const ofRevision = faults_of === undefined ? { filter: filter_text, dialect, ...beside } : { faults_of };
+export function partsOf(definition: Definition, view: ViewProperties = {}): Map<string, unknown> {
+  const { faults_of } = definition.beside;
+  const { filter_text: filter, dialect } = definition;
+  const ofRevision = faults_of === undefined ? { filter, dialect, ...savedOptionsOf(definition) } : { faults_of };
   return new Map([...Object.entries(ofRevision), ...writtenProperties(view)]);
 }
 

@@ -487,12 +487,12 @@ export async function visibleEntry(
 }
 
 /** True if an operation has saved this definition as the next revision. */
-function isRevisionTo(outcome: OperationOutcome, expectedRevision: number, { digest, options }: Definition): boolean {
+function isRevisionTo(outcome: OperationOutcome, expectedRevision: number, sent: Definition): boolean {
   if (outcome.status === 'rejected' || !('options' in outcome.result)) return false;
   const { result } = outcome;
   // After a possible loss of data, the catalog begins a new epoch, which skips revision numbers.
   const isNext = result.revision === expectedRevision + 1 || result.revision > Math.max(expectedRevision, ID_GAP_MIN);
-  return isNext && result.digest === digest && result.options === options;
+  return isNext && [sent.digest, sent.in_version_1?.digest].includes(result.digest) && result.options === sent.options;
 }
 
 type Removal = { readonly expected_digest?: string; readonly expected_identity?: GroupObject['identity'] };

@@ -12,7 +12,7 @@ export function tableChangeFindings({ last, definition, isStrict }: ViewChange):
   const before = last.delivery?.definition;
   if (before === undefined) return [];
   const [old, next] = [tableFormOf(before.beside), tableFormOf(definition.beside)];
-  const isSameFilter = before.digest === definition.digest && !differInCelVersion(before.beside, definition.beside);
+  const isSameFilter = before.digest === definition.digest && !differInCelVersion(before, definition);
   if (old === next && (old === undefined || isSameFilter)) return [];
   if (next === undefined)
     return [note('table_changed', "Without as_table, rows that stop matching stay in readers' tables.")];

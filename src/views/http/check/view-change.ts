@@ -57,7 +57,7 @@ export async function compareChange(call: RouteCall, request: ViewRequest, sent:
   const needsComparison = (isGuarded(next) || wasGuarded(last)) && !isUnchanged(last, next);
   return {
     ...request,
-    ...(!isSaved && hasCelVersion1(definition.beside) && { wanted: { ...request.wanted, cel_version: 1 } }),
+    ...(!isSaved && hasCelVersion1(definition) && { wanted: { ...request.wanted, cel_version: 1 } }),
     definition,
     ...(needsComparison && last.state !== 'unused' ? await compared(call, last, next) : { last, gains: [] }),
     isStrict: needsComparison && call.config.views.strict,
@@ -100,10 +100,10 @@ function isUnchanged({ state, delivery }: LastDelivery, next: Delivery): boolean
 
 /** The parts that are compared. `validate` is left out, because it never changes which records are selected. */
 function comparedParts({ topic, private: isPrivate, definition }: Delivery): unknown[] {
-  const { dialect, digest, options, beside } = definition;
+  const { dialect, digest, options, beside, cel_version } = definition;
   const parts = JSON.parse(options) as unknown[];
   const withoutSecret = secretMarkIn(options) === undefined ? parts : parts.slice(0, -1);
-  return [topic, isPrivate, dialect, digest, beside['codec'], beside['cel_version'], withoutSecret];
+  return [topic, isPrivate, dialect, digest, beside['codec'], cel_version, withoutSecret];
 }
 
 async function gainsOf(call: RouteCall, before: Delivery | undefined, after: Delivery): Promise<Gain[]> {

@@ -5,6 +5,7 @@
  * Invariant: each offset is either examined or in `uncounted`.
  */
 import type { StoredView } from '../../../server/catalog/views/view.js';
+import { savedOptionsOf } from '../../../core/options/saved-filter.js';
 import { PROCESS_CLOCK } from '../../../core/clock.js';
 import { asRefusal, refuse } from '../../../core/error-codes.js';
 import { PREVIEW_EXAMINED_MAX } from '../../../core/limits/service-limits.js';
@@ -80,7 +81,6 @@ async function compare(
 }
 
 function filterOf({ definition, number }: HistoryEntry): PreviewEntry {
-  const { dialect, filter_text, beside } =
-    definition ?? refuse('not_found', `The filter of change ${number} was dropped.`);
-  return { ...countingOptions(beside), dialect, filter_text };
+  const saved = definition ?? refuse('not_found', `The filter of change ${number} was dropped.`);
+  return { ...countingOptions(savedOptionsOf(saved)), dialect: saved.dialect, filter_text: saved.filter_text };
 }

@@ -2,7 +2,6 @@
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import { domainDigest } from '../../../core/digest.js';
 import { asRefusal, refuse } from '../../../core/error-codes.js';
-import { withoutCelVersion } from '../../../core/options/cel-version.js';
 import type { ResolvedEntry } from '../../../engine/scan/plan/plan-resolved.js';
 import type { Policies } from '../../../server/run/groups/policies.js';
 
@@ -24,7 +23,7 @@ export async function definitionOfView(policies: Policies, view: StoredView): Pr
   const { digest, options, beside } = entry.definition!;
   // The source topic's id acts as a salt: readers don't know it, so they can't test guesses of the filter.
   // Continuations hold this digest, and a replica of 0.9.0 doesn't know `cel_version`. The revision implies it.
-  const facts = [view.base_id, view.private, group?.group_id, revision, digest, options, withoutCelVersion(beside)];
+  const facts = [view.base_id, view.private, group?.group_id, revision, digest, options, beside];
   const version = domainDigest('winnow.view', JSON.stringify(facts));
   return { view, entry, version };
 }

@@ -1,4 +1,5 @@
 /** Plans the filters of fetches as a scan would, but only once, because a consumer fetches many times a second. */
+import { savedOptionsOf } from '../../../core/options/saved-filter.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import { FETCH_FILTERS_BYTES_MAX, FETCH_FILTERS_MAX } from '../../../core/limits/fetch-filter-limits.js';
 import { rewritesRecords } from '../../../core/options/filter-options.js';
@@ -84,7 +85,16 @@ export class PlannedFilters {
       const { dialect, digest, options, beside, filter_text: text } = definition;
       // Only a view may rewrite records, so no other reader may find them planned.
       const role = view === 'faults' || rewritesRecords(beside) ? view : undefined;
-      key = JSON.stringify([dialect, digest, options, beside, text, role, resolved.isOfTenant, tableTermsOf(resolved)]);
+      key = JSON.stringify([
+        dialect,
+        digest,
+        options,
+        savedOptionsOf(definition),
+        text,
+        role,
+        resolved.isOfTenant,
+        tableTermsOf(resolved),
+      ]);
       this.keys.set(resolved, key);
     }
     return key;
