@@ -49,7 +49,7 @@ export function compileCel(text: string, options: CompileOptions): CompiledFilte
   const refuseWithAdvice: RefuseAt = (index, detail, more) =>
     refuseAt(index, withHabitsAdvice(detail, text, index, codec), more);
   const list = options.takesTextList === true && codec !== 'headers_only' ? parseTextList(text, refuseAt) : undefined;
-  const tree = list ?? parseCel(text, refuseWithAdvice);
+  const tree = list ?? parseCel(text, refuseWithAdvice, celVersion === 1);
   if (list === undefined) checkCel(tree, codec, refuseWithAdvice);
   const canonical = canonicalText(tree);
   if (list === undefined)

@@ -32,22 +32,30 @@ export class OptionalRewriter {
   private readonly refuseAt: RefuseAt;
   /** About the bytes of all rewritten text. A rewrite repeats its operands, so nested ones would grow exponentially. */
   private size = 0;
+  private readonly isVersion1: boolean;
 
-  constructor(refuseAt: RefuseAt) {
+  constructor(refuseAt: RefuseAt, isVersion1: boolean) {
+    this.isVersion1 = isVersion1;
     this.refuseAt = refuseAt;
   }
 
-  /** Makes a field or an element optional. The steps before the first `?` stay required. */
+  /** Makes a field or an element optional. The steps before the first `?` stay required, except in version 1. */
   select(owner: CelNode | Optional, member: NodeOf<'member'>): Optional {
-    const before = owner.kind === 'optional' ? owner.tests : [];
-    return { ...spanOf(member), kind: 'optional', tests: [...before, ...testsOfStep(member)], value: member };
+    const before = owner.kind === 'optional' ? owner.tests : this.testsOnPath(owner);
+    return {
+      ...spanOf(member),
+      kind: 'optional',
+      tests: [...before, ...testsOfStep(member, this.isVersion1)],
+      value: member,
+    };
   }
 
   or(first: Optional, second: Optional, span: TextSpan, depth: number): Optional {
     // `||` would absorb an unknown first optional, such as `a.?b` without `a`.
-    const either = isAlwaysKnown(allOf(first))
-      ? call(span, '||', [...chainedBy('||', allOf(first)), ...chainedBy('||', allOf(second))])
-      : call(span, '?:', [allOf(first), { ...span, kind: 'literal', value: true }, allOf(second)]);
+    const either =
+      this.isVersion1 || isAlwaysKnown(allOf(first))
+        ? call(span, '||', [...chainedBy('||', allOf(first)), ...chainedBy('||', allOf(second))])
+        : call(span, '?:', [allOf(first), { ...span, kind: 'literal', value: true }, allOf(second)]);
     const value = this.orValue(first, second.value, span, depth);
     return { ...span, kind: 'optional', tests: [this.bounded(either, depth)], value };
   }
@@ -67,9 +75,15 @@ export class OptionalRewriter {
 
   /** An unset Protobuf field has a default, so the plain path wouldn't be unknown. A member of an empty map is. */
   value(optional: Optional, span: TextSpan, depth: number): CelNode {
+    if (this.isVersion1) return { ...optional.value, ...span };
     const key: CelNode = { ...span, kind: 'literal', value: 'none' };
     const none: CelNode = { ...span, kind: 'member', of: { ...span, kind: 'map', entries: [] }, key };
     return this.orValue(optional, none, span, depth);
+  }
+
+  /** For `a.b`, version 1 tests `has(a)` and `has(a.b)`. */
+  private testsOnPath(node: CelNode): CelNode[] {
+    return this.isVersion1 && node.kind === 'member' ? [...this.testsOnPath(node.of), ...testsOfStep(node, true)] : [];
   }
 
   /** Refuses a rewrite that is too large or too deep. The canonical text must stay within the limits of any text. */
@@ -83,14 +97,14 @@ export class OptionalRewriter {
 }
 
 /** The conditions under which the last step of a path finds a value. `has` takes only names, so an index needs others. */
-function testsOfStep(member: NodeOf<'member'>): CelNode[] {
+function testsOfStep(member: NodeOf<'member'>, isVersion1: boolean): CelNode[] {
   const { key } = member;
   const span = spanOf(member);
   const make = (name: string, ...args: CelNode[]): CelNode => call(span, name, args);
   if (textOf(key) !== undefined) return [make('has', member)];
   // A key that is null or a list is in no map, but as an index it is an error. So is comparing it with itself.
   const isKeyOf = (map: CelNode): CelNode =>
-    key.kind === 'literal'
+    key.kind === 'literal' || isVersion1
       ? make('in', key, map)
       : make('||', make('in', key, map), make('<', make('dyn', key), make('dyn', key)));
   if (member.of.kind === 'map' || isRoot(member.of, 'headers')) return [isKeyOf(member.of)];
@@ -98,6 +112,7 @@ function testsOfStep(member: NodeOf<'member'>): CelNode[] {
   const isOfType = (value: string): CelNode =>
     make('==', make('type', of), { ...span, kind: 'literal', value, isType: true });
   const isIndex = key.kind === 'literal' && typeof key.value === 'bigint' && key.value >= 0n;
+  if (isIndex && !isMade(of) && isVersion1) return [isOfType('list'), make('>', make('size', of), key)];
   const isInMap = make('&&', isOfType('map'), isKeyOf(of));
   if (isIndex && !isMade(of)) return [make('?:', isOfType('list'), make('>', make('size', of), key), isInMap)];
   // The key may be a name or an index, and without `dyn` the checker would refuse a name beside `<`.

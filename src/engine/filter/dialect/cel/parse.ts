@@ -42,7 +42,7 @@ const LOOPS: readonly NodeOf<'loop'>['quantifier'][] = ['exists', 'all', 'exists
 const NOT_A_VALUE =
   'An optional field is not a value yet. Add `.orValue(…)` with a default, or test it with `.hasValue()`.';
 
-export function parseCel(text: string, refuseAt: RefuseAt): CelNode {
+export function parseCel(text: string, refuseAt: RefuseAt, isVersion1 = false): CelNode {
   refuseOver(refuseAt, 0, Buffer.byteLength(text), CEL_LIMITS.source_bytes_max, 'bytes');
   const tokens = tokensOf(text, refuseAt);
   const tokenAtOffset = new Map<number, number>();
@@ -58,7 +58,7 @@ export function parseCel(text: string, refuseAt: RefuseAt): CelNode {
   refuseOver(refuseAt, 0, compact.length, CEL_LIMITS.canonical_bytes_max, 'bytes without white space');
   const { expr, sourceInfo } = library().parse(compact);
   const tokenOf = ({ id }: Expr): number => tokenAtOffset.get(sourceInfo!.positions[String(id)]!)!;
-  return new TreeBuilder(tokens, tokenOf, refuseAt).node(expr!, 1);
+  return new TreeBuilder(tokens, tokenOf, refuseAt, isVersion1).node(expr!, 1);
 }
 
 /** A text in plain quotes without escapes is its own value. The library would take 10 µs for each character. */
@@ -74,11 +74,11 @@ class TreeBuilder {
   private readonly optionals: OptionalRewriter;
   private readonly variables: { readonly name: string; readonly isMade: boolean }[] = [];
 
-  constructor(tokens: readonly Token[], tokenOf: (expr: Expr) => number, refuseAt: RefuseAt) {
+  constructor(tokens: readonly Token[], tokenOf: (expr: Expr) => number, refuseAt: RefuseAt, isVersion1: boolean) {
     this.tokens = tokens;
     this.tokenOf = tokenOf;
     this.refuseAt = refuseAt;
-    this.optionals = new OptionalRewriter(refuseAt);
+    this.optionals = new OptionalRewriter(refuseAt, isVersion1);
   }
 
   node(expr: Expr, depth: number): CelNode {
