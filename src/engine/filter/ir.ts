@@ -215,6 +215,8 @@ export interface LoweredFilter {
   readonly entryLists?: readonly string[];
   /** True if the filter sees Protobuf's presence and defaults, and the keys of maps, as cel-go does. */
   readonly followsCelGo?: boolean;
+  /** True if the filter tests the bytes of a `text` payload. A device's frame may begin like gzip or zlib by chance. */
+  readonly readsRawBytes?: true;
   readonly root: Predicate;
   /** Each node's range in the filter's text, for a language that is not JSON. Not determined by the digest. */
   readonly spans?: ReadonlyMap<Predicate, Span>;
@@ -282,8 +284,8 @@ export function unpacks({ findsSchemas }: LoweredFilter): boolean {
  * True if a payload that starts like a compression format should be treated as compressed. `reason` is the result of
  * decoding the stored bytes. A payload that decodes is not compressed, except with `text`, which decodes anything.
  */
-export function mayBeCompressed(codec: CodecName, reason: Reason): boolean {
-  return reason === NO_REASON ? codec === 'text' : reason !== SCHEMA_PENDING;
+export function mayBeCompressed({ codec, readsRawBytes }: LoweredFilter, reason: Reason): boolean {
+  return reason === NO_REASON ? codec === 'text' && readsRawBytes !== true : reason !== SCHEMA_PENDING;
 }
 
 /** True if the filter validates the whole header block, and false if it needs at most the content type. */

@@ -80,6 +80,7 @@ export function payloadKey(filter: LoweredFilter): string {
     readsLeniently(filter),
     readsTyped(filter),
     celRulesOf(filter),
+    filter.readsRawBytes,
     readsSchemaReference(filter) && filter.findsSchemas,
   ];
   const key = [
@@ -143,7 +144,7 @@ export function payloadSources<Schema extends FamilySchema>(
             : named === null
               ? readJson!(start, end)
               : named.read(start, end);
-          if (mayBeCompressed(codec, reason) && compressionOf(record.bytes, start, end) !== undefined) {
+          if (mayBeCompressed(reader, reason) && compressionOf(record.bytes, start, end) !== undefined) {
             compressedSerial = record.serial;
             record.needsGuards = true;
           }

@@ -230,7 +230,7 @@ export class RecordValues {
     const name = compressionOf(payload, 0, payload.length);
     if (name === undefined || this.#isForeign()) return undefined;
     const decoded = this.decoded!;
-    return mayBeCompressed(filter.codec, decoded.ok ? NO_REASON : decoded.reason) ? name : undefined;
+    return mayBeCompressed(filter, decoded.ok ? NO_REASON : decoded.reason) ? name : undefined;
   }
 
   /** The same record with its payload decompressed, or why that failed. Undefined if it isn't compressed. */

@@ -77,6 +77,8 @@ export function planColumns(
   schemaHash: (id: number) => string,
   { options, localKey }: SchemaSources = { options: NO_REGISTRY, localKey: '' },
 ): ColumnPlan | null {
+  // A column holds a payload's text, and that only after decompression.
+  if (filters.some(({ readsRawBytes }) => readsRawBytes)) return null;
   const columns = new Distinct<PlannedColumn>();
   const conditions = new Distinct<ColumnCondition>();
 

@@ -125,8 +125,17 @@ function tableGains(before: Compiled, after: Compiled, { regex, hasSchemas }: Co
 
 /** Serializes the settings that decide which records a filter can decode, and which values it sees in them. */
 function readingOf({ lowered, listedSchemas }: Compiled): string {
-  const { codec, findsSchemas, isLenient, heedsHeaders, payloadBytesMax, depthMax } = lowered;
-  return JSON.stringify([codec, listedSchemas, findsSchemas, isLenient, heedsHeaders, payloadBytesMax, depthMax]);
+  const { codec, findsSchemas, isLenient, heedsHeaders, payloadBytesMax, depthMax, readsRawBytes } = lowered;
+  return JSON.stringify([
+    codec,
+    listedSchemas,
+    findsSchemas,
+    isLenient,
+    heedsHeaders,
+    payloadBytesMax,
+    depthMax,
+    readsRawBytes,
+  ]);
 }
 
 /**

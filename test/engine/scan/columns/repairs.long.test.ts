@@ -10,6 +10,22 @@ afterAll(removeFolders);
 
 const OTHERS = { cbor: 'a1 61 `a` 61 `x`', msgpack: '81 a1 `a` a1 `x`' };
 
+it('a test of raw bytes selects the same frames with and without columns', () => {
+  const frames = Array.from({ length: 300 }, (_, offset) => Buffer.of(offset % 100 === 99 ? 0x81 : 0x82, 7));
+  writeUnder(folder, 'frames.log', segmentOf(frames));
+  const stage = new ColumnStage(folder, 100_000);
+  const filters = [{ id: 'f', dialect: 'cel', filter_text: 'hex(payload) == "8107"', codec: 'text' }];
+  const segment = { store: 'data', path: 'frames.log', format: 'iggy', sealed: true };
+  for (const _round of [1, 2]) {
+    const found = stage.with(requestOf([segment], { reply: 'offsets', filters }), {
+      framed: true,
+      wantsWholePages: true,
+    });
+    expect(found).toMatchObject({ pages: [{ offsets: [99, 199, 299] }] });
+    stage.build();
+  }
+});
+
 it.each([
   ['invalid UTF-8 in CBOR', 'cbor', 'a1 61 `a` 62 `x` ff', 'a == "x\uFFFD"'],
   ['an infinity in CBOR', 'cbor', 'a1 61 `a` f9 7c00', 'a > 100'],

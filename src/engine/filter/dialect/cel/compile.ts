@@ -9,7 +9,7 @@ import { DEPTH_MAX, PAYLOAD_BYTES_CEILING } from '../../../../core/limits/limits
 import { ANY_BYTES } from '../../../../core/record/any.js';
 import { byteOffset, type RefuseAt, refuseIn } from '../../../../core/text-place.js';
 import { summarize } from '../../advice/summary.js';
-import type { LoweredFilter, Span } from '../../ir.js';
+import type { LoweredFilter, Predicate, Span } from '../../ir.js';
 import { optionDefaults } from '../filter-options.js';
 import type { OptionRules, CompiledFilter, CompileOptions } from '../compiled-filter.js';
 import { readsValueAsBytes } from './bytes-reads.js';
@@ -79,6 +79,7 @@ export function compileCel(text: string, options: CompileOptions): CompiledFilte
     isLenient: true,
     findsSchemas: true,
     followsCelGo: celVersion !== 1,
+    ...(codec === 'text' && [...origins.keys()].some(readsPayloadAsBytes) && { readsRawBytes: true }),
     ...(entryLists.length > 0 && { entryLists }),
     root,
     spans: new Map(Array.from(origins, ([predicate, node]) => [predicate, spanOf(text, node)])),
@@ -89,6 +90,10 @@ export function compileCel(text: string, options: CompileOptions): CompiledFilte
   if (options.seeksMistakes === true && list === undefined)
     findings.push(...findOtherMeanings(text, tree, (options.schemas && schemasOf(lowered, options.schemas)) ?? []));
   return { lowered, canonical, digest, warnings: warningsOf(text, findings), summary: summarize(root) };
+}
+
+function readsPayloadAsBytes(predicate: Predicate): boolean {
+  return predicate.node === 'expression' && predicate.inputs.some((input) => input.from === 'payload' && input.isBytes);
 }
 
 function spanOf(text: string, { start, end }: TextSpan): Span {

@@ -1,4 +1,5 @@
 /** Binary payloads under the codec `text`, an index into bytes and the bit functions, in every evaluator. */
+import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { agreedVerdict } from '../../../../support/filter/function-examples.js';
 import { loweredIn } from '../../../../support/filter/languages.js';
@@ -22,6 +23,17 @@ describe('under the codec text', () => {
     String.raw`payload.startsWith("\ufffd") ? hex(string(payload)) + hex(payload) == "efbfbd030014efbfbd81030014fc" : false`,
   ])('`%s` selects a frame that is not UTF-8', (text) => {
     expect(verdictOfFrame(text, '81 03 00 14 fc')).toBe('selected');
+  });
+
+  it.each(['78 01 ff 03', '1f 8b 08 ff', gzipSync('a').toString('hex')])('the frame %s is not decompressed', (hex) => {
+    const isStored = `hex(payload) == "${hex.replaceAll(' ', '')}"`;
+    const filters = [isStored, `!(${isStored})`].map((text) => loweredIn('cel', text, { codec: 'text' }));
+    const beside = loweredIn('cel', 'payload == "a"', { codec: 'text' });
+    expect(agreedVerdicts([...filters, beside], NO_SOURCES, [[hex]])).toEqual([
+      'selected',
+      'rejected',
+      hex.includes(' ') ? 'fault packed' : 'selected',
+    ]);
   });
 
   it('each first byte is selected by its own test only', () => {
