@@ -234,6 +234,7 @@ async function show(access: ServiceAccess, names: Names, { json }: ServiceArgume
           JSON.stringify({
             ...group,
             validate: validate === 'all' ? undefined : validate,
+            cel_version: runs?.cel_version,
             examined: status?.examined,
             left_out: status?.left_out,
             unvalidated: status?.unvalidated,
@@ -244,6 +245,7 @@ async function show(access: ServiceAccess, names: Names, { json }: ServiceArgume
         ]
       : groupLines(group, [
           ['validate', validate],
+          ['cel_version', runs?.cel_version],
           ['offsets', status?.offsets_in_kafka && 'in Kafka: it reads through the listener'],
           ['lag', status && (status.offsets_in_kafka || status.lag === undefined) ? lagText(status) : status?.lag],
           ...(status

@@ -141,9 +141,11 @@ function replyLines(reply: DiffReply, unit: string | undefined, titles: Titles):
     '',
     ...aligned([['delivered by', 'records', '', 'bytes', 'offsets'], ...rows], [0, 4]),
     '',
-    different === 0
-      ? `the filters deliver the same records${reply.sample?.is_whole === false ? ' in this sample' : ''}`
-      : `the filters differ on ${figure(different)} of ${figure(examined)} records (${percent(different, examined)})`,
+    examined === 0
+      ? 'no record was compared'
+      : different === 0
+        ? `the filters deliver the same records${reply.sample?.is_whole === false ? ' in this sample' : ''}`
+        : `the filters differ on ${figure(different)} of ${figure(examined)} records (${percent(different, examined)})`,
     ...(titles === CHANGE_TITLES && different > 0
       ? [`with the new filter, ${figure(reply.only_b.count)} would come and ${figure(reply.only_a.count)} would go`]
       : []),
