@@ -238,6 +238,7 @@ export class SchemaPrefix implements NameReader<Schema> {
     }
     const indexed = this.byIndexes(schema, bytes);
     if (typeof indexed !== 'number' || form !== IN_PREFIX || this.rules.findsSchemas !== true) return indexed;
+    if (this.rules.followsCelGo === false) return indexed;
     if (schema.isRootUncertain === true || !mayLackIndexes(bytes, at, end)) return indexed;
     this.datumStart = at;
     this.lacksIndexes = true;

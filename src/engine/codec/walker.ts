@@ -46,7 +46,7 @@ export interface DecoderLimits {
 
 /**
  * What a filter sees from `cel_version` 2 on: which fields of a Protobuf message are set, which keys of a map are
- * integers or booleans, CBOR's infinities, and MessagePack inside LZ4. With `all`, an unset field with explicit presence also has its default, and isn't missing.
+ * integers or booleans, CBOR's infinities, MessagePack inside LZ4, and repaired text. With `all`, an unset field with explicit presence also has its default, and isn't missing.
  */
 export type CelRules = 'all' | 'without_defaults';
 
@@ -138,6 +138,8 @@ export interface NameRules {
   readonly schemaRefs: readonly number[];
   readonly isLenient?: boolean;
   readonly findsSchemas?: boolean;
+  /** False for `cel_version` 1, which repairs nothing (`repairs.ts`), and needs Protobuf's message indexes. */
+  readonly followsCelGo?: boolean;
 }
 
 /** Used in place of a schema id if there is no id. */

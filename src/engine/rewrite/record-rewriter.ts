@@ -250,7 +250,7 @@ function toolsFor(limits: DecoderLimits, { hasher, kernel }: RewriterSetting): P
     hasher,
     kernel,
     maxDepth,
-    repairs: limits.isTyped === true,
+    repairs: limits.celRules !== undefined,
     isLenientJson,
     allowsNonFinite,
     enterText: (rule, bytes, start, end) => new JsonEdit(tools, bytes, start, end).wholeText(rule, 0),

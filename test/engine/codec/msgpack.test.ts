@@ -66,7 +66,7 @@ describe('other bytes', () => {
     ['91 c1', 'byte 2: no value starts with c1'],
     ['91 a1ff', 'byte 2: a string or key that is not UTF-8'],
     ['81 c401ff 01', 'byte 2: a string or key that is not UTF-8'],
-    ...['c0', '90', 'ca3f800000', 'd40500'].map((key) => [
+    ...['c0', 'c3', '90', 'ca3f800000', 'd40500'].map((key) => [
       `81 ${key} 01`,
       'byte 2: a key that is not a string, an integer or a boolean',
     ]),

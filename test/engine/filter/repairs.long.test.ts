@@ -112,6 +112,16 @@ describe('a repair', () => {
     expect(verdict('a == 0', other, { schemaRefs: [5] }, FOLDER)).toBe('fault unknown_schema');
   });
 
+  it("doesn't take a prefix with a GUID for data", () => {
+    const other = `01 1e ${'ff '.repeat(15)} 00`;
+    expect(verdict('qty == -1', other, { schemaRefs: [1] }, FOLDER)).toMatch(/^fault/);
+  });
+
+  it("doesn't apply to a key under cel_version 1", () => {
+    const record = { payload: '`{}`', key: prefixed(6, '00 02 ff') };
+    expect(verdict('has(record.key.note)', record, { celVersion: 1 })).toBe(NO);
+  });
+
   it('reads a payload without a prefix that begins with a null', () => {
     expect(verdict('size(note) == 4', `00 08 \`a\` ${HALF} 00 00`, { schemaRefs: [6] }, FOLDER)).toBe(YES);
   });

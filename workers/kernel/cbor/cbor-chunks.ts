@@ -4,7 +4,7 @@
  */
 import { argumentAt, BREAK, BYTES, contentAt, INDEFINITE, pastOdd, TEXT } from './cbor-heads';
 import { pastHead, spellInteger } from './cbor-tags';
-import { isTyped } from './cbor-tree';
+import { hasCelRules } from './cbor-tree';
 import { JSON_TEXT_AT, READ_BUFFER_AT } from '../layout';
 import { printBoolean } from '../texts';
 
@@ -29,7 +29,7 @@ export function isPlainKey(p: usize): bool {
 export function pastOddKey(p: usize, end: usize): usize {
   const head = <u32>load<u8>(p);
   if (head < BYTES) return pastHead(p, end);
-  if (head - FALSE < 2) return isTyped() ? p + 1 : 0;
+  if (head - FALSE < 2) return hasCelRules() ? p + 1 : 0;
   return head == TEXT + INDEFINITE ? pastChunks(p, end) : 0;
 }
 

@@ -187,7 +187,7 @@ class Reader {
     this.#heap.addValues();
     const head = this.#head();
     if (head >> 5 === TEXT) return this.#text(head & 31);
-    if (this.#isTyped && (head === FALSE || head === TRUE)) return head === TRUE;
+    if (this.#hasCelRules && (head === FALSE || head === TRUE)) return head === TRUE;
     if (head >> 5 > NEGATIVE) throw malformed('a key that is neither a string nor an integer');
     this.#allow('an integer key');
     return this.#integer(head);
@@ -240,7 +240,7 @@ class Reader {
   #chunk(major: number, info: number): Uint8Array {
     const bytes = this.#bytes(info);
     if (major !== TEXT || isUtf8(bytes)) return bytes;
-    this.#mayRepair ??= this.#isTyped && mayRepair(this.#payload, 0, this.#payload.length);
+    this.#mayRepair ??= this.#hasCelRules && mayRepair(this.#payload, 0, this.#payload.length);
     if (!this.#mayRepair) throw malformed('text that is not UTF-8');
     return bytes;
   }

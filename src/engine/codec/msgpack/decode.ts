@@ -80,7 +80,7 @@ class PayloadReader extends MsgpackReader {
   }
 
   protected override repairsText(): boolean {
-    return (this.mayRepair ??= this.isTyped && mayRepair(this.bytes, 0, this.bytes.length));
+    return (this.mayRepair ??= this.hasCelRules && mayRepair(this.bytes, 0, this.bytes.length));
   }
 
   protected reject(mistake: Mistake): never {
@@ -119,7 +119,11 @@ class PayloadReader extends MsgpackReader {
   private key(): string | bigint | boolean {
     const head = this.head();
     if (head.is === 'text' || head.is === 'bytes') return this.text(head.length);
-    if (head.is === 'scalar' && (typeof head.value === 'bigint' || typeof head.value === 'boolean')) return head.value;
+    if (
+      head.is === 'scalar' &&
+      (typeof head.value === 'bigint' || (typeof head.value === 'boolean' && this.hasCelRules))
+    )
+      return head.value;
     return this.fail('a key that is not a string, an integer or a boolean');
   }
 

@@ -5,7 +5,7 @@
  */
 import type { Path } from '../../../core/record/path.js';
 import type { PathShape, ShapeType } from '../schema-shape.js';
-import { isNullable, meaningOfField, meaningOfMessage, expandWrapperSteps } from './meanings.js';
+import { isNullable, meaningOfField, meaningOfMessage, storedPathOf } from './meanings.js';
 import type { ProtobufField, ProtobufMessage } from './message.js';
 import type { ProtobufSchema } from './schema.js';
 import { withMaps } from './written-maps.js';
@@ -38,9 +38,9 @@ export function describePath(schema: ProtobufSchema, path: Path, isTyped: boolea
     (step, at): step is string => typeof step === 'string' && typeof path[at + 1] === 'number',
   );
   const { root } = withMaps(schema, indexed);
-  const steps = expandWrapperSteps(root, path);
+  const steps = storedPathOf(root, path);
   const shape = describeFrom(root, steps, true);
-  // `expandWrapperSteps` inserts steps only before the missing one, so subtract them all to get its index in `path`.
+  // `storedPathOf` inserts steps only before the missing one, so subtract them all to get its index in `path`.
   return shape.kind === 'closed-missing' ? { ...shape, step: shape.step - (steps.length - path.length) } : shape;
 }
 

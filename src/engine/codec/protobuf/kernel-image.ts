@@ -13,7 +13,7 @@ import type { DecoderLimits } from '../walker.js';
 import { ImageWords } from './image-words.js';
 import { PathNode, PathNodeWriter } from './kernel-places.js';
 import { MessageTables } from './kernel-tables.js';
-import { expandWrapperSteps } from './meanings.js';
+import { storedPathOf } from './meanings.js';
 import type { ProtobufSchema } from './message.js';
 import { withMaps } from './written-maps.js';
 
@@ -72,7 +72,7 @@ export function buildProtobufImage(
     const tree = new PathNode();
     const slots = paths.map((path, slot) => ({
       slot,
-      filled: tree.add(isTyped ? expandWrapperSteps(root, path) : path, slot),
+      filled: tree.add(isTyped ? storedPathOf(root, path, celRules) : path, slot),
     }));
     const tables = new MessageTables(image, names, isTyped ? meanings : null, celRules, spend);
     const places = new PathNodeWriter(image, tables);

@@ -88,13 +88,12 @@ export class PathNodeWriter {
     const imageNode: Parent = { address: this.image.reserve(NODE_WORDS), child: 0 };
     let table: number;
     let keyWords: number[] = [];
-    const keys = record.shape === SHAPES.map ? this.wantedKeys(node, message!) : [...node.keys];
-    if (message === null || record.shape === SHAPES.repeated || keys.length === 0) {
+    if (message === null || record.shape === SHAPES.repeated || node.keys.size === 0) {
       table = this.tables.plain(message);
       this.addElements(imageNode, node, step);
     } else if (record.shape === SHAPES.map) {
       table = this.addEntryTable(message);
-      keyWords = this.addKeys(imageNode, keys, message);
+      keyWords = this.addKeys(imageNode, node, message);
     } else {
       table = this.addFields(imageNode, node, message);
     }
@@ -141,7 +140,7 @@ export class PathNodeWriter {
     const hasRules = rules !== undefined && meaningOfMessage(message, rules)?.fields !== undefined;
     if (field.presence === 'implicit') return { record, whenUnset: hasRules ? IMPLICIT : HAS_DEFAULT };
     if (!hasRules || !readsAsDefault(field, rules))
-      return { record, whenUnset: record.meaning !== 0 && isNullable(field) ? IS_NULLABLE : 0 };
+      return { record, whenUnset: this.tables.meanings !== null && isNullable(field, rules) ? IS_NULLABLE : 0 };
     const value = defaultOf(field);
     const words = new Int32Array(2);
     if (typeof value === 'string') words.set(value === '' ? [] : names.addAll([value]));
@@ -149,12 +148,6 @@ export class PathNodeWriter {
     else if (Array.isArray(value)) this.needsDeclaredBytes ||= value.length > 0;
     else new BigInt64Array(words.buffer)[0] = BigInt(value as bigint | boolean);
     return { record: { ...record, defaultWords: [words[0]!, words[1]!] }, whenUnset: EXPLICIT };
-  }
-
-  private wantedKeys(node: PathNode, entry: ProtobufMessage): [string, PathNode][] {
-    const { type } = entry.byNumber.get(1)!;
-    const hasIntegerKeys = this.tables.rules !== undefined && type !== 'string' && type !== 'bool';
-    return [...node.keys, ...(hasIntegerKeys ? node.indexes : [])].map(([key, child]) => [String(key), child]);
   }
 
   /** Adds a map's entry table. It gets a private copy of the value field, which the kernel changes for each key. */
@@ -167,11 +160,11 @@ export class PathNodeWriter {
   }
 
   /** Adds the wanted values of a map. Returns the members `keys`, `keyCount` and `otherValues` of the map's node. */
-  private addKeys(imageNode: Parent, wanted: readonly [string, PathNode][], entry: ProtobufMessage): number[] {
+  private addKeys(imageNode: Parent, node: PathNode, entry: ProtobufMessage): number[] {
     const { image, tables } = this;
     const value = entry.byNumber.get(2)!;
     const step = { record: tables.recordOf(entry, value), message: value.message };
-    const keys = wanted.flatMap(([key, child]) => {
+    const keys = [...node.keys].flatMap(([key, child]) => {
       const number = keyNumber(entry.byNumber.get(1)!, key);
       return number === null ? [] : [{ number, text: Buffer.from(key), address: this.add(imageNode, child, step) }];
     });

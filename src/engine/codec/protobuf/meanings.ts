@@ -47,9 +47,10 @@ function wellKnownKind({ name, fields }: ProtobufMessage): Meaning['kind'] | und
   return fields.every(fits) ? kind : undefined;
 }
 
-/** True for a field that is null if it is unset: one that holds a `Value`, or a wrapper such as `StringValue`. */
-export function isNullable({ presence, message }: ProtobufField): boolean {
+/** True for a field that is null if it is unset: one that holds a `Value`, or a wrapper such as `StringValue`. For cel-go, also an `Any`. */
+export function isNullable({ presence, message }: ProtobufField, rules?: CelRules): boolean {
   if (presence !== 'explicit' || message === null) return false;
+  if (message.anyTypes !== undefined) return rules === 'all';
   return wellKnownKind(message) === 'wrapper' && message.fields[0]!.shape === 'singular';
 }
 
@@ -65,7 +66,9 @@ export function meaningOfMessage(message: ProtobufMessage, rules?: CelRules): Me
   const known = KNOWN[rules ?? 'none'];
   if (!known.has(message)) {
     const kind = wellKnownKind(message);
-    const names = message.fields.filter((field) => kind === 'wrapper' || isNullable(field)).map(({ name }) => name);
+    const names = message.fields
+      .filter((field) => kind === 'wrapper' || isNullable(field, rules))
+      .map(({ name }) => name);
     const isOrdinary = kind === undefined && !message.isMapEntry && message.anyTypes === undefined;
     const fields = isOrdinary && rules !== undefined ? fieldRulesOf(message, rules) : undefined;
     const isPlain = kind === undefined && names.length === 0 && fields === undefined;
@@ -81,9 +84,9 @@ export function meaningOfField({ type, message, enumeration }: ProtobufField, ru
   return message === null ? enumeration : meaningOfMessage(message, rules);
 }
 
-/** True if the field has presence, and reads as its default if it is unset. An unset `Any` holds no message to read. */
+/** True if the field has presence, and reads as its default if it is unset. */
 export function readsAsDefault(field: ProtobufField, rules: CelRules | undefined): boolean {
-  return rules === 'all' && field.presence !== 'implicit' && !isNullable(field) && !field.message?.anyTypes;
+  return rules === 'all' && field.presence !== 'implicit' && !isNullable(field, rules) && !field.message?.anyTypes;
 }
 
 function fieldRulesOf({ fields }: ProtobufMessage, rules: CelRules): FieldRules {
@@ -120,14 +123,18 @@ export function meaningOfEnum({ values }: DeclaredEnum): Meaning {
   return new Meaning('enum', { symbols });
 }
 
-/** Adds the steps that a path leaves out in wrappers. For a `Struct`, `meta.color` becomes `meta.fields.color`. */
-export function expandWrapperSteps(root: ProtobufMessage, path: Path): Path {
+/**
+ * Adds the steps that a path leaves out in wrappers. For a `Struct`, `meta.color` becomes `meta.fields.color`. With
+ * `rules`, an integer key also becomes its text, so that `stock[7]` and `stock["7"]` are one path.
+ */
+export function storedPathOf(root: ProtobufMessage, path: Path, rules?: CelRules): Path {
   const steps: (string | number)[] = [];
   let message: ProtobufMessage | null = root;
   /** The repeated field or map that the next step looks into. */
   let collection: ProtobufField | undefined;
   const take = (step: string | number): void => {
-    steps.push(step);
+    const hasTypedKeys = collection?.shape === 'map' && collection.message!.byNumber.get(1)!.type !== 'string';
+    steps.push(hasTypedKeys && rules !== undefined ? String(step) : step);
     const holder = collection?.shape === 'map' ? collection.message!.byNumber.get(2) : collection;
     const field = holder ?? message?.fields.find(({ name }) => name === step);
     collection = holder === undefined && field?.shape !== 'singular' ? field : undefined;

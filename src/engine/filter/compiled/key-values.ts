@@ -153,8 +153,9 @@ function keyReader<Schema extends FamilySchema>(
 ) {
   const json = walkBy(deps.portable.makeWalker('json', paths, limits));
   const values = new PayloadValues(record, deps.tape, json.walker.slots, json.walker);
-  const names = deps.makeNameReader(KEY_RULES, finder);
-  const reading = new SchemaReading(KEY_RULES, {
+  const rules = { ...KEY_RULES, followsCelGo: limits.celRules !== undefined };
+  const names = deps.makeNameReader(rules, finder);
+  const reading = new SchemaReading(rules, {
     record,
     finder,
     names,

@@ -308,6 +308,7 @@ export class SchemaReading<Schema extends FamilySchema = FamilySchema, Reader = 
     if (schema !== null && walk === null) return UNKNOWN_SCHEMA;
     const reason = walk === null ? readJson!(start, end) : values.read(walk, start, end);
     if (reason === NO_REASON) {
+      if (values.isRepaired && this.rules.followsCelGo === false) return MALFORMED;
       if (values.isRepaired && !mayRepair(this.parts.record.bytes, this.start, end, mayHavePrefix)) return MALFORMED;
       this.isLookedUp = true;
       this.schema = schema;

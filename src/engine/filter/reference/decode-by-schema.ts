@@ -328,7 +328,7 @@ export class DatumReader {
     const read = readIndexes(rest);
     const message = read && schema.message?.(read.indexes);
     if (message !== undefined) return decode(message, read!.rest);
-    const isBare = findsSchemas && !isInHeader && mayLackIndexes(rest, 0, rest.length);
+    const isBare = this.#setting.limits.celRules !== undefined && !isInHeader && mayLackIndexes(rest, 0, rest.length);
     if (isBare && schema.isRootUncertain !== true) return decode(schema, rest);
     const advice = isBare ? UNCERTAIN_ROOT : '';
     if (read === undefined) {
@@ -354,6 +354,8 @@ export class DatumReader {
       const byte = this.#bytes.length - bytes.length + decoded.position + 1;
       return failure(decoded.reason, `byte ${byte}: ${decoded.detail}`);
     }
+    if (decoded.isRepaired && this.#setting.limits.celRules === undefined)
+      return failure(MALFORMED, 'it has invalid UTF-8 or zero bytes at its end, which only cel_version 2 reads');
     if (decoded.isRepaired && !mayRepair(this.#bytes, 0, this.#bytes.length, mayHavePrefix))
       return failure(MALFORMED, `byte 1: ${OTHER_FRAMING}`);
     const writer = {

@@ -46,6 +46,7 @@ describe.each(PAYLOADS)('in %s', (_name, codec, hex, source) => {
     ['7 in n && -2 in n && w in n && 7u in n && 7.0 in n', true],
     ['8 in n || 7.5 in n || true in n', false],
     ['n[7] == 3', true],
+    ['n[7] == 3 && n["7"] == 3 && n[7] == n["7"]', true],
     ['n[-2] == 4 && n[w] == 3 && n[7] + 1 == 4', true],
     ['n[8] == 3', 'unknown'],
     ['n[?7].orValue(0) == 3 && n[?8].orValue(0) == 0 && n[?-2].hasValue()', true],
@@ -63,9 +64,10 @@ describe.each(PAYLOADS)('in %s', (_name, codec, hex, source) => {
   });
 
   it('has only strings as keys with cel_version 1', () => {
-    const wheres = ['7 in n', 'n[7] == 3', 'n.exists(k, k == 7)', 'true in b', '"7" in n'];
-    const found = wheres.map((where) => truthOf(where, codec, hex, source, 1));
-    expect(found).toEqual([false, 'unknown', false, false, true]);
+    const wheres = ['7 in n', 'n[7] == 3', 'n.exists(k, k == 7)', '"7" in n'];
+    // Outside Protobuf, a boolean key would be a fault.
+    const found = wheres.map((where) => truthOf(where, codec, hex.replace(/ (f5|c3)05/, ' 0105'), source, 1));
+    expect(found).toEqual([false, 'unknown', false, true]);
   });
 });
 

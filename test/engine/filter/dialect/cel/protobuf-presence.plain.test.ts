@@ -93,6 +93,16 @@ describe('proto3', () => {
     expect(judge(PROTO3, ['420163 4807'])('card == "" && !has(card) && points == 7')).toBe('T');
   });
 
+  it('reads an unset Any as null', () => {
+    const text = 'syntax = "proto3"; import "google/protobuf/any.proto"; message M { google.protobuf.Any event = 1; }';
+    expect(['event == null', 'has(event)', 'has(event.by)', 'event.by == 1'].map(judge(text, ['']))).toEqual([
+      'T',
+      'F',
+      'F',
+      '?',
+    ]);
+  });
+
   it('keeps the results of 0.9.0 with cel_version 1', () => {
     const earlier = judge(PROTO3, ORDERS, { celVersion: 1 });
     expect(['has(coupon)', 'has(inner.coupon)', 'discount < 5', 'inner.coupon == ""'].map(earlier)).toEqual([

@@ -36,6 +36,22 @@ it.each<[string, CodecName, string]>([
   expect(verdicts.map((verdict) => verdict.split(' ')[0])).toEqual(['rejected', 'selected', 'rejected']);
 });
 
+it.each<[string, CodecName, string]>([
+  ['invalid UTF-8 in Protobuf', 'protobuf', '0a031a01ff'],
+  ['Protobuf without message indexes', 'protobuf', '0000000001 1001'],
+  ['invalid UTF-8 in CBOR', 'cbor', 'a1 6174 61ff'],
+  ['invalid UTF-8 in MessagePack', 'msgpack', '81 a174 a1ff'],
+  ['a boolean key in CBOR', 'cbor', 'a1 f5 01'],
+  ['a boolean key in MessagePack', 'msgpack', '81 c3 01'],
+])('reads %s only from version 2 on', (_what, codec, hex) => {
+  const schemaRefs = codec === 'protobuf' ? [1] : [];
+  const filters = [1, 2].map((celVersion) => loweredIn('cel', '!has(payload.x)', { codec, schemaRefs, celVersion }));
+  const verdicts = agreedVerdicts(filters, new Map([[1, SCHEMA]]), [
+    [hex, hex.startsWith('00') ? undefined : schemaRefs[0]],
+  ]);
+  expect(verdicts.map((verdict) => verdict.split(' ')[0])).toEqual(['fault', 'selected']);
+});
+
 it("gives a time's milliseconds in both versions", () => {
   const filters = [1, 2].map((celVersion) =>
     loweredIn('cel', 'timestamp(at).getMilliseconds() == 250', { celVersion }),
