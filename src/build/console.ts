@@ -30,6 +30,15 @@ const WITHOUT_MEANINGS: Plugin = {
   },
 };
 
+/** Nor does it need the texts that describe the filter options in `--help` and in the OpenAPI document. */
+const WITHOUT_OPTION_TEXTS: Plugin = {
+  name: 'without-option-texts',
+  load: {
+    filter: { id: /src[\\/]core[\\/]options[\\/]filter-options\.ts$/ },
+    handler: (id) => readFileSync(id, 'utf8').replaceAll(/^ {4}(about|description):.*(?:\n {6}.*)*/gm, "$1: '',"),
+  },
+};
+
 /** Returns the paths of all files that went into it. Rejects on any warning of the bundler. */
 export async function writeConsole(): Promise<string[]> {
   const sheets = new Map<string, string>();
@@ -38,7 +47,7 @@ export async function writeConsole(): Promise<string[]> {
     input: join(SOURCE, 'main.tsx'),
     platform: 'browser',
     tsconfig: join(SOURCE, 'tsconfig.json'),
-    plugins: [styleSheets(sheets), WITHOUT_GROUP_READER, WITHOUT_MEANINGS],
+    plugins: [styleSheets(sheets), WITHOUT_GROUP_READER, WITHOUT_MEANINGS, WITHOUT_OPTION_TEXTS],
     checks: { pluginTimings: false },
     onLog: (level, log, report) => report(level === 'warn' ? 'error' : level, log),
     write: false,

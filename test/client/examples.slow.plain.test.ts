@@ -13,7 +13,9 @@ let winnow: Winnow;
 
 beforeAll(async () => {
   // Without the payload that is no JSON: it would stop a filter on payloads, as it should.
-  fleet = await fleetService(FLEET.map((record) => ({ ...record, payload: record.payload.replace(/^not.*/, '{}') })));
+  fleet = await fleetService(
+    FLEET.map((record) => ({ ...record, payload: record.payload.replace(/^\{"not".*/, '{}') })),
+  );
   winnow = new Winnow({ address: fleet.service.address });
 });
 afterAll(() => fleet.stop());

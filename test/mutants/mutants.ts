@@ -83,8 +83,8 @@ export const MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
     {
       rule: 'null is not missing',
       file: 'src/engine/filter/compiled/leaf-tests.ts',
-      from: '=== SLOT_MISSING ? whenMissing : whenThere',
-      to: '<= 1 ? whenMissing : whenThere',
+      from: '=== SLOT_MISSING) return whenMissing;',
+      to: '<= 1) return whenMissing;',
     },
     {
       rule: 'decimals are compared exactly',

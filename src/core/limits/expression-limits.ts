@@ -79,7 +79,7 @@ export const COPY_WORK_FACTOR = 8;
  */
 export const FILTER_WORK_MAX = 4 * EXPRESSION_WORK_MAX;
 
-/** For each byte that a compressed payload, key or field decompresses to. The slow TypeScript decoders read those. */
+/** For each byte that a compressed payload, key or field decompresses to. */
 export const UNPACKED_BYTE_WORK = 4;
 
 /**

@@ -2,6 +2,7 @@
  * Runs one filter over fetched chunks of several partitions in one worker task (`run/chunks-run.ts`). Each chunk is
  * scanned as an ordinary slice, as if it had a scan of its own.
  */
+import { WINDOW_WORK_MAX } from '../../core/limits/expression-limits.js';
 import type { CompiledScan } from './compile/compile.js';
 import type { SliceRunner } from './slice.js';
 import type { ChunkJob, ChunksReply, ChunksTask, SliceReply } from './task.js';
@@ -11,6 +12,7 @@ export function runChunksTask(runner: SliceRunner, { kind: _kind, jobs, ...task 
   const { clock } = runner.deps;
   const endsAtMs = clock.nowMs() + task.bounds.timeMaxMs;
   const slices: (SliceReply | null)[] = [];
+  let work = 0;
   for (const job of jobs) {
     const { chunk, state } = job;
     const ofJob = { kind: 'slice', ...task, chunk, epochs: chunk.epochs, state } as const;
@@ -18,7 +20,8 @@ export function runChunksTask(runner: SliceRunner, { kind: _kind, jobs, ...task 
     const wantsSchema = runner.compiler.schemaCache.takeWanted().length > 0;
     const isUsual = 'ok' in reply && !wantsSchema && reply.ok.wanted === undefined && reply.ok.damage === undefined;
     slices.push(isUsual ? reply.ok : null);
-    if ((isUsual && !reply.ok.done) || clock.nowMs() >= endsAtMs) break;
+    if (isUsual) work += reply.ok.times!.work;
+    if ((isUsual && !reply.ok.done) || work >= WINDOW_WORK_MAX || clock.nowMs() >= endsAtMs) break;
   }
   return { slices };
 }

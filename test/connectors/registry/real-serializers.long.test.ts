@@ -20,6 +20,7 @@ import type { MockRegistry } from '../../support/mock-registry.js';
 
 const RECORDS = RECORDED_RECORDS.filter(({ framing }) => framing !== undefined);
 const FILTERS_PER_SCAN = 64;
+const HAVE_PRESENCE = ['payload.note', 'payload.voucher'];
 
 /** For each kind of recorded value, a condition that only this value meets. */
 const CONDITIONS: Readonly<Record<string, (path: string, text: string) => string>> = {
@@ -43,8 +44,10 @@ function tagOf(value: unknown): readonly [string, string] | undefined {
 /** Returns a condition for each path in a value. */
 function conditionsOf(path: string, value: unknown): [path: string, condition: string][] {
   const tag = tagOf(value);
-  if (tag !== undefined) return [[path, CONDITIONS[tag[0]]!(path, tag[1])]];
-  if (typeof value !== 'object' || value === null) return [[path, `${path} == ${JSON.stringify(value)}`]];
+  // An unset field reads as its default too.
+  const isSet = HAVE_PRESENCE.includes(path) ? `has(${path}) && ` : '';
+  if (tag !== undefined) return [[path, (tag[0] === '$unset' ? '' : isSet) + CONDITIONS[tag[0]]!(path, tag[1])]];
+  if (typeof value !== 'object' || value === null) return [[path, `${isSet}${path} == ${JSON.stringify(value)}`]];
   const isList = Array.isArray(value);
   const inner = Object.entries(value).flatMap(([name, one]) =>
     conditionsOf(isList ? `${path}[${name}]` : `${path}.${name}`, one),

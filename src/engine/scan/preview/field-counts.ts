@@ -48,6 +48,8 @@ export interface FieldNode {
   readonly values: Map<string, number>;
   isApproximate: boolean;
   readonly children: Map<Path[number], FieldNode>;
+  /** The literal that the path also has if the Protobuf field at `depth` steps is unset, although it isn't counted then. */
+  unset?: { readonly literal: string; readonly depth: number };
 }
 
 /** Counts a value of one record, and all that is in it. Returns false if a path was beyond the limits. */
@@ -58,6 +60,7 @@ export function countValue(counts: Counts, owner: string, value: Value | Uint8Ar
     whole: Value | Uint8Array,
     depth: number,
     before: number,
+    unset?: { readonly value: Value | undefined; readonly depth: number },
   ): boolean => {
     const length = before + String(step).length;
     if (!nodes.has(step)) {
@@ -70,13 +73,19 @@ export function countValue(counts: Counts, owner: string, value: Value | Uint8Ar
     const [type, literal] = typeAndLiteral(unwrapped(whole));
     addTo(node.types, type, 1);
     if (literal !== undefined) countLiteral(node, literal);
+    if (literal !== undefined && unset?.value !== undefined && typeAndLiteral(unwrapped(unset.value))[1] === literal)
+      node.unset = { literal, depth: unset.depth };
+    const fields = (unwrapped(whole) as Partial<Typed> | null)?.meaning?.fields;
     if (type !== 'list' && type !== 'map') return true;
     const parent = plainOf(unwrapped(whole)) as Value[] | Map<string, Value>;
     let isWhole = true;
     for (const [key, member] of (Array.isArray(parent) ? parent.slice(0, ELEMENTS_MAX) : parent).entries()) {
       // A field of a Protobuf wrapper hides a key of the same name.
       const isReached = Object.is(childOf(whole as Value, key), member);
-      if (!isReached || !visit(node.children, key, member, depth + 1, length)) isWhole = false;
+      const own = fields?.defaultOf(String(key)) as Value | undefined;
+      const inner =
+        own === undefined ? unset && { ...unset, value: childOf(unset.value, key) } : { value: own, depth: depth + 1 };
+      if (!isReached || !visit(node.children, key, member, depth + 1, length, inner)) isWhole = false;
     }
     return isWhole;
   };
@@ -137,7 +146,7 @@ export function pathText(owner: string, path: Path): string {
 export function listFields({ roots }: Counts): Map<string, Field> {
   const best = new Map<string, Field>();
   const visit = (owner: string, path: Path, node: FieldNode): void => {
-    const field = fieldOf(pathText(owner, path), node);
+    const field = fieldOf(pathText(owner, path), node, node.unset && pathText(owner, path.slice(0, node.unset.depth)));
     const name = nameOf(owner, path);
     const isOnlyObjects = path.length === 0 && node.types['map'] === field.records;
     if (!isOnlyObjects && field.records > (best.get(name)?.records ?? 0)) best.set(name, field);
@@ -147,7 +156,12 @@ export function listFields({ roots }: Counts): Map<string, Field> {
   return best;
 }
 
-function fieldOf(path: string, { types, values, isApproximate }: FieldNode): Field {
+/** `unsetPath` is the field that `unset` is about. */
+function fieldOf(
+  path: string,
+  { types, values, isApproximate, unset }: FieldNode,
+  unsetPath: string | undefined,
+): Field {
   const top = [...values].toSorted(([, a], [, b]) => b - a).slice(0, VALUES_SHOWN);
   const topValue = ([literal, records]: [string, number]): TopValue => {
     if (literal.endsWith(CUT)) {
@@ -156,7 +170,8 @@ function fieldOf(path: string, { types, values, isApproximate }: FieldNode): Fie
     }
     const isRounded = 'decimal' in types && /^-?[\d.]+$/.test(literal) && literal.length > DOUBLE_DIGITS;
     const equality = isRounded ? `string(${path}) == "${literal}"` : `${path} == ${literal}`;
-    return { value: literal, records, filter: literal === 'double("NaN")' ? `${path} != ${path}` : equality };
+    const test = literal === 'double("NaN")' ? `${path} != ${path}` : equality;
+    return { value: literal, records, filter: literal === unset?.literal ? `has(${unsetPath}) && ${test}` : test };
   };
   const records = Object.values(types).reduce((sum, count) => sum + count, 0);
   return { path, records, types, top_values: top.map(topValue), ...(isApproximate && { is_approximate: true }) };

@@ -33,13 +33,17 @@ describe('a filter', () => {
     ['size(items) > 1', 'size(items) > 3'],
     ['record.key in ["a", "b"]', 'record.key == "a"'],
     ['name.startsWith("eu")', 'name.startsWith("eu-")'],
-    ['has(region)', EU],
     ['true', EU],
     [{ hide: ['card'] }, { dialect: 'laser', filter_text: filterText(), hide: ['card'] }],
     [EU, 'false'],
     [EU, { filter_text: EU, fault_policy: 'drop', validate: 'all' }],
   ])('shows no more from %j to %j', (...change) => {
     expect(gains(change, true)).toEqual([]);
+  });
+
+  test('shows more from has() to a comparison only with schemas, because an unset Protobuf field has a default', () => {
+    expect(gains(['has(region)', EU], true)).toHaveLength(1);
+    expect(gains(['has(region)', EU], false)).toEqual([]);
   });
 
   test.each<Change>([
