@@ -16,7 +16,7 @@ it('a test of raw bytes selects the same frames with and without columns', () =>
   const stage = new ColumnStage(folder, 100_000);
   const filters = [{ id: 'f', dialect: 'cel', filter_text: 'hex(payload) == "8107"', codec: 'text' }];
   const segment = { store: 'data', path: 'frames.log', format: 'iggy', sealed: true };
-  for (const _round of [1, 2]) {
+  for (let round = 0; round < 2; round++) {
     const found = stage.with(requestOf([segment], { reply: 'offsets', filters }), {
       framed: true,
       wantsWholePages: true,
