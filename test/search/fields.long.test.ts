@@ -196,9 +196,9 @@ it('a Protobuf enum has one name for each number', async () => {
   const enum_values = ['"NEW"', '"PAID"', '"LOST"'];
   expect(fieldAt(reply, 'status')!.enum_values).toEqual(enum_values);
   expect(reply.declared_fields).toEqual([
-    { path: 'note', schema_types: ['string'] },
+    { path: 'note', schema_types: ['string'], default_values: ['""'] },
     { path: 'card', schema_types: ['map'] },
-    { path: 'card.status', schema_types: ['enum'], enum_values },
+    { path: 'card.status', schema_types: ['enum'], enum_values, default_values: ['0', '"NEW"'] },
   ]);
   expect(
     await matchesOf(

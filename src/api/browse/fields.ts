@@ -25,6 +25,11 @@ const DeclaredFieldSchema = Type.Object({
   is_float32: Type.Optional(Type.Literal(true, { description: 'Its `double` has only 32 bits in a schema.' })),
   enum_values: Type.Optional(Type.Array(Type.String(), { description: "CEL literals, in the schema's order." })),
   has_more_enum_values: Type.Optional(Type.Literal(true)),
+  default_values: Type.Optional(
+    Type.Array(Type.String(), {
+      description: 'CEL literals that an unset Protobuf integer, string or enum equals, such as `0` and `"ACME"`.',
+    }),
+  ),
 });
 export type DeclaredField = Type.Static<typeof DeclaredFieldSchema>;
 

@@ -23,7 +23,7 @@ import { Planner } from './plan.js';
 import { actionOf, Printer, printProgress } from './printer.js';
 import { readCatalog } from './read-catalog.js';
 import { recoveryAfter } from './recovery-advice.js';
-import { sizeFindings, tableFindings } from './table-findings.js';
+import { refuseMixedTenants, sizeFindings, tableFindings } from './table-findings.js';
 import { formerTenants } from './tenants.js';
 
 /** As in `git diff --exit-code`. */
@@ -78,7 +78,10 @@ export async function applyFile(service: ServiceAccess, file: string, options: A
   const keyboard = keyboardFor(file);
   const printer = new Printer(output, new Map([...held.entries, ...wanted, ...former]));
   const mayGoOn = async (): Promise<void> => {
-    if (!options.yes && refused.length === 0) refuseMisspeltMove(steps, wanted, findings, options);
+    if (!options.yes && refused.length === 0) {
+      refuseMisspeltMove(steps, wanted, findings, options);
+      refuseMixedTenants(ofWhole);
+    }
     await decide([...findings.values()].flat(), options, dryRun ? undefined : keyboard, refused);
   };
   for (const [heading, found] of findings) printer.warn(heading, findingsToPrint(found, options, keyboard));

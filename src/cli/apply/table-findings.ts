@@ -1,4 +1,5 @@
 /** Checks of `winnow apply` that need a whole table with `tenants`, or the file (docs/contract/filter-check.md). */
+import { refuse } from '../../core/error-codes.js';
 import { readingOptionsOf } from '../../core/options/filter-options.js';
 import { FETCH_TEXTS_CACHED_MAX } from '../../core/limits/fetch-filter-limits.js';
 import type { Winnow } from '../../client/winnow.js';
@@ -42,6 +43,13 @@ export async function tableFindings(
   return findings;
 }
 
+/** Refuses if the type of the tenant field could give a tenant records that aren't its own. */
+export function refuseMixedTenants(findings: readonly EntryFinding[]): void {
+  const [heading] = findings.find(([, { reason, level }]) => reason === 'tenant_type' && level === 'mistake') ?? [];
+  if (heading !== undefined)
+    refuse('conflict', `Nothing was changed. ${heading} could get others' records. To accept that, add --yes.`);
+}
+
 function privacyFinding({ private: isPrivate, topic }: ApplyEntry): Finding | undefined {
   if (isPrivate !== undefined) return undefined;
   const hint =
@@ -61,6 +69,13 @@ async function typeOfTenants(winnow: Winnow, stream: string, view: ApplyEntry): 
 function typeFinding(type: FieldType, value: TenantValue): Finding | undefined {
   const { path, schema_types: types = [], enum_values: names, has_more_enum_values } = type;
   const found = (level: Finding['level'], hint: string): Finding => findingAt(level, 'tenant_type', hint);
+  const literal = typeof value === 'string' ? JSON.stringify(value) : String(value);
+  if (type.default_values?.includes(literal))
+    return found(
+      'mistake',
+      `This tenant is the default value of ${path}, so it would also get every Protobuf record whose producer didn't ` +
+        'set that field. Give the tenant another id.',
+    );
   const size = typeof value === 'bigint' && types.includes('double') ? (value < 0n ? -value : value) : 0n;
   if (size >= (type.is_float32 ? FLOAT_EXACT_MAX : DOUBLE_EXACT_MAX))
     return found(
@@ -74,18 +89,13 @@ function typeFinding(type: FieldType, value: TenantValue): Finding | undefined {
       `The schema has ${path} as a floating-point number. An id this large is exact only as long as that has 64 bits.`,
     );
   // If enum names share a number (aliases), the sample lists only the first name.
-  const at = typeof value === 'string' ? names?.indexOf(JSON.stringify(value)) : undefined;
-  if (at === -1 && !types.includes('string'))
+  if (typeof value === 'string' && names?.includes(literal) === false && !types.includes('string'))
     return found(
       has_more_enum_values ? 'note' : 'mistake',
       `The enum ${path} seems to have no value of its own for this tenant. If it is an alias, it gets the records of the ` +
         'tenant with the same number. List each number once, by its first name.',
     );
-  if (types.length === 0 || (at !== 0 && value !== 0n)) return undefined;
-  return found(
-    'note',
-    `This tenant is the zero value of ${path}. In Protobuf, it also gets every record whose producer didn't set that field.`,
-  );
+  return undefined;
 }
 
 /** Warns if the filters of `entries` exceed the cache of compiled filters. It names the longest filter of this run. */

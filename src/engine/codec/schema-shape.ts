@@ -36,5 +36,7 @@ export type PathShape =
       readonly symbols?: readonly string[];
       /** Set only for `cel`: the value may be a floating-point number with 32 bits. */
       readonly isFloat32?: true;
+      /** Set only for `cel`: the integer or string that an unset Protobuf field reads as. */
+      readonly defaultValue?: bigint | string;
       readonly isNeverMissing?: true;
     };

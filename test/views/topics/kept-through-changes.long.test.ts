@@ -162,8 +162,9 @@ describe('apply warns', () => {
 
   it.each([
     ['org', ['BIRCH', 'BIRCH_LTD'], /an alias.*\n.*tenant BIRCH_LTD\./],
-    ['org', ['ACME', 'BIRCH'], /zero value.*\n.*tenant ACME\./],
-    ['id', [0, 1], /zero value.*\n.*tenant 0\./],
+    ['org', ['ACME', 'BIRCH'], /warning .*default value.*\n.*tenant ACME\./],
+    ['id', [0, 1], /warning .*default value.*\n.*tenant 0\./],
+    ['brand', ['acme', 'birch'], /warning .*default value.*\n.*tenant birch\./],
     ['rough', [1, 123456790], /may round.*\n.*tenant 123456790\./],
     ['exact', [1, 123456790], /note .*as long as that has 64 bits.*\n.*tenant 123456790\./],
     ['exact', [1, 2n ** 53n], /may round.*\n.*tenant 9007199254740992\./],
@@ -171,12 +172,23 @@ describe('apply warns', () => {
     const orgs = 'enum Org { option allow_alias = true; ACME = 0; BIRCH = 1; BIRCH_LTD = 1; }';
     registry.add(
       1,
-      `syntax = "proto3"; ${orgs} message Order { Org org = 1; int32 id = 2; float rough = 3; double exact = 4; }`,
+      `syntax = "proto2"; ${orgs} message Order { optional Org org = 1; optional int32 id = 2; optional float rough = 3;
+        optional double exact = 4; optional string brand = 5 [default = "birch"]; }`,
       [],
       'PROTOBUF',
     );
     broker.log(base).append([Buffer.of(0, 0, 0, 0, 1, 0, 8, 1)]);
     expect((await apply({ tenant_field, tenants }, '--dry-run')).error).toMatch(warning);
+  });
+
+  it('and refuses a tenant that would get the records of no tenant, unless it is told to go on', async () => {
+    registry.add(2, 'syntax = "proto3"; message Order { optional int32 id = 1; int32 total = 2; }', [], 'PROTOBUF');
+    broker.log(base).append([Buffer.of(0, 0, 0, 0, 2, 0, 8, 1), Buffer.of(0, 0, 0, 0, 2, 0, 16, 5)]);
+    const withZero = { tenant_field: 'id', tenants: [1, 0] };
+    expect(await apply(withZero)).toMatchObject({ code: 2, error: expect.stringContaining("others' records") });
+    await expect(winnow.view(`${base}-1`).status()).rejects.toMatchObject({ code: 'not_found' });
+    expect(await apply({ ...withZero, tenants: [1] })).toMatchObject({ code: 0 });
+    expect(await apply(withZero, '--yes')).toMatchObject({ code: 0 });
   });
 
   it('of more filter text than a replica keeps compiled', () => {

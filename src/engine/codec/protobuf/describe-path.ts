@@ -5,6 +5,7 @@
  */
 import type { Path } from '../../../core/record/path.js';
 import type { PathShape, ShapeType } from '../schema-shape.js';
+import { defaultOf } from './defaults.js';
 import { isNullable, meaningOfField, meaningOfMessage, storedPathOf } from './meanings.js';
 import type { ProtobufField, ProtobufMessage } from './message.js';
 import type { ProtobufSchema } from './schema.js';
@@ -86,10 +87,12 @@ function describeFrom(root: ProtobufMessage, path: Path, isTyped: boolean): Path
   const types = new Set([typeOf(field, isElement)]);
   if (!isTyped) return { kind: 'value', types };
   const meaning = field.shape === 'singular' || isElement ? meaningOfField(field) : undefined;
+  const defaultValue = field.type === 'message' ? undefined : defaultOf(field);
   return {
     kind: 'value',
     types,
     ...presence,
+    ...((typeof defaultValue === 'bigint' || typeof defaultValue === 'string') && { defaultValue }),
     meanings: meaning ? [meaning] : [],
     ...(field.type === 'float' && { isFloat32: true }),
   };

@@ -73,12 +73,18 @@ export function declare(counts: Counts, declared: Declarations, owner: string, d
 
 /** Adds one schema's types and enum values to those of the others. Returns its types. */
 function merge(declared: Declarations, field: DeclaredField, shape: PathShape & { kind: 'value' }): string[] {
-  const { meanings = [], symbols } = shape;
+  const { meanings = [], symbols, defaultValue } = shape;
   const meant = new Map(meanings.map(({ kind }) => LOGICAL_TYPES[kind]).filter((one) => one !== undefined));
   if (symbols !== undefined) meant.set('string', 'enum');
   const types = Array.from(shape.types, (type) => meant.get(type) ?? TYPE_NAMES[type] ?? type);
   field.schema_types = [...new Set([...field.schema_types, ...types])];
   if (shape.isFloat32) field.is_float32 = true;
+  if (defaultValue !== undefined) {
+    const names = meanings.flatMap((meaning) => meaning.symbols?.get(Number(defaultValue))?.names ?? []);
+    const added = [defaultValue, ...names].map(literalText).filter((text) => !field.default_values?.includes(text));
+    (field.default_values ??= []).push(...added);
+    declared.textLength += added.join('').length;
+  }
   const ofProtobuf = meanings.flatMap((meaning) =>
     [...(meaning.symbols?.values() ?? [])].map(({ names }) => names[0]!),
   );
