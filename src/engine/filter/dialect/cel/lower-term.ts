@@ -69,6 +69,12 @@ export function soughtInput({ name, args: [first, second] }: NodeOf<'call'>): Te
   return first!.of.kind === 'root' || isRecordKey(first!.of) ? inputOf(first!) : undefined;
 }
 
+/** True for `payload`, also as `dyn(payload)` or as a branch of `? :`. */
+function mayBePayload(node: CelNode): boolean {
+  if (node.kind !== 'call') return isPayload(node);
+  return (node.name === 'dyn' || node.name === '?:') && node.args.slice(-2).some(mayBePayload);
+}
+
 class TermLowering {
   readonly inputs: TermInput[] = [];
   private readonly indexes = new Map<string, number>();
@@ -126,7 +132,16 @@ class TermLowering {
 
   /** Lowers a value that is then converted to bytes. */
   private forBytes(node: CelNode): Term {
-    return isPayload(node) ? { term: 'input', index: this.indexOf(PAYLOAD_BYTES) } : this.term(node);
+    if (isPayload(node)) return { term: 'input', index: this.indexOf(PAYLOAD_BYTES) };
+    if (!mayBePayload(node) || node.kind !== 'call') return this.term(node);
+    const [first, second, third] = node.args as [CelNode, CelNode, CelNode];
+    if (node.name === 'dyn') return this.forBytes(first);
+    return {
+      term: 'choose',
+      condition: this.term(first),
+      ifTrue: this.forBytes(second),
+      ifFalse: this.forBytes(third),
+    };
   }
 
   private membership(item: CelNode, container: CelNode): Term {

@@ -15,6 +15,9 @@ function verdictOfFrame(text: string, hex: string): string {
 describe('under the codec text', () => {
   it.each([
     'hex(payload) == "81030014fc"',
+    'hex(dyn(payload)) == "81030014fc"',
+    'hex(has(headers.frame) ? headers.frame : payload) == "81030014fc"',
+    'hex(!has(headers.frame) ? "a" : payload) == "61"',
     'base64.encode(payload) == "gQMAFPw="',
     'bigEndian(payload) == -545410509572',
     String.raw`bytes(payload) == b"\x81\x03\x00\x14\xfc" && size(bytes(payload)) == 5`,
