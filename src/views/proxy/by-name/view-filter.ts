@@ -55,10 +55,11 @@ export class ViewFilter implements MatchFinder, FateFinder {
     const topicSchemas = this.#deps.fetched?.metIn(this.#base);
     while (output.wantsMore && (output.work < WINDOW_WORK_MAX || output.unjudged.next === firstOffset)) {
       const room = BROKER_CHUNK_BYTES - output.length;
+      const workMax = output.work < WINDOW_WORK_MAX ? WINDOW_WORK_MAX - output.work : undefined;
       await this.#pass(
         output,
         partition,
-        { skips: [], ownerBytesMax: room, isFirst: output.length === 0, listsFaults: true },
+        { skips: [], ownerBytesMax: room, isFirst: output.length === 0, listsFaults: true, workMax },
         topicSchemas,
         signal,
       );

@@ -67,6 +67,8 @@ export interface OwnerTerms {
   readonly lastOffset?: number;
   /** True if the owner goes on after any fault, whatever its policy. The reply then has each in `faults`. */
   readonly listsFaults?: true;
+  /** The turn ends once it has done this much work. See `SliceControl.work`. */
+  readonly workMax?: number | undefined;
   /** Set if the owner's filter has failed in these batches. The pass then has no sharers. */
   readonly caution?: CostlyRecordProbe | undefined;
 }

@@ -19,7 +19,7 @@ import { type ViewPassResult, ViewReplyWriter, type ViewTask, type ViewTaskReply
 
 /** Runs the task's jobs in order, until the turn is over. Throws only if memory runs out. */
 export function runFetchTask(runner: SliceRunner, task: FetchTask): FetchTaskReply {
-  const turn = new Turn(runner, task);
+  const turn = new Turn(runner, task, task.jobs[0]?.owner?.workMax);
   const passes: FetchTaskReply['passes'][number][] = [];
   for (const job of task.jobs) {
     passes.push(turn.run(job, (pass) => pass.reply()));
@@ -79,7 +79,7 @@ class Turn implements PassTurn {
   #workMsMax: number;
   #overdueAtMs: number;
 
-  constructor(runner: SliceRunner, { control, bounds, jobs }: FetchTask | ViewTask) {
+  constructor(runner: SliceRunner, { control, bounds, jobs }: FetchTask | ViewTask, workMax?: number) {
     const { clock, isAwaited, cpuMs } = runner.deps;
     const mayGoOn = (): boolean => {
       if (isAwaited?.() !== false) return false;
@@ -87,7 +87,7 @@ class Turn implements PassTurn {
       this.#workMsMax = Math.max(this.#workMsMax, clock.nowMs() - this.#startedAtMs + bounds.timeMaxMs);
       return true;
     };
-    this.control = new SliceControl({ control, bounds, clock, deadlineAtMs: Infinity, mayGoOn });
+    this.control = new SliceControl({ control, bounds, clock, deadlineAtMs: Infinity, mayGoOn, workMax });
     this.clock = clock;
     this.spentMs = new Float32Array(jobs.reduce((sum, { filters }) => sum + filters.length, 0));
     this.#runner = runner;
