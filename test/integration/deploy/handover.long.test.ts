@@ -24,7 +24,7 @@ async function expectMovedBack(turn: number, ended: readonly string[]): Promise<
 }
 
 it('groups move to the standby and back without a rebalance or a wrong record', { timeout: 400_000 }, async () => {
-  const figures = await restart(scene, {}, { settle: expectMovedBack });
+  const figures = await restart(scene, {}, { isStandbyLate: true, settle: expectMovedBack });
   expect(figures).toMatchObject({ failover: { missing: 0, foreign: 0 }, rolling: UNHARMED, cut: 0 });
   // All but the last 20 connections have moved at 8 a second.
   expect(figures.longestStopMs).toBeGreaterThan(2000);

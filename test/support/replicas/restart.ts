@@ -14,6 +14,11 @@ export const STEPS = ['failover', 'rolling'] as const;
 
 export interface RestartPlan {
   readonly isInTurn?: boolean;
+  /**
+   * Starts the standby only after the failover. If the standby is ready first, it gets the connections, and they are
+   * still moving back when the rolling restart begins.
+   */
+  readonly isStandbyLate?: boolean;
   /** Waits after each start of the rolling restart. `ended` has a line for each connection that has ended since. */
   settle(turn: number, ended: readonly string[]): Promise<unknown>;
 }
@@ -50,7 +55,8 @@ export function restart(scene: GroupScene, build: Build | undefined, plan: Resta
       await Promise.all(started.map(async (at) => replicas.set(at, await start(at))));
     };
     return whileReading(scene, build ? scene.views : scene.realTopics, async (measure) => {
-      const failover = await measure(() => replace(first, [0, 1]));
+      const failover = await measure(() => replace(first, plan.isStandbyLate ? [first] : [0, 1]));
+      if (plan.isStandbyLate) replicas.set(1 - first, await start(1 - first));
       cut = longestStopMs = 0;
       const rolling = await measure(async () => {
         // The broker's first replica goes first.
