@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { celField, type SearchRecord } from '../../src/client/client.js';
+import { otherThan } from '../../src/console/cel/paths.js';
 import { escaped } from '../../src/console/records/hidden.js';
 import { childrenOf, indented, type Json, jsonOf, typeOf } from '../../src/core/json/json-levels.js';
 import { keyPath, pathOf, plainText, valueAt } from '../../src/console/records/values.js';
@@ -119,4 +120,12 @@ test.each<[Partial<SearchRecord>, string, string]>([
 test('hidden characters become escapes, and emoji stay whole', () => {
   expect(escaped('a\u202eb\u200b\u00a0\0\u{e0041} é')).toBe('a\\u202eb\\u200b\\u00a0\\u0000\\U000e0041 é');
   expect(escaped('👩🏽‍💻 ❤️ a\u200db')).toBe('👩🏽‍💻 ❤️ a\\u200db');
+});
+
+test.each([
+  ['qty', 'payload == null || !("qty" in payload) || qty != 0'],
+  ['payload["in"]', 'payload == null || !("in" in payload) || payload["in"] != 0'],
+  ['line.qty', '!has(line) || line == null || !("qty" in line) || line.qty != 0'],
+])('"is not" leaves out the zero of the Protobuf field %s, for which `has` is false', (path, filter) => {
+  expect(otherThan(path, { value: '0', filter: `${path} == 0` }, true)).toBe(filter);
 });

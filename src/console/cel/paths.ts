@@ -2,6 +2,9 @@
 import type { TopValue } from '../../client/client.js';
 import { tokensOf } from './tokens.js';
 
+/** The literals that an unset Protobuf field has, unless it is an enum or declares a default. */
+export const ZERO_VALUE = /^(0|0\.0|false|b?"")$/;
+
 /** Returns the paths on the way to a field, and its own. For `a[0].b` they are `a`, `a[0]` and `a[0].b`. */
 function stepsOf(path: string): string[] {
   if (path.endsWith(')')) return [];
@@ -32,10 +35,17 @@ export function presenceOf(path: string): string | undefined {
 
 /**
  * Returns the negation of a value's `filter`. A plain `!=` would miss the records that lack the field. If a record has
- * a string or number where the path needs a list, neither the filter nor its negation selects it.
+ * a string or number where the path needs a list, neither the filter nor its negation selects it. `isDefault` is for a
+ * Protobuf field's default, such as 0, for which `has` can be false although the record shows the field.
  */
-export function otherThan(path: string, { value, filter, is_cut }: Omit<TopValue, 'records'>): string {
+export function otherThan(
+  path: string,
+  { value, filter, is_cut }: Omit<TopValue, 'records'>,
+  isDefault = false,
+): string {
   const absent = innerStepsOf(path).flatMap((step) => {
+    const [, owner = 'payload', name] = /^(?:(.*)(?:\.|\["))?(\w+)(?:"\])?$/s.exec(step) ?? [];
+    if (isDefault && step === path && name !== undefined) return [`${owner} == null`, `!("${name}" in ${owner})`];
     const [, list, index] = /^(.*)\[(\d+)\]$/s.exec(step) ?? [];
     return list === undefined ? [`!has(${step})`] : [`${list} == null`, `size(${list}) <= ${index}`];
   });

@@ -5,7 +5,7 @@ import { useMemo, useState } from 'preact/hooks';
 import type { FieldsReply, TopValue } from '../../client/client.js';
 import { withoutSchemaFields } from '../../core/record/connect-envelope.js';
 import { fieldsOf, type KnownField, typesOf } from '../cel/fields.js';
-import { otherThan, presenceOf } from '../cel/paths.js';
+import { otherThan, presenceOf, ZERO_VALUE } from '../cel/paths.js';
 import { FindBox, moveFocus, SignButton } from '../parts/controls.js';
 import { countText, counted, heldBackText, shareText, sumOf, tornText } from '../parts/format.js';
 import { Loaded, Notes } from '../parts/states.js';
@@ -169,7 +169,8 @@ function Item(props: ItemProps): VNode {
   };
   const valueRow = (one: Omit<TopValue, 'records'> & { records?: number }): VNode => {
     const text = `${escaped(one.value)}${one.is_cut ? '…' : ''}`;
-    const [same, other] = [escaped(one.filter), escaped(otherThan(path, one))];
+    const isDefault = field.schema_types && (ZERO_VALUE.test(one.value) || field.default_values?.includes(one.value));
+    const [same, other] = [escaped(one.filter), escaped(otherThan(path, one, isDefault))];
     return (
       <li class="top-value">
         <button tabIndex={-1} class="quiet" title={same} onClick={() => onCondition(same)}>

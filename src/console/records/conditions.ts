@@ -6,7 +6,7 @@
  */
 import { cel, celField, type ExpressionValue, type SearchRecord, type TopValue } from '../../client/client.js';
 import { DOUBLE_DIGITS, fits64Bits } from '../cel/literals.js';
-import { otherThan } from '../cel/paths.js';
+import { otherThan, presenceOf, ZERO_VALUE } from '../cel/paths.js';
 import { escaped } from './hidden.js';
 import { childrenOf, type Json, jsonTokensOf, typeOf } from '../../core/json/json-levels.js';
 import type { TopicReader } from './topic-reader.js';
@@ -37,7 +37,14 @@ export async function conditionsFor(
       const is = escaped(candidate.filter);
       const { found, fault } = await reader.read(record, is);
       if (fault !== undefined) return `A filter can't evaluate this record (${fault}).`;
-      if (found !== undefined) return { is, isNot: escaped(otherThan(field, candidate)) };
+      if (found === undefined) continue;
+      const isNot = escaped(otherThan(field, candidate));
+      if (!hasSchema || path.owner === 'headers') return { is, isNot };
+      // A plain proto3 field that has its zero value counts as unset.
+      if ((await reader.read(record, isNot)).found) return { is, isNot: escaped(otherThan(field, candidate, true)) };
+      // An unset Protobuf field has a zero value too, although its record doesn't show it.
+      const isSet = ZERO_VALUE.test(candidate.value) && presenceOf(escaped(field));
+      return { is: isSet ? `${isSet} && ${is}` : is, isNot };
     }
   } catch (thrown) {
     // CEL has no way to write a name with a lone surrogate, or a very long path.
