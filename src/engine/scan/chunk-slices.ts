@@ -2,13 +2,12 @@
  * Runs one filter over fetched chunks of several partitions in one worker task (`run/chunks-run.ts`). Each chunk is
  * scanned as an ordinary slice, as if it had a scan of its own.
  */
-import { WINDOW_WORK_MAX } from '../../core/limits/expression-limits.js';
 import type { CompiledScan } from './compile/compile.js';
 import type { SliceRunner } from './slice.js';
 import type { ChunkJob, ChunksReply, ChunksTask, SliceReply } from './task.js';
 
-/** Runs the jobs in order, and starts no further job once the task's time limit has passed. */
-export function runChunksTask(runner: SliceRunner, { kind: _kind, jobs, ...task }: ChunksTask): ChunksReply {
+/** Runs the jobs in order, and starts no further job once the task's time limit or `workMax` is reached. */
+export function runChunksTask(runner: SliceRunner, { kind: _kind, jobs, workMax, ...task }: ChunksTask): ChunksReply {
   const { clock } = runner.deps;
   const endsAtMs = clock.nowMs() + task.bounds.timeMaxMs;
   const slices: (SliceReply | null)[] = [];
@@ -21,7 +20,7 @@ export function runChunksTask(runner: SliceRunner, { kind: _kind, jobs, ...task 
     const isUsual = 'ok' in reply && !wantsSchema && reply.ok.wanted === undefined && reply.ok.damage === undefined;
     slices.push(isUsual ? reply.ok : null);
     if (isUsual) work += reply.ok.times!.work;
-    if ((isUsual && !reply.ok.done) || work >= WINDOW_WORK_MAX || clock.nowMs() >= endsAtMs) break;
+    if ((isUsual && !reply.ok.done) || work >= workMax || clock.nowMs() >= endsAtMs) break;
   }
   return { slices };
 }

@@ -311,6 +311,8 @@ export interface ChunkJob extends Pick<ScanSpec, 'topic' | 'partitionId' | 'budg
 export interface ChunksTask extends Omit<SliceTask, 'kind'> {
   readonly kind: 'chunks';
   readonly jobs: readonly ChunkJob[];
+  /** No further job starts once the jobs have cost this much. See `SliceControl.work`. */
+  readonly workMax: number;
 }
 
 export interface ChunksReply {

@@ -46,9 +46,10 @@ export function runChunks(
     let work = 0;
     while (results.length < jobs.length && (work < WINDOW_WORK_MAX || slices.length > 0)) {
       const [first, ...others] = jobs.slice(results.length);
-      const left = [{ ...first!, state: slices.at(-1)?.state ?? null }, ...(work < WINDOW_WORK_MAX ? others : [])];
+      const left = [{ ...first!, state: slices.at(-1)?.state ?? null }, ...others];
+      const workMax = WINDOW_WORK_MAX - work;
       const reply =
-        (await driver.run<ChunksReply>({ ...driver.first, kind: 'chunks', jobs: left })) ?? refuseClientGone();
+        (await driver.run<ChunksReply>({ ...driver.first, kind: 'chunks', jobs: left, workMax })) ?? refuseClientGone();
       if ('refusal' in reply) return refusePermit(reply.refusal);
       if ('problem' in reply) throw new Refusal(reply.problem);
       for (const slice of reply.ok.slices) {
