@@ -117,7 +117,7 @@ describe('the editor', () => {
     await expectAccessible(page);
     await page.getByRole('button', { name: 'Fix it' }).click();
     expect(await typed(page)).toBe('status == "é😀" || status.startsWith("p")');
-    await retype(boxOf(page), '"é😀" != status');
+    await retype(boxOf(page), 'status == "é😀" && status == "paid"');
     await expectSoon(() => boxOf(page).locator('.warning').allTextContents()).toEqual(['status']);
   });
 
