@@ -21,12 +21,29 @@ const WITHOUT_GROUP_READER: Plugin = {
   },
 };
 
+/**
+ * Stubs out CodeMirror's parser framework. The editor colours filters with its own tokens, and binds no command that
+ * needs a syntax tree. Only Backspace asks for the width of an indentation.
+ */
+const WITHOUT_SYNTAX_TREES: Plugin = {
+  name: 'without-syntax-trees',
+  load: {
+    filter: { id: /node_modules[\\/](@codemirror[\\/]language|@lezer[\\/]common)[\\/]/ },
+    handler: () =>
+      'function missing() { throw new Error("The console is built without syntax trees."); }' +
+      'export const getIndentUnit = () => 2;' +
+      'export { missing as syntaxTree, missing as matchBrackets, missing as NodeProp, missing as IndentContext,' +
+      ' missing as getIndentation, missing as indentString, missing as indentUnit };',
+  },
+};
+
 /** The console needs only the levels of warning codes. Their meanings are for the reference, and weigh 2 kB. */
 const WITHOUT_MEANINGS: Plugin = {
   name: 'without-meanings',
   load: {
     filter: { id: /src[\\/]api[\\/]warning-codes\.ts$/ },
-    handler: (id) => readFileSync(id, 'utf8').replaceAll(/\b(mistake|unchecked|note|warning)\((['"]).*\2\)/g, "$1('')"),
+    handler: (id) =>
+      readFileSync(id, 'utf8').replaceAll(/\b(mistake|required|unchecked|note|warning)\((['"]).*\2\)/g, "$1('')"),
   },
 };
 
@@ -47,7 +64,7 @@ export async function writeConsole(): Promise<string[]> {
     input: join(SOURCE, 'main.tsx'),
     platform: 'browser',
     tsconfig: join(SOURCE, 'tsconfig.json'),
-    plugins: [styleSheets(sheets), WITHOUT_GROUP_READER, WITHOUT_MEANINGS, WITHOUT_OPTION_TEXTS],
+    plugins: [styleSheets(sheets), WITHOUT_GROUP_READER, WITHOUT_SYNTAX_TREES, WITHOUT_MEANINGS, WITHOUT_OPTION_TEXTS],
     checks: { pluginTimings: false },
     onLog: (level, log, report) => report(level === 'warn' ? 'error' : level, log),
     write: false,
