@@ -5,6 +5,7 @@ import * as Type from 'typebox';
 import { GroupObjectSchema, RevisionSchema } from './catalog.js';
 import { FAULT_SCHEMA_MEMBERS, FaultCauseSchema, LeftOutSchema, UNVALIDATED_MEMBER } from './page.js';
 import { Uint53, words } from './primitives.js';
+import { RemedySchema } from './warnings.js';
 
 const Figure = (description: string) => Type.Optional(Type.Integer({ minimum: 0, description }));
 
@@ -92,13 +93,23 @@ const REPLICA_MEMBERS = {
   ),
 } as const;
 
+const DRIFT_ADVICE_MEMBERS = {
+  only_hidden: Type.Optional(
+    Type.Literal(true, { description: 'Only hidden fields have changed, so no match was missed.' }),
+  ),
+  suggested_filter: Type.Optional(
+    Type.String({ description: 'A filter that reads both forms. Never for a private view, or for that of a tenant.' }),
+  ),
+} as const;
+
 const SchemaDriftSchema = Type.Object(
   {
     detail: Type.String(),
     steps: Type.Array(Type.String(), { description: 'What to do, in this order.' }),
     fields: Type.Optional(Type.Array(Type.String(), { description: 'As CEL writes them.' })),
-    only_hidden: Type.Optional(
-      Type.Literal(true, { description: 'Only hidden fields have changed, so no match was missed.' }),
+    ...DRIFT_ADVICE_MEMBERS,
+    suggested_hide: Type.Optional(
+      Type.Array(Type.String(), { description: "The view's list `hide`, with the new names that were found." }),
     ),
     partition_id: Figure('With `offset` and `at_micros`: about where it began.'),
     offset: Type.Optional(Uint53),
@@ -115,6 +126,8 @@ const SchemaDriftSchema = Type.Object(
 const PastDriftSchema = Type.Object({
   field: Type.String({ description: 'As CEL writes it.' }),
   detail: Type.String({ description: 'What changed, how the warning ended, and which offsets it concerns.' }),
+  remedy: Type.Optional(RemedySchema),
+  ...DRIFT_ADVICE_MEMBERS,
   ended_by: words(['repair', 'producer', 'acceptance'], '`producer` means that the old form has come back.'),
   at_micros: Figure('About when it began.'),
   ended_at_micros: Uint53,

@@ -2,7 +2,7 @@
 import { tableFormOf } from '../../core/options/filter-options.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import type { DriftMembers, PastDrift, SchemaDrift } from '../../api/group-status.js';
-import { changeSteps, rewindSteps, timeText } from './repair-steps.js';
+import { changeSteps, rewindSteps, suggestFilter, suggestHide, timeText } from './repair-steps.js';
 import { isLeak, isOpen, type StoredDrift } from './stored-drift.js';
 import type { WatchedFilter } from './watched-filters.js';
 
@@ -54,12 +54,17 @@ function pastDriftOf(filter: WatchedFilter, drift: StoredDrift): PastDrift {
   // Advise a rewind only if the producer went back to the old format. After a repair, that command has printed one.
   const [rewind] = by === 'producer' ? rewindSteps(filter, timeMs) : [];
   const recovery = rewind ? ` A filter finds those matches only if it reads both forms. ${rewind}` : '';
+  const lacksRepair = rewind !== undefined && isOpen(filter, { ...drift, end: undefined });
+  const suggested = lacksRepair && suggestFilter(filter, [drift]);
   return {
     field,
     detail:
       `${timeMs > 0 ? `From ${timeText(timeMs)}, records` : 'Records'} of ${topic} were found to ${change.replace(/^can't be/, 'not be')}. ` +
       `The warning ended at ${timeText(atMs)} with ${ENDINGS[by]}. ` +
       `${harm} at offsets ${rangeTexts.join(', ')}${hasMoreRanges ? ', and in more partitions' : ''}.${recovery}`,
+    ...(rewind && { remedy: { cli: ` ${rewind}`, console: '' } }),
+    ...(isLeak(drift) && { only_hidden: true }),
+    ...(suggested && { suggested_filter: suggested }),
     ended_by: by,
     ...(timeMs > 0 && { at_micros: timeMs * 1000 }),
     ended_at_micros: Math.round(atMs * 1000),
@@ -91,11 +96,14 @@ function warningOf(filter: WatchedFilter, open: readonly StoredDrift[]): SchemaD
       tableFormOf(filter.revision.beside) === 'upsert' &&
       'Readers may get tombstones for valid rows.',
   ];
+  const [suggested, hide] = [suggestFilter(filter, tested), suggestHide(filter, hidden)];
   return {
     detail: sentences.filter(Boolean).join(' '),
     steps: [...changeSteps(filter, tested, hidden), ...(tested.length > 0 ? rewindSteps(filter, timeMs) : [])],
     fields,
     ...(tested.length === 0 && { only_hidden: true }),
+    ...(suggested && { suggested_filter: suggested }),
+    ...(hide && { suggested_hide: hide }),
     partition_id: partition,
     offset,
     ...(timeMs > 0 && { at_micros: timeMs * 1000 }),

@@ -39,12 +39,10 @@ export function changeSteps(
       ? commandText('winnow view change', [view.name], ...flags)
       : commandText('winnow group configure', [key.stream, key.topic, key.group], '--replace', ...flags);
   const steps: string[] = [];
-  if (hidden.length > 0) {
-    const paths = new Set([...(spec.hide ?? []), ...hidden.flatMap((drift) => newPaths(drift, spec))]);
-    steps.push(`To hide the new name too: ${change(`--hide ${shellWord([...paths].join(','))}`)}`);
-  }
+  if (hidden.length > 0)
+    steps.push(`To hide the new name too: ${change(`--hide ${shellWord(pathsToHide(spec, hidden).join(','))}`)}`);
   if (tested.length === 0 || repair.length > 0) return [...steps, ...repair];
-  const text = view?.private ? undefined : filterForBoth(filter, tested);
+  const text = suggestFilter(filter, tested);
   if (text !== undefined) return [...steps, `To read both forms: ${change(`--where ${shellWord(text)}`)}`];
   // After a change of type or format, the field has kept its name.
   const example = tested.every(({ successor }) => successor) ? ` ${RENAME_EXAMPLE},` : '';
@@ -52,6 +50,16 @@ export function changeSteps(
     ...steps,
     `Ask the producer what has changed. Make the filter read both forms,${example} and check all other fields that it tests or hides: ${change('--where FILTER')}`,
   ];
+}
+
+/** Returns the view's list `hide` with the new names of its hidden fields, if any new name was found. */
+export function suggestHide({ view, spec }: WatchedFilter, hidden: readonly FoundDrift[]): string[] | undefined {
+  const renamed = hidden.filter(({ successor }) => successor);
+  return renamed.length === 0 || view?.tenant ? undefined : pathsToHide(spec, renamed);
+}
+
+function pathsToHide(spec: WatchedFilter['spec'], hidden: readonly FoundDrift[]): string[] {
+  return [...new Set([...(spec.hide ?? []), ...hidden.flatMap((drift) => newPaths(drift, spec))])];
 }
 
 /**
@@ -65,7 +73,10 @@ function newPaths({ field, successor }: FoundDrift, { hide = [], hash = [] }: Wa
   return [successor.listed, ...namesakes.map((path) => path.slice(0, -was.length) + now)];
 }
 
-function filterForBoth({ spec, fields }: WatchedFilter, drifts: readonly FoundDrift[]): string | undefined {
+/** Returns a filter that reads the old and the new form of the drifted fields, if one is proven. */
+export function suggestFilter(filter: WatchedFilter, drifts: readonly FoundDrift[]): string | undefined {
+  const { view, spec, fields, revision } = filter;
+  if (drifts.length === 0 || view?.private || view?.tenant || tableFormOf(revision.beside)) return undefined;
   const all = [...fields.values()];
   // An optional field may have been renamed too, unnoticed. `!has(secret)` would then match what it used to exclude.
   const mayLeak =

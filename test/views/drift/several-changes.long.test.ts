@@ -43,6 +43,36 @@ describe('tested fields', () => {
   });
 });
 
+describe('a one-off mistake of a producer', () => {
+  const broken = { value: '{"id":' };
+  const renamed = (id: number) => ({ id, area: order(id).region, shop: id % 3, total: id });
+
+  it.each([
+    ['a malformed record', { 94: broken }],
+    ['several malformed records', { 93: broken, 94: broken, 100: broken, 110: broken }],
+    ['a value of another type', { 94: { ...order(94), region: 7 } }],
+    ['a malformed record on either side', { 94: broken, 152: broken }],
+  ])('is not the start of a rename that follows: %s', async (_, mistakes: Record<number, object>) => {
+    const base = stage.base();
+    const records = times(153, (id) => mistakes[id] ?? (id < 123 ? order(id) : renamed(id)));
+    write(base, records.slice(0, 60));
+    const name = await scene.view(base, where('region == "eu"'));
+    await scene.round();
+    write(base, records.slice(60, 123));
+    expect(await scene.driftOf(name)).toBeUndefined();
+    // The first two renamed records prove nothing, not even together with the mistake.
+    write(base, records.slice(123, 125));
+    expect(await scene.driftOf(name)).toBeUndefined();
+    write(base, records.slice(125));
+    const drift = await scene.driftOf(name);
+    expect(drift).toMatchObject({ offset: 123, suggested_filter: '(has(region) ? region : area) == "eu"' });
+    await stage.winnow.view(name).change(where(drift!.suggested_filter!));
+    await scene.round();
+    const { ranges } = (await stage.winnow.view(name).status()).past_drifts![0]!;
+    expect(ranges).toMatchObject([{ offset: expect.toBeOneOf([121, 122, 123]), end_offset: 153 }]);
+  });
+});
+
 describe("a leak's warning", () => {
   it('stays until both new names are hidden, if two hidden fields are renamed at once', async () => {
     const { name, view, driftAfter } = await watched(hiding('email', 'phone'), personal('email', 'phone'));

@@ -8,6 +8,7 @@
  *
  * A `place` is a field's path. A `FieldObservation` is what one record shows of the field.
  */
+import { groupBy } from '../../../core/group-by.js';
 import { plainOf, unwrapped } from '../../../engine/codec/value.js';
 import { shown } from '../../../engine/filter/dialect/filter-reader.js';
 import type { RecordPart } from '../../../engine/rewrite/field-rule.js';
@@ -134,7 +135,10 @@ export function decideVerdict(
   // While old and new forms mix, it takes this many records in a row to show that the new one is absent.
   const conclusiveRun = Math.ceil(Math.log(ENDED_CHANCE) / Math.log(1 - lacking.length / (later.length - run + 1)));
   if (lacking.length === 0 || run >= conclusiveRun) return 'fits';
-  if (lacking.length < LACKING_MIN) return 'unsure';
+  const strays = findStrays(later);
+  if (strays.size === lacking.length) return 'unsure';
+  if (strays.size > 0)
+    return decideVerdict(all, field, { ...alike, sights: sights.filter((sight) => !strays.has(sight)) });
 
   const [old, newest] = [sights[split - Math.min(conclusiveRun, had)]!.record, lacking.at(-1)!];
   if (newest.needsSuccessor) {
@@ -176,6 +180,22 @@ export function decideVerdict(
       return { ...drift, change: absence.change, successor: absence.successor, isMoved: absence.isMoved };
     });
   return { ...drift, otherLeaks };
+}
+
+/**
+ * Returns the records that lack the field by a producer's one-off mistake, and so neither prove nor date a drift. For
+ * example, a malformed record at offset 94 isn't the start of a rename at offset 123.
+ */
+function findStrays(sights: readonly FieldObservation[]): Set<FieldObservation> {
+  const lacking = sights.filter(({ fault }) => fault);
+  const byFault = groupBy(lacking, ({ fault }) => fault);
+  const strays = new Set(lacking.filter(({ fault }) => byFault.get(fault)!.length < LACKING_MIN));
+  const newest = lacking.findLast((sight) => !strays.has(sight));
+  if (newest === undefined || newest.fault === 'unreadable') return strays;
+  // However many malformed records came before the change, they aren't part of it if a good record followed them.
+  const changedAt = sights.findIndex(({ fault }) => fault === newest.fault);
+  const lastGood = sights.findLastIndex(({ fault }, at) => !fault && at < changedAt);
+  return new Set([...strays, ...sights.filter(({ fault }, at) => fault === 'unreadable' && at < lastGood)]);
 }
 
 /**
