@@ -36,6 +36,19 @@ export const CONSENT_MEMBERS = {
   ),
 } as const;
 
+/** What a request that gives a view or a group its filter says about the findings of the check. */
+export const OVERRULE_MEMBERS = {
+  overrule: Type.Optional(
+    Type.Array(Type.String({ maxLength: 64 }), {
+      maxItems: 64,
+      description: 'The `reason` of each mistake that is meant. Any other mistake refuses the change.',
+    }),
+  ),
+  strict_check: Type.Optional(
+    Type.Boolean({ description: "If true, nothing is overruled, and a check that can't be made refuses the change." }),
+  ),
+} as const;
+
 /** The condition that restricts a view to one tenant. It is a property of the view, not an option of its filter. */
 export const TENANT_MEMBER = {
   tenant_condition: Type.Optional(

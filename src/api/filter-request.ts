@@ -152,7 +152,7 @@ export const FilterCheckSchema = Type.Object(
       }),
     ),
     is_strict: Type.Optional(
-      Type.Boolean({ description: "True if the service will itself refuse this view's mistakes (`views.strict`)." }),
+      Type.Boolean({ description: 'True if `views.strict` applies, so that no finding can be overruled.' }),
     ),
     records: Type.Optional(
       Type.Array(Type.Object({ before: ShownRecordSchema, after: ShownRecordSchema }), {

@@ -2,7 +2,7 @@
  * Creates and classifies warnings and findings, for the service and its clients (docs/contract/filter-check.md). A
  * finding is a warning with a level. The types allow only the codes and levels listed in `api/warning-codes.ts`.
  */
-import { type CodeOf, usualLevelOf, type WarningCode } from './warning-codes.js';
+import { type CodeOf, isRequirement, usualLevelOf, type WarningCode } from './warning-codes.js';
 import type { Finding } from './filter-request.js';
 import type { Warning } from './warnings.js';
 
@@ -55,11 +55,30 @@ export function hasCode(...codes: readonly WarningCode[]): (given: Pick<Warning,
 /** The findings that say that a view exposes more than before. `widen: true` downgrades only these to notes. */
 export const isWaivable = hasCode('shows_more', 'list_dropped', 'path_dropped');
 
-/**
- * Returns the findings for which `views.strict` refuses a view. `isExistingView` is false for a new or deleted view. A check
- * that couldn't run (`unchecked`) doesn't block a change of an existing view unless the change exposes more data.
- */
-export function refusedFindings(findings: readonly Finding[], isExistingView: boolean): Finding[] {
-  const showsMore = !isExistingView || findings.some(hasCode('shows_more'));
-  return findings.filter(({ level }) => level === 'mistake' || (level === 'unchecked' && showsMore));
+/** False if only `widen` or another definition answers the finding. */
+export function mayOverrule(finding: Pick<Warning, 'reason'>): boolean {
+  return !isWaivable(finding) && !isRequirement(finding.reason);
+}
+
+/** What a caller has said about the findings of a change. */
+export interface Consent {
+  /** The reasons of the mistakes that the caller accepts. */
+  readonly overrule?: readonly string[] | undefined;
+  /** If true, nothing is overruled, and a check that couldn't be made refuses the change too. */
+  readonly isStrict?: boolean | undefined;
+  /** Under `views.strict`, an existing view can be narrowed even if a check couldn't be made. */
+  readonly isExistingView?: boolean | undefined;
+}
+
+/** Returns the findings that stop a change. This is the one rule of the service, the commands and the console. */
+export function refusedFindings(
+  findings: readonly Finding[],
+  { overrule, isStrict, isExistingView }: Consent,
+): Finding[] {
+  const needsAllChecks = isStrict && (!isExistingView || findings.some(hasCode('shows_more')));
+  return findings.filter((finding) =>
+    finding.level === 'mistake'
+      ? isStrict || !mayOverrule(finding) || !overrule?.includes(finding.reason)
+      : finding.level === 'unchecked' && needsAllChecks,
+  );
 }

@@ -16,6 +16,7 @@ import {
   RevisionSchema,
   ReviseRequestSchema,
 } from './catalog.js';
+import { OVERRULE_MEMBERS } from './filter-options.js';
 import { TestRequestSchema } from './filter-request.js';
 import { PreviewRequestSchema, RANGE_MEMBERS } from './preview.js';
 import { CLOSED, Uint53, words } from './primitives.js';
@@ -69,6 +70,7 @@ export const ConfigureGroupRequestSchema = Type.Object(
     expected_identity: Type.Optional(IdentitySchema),
     source_generation: Type.Optional(Generation),
     ...DEFINITION_MEMBERS,
+    ...OVERRULE_MEMBERS,
     ...OPERATION_MEMBER,
   },
   {

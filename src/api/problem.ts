@@ -49,8 +49,12 @@ export const ProblemSchema = Type.Object(
       }),
     ),
     findings: Type.Optional(
-      Type.Array(FindingSchema, { description: 'Set if `views.strict` refuses a view: what its checks found.' }),
+      Type.Array(FindingSchema, { description: 'Set if the checks refuse a change: all that they found.' }),
     ),
+    overrule: Type.Optional(
+      Type.Array(Type.String(), { description: 'Set if the change is accepted when it is sent with this `overrule`.' }),
+    ),
+    is_strict: Type.Optional(Type.Boolean({ description: 'True if `views.strict` applies to the refused change.' })),
   },
   { $id: 'Problem' },
 );
@@ -67,7 +71,7 @@ export function statusOf(problem: Problem): number {
  */
 export function problemDocument(problem: Problem, requestId: string, instance?: string): ProblemDocument {
   const row = ERROR_CATALOGUE[problem.code];
-  const { status: _status, retryable, retry_after_s: _retryAfter, errors, findings, ...members } = problem;
+  const { status: _status, retryable, retry_after_s: _retryAfter, errors, findings, overrule, ...members } = problem;
   const status = statusOf(problem);
   return {
     type: `urn:winnow:problem:${problem.code}`,
@@ -80,6 +84,7 @@ export function problemDocument(problem: Problem, requestId: string, instance?: 
     retryable: retryable ?? (row.retryable || status === 408),
     request_id: requestId,
     ...(errors === undefined ? {} : { errors: errors.map(membersOf) }),
+    ...(overrule && { overrule: [...overrule] }),
     ...(findings === undefined ? {} : { findings: findings.map((one) => ({ ...one, hint: masked(one.hint) })) }),
   };
 }

@@ -1,5 +1,4 @@
 /** What extra data a change of a view exposes to its readers: a "gain" (docs/contract/views.md "Showing more"). */
-import type { HidingOptions } from '../core/options/filter-options.js';
 
 /**
  * | kind | the readers get |
@@ -16,11 +15,6 @@ export type GainKind = (typeof GAIN_KINDS)[number];
 
 export interface Gain {
   readonly kind: GainKind;
-  /**
-   * Set if the gain comes from dropping the whole filter or a whole option, such as the list of masked fields. The new
-   * definition doesn't show whether its request omitted that part, or explicitly sent `true` or an empty list.
-   */
-  readonly lacks?: 'filter' | keyof HidingOptions;
   /** The field paths concerned. They may come from the earlier definition. */
   readonly paths: readonly string[];
   /** The message for the user, in whole sentences. */
@@ -30,8 +24,8 @@ export interface Gain {
 }
 
 /** Returns a gain that names no path. */
-export function plainGain(kind: GainKind, text: string, lacks?: Gain['lacks']): Gain {
-  return { kind, ...(lacks && { lacks }), paths: [], text, discreetText: text };
+export function plainGain(kind: GainKind, text: string): Gain {
+  return { kind, paths: [], text, discreetText: text };
 }
 
 export function gainsText(gains: readonly Gain[], mayQuoteEarlier: boolean): string {

@@ -3,7 +3,7 @@ import * as Type from 'typebox';
 import { BYTE_RATE_MIN } from '../core/limits/catalog-limits.js';
 import { PROBLEM_CODES } from './view-health.js';
 import { OPERATION_MEMBER, DEFINITION_MEMBERS, ViewObjectSchema } from './catalog.js';
-import { VIEW_MEMBERS, CONSENT_MEMBERS, TENANT_MEMBER } from './filter-options.js';
+import { VIEW_MEMBERS, CONSENT_MEMBERS, OVERRULE_MEMBERS, TENANT_MEMBER } from './filter-options.js';
 import { RUNNING_MEMBERS, ViewFiguresSchema } from './group-status.js';
 import { ConfigureGroupRequestSchema, PartitionId } from './groups.js';
 import { CLOSED, Uint53, words } from './primitives.js';
@@ -39,6 +39,7 @@ export const PutViewRequestSchema = Type.Object(
     ...DEFINITION_MEMBERS,
     ...VIEW_MEMBERS,
     ...CONSENT_MEMBERS,
+    ...OVERRULE_MEMBERS,
     ...OPERATION_MEMBER,
   },
   {

@@ -16,11 +16,14 @@ export interface CodeRow {
   readonly level: UsualLevel;
   /** True if harmless cases are reported at the level `note` instead. */
   readonly mayBeNote?: true;
+  /** True if the definition must state something, so that the mistake can't be overruled. */
+  readonly isRequirement?: true;
   /** Markdown, for a page in `docs/reference`. */
   readonly meaning: string;
 }
 
 const mistake = (meaning: string) => ({ level: 'mistake', meaning }) as const;
+export const required = (meaning: string) => ({ level: 'mistake', isRequirement: true, meaning }) as const;
 const unchecked = (meaning: string) => ({ level: 'unchecked', meaning }) as const;
 const note = (meaning: string) => ({ level: 'note', meaning }) as const;
 const warning = (meaning: string) => ({ level: 'warning', meaning }) as const;
@@ -178,7 +181,6 @@ export const CHECK_CODES = {
   may_bypass: warning('A group seems to read a view at the broker.'),
   old_floors: warning('Floors of 0.6.0 may be left.'),
   fetched_repeatedly: warning('The broker sends a topic to each reader.'),
-  not_strict: warning('`views.strict` is off.'),
   rights_in_doubt: warning('Clients may get other rights than their ACLs say.'),
   logins_not_checked: warning('No entry of `kafka.logins_file` was tried.'),
   features_not_checked: warning("The cluster's features weren't tested."),
@@ -199,4 +201,8 @@ export type CodeOf<Level extends UsualLevel> =
 /** Undefined for a `reason` that this release doesn't know. */
 export function usualLevelOf(code: string): UsualLevel | undefined {
   return Object.hasOwn(REASON_CODES, code) ? REASON_CODES[code as keyof typeof REASON_CODES].level : undefined;
+}
+
+export function isRequirement(code: string): boolean {
+  return Object.hasOwn(REASON_CODES, code) && 'isRequirement' in REASON_CODES[code as keyof typeof REASON_CODES];
 }

@@ -2,6 +2,7 @@
 import type { RouteGroup } from '../server/http/route.js';
 import { COLUMNS } from '../server/http/routes/columns.js';
 import { ACCEPT_GROUP_DRIFT_ROUTE } from '../views/http/routes/accept-drift.js';
+import { CONFIGURE_GROUP_ROUTE } from '../views/http/routes/configure-group.js';
 import { FILTER_CHECK } from '../views/http/routes/filter-check.js';
 import { FILTERS } from '../server/http/routes/filters.js';
 import { GROUPS } from '../server/http/routes/groups.js';
@@ -13,7 +14,12 @@ import { SEARCH } from '../search/http/search.js';
 import { TOPICS } from '../search/http/topics.js';
 import { VIEWS } from '../views/http/routes/views.js';
 
-/** The search and drift routes are added to their groups here, since `src/server` can't import searches or views. */
+const AFTER_GROUP_ROUTE: Record<string, RouteGroup['routes']> = {
+  getGroup: [ACCEPT_GROUP_DRIFT_ROUTE],
+  getGroupFilter: [CONFIGURE_GROUP_ROUTE],
+};
+
+/** Some routes are added to their groups here, since `src/server` can't import searches or views. */
 export const RESOURCES: readonly RouteGroup[] = [
   { ...SCANS, routes: [...SCANS.routes, SEARCH] },
   TOPICS,
@@ -21,7 +27,7 @@ export const RESOURCES: readonly RouteGroup[] = [
   SAVED_FILTERS,
   {
     ...GROUPS,
-    routes: GROUPS.routes.flatMap((one) => (one.id === 'getGroup' ? [one, ACCEPT_GROUP_DRIFT_ROUTE] : one)),
+    routes: GROUPS.routes.flatMap((one) => [one, ...(AFTER_GROUP_ROUTE[one.id] ?? [])]),
   },
   OFFSETS,
   VIEWS,

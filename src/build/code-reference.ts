@@ -42,7 +42,10 @@ function tablesByLevel(codes: Readonly<Record<string, CodeRow>>, headings: Headi
   const rowsOf = (level: string): string[][] =>
     Object.entries(codes)
       .filter(([, row]) => row.level === level)
-      .map(([name, { mayBeNote, meaning }]) => [code(name) + (mayBeNote ? '†' : ''), meaning]);
+      .map(([name, { mayBeNote, isRequirement, meaning }]) => [
+        code(name) + (mayBeNote ? '†' : '') + (isRequirement ? '‡' : ''),
+        meaning,
+      ]);
   return Object.entries(headings)
     .map(([level, header]) => table(header, rowsOf(level)))
     .join('\n');

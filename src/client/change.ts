@@ -34,6 +34,14 @@ export interface ChangeOptions {
   readonly ifChangedAt?: number;
 }
 
+/** The service checks a view's or a group's new filter, and throws `conflict` with `findings` for a likely mistake. */
+export interface CheckOptions {
+  /** The `reason` of each mistake that is meant, such as `['topic_missing']`. The error's `overrule` lists them. */
+  readonly overrule?: readonly string[] | undefined;
+  /** Overrules nothing, and also refuses the change if a check can't be made. */
+  readonly strict?: boolean | undefined;
+}
+
 /** The settings that go with a filter, such as its codec (docs/contract/scan-protocol.md §1). */
 type GivenOptions = Omit<FilterEntryInput, 'id' | 'filter' | 'filter_text' | 'revision' | 'group' | 'start'>;
 

@@ -34,6 +34,7 @@ export {
 export {
   newOperationId,
   type ChangeOptions,
+  type CheckOptions,
   type CheckedDefinition,
   type FilterDefinition,
   type FilterObject,

@@ -27,8 +27,10 @@ export class WinnowError extends Error {
 export class ServiceError extends WinnowError {
   override readonly name = 'ServiceError';
   readonly problem: ProblemDocument;
-  /** What the checks found, if `views.strict` refuses a view. Otherwise it is empty. */
+  /** What the checks found, if they refuse a change. Otherwise it is empty. */
   readonly findings: readonly Finding[];
+  /** Set if the change is accepted when it is sent again with this as its option `overrule`. */
+  readonly overrule: readonly string[] | undefined;
   /** How long the service asks the client to wait before the next attempt. */
   readonly retryAfterMs: number | undefined;
 
@@ -36,6 +38,7 @@ export class ServiceError extends WinnowError {
     super(problem.code, problem.detail, { retryable: problem.retryable });
     this.problem = problem;
     this.findings = problem.findings ?? [];
+    this.overrule = problem.overrule;
     this.retryAfterMs = retryAfterMs;
   }
 }

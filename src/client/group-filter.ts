@@ -10,6 +10,7 @@ import type { TestReply, TestRequest } from '../api/filter-request.js';
 import {
   change,
   type ChangeOptions,
+  type CheckOptions,
   type CheckedDefinition,
   definitionBody,
   type FilterObject,
@@ -43,7 +44,7 @@ export interface BoundFilter {
   readonly revision: Revision;
 }
 
-export interface ConfigureOptions extends ChangeOptions {
+export interface ConfigureOptions extends ChangeOptions, CheckOptions {
   /** Makes the call fail if the group was recreated and has another identity. */
   readonly expectedIdentity?: GroupObject['identity'];
   /** Swaps any other filter for this one. The offsets stay, and the new filter applies from them on. */
@@ -171,10 +172,10 @@ export class GroupFilter {
 
   private async put(
     use: object,
-    { expectedIdentity, replace, create, ...options }: ConfigureOptions,
+    { expectedIdentity, replace, create, overrule, strict, ...options }: ConfigureOptions,
   ): Promise<GroupObject> {
     const source_generation = create ? this.group.generation : undefined;
-    const body = { ...use, expected_identity: expectedIdentity, source_generation };
+    const body = { ...use, expected_identity: expectedIdentity, source_generation, overrule, strict_check: strict };
     const query = [...(replace ? ['replace=true'] : []), ...(create ? ['create=true'] : [])].join('&');
     return change(this.connection, { method: 'PUT', path: await this.path(query && `?${query}`), body }, options);
   }

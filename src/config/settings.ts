@@ -469,9 +469,8 @@ export const SETTINGS = {
     }),
     strict: flag(false, {
       doc:
-        'Makes the service [check](contract/views.md#strict-views) every view that is private or hides fields, and ' +
-        'refuse what `--strict` refuses. A change that shows readers more is refused too, unless the request has ' +
-        '`widen`. Set it on all replicas.',
+        "For a view that is private or hides fields, no finding can be overruled, and a check that can't be made " +
+        '[refuses the change](contract/filter-check.md#strict-checks) too. Set it on all replicas.',
     }),
   },
   schemas: {

@@ -59,8 +59,12 @@ export interface Problem {
   /** For a catalog change that was rejected for good: the catalog's position at that time. */
   readonly catalog_position?: number;
   readonly errors?: readonly Problem[];
-  /** For a view that `views.strict` refuses: every finding of the checks, including mere notes. */
+  /** For a change that its checks refuse: every finding, including mere notes. */
   readonly findings?: readonly RefusedFinding[];
+  /** With `findings`: the reasons to overrule, if that is enough for the change. */
+  readonly overrule?: readonly string[];
+  /** With `findings`: true if `views.strict` applies. */
+  readonly is_strict?: boolean;
 }
 
 interface RefusedFinding {

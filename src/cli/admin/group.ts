@@ -12,7 +12,7 @@ import { pathNamed } from '../../client/group-address.js';
 import type { ConsumerGroup, ResetTo } from '../../client/group.js';
 import type { TopicOptions } from '../../client/winnow.js';
 import { refuse } from '../../core/error-codes.js';
-import { type CheckArguments, checkFirst, checkOptions, decide } from '../check/check-first.js';
+import { type CheckArguments, checkFirst, checkOptions, decide, sendChecked } from '../check/check-first.js';
 import { groupDeletionFindings } from '../check/group-deletion.js';
 import { keyboardFor } from '../check/question.js';
 import { printWarnings } from '../warnings.js';
@@ -112,7 +112,8 @@ export function register(program: Command): void {
       changeGroup('create', [s, t, g], options, (one, access) => {
         const filter = hasFilter(file, options) ? definitionOf(file, options) : void refuseWithoutFilter(options);
         const proposal = { target: { stream: s, topic: t, group: g }, filter, file };
-        return checkFirst(access, proposal, options, () => one.create(filter ? { filter } : {}));
+        if (filter === undefined && options.strict) return checkFirst(access, proposal, options, () => one.create());
+        return sendChecked(access, proposal, options, (consent) => one.create(filter && { filter, ...consent }));
       }),
     );
   choiceOptions(command('configure', 'give a group a filter of its own, or a saved one'))
@@ -308,10 +309,10 @@ async function configure(
   const present = before?.binding && (await group.filter().get()).revision;
   const filter = await chosenFilter(access.winnow.filters, file, options, present);
   const how = { replace, ...(before && { ifChangedAt: before.changed_at }) };
-  return checkFirst(access, { target: { stream, topic, group: name }, filter, file }, options, () =>
+  return sendChecked(access, { target: { stream, topic, group: name }, filter, file }, options, (consent) =>
     'filter' in filter
-      ? group.filter().configure(filter, how)
-      : group.filter().configureWith(filter.filter_id, filter.revision, how),
+      ? group.filter().configure(filter, { ...how, ...consent })
+      : group.filter().configureWith(filter.filter_id, filter.revision, { ...how, ...consent }),
   );
 }
 

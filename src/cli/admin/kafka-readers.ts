@@ -17,7 +17,6 @@ import { addressText, type BrokerSettings } from '../../config/broker-url.js';
 import { clientEntry } from '../../config/name-patterns.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { hasCelVersion1 } from '../../core/options/cel-version.js';
-import { hidesFields } from '../../core/options/filter-options.js';
 import { shellWord } from '../../core/shell-word.js';
 import { BASE_POINTER } from '../../views/topics/base-acls.js';
 import { formatGroupList } from '../../views/topics/topic-groups.js';
@@ -40,10 +39,6 @@ const DEFAULT_CLIENT_ID =
 const READERS_NAMED_MAX = 10;
 
 const CREATE_VIEW = 'winnow view create NAME --topic TOPIC --where EXPRESSION';
-
-const STRICT_ADVICE =
-  'views.strict is off, so a change that makes a view show more only gets a warning, and over HTTP only afterwards. ' +
-  'Set it on every replica, and Winnow refuses such a change unless it comes with --widen.';
 
 /**
  * Requests `/v1/kafka`. Returns undefined on an error with one of `codes`, or on any service error if none are given. A
@@ -72,8 +67,7 @@ export async function checkReaders(
   const { winnow } = access;
   try {
     // A service that doesn't support views, or has no Kafka listener, counts as having no views.
-    const { readers: ofViews = [], isAnyHiding = false } =
-      (await unless(viewReaders(winnow, inKafka, findings, broker), 'not_found', 'unsupported')) ?? {};
+    const ofViews = (await unless(viewReaders(winnow, inKafka, findings, broker), 'not_found', 'unsupported')) ?? [];
     const ofGroups = await groupReaders(stream, inKafka, ofViews, access, findings, rightsKindOf(broker));
     const readers = [...ofViews, ...ofGroups];
     // A view is the same for every client, so the client ids of a group that reads only views don't matter.
@@ -83,9 +77,6 @@ export async function checkReaders(
       findings.warn('client_id_decides', warning);
     const summary = await summaryOf(access);
     for (const warning of await oldFloorWarnings(access)) findings.warn('old_floors', warning);
-    // Compare with false, because an older service has no `views.strict` and omits `is_strict`.
-    if (summary?.is_strict === false && (summary.has_private_bases === true || isAnyHiding))
-      findings.warn('not_strict', STRICT_ADVICE);
     for (const warning of repeatedFetches(summary ?? {}, ofViews, inKafka))
       findings.warn('fetched_repeatedly', warning);
     for (const view of lostViewsIn(summary)) {
@@ -151,17 +142,15 @@ async function viewReaders(
   inKafka: readonly KafkaGroup[],
   findings: KafkaFindings,
   broker: BrokerSettings,
-): Promise<{ readers: ReaderDelivery[]; isAnyHiding: boolean }> {
+): Promise<ReaderDelivery[]> {
   const readers: ReaderDelivery[] = [];
   const told = new Set<string>();
   const running = new Set(inKafka.flatMap(({ group, members }) => (members.length > 0 ? group : [])));
-  let isAnyHiding = false;
   for await (const status of winnow.views()) {
     const { name: view, topic, state, revision, groups } = status;
     if (state === 'deleted' && groups.length === 0) continue;
     addViewConditions(status, findings, told);
     if (hasCelVersion1(revision)) findings.ofCelVersion1.push({ kind: 'view', name: view, topic });
-    isAnyHiding ||= status.private === true || hidesFields(revision?.beside ?? {});
     for (const { reason, pointer, hint } of status.access?.warnings ?? []) {
       // Warn only of a wide ACL on the source topic. A prefixed ACL that covers the view may well be intended.
       if (reason === 'wide_acl' && pointer === BASE_POINTER)
@@ -196,7 +185,7 @@ async function viewReaders(
         );
     }
   }
-  return { readers, isAnyHiding };
+  return readers;
 }
 
 /**

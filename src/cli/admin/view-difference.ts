@@ -9,7 +9,7 @@ import { isCutShort } from '../check/check-first.js';
 import { figure } from '../terminal-text.js';
 import { type PrintedMember, type ServiceAccess, type ServiceArguments, unless } from './service-command.js';
 
-/** Call this after the change, so that slow sampling can't delay it. `findings` come from the check before it. */
+/** Call this after the change, so that slow sampling can't delay it. `findings` come from the change's check. */
 export async function differenceMembers(
   { winnow, options }: ServiceAccess & { readonly options: ServiceArguments },
   before: ViewStatus,

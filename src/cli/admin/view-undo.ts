@@ -7,18 +7,19 @@
  */
 import type { Command } from 'commander';
 import { haveSameProperties } from '../../server/catalog/views/definition.js';
+import type { Warned } from '../../client/change.js';
 import type { View } from '../../client/view.js';
 import { filterOfSaved } from '../../core/options/saved-filter.js';
 import { askForAction } from '../../core/access/advice.js';
 import { refuse } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
-import { exposesHiddenFields, haveSameFilter, planUndo, restoredFilter } from '../../api/view-undo.js';
+import { haveSameFilter, planUndo, restoredFilter } from '../../api/view-undo.js';
 import { changeNumbered } from '../../views/positions/plans/rewind-plan.js';
 import type { Finding } from '../../api/filter-request.js';
-import { findingAt } from '../../api/findings.js';
+import { findingAt, withLevel } from '../../api/findings.js';
 import type { HistoryEntry } from '../../api/view-history.js';
-import type { ViewStatus } from '../../api/views.js';
-import { type CheckArguments, checkFirst, checkOptions, decide } from '../check/check-first.js';
+import type { ViewObject, ViewStatus } from '../../api/views.js';
+import { type CheckArguments, checkOptions, decide, sendChecked } from '../check/check-first.js';
 import { countOf } from '../command-output.js';
 import { printWarnings } from '../warnings.js';
 import { commandFor, type ServiceAccess, type ServiceArguments, unless } from './service-command.js';
@@ -60,7 +61,8 @@ export async function undo(call: UndoCall): Promise<[reply: object, lines: strin
   const doubts = options.to === undefined ? unrecordedFindings(wanted, changes.at(-1)!, before) : [];
   printWarnings(call.output, doubts);
   await decide(doubts, options, undefined);
-  const { findings, ...reply } = await restore(call, before, wanted, changes.at(-1)!);
+  const reply = await restore(call, before, wanted, changes.at(-1)!);
+  const findings = (reply.warnings ?? []).map(withLevel);
   const after = (await unless(view.status())) ?? { ...before, revision: wanted.definition! };
   const recovery = recoveryOf(options, after, changes, wanted);
   const lines = [
@@ -83,12 +85,12 @@ async function restore(
   before: ViewStatus,
   wanted: HistoryEntry,
   last: HistoryEntry,
-): Promise<{ readonly findings: readonly Finding[] }> {
+): Promise<Warned<ViewObject>> {
   const { view, name, options } = call;
   const { number, definition, filter_id, revision } = wanted;
   const { step, byteRate, tenantCondition } = planUndo(wanted, last, before, options.leaveTenant);
   const ifChangedAt = before.changed_at;
-  if (step === 'rate') return { ...(await view.setByteRate(byteRate ?? null, { ifChangedAt })), findings: [] };
+  if (step === 'rate') return view.setByteRate(byteRate ?? null, { ifChangedAt });
   if (step === 'only_tenant')
     refuse('conflict', `Change ${number} differs only in its tenant. If that is meant, add --leave-tenant.`);
   checkHasFilter(before);
@@ -107,11 +109,9 @@ async function restore(
     expectedReason: 'option_reset',
     present,
   };
-  return checkFirst(call, proposal, options, async (check) => {
-    if (!options.widen && exposesHiddenFields(check, before.revision!, definition!))
-      refuse('conflict', `Change ${number} may show what the view hides now. If that is meant, add --widen.`);
-    return { ...(await view.change(filter, { ...consent, byteRate, ifChangedAt })), findings: check.findings };
-  });
+  return sendChecked(call, proposal, options, (overruling) =>
+    view.change(filter, { ...consent, ...overruling, byteRate, ifChangedAt }),
+  );
 }
 
 function checkHasFilter({ faults_of }: ViewStatus): void {

@@ -12,9 +12,9 @@ import { filterOfSaved } from '../../core/options/saved-filter.js';
 import { actionGrant } from '../../core/access/advice.js';
 import { refuse } from '../../core/error-codes.js';
 import { viewKey } from '../../core/view-key.js';
-import type { FilterCheck } from '../../api/filter-request.js';
+import { withLevel } from '../../api/findings.js';
 import type { ViewObject, ViewStatus } from '../../api/views.js';
-import { checkFirst } from '../check/check-first.js';
+import { sendChecked } from '../check/check-first.js';
 import { aliasLines } from '../check/registry-alias.js';
 import { countOf } from '../command-output.js';
 import { filterOptions, hasFilter, hasOptions } from '../filter-options.js';
@@ -200,11 +200,10 @@ async function create(call: ViewCall): Promise<Result> {
   const how = { private: options.private, widen, leaveTenant, tenantCondition };
   const byteRate = byteRateOf(options.byteRate, '--byte-rate');
   const target = { view: name, topic, ...how };
-  const created = await checkFirst(call, { target, filter, file }, options, async (check) => ({
-    ...(await view.create(topic, filter, { ...how, byteRate })),
-    check,
-  }));
-  const { registry_url, has_subject } = created.check;
+  const created = await sendChecked(call, { target, filter, file }, options, (consent) =>
+    view.create(topic, filter, { ...how, ...consent, byteRate }),
+  );
+  const { registry_url, has_subject } = (!options.json && (await unless(winnow.filters.check({ view: name })))) || {};
   const alias =
     registry_url === undefined || has_subject === false ? [] : [...aliasLines(registry_url, name, topic), ''];
   return described(call, created, (status) => [
@@ -239,17 +238,18 @@ async function change(call: ViewCall): Promise<Result> {
     checkSamePrivacy(present, true);
   }
   const faults = chosenFaults(file, options);
-  if (faults)
-    return described(call, { ...(await view.change(faults, { widen, byteRate })), check: { findings: [] } }, () => [
-      APPLIES_FROM_NOW,
-    ]);
+  const target = { view: call.name, widen, leaveTenant };
+  if (faults) {
+    const changed = await sendChecked(call, { target, filter: faults, file }, options, (consent) =>
+      view.change(faults, { ...consent, widen, byteRate }),
+    );
+    return described(call, changed, () => [APPLIES_FROM_NOW]);
+  }
   const isOwn = options.saved === undefined;
   const isSameFilter = isOwn && !hasFilter(file, options) && !hasOptions(options) && !options.resetOptions;
   if (isSameFilter && options.revision !== undefined) await refuseBareRevision(call, options.revision);
   if (byteRate !== undefined && isSameFilter && !leaveTenant)
-    return described(call, { ...(await view.setByteRate(byteRate)), check: { findings: [] } }, () => [
-      'Its filter is unchanged.',
-    ]);
+    return described(call, await view.setByteRate(byteRate), () => ['Its filter is unchanged.']);
   const status = await view.status();
   if (status.state === 'deleted')
     refuse('not_found', `View ${call.name} is deleted. Run "winnow view create" instead.`);
@@ -264,16 +264,10 @@ async function change(call: ViewCall): Promise<Result> {
     leaveTenant && isSameFilter
       ? { filter_id, revision }
       : await chosenViewFilter(winnow.filters, file, options, status);
-  const meant = isSameFilter ? 'hash_secret' : options.resetOptions && 'option_reset';
+  const expectedReason = options.resetOptions && 'option_reset';
   const present = status.revision && filterOfSaved(status.revision);
-  const changed = await checkFirst(
-    call,
-    { target: { view: call.name, widen, leaveTenant }, filter, file, expectedReason: meant, present },
-    options,
-    async (check) => ({
-      ...(await view.change(filter, { ifChangedAt: status.changed_at, widen, leaveTenant, byteRate })),
-      check,
-    }),
+  const changed = await sendChecked(call, { target, filter, file, expectedReason, present }, options, (consent) =>
+    view.change(filter, { ...consent, ifChangedAt: status.changed_at, widen, leaveTenant, byteRate }),
   );
   const left =
     status.saved_filter === undefined || !isOwn
@@ -290,15 +284,16 @@ async function change(call: ViewCall): Promise<Result> {
 /** Describes a view that was just created or changed. Succeeds even if the caller may not read the view's status. */
 async function described(
   call: ViewCall,
-  { check, ...reply }: Warned<ViewObject> & { readonly check: Pick<FilterCheck, 'findings'> },
+  reply: Warned<ViewObject>,
   lastLines: (status: ViewObject & Partial<ViewStatus>) => readonly string[],
   before?: ViewStatus,
 ): Promise<Result> {
   const status: ViewObject & Partial<ViewStatus> = (await unless(call.view.status())) ?? (reply as ViewObject);
-  const difference = before && (await differenceMembers(call, before, status, check.findings));
+  const findings = (reply.warnings ?? []).map(withLevel);
+  const difference = before && (await differenceMembers(call, before, status, findings));
   return [
     { ...reply, address: status.address, access: status.access, drift_not_watched: status.drift_not_watched },
-    [...definitionLines(status, difference, check.findings), '', ...lastLines(status)],
+    [...definitionLines(status, difference, findings), '', ...lastLines(status)],
   ];
 }
 

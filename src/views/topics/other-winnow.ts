@@ -40,7 +40,7 @@ export async function adoptionWarning(
   const hint =
     `The topic ${name} is the view of another Winnow, or one that this catalog has lost.${offsetsText(groups)} A new view ` +
     'would share that topic, and deleting it would break both. Choose another name, unless the view was lost or ' +
-    'you have made the topic for it. In that case, create it without --strict, on a service without views.strict.';
+    'you have made the topic for it. In that case, overrule this finding.';
   return warning('other_winnow', hint);
 }
 

@@ -4,7 +4,7 @@ import { READING_ROUTES } from '../../../src/server/http/audit/reading-routes.js
 import { allRoutes } from '../http/all-routes.js';
 
 const OTHERS = {
-  'only the catalog': `listGroupFilters createGroup deleteGroup getGroupFilter configureGroup removeGroupFilter
+  'only the catalog': `listGroupFilters createGroup deleteGroup getGroupFilter removeGroupFilter
     reviseGroupFilter listFilters createFilter getFilter changeFilter dropFilter listRevisions reviseFilter
     setRevisionState getOperation getOffsets acknowledge leaveGroup changeView skipViewRecord deleteView
     acceptViewDrift acceptGroupDrift`,

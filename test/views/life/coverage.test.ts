@@ -24,7 +24,7 @@ const MEMBERS: Exemptions = {
   [SCHEMAS]: ['schema_refs', 'reader_schema', 'schemas', 'registry'],
   [VERSIONS]: ['cel_version'],
   [FAULTS]: ['faults_of'],
-  [REQUEST_ONLY]: ['expect_digest', 'operation_id', 'widen'],
+  [REQUEST_ONLY]: ['expect_digest', 'operation_id', 'widen', 'overrule', 'strict_check'],
 };
 
 const FLAGS: Exemptions = {
@@ -33,7 +33,7 @@ const FLAGS: Exemptions = {
   [SCHEMAS]: ['--schemas', '--schema-ref', '--reader-schema', '--schema-registry', '--schema-id-bytes'],
   [VERSIONS]: ['--cel-version'],
   [FAULTS]: ['--faults-of'],
-  [REQUEST_ONLY]: ['--strict', '--yes', '--widen', '--reset-options', '--json'],
+  [REQUEST_ONLY]: ['--strict', '--yes', '--overrule', '--widen', '--reset-options', '--json'],
   'It says how to reach the service.': ['--address', '--token', '--token-file', '--tls-ca', '--tls-cert', '--tls-key'],
 };
 

@@ -13,7 +13,7 @@
  *   the request gives that option.
  * - `as_table` changes only if the request gives it. A view leaves its tenant only if the request has `leave_tenant`.
  *
- * Under `views.strict`, `put_view` carries the identity and filter revision that the new definition was compared with,
+ * `put_view` carries the identity and filter revision that the new definition was compared with,
  * and its transaction confirms that both are still current. If the name has had another filter or view since, the
  * request fails with `unavailable`, and no outcome is stored for it. Pausing the view doesn't count as such a change.
  */

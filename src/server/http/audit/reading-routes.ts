@@ -14,8 +14,9 @@ export const READING_ROUTES: ReadonlySet<string> = new Set([
   'checkFilter',
   // Its dry run counts matches.
   'rewindViewGroups',
-  // With `views.strict`, it checks the filter against a sample of records.
+  // They check the filter against a sample of records.
   'putView',
+  'configureGroup',
   // Its answer tells which record matches next.
   'skipRecord',
 ]);

@@ -49,7 +49,7 @@ import { driftMembers } from './drift-members.js';
 import { READ_HEADERS, unlessCached } from './etag.js';
 import { runSample, PREVIEW_REPLY, TEST_REPLY } from './filters.js';
 import { lagMeasurementOf, findLastLog } from './group-log.js';
-import { DELETIONS, RECORD, SATELLITES, SEGMENTS } from './openapi-examples.js';
+import { DELETIONS, RECORD, SEGMENTS } from './openapi-examples.js';
 import { withMoreWarnings, withoutSegments, withWarnings } from './warnings.js';
 
 /** A group is visible to its consumers, its administrators and its broker. */
@@ -64,7 +64,7 @@ interface GroupFilter {
 }
 
 const { BINDING, FREE_GROUP_EXAMPLE, GROUP_EXAMPLE, groupExample, PAST_GROUP_EXAMPLE } = example;
-const BOUND_GROUP = { ...groupExample(GROUP_EXAMPLE, 1, 2, 3), binding: BINDING };
+export const BOUND_GROUP = { ...groupExample(GROUP_EXAMPLE, 1, 2, 3), binding: BINDING };
 const STREAM_MISSING = warning(
   'stream_missing',
   'No broker or store of the service has the stream orbit. The stream of the Kafka listener is kafka.',
@@ -193,32 +193,6 @@ export const GROUPS: RouteGroup = {
         const { group, filter, revision } = await groupFilter(call.catalog(), call.group);
         const binding = group.binding === undefined ? {} : { binding: group.binding };
         return unlessCached(call, { ...binding, filter, revision }, group.changed_at, filter.changed_at);
-      },
-    }),
-    route({
-      id: 'configureGroup',
-      method: 'PUT',
-      url: `${GROUP}/filter`,
-      label: 'group_filter',
-      access: ['filter:admin'],
-      summary: "Set a group's filter",
-      query: {
-        replace: { type: 'boolean', description: 'If true, swaps any other filter for this one. The offsets stay.' },
-        create: { type: 'boolean', description: 'If true, also creates the group unless it exists, in one change.' },
-      },
-      body: wire.ConfigureGroupRequestSchema,
-      examples: [
-        { ...SATELLITES, operation_id: '1009' },
-        { filter_id: 1, revision: 1, operation_id: '1010' },
-      ],
-      ...describeChangeRoute('1009', 3, BOUND_GROUP),
-      handle: async ({ body: { operation_id, source_generation, ...wanted }, query, ...call }) => {
-        const outcome = await changeGroup(call, operation_id, ['filter:admin'], () =>
-          configurationOf(call, wanted, flagsOf(query, source_generation)),
-        );
-        const entry = await unlessNotFound(() => visibleEntry(call, wanted));
-        const reply = entry === undefined ? outcome : await withWarnings(call, outcome, entry, call.group);
-        return flagOf('create', query.create) ? withMoreWarnings(reply, await missingTopicWarnings(call)) : reply;
       },
     }),
     route({
@@ -394,7 +368,7 @@ async function listGroupFilters({ trace, catalog }: RouteCall, query: ListQuery)
 }
 
 /** Changes the group in the path. The caller needs one of `actions` on it. */
-function changeGroup(
+export function changeGroup(
   call: GroupCall,
   operationId: WantedChange['operationId'],
   actions: readonly Action[],
@@ -404,52 +378,14 @@ function changeGroup(
   return applyChange(call, { operationId, actions, resource: call.group, mutation });
 }
 
-type Flags = Pick<Extract<Mutation, { kind: 'configure_group' }>, 'replace' | 'create'>;
-
-/** Omits flags that are off, so that a retry has the same digest as an operation stored by an earlier release. */
-function flagsOf(query: Query<'replace' | 'create'>, generation: string | undefined): Flags {
-  const isCreating = flagOf('create', query.create);
-  if (!isCreating && generation !== undefined)
-    refuse('invalid_request', 'source_generation needs ?create=true.', { field: '/source_generation' });
-  return {
-    ...(flagOf('replace', query.replace) && { replace: true }),
-    ...(isCreating && { create: { source_generation: generation ?? '' } }),
-  };
-}
-
-/** Builds the mutation that gives a group its filter. */
-async function configurationOf(
-  call: GroupCall,
-  { expected_identity, rebind, ...wanted }: Omit<wire.ConfigureGroupRequest, 'operation_id'>,
-  flags: Flags,
-): Promise<Mutation> {
-  const { group } = call;
-  if (rebind === true && wanted.filter_id === undefined) {
-    refuse('invalid_request', '"rebind" requires the "filter_id" and "revision" of a saved filter.', {
-      field: '/rebind',
-    });
-  }
-  const { use, ...named } = await resolveFilterUse(call, wanted, { stream: group.stream });
-  if (rebind !== true || !('revision' in use))
-    return { kind: 'configure_group', group, use, ...named, ...flags, ...(expected_identity && { expected_identity }) };
-  if (flags.replace || flags.create)
-    refuse('invalid_request', '"rebind" cannot be combined with ?replace or ?create. Leave it out.', {
-      field: '/rebind',
-    });
-  if (expected_identity !== undefined) {
-    refuse(
-      'invalid_request',
-      '"expected_identity" cannot be combined with "rebind". Use the If-Match header instead.',
-      { field: '/expected_identity' },
-    );
-  }
-  return { kind: 'bind', group, ...use };
-}
-
 /** Returns the filter that the request gives a group or a view: a saved revision or a newly compiled definition. */
 export async function resolveFilterUse(
   { runner, trace }: RouteCall,
-  { filter_id, revision, ...entry }: Omit<wire.ConfigureGroupRequest, 'operation_id' | 'expected_identity'>,
+  {
+    filter_id,
+    revision,
+    ...entry
+  }: Omit<wire.ConfigureGroupRequest, 'operation_id' | 'expected_identity' | 'overrule' | 'strict_check'>,
   place: DefineContext,
 ): Promise<FilterUse> {
   if (filter_id === undefined && revision === undefined) {

@@ -76,9 +76,14 @@ export async function withWarnings<Reply extends object>(
   return withMoreWarnings(reply, await warningsOf(call, filter, source));
 }
 
+/** Leaves out the warnings that the reply already has, as the check of a change repeats some of `validate`. */
 export function withMoreWarnings<Reply extends object>(reply: Reply, warnings: readonly Warning[] = []): Reply {
   const own = (reply as { warnings?: Warning[] }).warnings ?? [];
-  return warnings.length === 0 ? reply : { ...reply, warnings: [...own, ...warnings] };
+  const more = warnings.filter(
+    ({ pointer, position, hint }) =>
+      !own.some((one) => one.hint === hint && one.pointer === pointer && one.position === position),
+  );
+  return more.length === 0 ? reply : { ...reply, warnings: [...own, ...more] };
 }
 
 export async function withWarningsOfBoth(

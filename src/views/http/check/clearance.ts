@@ -1,19 +1,24 @@
 /**
- * Decides whether `PUT` may save a view (docs/contract/views.md "Strict views"). Under `views.strict` it runs the same
- * checks as `POST /v1/filters/check`, and refuses the change if they find a mistake.
+ * Decides whether a view or a group may get a filter (docs/contract/filter-check.md "Refusals"). It runs the checks of
+ * `POST /v1/filters/check`, and refuses the change if they find a mistake that the caller hasn't overruled.
  *
  * Invariant: the checks run with the caller's grants, so a refusal reveals no more than the check routes would. A
- * missing grant gives a finding the level `unchecked`, which blocks any change that lets the view show more data.
+ * missing grant gives a finding the level `unchecked`.
  */
-import type { ViewUse } from '../../../server/catalog/catalog.js';
+import type { Definition, ViewUse } from '../../../server/catalog/catalog.js';
+import { allowsMoreSchemas, selectionOf } from '../../../server/catalog/selection.js';
 import { listsIn } from '../../../server/catalog/views/hiding.js';
 import { checkPrivateFilter } from '../../../server/catalog/views/privacy.js';
 import { refuse } from '../../../core/error-codes.js';
+import { differInCelVersion, withKeptCelVersion } from '../../../core/options/cel-version.js';
 import type { Finding } from '../../../api/filter-request.js';
-import { isWaivable, withLevel, refusedFindings } from '../../../api/findings.js';
-import type { RouteCall } from '../../../server/http/route.js';
-import { unlessNotFound } from '../../../server/http/routes/catalog-change.js';
+import { type Consent, hasCode, isWaivable, mayOverrule, refusedFindings, withLevel } from '../../../api/findings.js';
+import type { GroupCall, RouteCall } from '../../../server/http/route.js';
+import { authorFields, unlessNotFound } from '../../../server/http/routes/catalog-change.js';
 import { definitionIn } from '../../../server/http/routes/groups.js';
+import type { WantedFilter } from '../routes/view-filter.js';
+import { consumersOfGroup } from './consumers.js';
+import { checkFilterUnlessBusy } from './filter-findings.js';
 import { listFindings } from './list-findings.js';
 import { checkNewView } from './name-findings.js';
 import { compareChange, type ViewChange, type ViewRequest } from './view-change.js';
@@ -21,52 +26,93 @@ import { changeFindings, checkViewChange } from './view-findings.js';
 
 export interface Clearance {
   readonly warnings: readonly Finding[];
-  /** The view's version when checked. Under `views.strict`, the change is applied only if it still matches. */
-  readonly mark?: string;
+  /** The view's version when checked. The change is applied only if it still matches. */
+  readonly mark: string;
 }
 
 /** Matches no version, so the catalog applies nothing. */
 const NO_MARK = '';
 
-/** Throws `conflict` with the findings if `views.strict` refuses the change. */
-export async function checkMaySave(call: RouteCall, request: ViewRequest, use: ViewUse): Promise<Clearance> {
-  if (!call.config.views.strict) {
-    // The catalog rejects a revision that doesn't exist, and that outcome is stored.
-    const definition = await unlessNotFound(() => definitionIn(call, use.use));
-    return { warnings: definition ? changeFindings(await compareChange(call, request, definition)) : [] };
-  }
+/** Throws `conflict` with the findings if the view may not get the filter. */
+export async function clearView(
+  call: RouteCall,
+  request: ViewRequest,
+  use: ViewUse,
+  { overrule, isStrict }: Consent,
+): Promise<Clearance> {
   const definition = await definitionIn(call, use.use);
   if (use.private) checkPrivateFilter(definition);
   const change = await compareChange(call, request, definition);
-  const findings = change.isStrict ? await strictFindings(call, change, use.replace === true) : changeFindings(change);
-  return { warnings: findings, mark: change.last.mark };
+  const { view, last } = change;
+  if (change.isUnchanged || lacksReplace(change)) return { warnings: changeFindings(change), mark: last.mark };
+  const isExistingView = last.state === 'living';
+  const { warnings = [] } = isExistingView ? {} : await checkNewView(call, view.topic, view.private);
+  const findings = [...warnings.map(withLevel), ...(await checkViewChange(call, change)).findings];
+  const consent = { overrule, isStrict: isStrict || change.isStrict, isExistingView: isExistingView && !isStrict };
+  refuseMistakes(call, findings, consent, change.isStrict);
+  return { warnings: findings, mark: last.mark };
+}
+
+/** True if the catalog will refuse the request anyway, and say that the view has another filter. */
+function lacksReplace({ isReplacing, last, definition }: ViewChange): boolean {
+  const present = last.state === 'living' ? last.delivery?.definition : undefined;
+  if (isReplacing || present === undefined) return false;
+  return selectionOf(present) !== selectionOf(definition) && !allowsMoreSchemas(present, definition);
 }
 
 /**
  * A retry gets its stored outcome without checks. If a failover has lost that outcome, NO_MARK keeps the unchecked
  * change from being applied.
  */
-export function clearanceOfRetry({ config }: RouteCall, { view, wanted }: ViewRequest): Clearance {
+export function clearanceOfRetry({ view, wanted }: ViewRequest): Clearance {
   const lists = listsIn(wanted);
-  return { warnings: listFindings(view, lists, lists), ...(config.views.strict && { mark: NO_MARK }) };
+  return { warnings: listFindings(view, lists, lists), mark: NO_MARK };
 }
 
-/** As in the commands, a replacement doesn't check the view's name. */
-async function strictFindings(call: RouteCall, change: ViewChange, isReplacing: boolean): Promise<Finding[]> {
-  const { view, last } = change;
-  const ofFilter = (await checkViewChange(call, change)).findings;
-  const { warnings = [] } = isReplacing ? {} : await checkNewView(call, view.topic, view.private);
-  const findings = [...warnings.map(withLevel), ...ofFilter];
-  const refused = refusedFindings(findings, last.state === 'living');
-  if (refused.length > 0) refuse('conflict', refusalText(refused), { findings });
-  return findings;
+/** Returns the findings, or throws `conflict` with them if the group may not get the filter. */
+export async function clearGroup(
+  call: GroupCall,
+  wanted: WantedFilter,
+  definition: Definition,
+  isReplacing: boolean,
+  consent: Consent,
+): Promise<Finding[]> {
+  const { stream, topic, group } = call.group;
+  const binding = (await unlessNotFound(() => call.catalog().group(call.group)))?.binding;
+  const present = binding && (await unlessNotFound(() => call.catalog().revision(binding.filter_id, binding.revision)));
+  // Programs send their filter at each start. Without `replace`, the catalog refuses a filter that selects other records.
+  if (present && (!isReplacing || selectsSame(present, withKeptCelVersion(definition, present)))) return [];
+  const { readings } = await consumersOfGroup(call, { stream, topic }, group);
+  const { findings } = await checkFilterUnlessBusy(call, wanted, readings);
+  refuseMistakes(call, findings, consent, false);
+  // A group's records are often not there yet, or come with its requests.
+  return findings.filter((finding) => !hasCode('no_records')(finding));
+}
+
+function selectsSame(a: Definition, b: Definition): boolean {
+  return selectionOf(a) === selectionOf(b) && !differInCelVersion(a, b);
 }
 
 /** The message repeats the findings' hints, for clients that don't read the member `findings`. */
-function refusalText(refused: readonly Finding[]): string {
-  const hints = refused.map(({ reason, hint }) => `${reason}: ${hint}`);
-  const advice = refused.every(isWaivable)
-    ? []
-    : ['To do without a check, make the change on a replica that runs without views.strict.'];
-  return ['Nothing was changed, because this service has views.strict.', ...hints, ...advice].join(' ');
+function refuseMistakes(call: RouteCall, findings: Finding[], consent: Consent, isStrictService: boolean): void {
+  const mistakes = findings.filter(({ level }) => level === 'mistake');
+  const reasons = [...new Set(mistakes.map(({ reason }) => reason))];
+  const refused = refusedFindings(findings, consent);
+  if (refused.length === 0) {
+    if (reasons.length > 0) call.log.info({ ...authorFields(call), reasons }, 'findings overruled');
+    return;
+  }
+  const isOverrulable = !consent.isStrict && mistakes.every(mayOverrule);
+  const cause = refused.some(({ level }) => level === 'mistake') ? 'found a likely mistake' : "couldn't be made";
+  const sentences = [
+    `Nothing was changed, because a check ${cause}.`,
+    ...refused.map(({ reason, hint }) => `${reason}: ${hint}`),
+    ...(isOverrulable ? [`If that is meant, add "overrule": ${JSON.stringify(reasons)}.`] : []),
+    ...(isStrictService && !refused.every(isWaivable) ? ['With views.strict, no finding can be overruled.'] : []),
+  ];
+  refuse('conflict', sentences.join(' '), {
+    findings,
+    ...(isOverrulable && { overrule: reasons }),
+    ...(isStrictService && { is_strict: true }),
+  });
 }

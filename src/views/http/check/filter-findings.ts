@@ -6,6 +6,7 @@
 import type { LogSource } from '../../../server/catalog/catalog.js';
 import { withoutLists } from '../../../server/catalog/views/hiding.js';
 import { askForAction } from '../../../core/access/advice.js';
+import { asRefusal } from '../../../core/error-codes.js';
 import { type GivenOptions, tableFormOf } from '../../../core/options/filter-options.js';
 import type { CheckSample, FilterCheck, Finding, ValidateReply, ValidateRequest } from '../../../api/filter-request.js';
 import { hasCode, unchecked, withoutGuesses } from '../../../api/findings.js';
@@ -29,7 +30,7 @@ const MISTAKES: ReadonlySet<string> = new Set([
   'unknown_member',
 ]);
 
-/** The warnings of `validate` about a test that is often a mistake, but can be right. `--strict` accepts them. */
+/** The warnings of `validate` about a test that is often a mistake, but can be right. */
 const NOTES: ReadonlySet<string> = new Set(['null_not_missing', 'time_as_text', 'control_character']);
 
 /** A topic whose records the consumers read. */
@@ -67,6 +68,15 @@ export async function checkFilter(
   const findings = checks.flatMap((one) => one.findings);
   // Only a view has `records`, and it reads one topic.
   return { ...checks.at(-1), findings: [...new Map(findings.map((one) => [JSON.stringify(one), one])).values()] };
+}
+
+/** Turns "service busy" into a finding, so that the other findings are kept and a view can still be narrowed. */
+export function checkFilterUnlessBusy(...given: Parameters<typeof checkFilter>): Promise<FilterCheck> {
+  return checkFilter(...given).catch((thrown: unknown) => {
+    const { code, detail } = asRefusal(thrown).problem;
+    if (code !== 'unavailable' && code !== 'capacity_exhausted') throw thrown;
+    return { findings: [unchecked('filter_not_checked', 'the filter', detail)] };
+  });
 }
 
 async function checkOn(

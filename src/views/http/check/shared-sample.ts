@@ -10,7 +10,7 @@ import { RecentlyUsed } from '../../../core/recently-used.js';
 import { SAMPLE_HEADER } from '../../../api/tenant-sample.js';
 import type { RouteCall } from '../../../server/http/route.js';
 
-/** Time enough to check and create a few thousand views. It bounds the age of the data behind `views.strict`. */
+/** Time enough to check and create a few thousand views. It bounds the age of the records that clear a change. */
 const SAMPLE_MS_MAX = 10 * 60_000;
 
 /** Checking one definition caches up to four results, so eight definitions fit. A result takes at most 0.5 MB. */

@@ -8,7 +8,6 @@ import type { Definition, Delivery, LastDelivery } from '../../../server/catalog
 import { listsIn } from '../../../server/catalog/views/hiding.js';
 import type { ViewName } from '../../../server/catalog/views/view.js';
 import { mayDo } from '../../../core/access/caller.js';
-import { asRefusal, Refusal } from '../../../core/error-codes.js';
 import { hasCelVersion1, withKeptCelVersion } from '../../../core/options/cel-version.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
 import { secretMarkIn } from '../../../core/options/secret-mark.js';
@@ -39,6 +38,8 @@ export interface ViewChange extends ViewRequest {
   readonly last: LastDelivery;
   /** Empty if the view shows no more than before, or if it neither is nor was private or hiding fields. */
   readonly gains: readonly Gain[];
+  /** True if the view exists with this definition. */
+  readonly isUnchanged: boolean;
   /** True if `views.strict` applies to this change. */
   readonly isStrict: boolean;
   /** True if the caller may see the earlier definition. */
@@ -54,12 +55,14 @@ export async function compareChange(call: RouteCall, request: ViewRequest, sent:
   const isSaved = request.wanted.filter_id !== undefined;
   const definition = isSaved ? sent : withKeptCelVersion(sent, last.delivery?.definition);
   const next = { ...request.view, definition };
-  const needsComparison = (isGuarded(next) || wasGuarded(last)) && !isUnchanged(last, next);
+  const isUnchanged = deliversSame(last, next);
+  const needsComparison = (isGuarded(next) || wasGuarded(last)) && !isUnchanged;
   return {
     ...request,
     ...(!isSaved && hasCelVersion1(definition) && { wanted: { ...request.wanted, cel_version: 1 } }),
     definition,
     ...(needsComparison && last.state !== 'unused' ? await compared(call, last, next) : { last, gains: [] }),
+    isUnchanged,
     isStrict: needsComparison && call.config.views.strict,
     mayRead: caller === undefined || mayDo(caller, 'filter:read', viewKey(stream, name)),
     twinNotes: await twinNotes(call, next),
@@ -92,7 +95,7 @@ function wasGuarded({ state, delivery }: LastDelivery): boolean {
 /**
  * True if an existing view's definition is unchanged. The hash secret is ignored, since saving again is how it rotates.
  */
-function isUnchanged({ state, delivery }: LastDelivery, next: Delivery): boolean {
+function deliversSame({ state, delivery }: LastDelivery, next: Delivery): boolean {
   return (
     state === 'living' && delivery !== undefined && isDeepStrictEqual(comparedParts(delivery), comparedParts(next))
   );
@@ -107,16 +110,10 @@ function comparedParts({ topic, private: isPrivate, definition }: Delivery): unk
 }
 
 async function gainsOf(call: RouteCall, before: Delivery | undefined, after: Delivery): Promise<Gain[]> {
-  const { runner, trace, config } = call;
+  const { runner, trace } = call;
   const ofBase =
     before === undefined || before.topic === after.topic
       ? []
       : [plainGain('records', `Readers get the records of another base, ${after.topic}.`)];
-  const gains = await runCompare(runner(), before?.definition, after.definition, trace, trace.disconnected).catch(
-    asRefusal,
-  );
-  if (!(gains instanceof Refusal)) return [...ofBase, ...gains];
-  // The service is busy. Under `views.strict`, make the caller retry instead of advising `widen`.
-  if (config.views.strict) throw gains;
-  return [...ofBase, plainGain('unknown', `The definitions couldn't be compared. ${gains.problem.detail}`)];
+  return [...ofBase, ...(await runCompare(runner(), before?.definition, after.definition, trace, trace.disconnected))];
 }

@@ -1,10 +1,9 @@
 /** Collects all findings about a view's new filter and field lists (docs/contract/filter-check.md). */
 import { listsIn } from '../../../server/catalog/views/hiding.js';
-import { asRefusal, Refusal } from '../../../core/error-codes.js';
 import type { CheckSample, FilterCheck, Finding } from '../../../api/filter-request.js';
-import { isWaivable, unchecked } from '../../../api/findings.js';
+import { isWaivable } from '../../../api/findings.js';
 import type { RouteCall } from '../../../server/http/route.js';
-import { checkFilter, type Reading } from './filter-findings.js';
+import { checkFilterUnlessBusy, type Reading } from './filter-findings.js';
 import {
   droppedListFindings,
   droppedPathFindings,
@@ -22,8 +21,7 @@ export async function checkViewChange(call: RouteCall, change: ViewChange, sampl
   const present = last.state === 'living' ? last.delivery?.definition : undefined;
   // A view with `faults_of` delivers another view's faults, and has no filter to try.
   const filter = wanted.faults_of === undefined ? wanted : undefined;
-  const tried = await checkFilter(call, filter, [readingOf(view, sample)]).catch(asRefusal);
-  const ofBase = tried instanceof Refusal ? { findings: [busyFinding(tried)] } : tried;
+  const ofBase = await checkFilterUnlessBusy(call, filter, [readingOf(view, sample)]);
   const findings = [
     // A saved revision can have lists that the request doesn't name. Check those only if the caller may read them.
     ...hiddenHashFindings(mayRead ? listsIn(definition.beside) : wanted),
@@ -34,7 +32,7 @@ export async function checkViewChange(call: RouteCall, change: ViewChange, sampl
   return { ...ofBase, findings };
 }
 
-/** Returns the findings that follow from the catalog alone. `PUT` always has them as warnings. */
+/** Returns the findings that follow from the catalog alone. */
 export function changeFindings(change: ViewChange): Finding[] {
   const { view, wanted, definition, last, gains, widen } = change;
   const present = last.state === 'living' ? listsIn(last.delivery?.definition.beside) : {};
@@ -53,10 +51,4 @@ export function changeFindings(change: ViewChange): Finding[] {
 
 export function readingOf({ stream, topic, private: isPrivate }: PlannedView, sample?: CheckSample): Reading {
   return { source: { stream, topic }, place: { broker: stream }, sample, view: { isPrivate } };
-}
-
-/** Turns "service busy" into a finding, so that the other findings are kept and a view can still be narrowed. */
-function busyFinding(refusal: Refusal): Finding {
-  if (refusal.code !== 'unavailable' && refusal.code !== 'capacity_exhausted') throw refusal;
-  return unchecked('filter_not_checked', 'the filter', refusal.problem.detail);
 }

@@ -4,7 +4,7 @@
  * Winnow acts on the broker with its own login, so whoever chooses a view's filter needs the same permission on the
  * view's base (source topic). A view also has an empty placeholder topic of its own name in Kafka.
  *
- * Invariants under `views.strict`:
+ * Invariants:
  * - The checks run before anything changes at the broker.
  * - The catalog applies a change only to the revision that it was compared with.
  */
@@ -12,7 +12,6 @@ import type { OperationOutcome, ViewUse } from '../../../server/catalog/catalog.
 import { checkView } from '../../../server/catalog/naming.js';
 import { checkFollowable } from '../../../server/catalog/views/fault-views.js';
 import { withoutLists } from '../../../server/catalog/views/hiding.js';
-import { checkPrivateFilter } from '../../../server/catalog/views/privacy.js';
 import type { ViewTopics } from '../../../server/catalog/views/view.js';
 import { asRefusal, Refusal, refuse } from '../../../core/error-codes.js';
 import type { ProblemCode } from '../../../api/view-health.js';
@@ -21,10 +20,9 @@ import { provideTopic } from '../../topics/empty-topic.js';
 import { adoptionWarning } from '../../topics/other-winnow.js';
 import { warning } from '../../../api/findings.js';
 import type { PutViewRequest } from '../../../api/views.js';
-import type { Warning } from '../../../api/warnings.js';
 import { baseGroupNotes } from '../check/base-groups.js';
 import { checkNames } from '../check/name-findings.js';
-import { checkMaySave, clearanceOfRetry } from '../check/clearance.js';
+import { clearanceOfRetry, clearView } from '../check/clearance.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { appliedOutcome, firstOutcome, unlessNotFound } from '../../../server/http/routes/catalog-change.js';
 import { operationIdOf } from '../../../server/http/routes/catalog-request.js';
@@ -43,7 +41,7 @@ type Save = (topics: ViewTopics) => Promise<OperationOutcome>;
 
 export async function putView(call: RouteCall, body: PutViewRequest, isReplacing: boolean): Promise<OperationOutcome> {
   const { operation_id, topic: named, private: wantsPrivate, widen = false, byte_rate, ...others } = body;
-  const { leave_tenant, tenant_condition, ...given } = others;
+  const { leave_tenant, tenant_condition: _condition, overrule, strict_check, ...given } = others;
   const written = withText(given, isReplacing);
   const { faults_of } = written;
   const view = viewOf(call);
@@ -68,10 +66,7 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
   permitOnBase();
   const wanted = await withTableForm(call, written, isReplacing ? stored : undefined);
   const chosen = await viewUseOf(call, wanted, isPrivate, conditionFor(call, stored, body));
-  // Refuse a missing revision here for a tenant's view: if it were saved meanwhile, it would be bound unchecked.
-  const definition = first ? undefined : await unlessNotFound(() => definitionIn(call, chosen.use));
-  if (!first && !definition && (stored?.tenant ?? tenant_condition))
-    refuse('not_found', 'There is no such revision. Check both numbers.');
+  const definition = first ? undefined : await definitionIn(call, chosen.use);
   const tenant = definition ? await tenantAfter(call, stored, body, definition) : stored?.tenant;
   const use: ViewUse = {
     ...chosen,
@@ -89,7 +84,9 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
   const loss = problems.find(({ code }) => LOSSES.has(code));
   if (loss !== undefined) refuse('conflict', loss.detail, loss.remedy && { remedy: loss.remedy });
   const request = { view: { ...view, topic, private: isPrivate }, given, wanted, widen, isReplacing };
-  const clearance = first ? clearanceOfRetry(call, request) : await checkMaySave(call, request, use).catch(asRefusal);
+  const clearance = first
+    ? clearanceOfRetry(request)
+    : await clearView(call, request, use, { overrule, isStrict: strict_check }).catch(asRefusal);
   if (clearance instanceof Refusal) {
     // An earlier try of this operation may have been applied during the checks. Its outcome stands.
     if ((await firstOutcome(call, operationId)) !== undefined) return putView(call, body, isReplacing);
@@ -101,33 +98,19 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
     const snapshot = first ? undefined : await snapshotFor(call, mutation);
     return changeView(call, operationId, ADMIN, mutation, { ...guards, snapshot });
   };
-  const outcome = await (living ? save(living) : createView(call, topic, use, save));
+  const outcome = await (living ? save(living) : createView(call, topic, isPrivate, save));
   const entry = faults_of === undefined ? await unlessNotFound(() => visibleEntry(call, wanted)) : undefined;
   const ofGroups = living || faults_of !== undefined ? [] : await baseGroupNotes(call, view.name, topic);
   const reply = withMoreWarnings(outcome, [...clearance.warnings, ...ofGroups]);
   const source = viewKey(view.stream, topic);
-  return withoutRepeats(entry === undefined ? reply : await withWarnings(call, reply, withoutLists(entry), source));
-}
-
-/** Removes duplicate warnings: the checks of `views.strict` repeat some that every change gets. */
-function withoutRepeats(reply: OperationOutcome & { warnings?: Warning[] }): OperationOutcome {
-  const { warnings } = reply;
-  const unique = new Map(warnings?.map((one) => [JSON.stringify([one.pointer, one.position, one.hint]), one]));
-  return { ...reply, ...(warnings && { warnings: [...unique.values()] }) };
+  return entry === undefined ? reply : withWarnings(call, reply, withoutLists(entry), source);
 }
 
 /** Runs all checks that can refuse before it creates the topic on the broker. */
-async function createView(
-  call: RouteCall,
-  topic: string,
-  { use, private: isPrivate }: ViewUse,
-  save: Save,
-): Promise<OperationOutcome> {
+async function createView(call: RouteCall, topic: string, isPrivate: boolean, save: Save): Promise<OperationOutcome> {
   const { stream, name } = viewOf(call);
   await checkNames(call, topic);
-  const definition = await definitionIn(call, use);
   const kafka = kafkaOf(call);
-  if (isPrivate) checkPrivateFilter(definition);
   const access = isPrivate ? await checkGuarded(kafka, name, topic) : undefined;
   const ofAcls = [...(access?.warnings ?? []), ...(access?.notes ?? [])];
   const before = await storedView(call);

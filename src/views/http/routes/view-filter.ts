@@ -17,7 +17,15 @@ import { resolveFilterUse } from '../../../server/http/routes/groups.js';
 
 export type WantedFilter = Omit<
   PutViewRequest,
-  'operation_id' | 'topic' | 'private' | 'widen' | 'leave_tenant' | 'tenant_condition' | 'byte_rate'
+  | 'operation_id'
+  | 'topic'
+  | 'private'
+  | 'widen'
+  | 'leave_tenant'
+  | 'tenant_condition'
+  | 'byte_rate'
+  | 'overrule'
+  | 'strict_check'
 >;
 
 /**
@@ -50,7 +58,7 @@ export async function withTableForm(
   return as_table === undefined ? wanted : { ...wanted, as_table };
 }
 
-export function namesFilter({ filter, filter_text, filter_id, revision }: WantedFilter): boolean {
+function namesFilter({ filter, filter_text, filter_id, revision }: WantedFilter): boolean {
   return (filter ?? filter_text ?? filter_id ?? revision) !== undefined;
 }
 

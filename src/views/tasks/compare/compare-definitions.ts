@@ -92,7 +92,7 @@ function recordGains(before: Compiled, after: Compiled, { regex, hasSchemas }: C
   );
   if (matchesEverything(earlier.root)) return rewritesAlike(before, after) ? [] : [otherReading];
   if (matchesEverything(next.root))
-    return [plainGain('records', 'The view no longer has a filter, so readers get every record.', 'filter')];
+    return [plainGain('records', 'The view no longer has a filter, so readers get every record.')];
   if (readingOf(before) !== readingOf(after)) return [otherReading];
   if (earlier.followsCelGo !== next.followsCelGo) return [versionGain(earlier.followsCelGo ? 2 : 1)];
   const isSame = isDeepStrictEqual(earlier.root, next.root);
@@ -170,7 +170,7 @@ function hashGains(before: Compiled, after: Compiled): Gain[] {
   const [earlier, next] = [before.filter.hashContext ?? '', after.filter.hashContext ?? ''];
   if (earlier !== next && next === '') {
     const text = 'The view no longer has a hash context, so readers can join its hashes with those of other views.';
-    return [plainGain('hashes', text, 'hash_context')];
+    return [plainGain('hashes', text)];
   }
   if (earlier === next && before.secretMark === after.secretMark) return [];
   const cause = earlier === next ? 'secret' : 'context';

@@ -61,7 +61,6 @@ export function fieldGains(
 ): Gain[] {
   if (onlyTakesAway(before, after)) return [];
   const budget = new WorkBudget(MEMBERS_MAX);
-  const lacking = (list: ListName): ListName | undefined => (has(after, list) ? undefined : list);
   const { hide, hash, keep, spelling, unfit } = new RuleWalk(before, after, budget).gains(PARTS);
   // A name that `hide` or `hash` no longer has may be the alias of a field that `keep` lists.
   const aliased = PARTS.filter((part) => hasAliases[part] && isAnyKept(after, part));
@@ -71,24 +70,24 @@ export function fieldGains(
     const words = (names: string): string =>
       `Winnow can't tell whether a kept field once had a name that \`${list}\` no longer has${names}. ` +
       'To rule that out, give such names in `hide`.';
-    return gainOf('fields', paths, words, lacking(list));
+    return gainOf('fields', paths, words);
   });
   if (budget.isUsedUp)
     return [plainGain('unknown', "Winnow can't tell whether readers get more, because the lists are too complex.")];
-  const losesKeep = keep.length > 0 && lacking('keep') !== undefined;
+  const losesKeep = keep.length > 0 && !has(after, 'keep');
   // The removed `keep` also hid the flattened names of a hashed path. Don't report that path as no longer hidden: the
   // message would suggest that the field is no longer hashed.
   const unhidden = hide.filter(
     (path) => !losesKeep || before.some(({ list, text }) => list === 'hide' && text === path),
   );
   const unkept = losesKeep
-    ? [plainGain('fields', 'The view no longer has `keep`, so readers get the fields that it left out.', 'keep')]
+    ? [plainGain('fields', 'The view no longer has `keep`, so readers get the fields that it left out.')]
     : gainOf('fields', keep, (names) => `Readers get fields that \`keep\` left out${names}.`);
   return [
-    ...gainOf('fields', unhidden, (names) => `Readers get fields that were hidden${names}.`, lacking('hide')),
+    ...gainOf('fields', unhidden, (names) => `Readers get fields that were hidden${names}.`),
     ...unkept,
     ...gainOf('fields', keep.length > 0 ? [] : spelling, spellingWords),
-    ...gainOf('values', hash, (names) => `Readers get values in place of hashes${names}.`, lacking('hash')),
+    ...gainOf('values', hash, (names) => `Readers get values in place of hashes${names}.`),
     ...gainOf('fields', [...new Set([...unfit, ...unmasked.unfit])], unfitWords),
     ...renamed.flat(),
   ];
@@ -127,11 +126,11 @@ function isAnyKept(paths: readonly RecordPath[], part: RecordPart): boolean {
   return isListed && has(paths, 'keep');
 }
 
-function gainOf(kind: GainKind, paths: readonly string[], words: (names: string) => string, lacks?: ListName): Gain[] {
+function gainOf(kind: GainKind, paths: readonly string[], words: (names: string) => string): Gain[] {
   if (paths.length === 0) return [];
   const more = paths.length > PATHS_NAMED_MAX ? ` and ${paths.length - PATHS_NAMED_MAX} more` : '';
   const text = words(`: ${paths.slice(0, PATHS_NAMED_MAX).join(', ')}${more}`);
-  return [{ kind, ...(lacks && { lacks }), paths, text, discreetText: words('') }];
+  return [{ kind, paths, text, discreetText: words('') }];
 }
 
 class RuleWalk {

@@ -14,9 +14,9 @@ it.each([
 ])('a second after Read on %s is revoked, the reader gets nothing from memory', async (_, isPrivate) => {
   const base = stage.base();
   const view = `for-${base.name}`;
-  // The mock broker lists no ACL for the view, which is worth a warning.
+  // The mock broker lists no ACL for the view.
   const winnow = new Winnow({ address: stage.service.address, onWarning() {} });
-  await winnow.view(view).create(base.name, only('a'), { private: isPrivate });
+  await winnow.view(view).create(base.name, only('a'), { private: isPrivate, overrule: ['no_acl'] });
   base.write('aba');
   const [ann, bob] = [
     await stage.open({ [view]: 0 }, { user: 'ann' }),

@@ -142,7 +142,7 @@ describe('lists', () => {
   test('that rely on keep alone may deliver a hidden field under its alias, if there are schemas', () => {
     const change: Change = [{ hide: ['email'] }, { keep: ['contact'] }];
     expect(gains(change, false)).toEqual([]);
-    expect(gains(change, true)).toMatchObject([{ kind: 'fields', paths: ['email'], lacks: 'hide' }]);
+    expect(gains(change, true)).toMatchObject([{ kind: 'fields', paths: ['email'] }]);
   });
 });
 
@@ -155,19 +155,6 @@ test('other hashes of the same values are a gain', () => {
     gainsOf(saved(hashed('a')), rotated),
   ])
     expect(found).toMatchObject([{ kind: 'hashes' }]);
-});
-
-test.each<[...Change, string | undefined]>([
-  [EU, 'true', 'filter'],
-  [EU, 'paid', undefined],
-  [{ keep: ['id'], hide: ['a'] }, { hide: ['a'] }, 'keep'],
-  [{ keep: ['id'], hash: ['a'] }, { hash: ['a'] }, 'keep'],
-  [{ hide: ['card'] }, { hash: ['email'] }, 'hide'],
-  [{ hide: ['card'] }, { hide: ['email'] }, undefined],
-  [{ hash: ['email'] }, { hide: ['card'] }, 'hash'],
-  [{ hash: ['email'], hash_context: 'a' }, { hash: ['email'] }, 'hash_context'],
-])('the gain from %j to %j comes from the lack of %s', (before, after, lacking) => {
-  expect(gains([before, after]).map(({ lacks }) => lacks)).toEqual([lacking]);
 });
 
 test("what can't be compared counts as more", () => {
