@@ -34,8 +34,10 @@ class ServiceError(WinnowError):
         self.code = problem["code"]
         self.retryable = problem["retryable"]
         self.field = problem.get("field", "")
-        #: What the checks found, if `views.strict` refuses a view. Otherwise it is empty.
+        #: What the checks found, if they refuse a view or a group's filter. Otherwise it is empty.
         self.findings: list[Finding] = problem.get("findings", [])
+        #: The reasons to pass as `overrule` to make that change anyway. Empty if overruling wouldn't let it through.
+        self.overrule: list[str] = problem.get("overrule", [])
 
     def __str__(self) -> str:
         return str(self.problem["detail"])

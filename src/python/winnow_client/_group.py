@@ -23,7 +23,7 @@ from ._share import Share
 from ._start import Start, wire_start
 from ._stuck import PartitionErrorHandler, StuckPartitions
 from ._trial import Envelope, Payload, PreviewOptions, tested_record
-from ._wire import Json, instant_of, path_of
+from ._wire import Json, check_members, instant_of, path_of
 
 # The service's default and range.
 _LEASE_SECONDS = 10
@@ -46,19 +46,40 @@ class Group:
         self._topic = topic
         self._name_or_id = name_or_id
 
-    def create(self, filter: Filter | EllipsisType = ..., *, operation_id: OperationId | None = None) -> Json:
+    def create(
+        self,
+        filter: Filter | EllipsisType = ...,
+        *,
+        overrule: Iterable[str] = (),
+        strict: bool = False,
+        operation_id: OperationId | None = None,
+    ) -> Json:
         """Create the group with its filter, in one step. The same again changes nothing; another filter is refused.
 
         Without the argument, the group gets every record. None is refused, because a failed lookup gives None too.
+        `overrule` and `strict` are as in `change`.
         """
         body = {"source_generation": self._topic.generation}
         if isinstance(filter, EllipsisType):
             return self._change("PUT", "", body, operation_id)
-        return self._change("PUT", "/filter?create=true", members_of(filter) | body, operation_id)
+        body |= members_of(filter) | check_members(overrule, strict)
+        return self._change("PUT", "/filter?create=true", body, operation_id)
 
-    def change(self, filter: Filter, *, operation_id: OperationId | None = None) -> Json:
-        """Swap the filter and all its options. The new one applies from the stored offsets on."""
-        return self._change("PUT", "/filter?replace=true", members_of(filter), operation_id)
+    def change(
+        self,
+        filter: Filter,
+        *,
+        overrule: Iterable[str] = (),
+        strict: bool = False,
+        operation_id: OperationId | None = None,
+    ) -> Json:
+        """Swap the filter and all its options. The new one applies from the stored offsets on.
+
+        The service checks the filter, and refuses a mistake with a `ServiceError` that has the `findings`. `overrule`
+        names the reasons of findings to accept, and `strict` also refuses what couldn't be checked.
+        """
+        body = members_of(filter) | check_members(overrule, strict)
+        return self._change("PUT", "/filter?replace=true", body, operation_id)
 
     def filter(self) -> Json:
         """Return the saved `filter`, its `revision`, and the `binding` unless the filter was released."""

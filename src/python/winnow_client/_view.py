@@ -1,5 +1,6 @@
 """A view: a name that Kafka's clients read like a topic, for a base topic and a filter (docs/contract/views.md)."""
 
+from collections.abc import Iterable
 from typing import Unpack
 
 from ._address import TopicAddress
@@ -8,10 +9,9 @@ from ._errors import refusal
 from ._filter import Filter, members_of
 from ._topic import Topic
 from ._trial import Envelope, Payload, Sample
-from ._wire import NULL, Json, path_of
+from ._wire import NULL, Json, check_members, path_of
 
-_FIELD_LISTS = ("keep", "hide", "hash")
-_VIEW_OPTIONS = (*_FIELD_LISTS, "hash_context", "as_table")
+_VIEW_OPTIONS = ("keep", "hide", "hash", "hash_context", "as_table")
 
 
 class View:
@@ -28,16 +28,18 @@ class View:
         *,
         private: bool = False,
         byte_rate: int | None = None,
+        overrule: Iterable[str] = (),
+        strict: bool = False,
         widen: bool = False,
         leave_tenant: bool = False,
         operation_id: OperationId | None = None,
     ) -> Json:
         """Create the view of `topic`, and its empty topic on the broker. The same again changes nothing.
 
-        `widen` and `leave_tenant` are as in `change`, for a view that had this name and was deleted.
+        The other arguments are as in `change`. `widen` and `leave_tenant` concern a deleted view of this name.
         """
         switches = _switches(private=private, widen=widen is True, leave_tenant=leave_tenant is True)
-        body = {**members_of(filter), "topic": topic, **switches}
+        body = {**members_of(filter), "topic": topic, **switches, **check_members(overrule, strict)}
         if byte_rate is not None:
             body["byte_rate"] = byte_rate
         return self._connection.change("PUT", self._path, body, operation_id)
@@ -46,18 +48,21 @@ class View:
         self,
         filter: Filter,
         *,
+        overrule: Iterable[str] = (),
+        strict: bool = False,
         widen: bool = False,
         leave_tenant: bool = False,
         operation_id: OperationId | None = None,
     ) -> Json:
         """Swap the filter and all its options. If the view hides fields, repeat or empty each of its lists.
 
-        `widen` says that readers are meant to get more than before. With `views.strict` the service refuses such a
-        change without it. It holds for this call alone. `leave_tenant` says that a tenant's view is to be that no
-        longer. A filter without `as_table` keeps the view's, and "none" turns it off.
+        The service checks the change, and refuses a mistake with a `ServiceError` that has the `findings`. `overrule`
+        names the reasons of findings to accept, and `strict` also refuses what couldn't be checked. A view that is
+        private or hides fields shows more than before only with `widen`. `leave_tenant` says that a tenant's view is to
+        be that no longer. A filter without `as_table` keeps the view's, and "none" turns it off.
         """
-        body = {**members_of(filter), **_switches(widen=widen is True, leave_tenant=leave_tenant is True)}
-        _check_named(self.status().get("revision", {}).get("beside", {}), filter)
+        switches = _switches(widen=widen is True, leave_tenant=leave_tenant is True)
+        body = {**members_of(filter), **switches, **check_members(overrule, strict)}
         return self._connection.change("PUT", f"{self._path}?replace=true", body, operation_id)
 
     def set_byte_rate(self, byte_rate: int | None, *, operation_id: OperationId | None = None) -> Json:
@@ -103,20 +108,3 @@ class View:
 def _switches(**switches: bool) -> Json:
     """Leave out those that are off, because an older service refuses a member that it doesn't know."""
     return {name: True for name, is_on in switches.items() if is_on}
-
-
-def _check_named(present: Json, filter: Filter) -> None:
-    """Without `views.strict`, the service only warns of a list that is left out, when consumers already get more."""
-    for name in _FIELD_LISTS:
-        if present.get(name) and filter.options.get(name) is None:
-            detail = (
-                f"The view hides fields with {name}, and the new filter would deliver them. "
-                f"Add with_options({name}={present[name]}), or {name}=[] to stop that."
-            )
-            raise refusal("conflict", detail)
-    if present.get("hash_context") and filter.options.get("hash") and filter.options.get("hash_context") is None:
-        detail = (
-            "The view has a hash_context. Without it all hashes change, and can be joined with those of other views. "
-            f"Add with_options(hash_context={present['hash_context']!r}), or hash_context='' to drop it."
-        )
-        raise refusal("conflict", detail)

@@ -46,6 +46,11 @@ def list_of(names: str | Iterable[str]) -> list[str]:
     return [names] if isinstance(names, str) else list(names)
 
 
+def check_members(overrule: Iterable[str], strict: bool) -> Json:
+    """Return the members that tell the service how to treat the findings of its check. Defaults are left out."""
+    return without_none({"overrule": list_of(overrule) or None, "strict": strict or None})
+
+
 def path_of(*names: str) -> str:
     # A URL drops these parts, so releasing the filter of the group "." would address the group "filter".
     if {"", ".", ".."} & set(names):

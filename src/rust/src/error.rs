@@ -121,6 +121,7 @@ impl Error {
             position: None,
             request_id: None,
             findings: Vec::new(),
+            overrule: Vec::new(),
             retry_after: None,
         }))
     }
@@ -234,9 +235,12 @@ pub struct Problem {
     pub position: Option<u64>,
     /// The request's id in the service's log.
     pub request_id: Option<String>,
-    /// What the checks found, if `views.strict` refuses a view.
+    /// What the checks found, if they refuse a view or a group's filter.
     #[serde(default)]
     pub findings: Vec<Warning>,
+    /// The reasons to overrule to make that change anyway. Empty if overruling wouldn't let it through.
+    #[serde(default)]
+    pub overrule: Vec<String>,
     #[serde(rename = "retryable")]
     pub(crate) is_retryable: bool,
     #[serde(skip)]

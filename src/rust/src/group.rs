@@ -26,6 +26,8 @@ pub struct Group {
     pub(crate) connection: Arc<Connection>,
     pub(crate) address: GroupAddress,
     pub(crate) operation_id: Option<u128>,
+    /// The members `overrule` and `strict`, for the requests that give the group a filter.
+    pub(crate) check: Body,
 }
 
 /// The record that a group reads next, after [`Group::reset`].
@@ -52,11 +54,26 @@ impl Group {
         Self { operation_id: Some(id), ..self.clone() }
     }
 
+    /// Returns a handle whose [`create`](Self::create) and [`change`](Self::change) accept findings with these reasons.
+    ///
+    /// The service checks each filter, and refuses a mistake with a [`Problem`](crate::Problem) that lists the reasons.
+    #[must_use]
+    pub fn overrule(&self, reasons: impl IntoIterator<Item: Into<String>>) -> Self {
+        let reasons: Vec<String> = reasons.into_iter().map(Into::into).collect();
+        Self { check: self.check.clone().with("overrule", reasons), ..self.clone() }
+    }
+
+    /// Returns a handle whose filters are also refused if something couldn't be checked. It can't overrule a finding.
+    #[must_use]
+    pub fn strict(&self) -> Self {
+        Self { check: self.check.clone().with("strict", true), ..self.clone() }
+    }
+
     /// Creates the group with its filter, in one step. The same again changes nothing, and another filter is refused.
     ///
     /// The topic may be made later, so one that doesn't exist gets a warning, and no error.
     pub async fn create(&self, filter: &Filter) -> Result<Changed> {
-        self.apply(Method::PUT, "/filter?create=true", filter.members().and(self.generation())).await
+        self.apply(Method::PUT, "/filter?create=true", filter.members().and(self.generation()).and(self.check.clone())).await
     }
 
     /// Creates a group that gets every record. If the group exists, it keeps its filter.
@@ -66,7 +83,7 @@ impl Group {
 
     /// Swaps the filter and all its options. The new one applies from the stored offsets on.
     pub async fn change(&self, filter: &Filter) -> Result<Changed> {
-        self.apply(Method::PUT, "/filter?replace=true", filter.members()).await
+        self.apply(Method::PUT, "/filter?replace=true", filter.members().and(self.check.clone())).await
     }
 
     /// Takes the filter away, so that the group gets every record.

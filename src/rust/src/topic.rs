@@ -42,7 +42,7 @@ impl Topic {
     /// Addresses a consumer group of this topic.
     pub fn group(&self, name: impl Into<String>) -> Group {
         let address = GroupAddress { topic: self.address.clone(), name: name.into(), id: None };
-        Group { connection: self.connection.clone(), address, operation_id: None }
+        Group { connection: self.connection.clone(), address, operation_id: None, check: Body::new() }
     }
 
     /// Looks up a group by its [id](crate::reply::Changed::group_id).

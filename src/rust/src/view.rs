@@ -14,8 +14,7 @@ use crate::topic::Topic;
 use crate::trial::{TestRecord, Trial};
 use crate::wire::{Body, path_of};
 
-const FIELD_LISTS: [&str; 3] = ["keep", "hide", "hash"];
-const HASH_CONTEXT: &str = "hash_context";
+const VIEW_OPTIONS: [&str; 5] = ["keep", "hide", "hash", "hash_context", "as_table"];
 
 /// Manages a view. To see what it delivers, search it as a topic.
 #[derive(Debug, Clone)]
@@ -98,7 +97,7 @@ impl View {
         let Some(mut filter) = status.filter else {
             return Err(Error::refusal(ErrorCode::Forbidden, "Trying a view's filter requires filter:read."));
         };
-        for name in FIELD_LISTS.into_iter().chain([HASH_CONTEXT, "as_table"]) {
+        for name in VIEW_OPTIONS {
             filter.options.set(name, Value::Null);
         }
         Ok((self.winnow.topic(Source::broker(&status.stream), status.stream, status.topic), filter))
@@ -106,6 +105,8 @@ impl View {
 }
 
 /// A view that is about to be created or changed. Await it to do so.
+///
+/// The service checks the change, and refuses a mistake with a [`Problem`](crate::Problem) that has the findings.
 #[derive(Debug)]
 #[must_use = "nothing is changed until it is awaited"]
 pub struct ViewChange {
@@ -127,7 +128,19 @@ impl ViewChange {
         self
     }
 
-    /// Says that readers are meant to get more than before. With `views.strict`, such a change needs it.
+    /// Accepts the findings with these reasons, such as those in [`Problem::overrule`](crate::Problem::overrule).
+    pub fn overrule(mut self, reasons: impl IntoIterator<Item: Into<String>>) -> Self {
+        self.body.set("overrule", reasons.into_iter().map(Into::into).collect::<Vec<String>>());
+        self
+    }
+
+    /// Also refuses the change if something couldn't be checked. No finding can then be overruled.
+    pub fn strict(mut self) -> Self {
+        self.body.set("strict", true);
+        self
+    }
+
+    /// Says that readers are meant to get more than before. A view that is private or hides fields needs it for that.
     pub fn widen(mut self) -> Self {
         self.body.set("widen", true);
         self
@@ -146,33 +159,6 @@ impl IntoFuture for ViewChange {
 
     fn into_future(self) -> Self::IntoFuture {
         let Self { view, body, replaces } = self;
-        Box::pin(async move {
-            if replaces && let Some(present) = view.status().await?.filter {
-                check_named(&present.options, &body)?;
-            }
-            view.apply(Method::PUT, if replaces { "?replace=true" } else { "" }, body).await
-        })
-    }
-}
-
-/// Without `views.strict`, the service only warns of a list that is left out, when consumers already get more.
-fn check_named(present: &Body, new: &Body) -> Result<()> {
-    let is_filled = |value: &&Value| value.as_array().is_none_or(|list| !list.is_empty()) && *value != "";
-    let dropped = |name| present.get(name).filter(is_filled).filter(|_| new.get(name).is_none());
-    let refuse = |detail| Err(Error::refusal(ErrorCode::Conflict, detail));
-    for name in FIELD_LISTS {
-        if let Some(list) = dropped(name) {
-            return refuse(format!(
-                "The view hides fields with {name}, and the new filter would deliver them. \
-                 Add .option({name:?}, {list}), or .option({name:?}, json!([])) to stop that."
-            ));
-        }
-    }
-    match dropped(HASH_CONTEXT) {
-        Some(context) if new.get("hash").filter(is_filled).is_some() => refuse(format!(
-            "The view has a hash_context. Without it all hashes change, and can be joined with those of other views. \
-             Add .option(\"hash_context\", {context}), or .option(\"hash_context\", \"\") to drop it."
-        )),
-        _ => Ok(()),
+        Box::pin(async move { view.apply(Method::PUT, if replaces { "?replace=true" } else { "" }, body).await })
     }
 }

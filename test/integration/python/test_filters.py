@@ -3,12 +3,13 @@
 import random
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
+from functools import partial
 from http import HTTPMethod, HTTPStatus
 from uuid import UUID, uuid4
 
 import pytest
 
-from winnow_client import ServiceError, WinnowError, cel
+from winnow_client import ServiceError, cel
 
 
 def verdict(reply):
@@ -121,13 +122,30 @@ def test_a_view_is_created_tried_changed_and_deleted(winnow, name):
     assert view.preview()["matched"] == 1
     assert "example.com" not in str(view.preview())
     for options in [{}, {"hash": []}, {"keep": ["email"]}]:
-        with pytest.raises(WinnowError, match=r"hide=\['email'\]"):
-            view.change(cel("true").with_options(**options))
-    view.change(cel("true").with_options(hide=[]))
+        with pytest.raises(ServiceError) as refused:
+            view.change(cel("true").with_options(**options), overrule=["shows_more", "list_dropped"])
+        assert "shows_more" in [finding["reason"] for finding in refused.value.findings]
+        assert refused.value.overrule == []
+    view.change(cel("true").with_options(hide=[]), widen=True)
     view.delete(delete_topic=True)
     with pytest.raises(ServiceError) as refused:
         view.preview()
     assert refused.value.code == "not_found"
+
+
+@pytest.mark.parametrize("kind", ["view", "group"])
+def test_a_mistake_is_refused_until_it_is_overruled(winnow, name, kind):
+    owner = winnow.view(name) if kind == "view" else winnow.topic("kafka", "python-users", broker="kafka").group(name)
+    create = partial(owner.create, "python-users") if kind == "view" else owner.create
+    for give, misspelt in [(create, cel("regoin == 'eu'")), (owner.change, cel("regoin == 'us'"))]:
+        with pytest.raises(ServiceError) as refused:
+            give(misspelt)
+        assert refused.value.overrule == ["no_record_fits"]
+        assert "region" in refused.value.findings[0]["hint"]
+        with pytest.raises(ServiceError):
+            give(misspelt, overrule=refused.value.overrule, strict=True)
+        assert "binding" in give(misspelt, overrule=refused.value.overrule)
+    owner.delete()
 
 
 def test_a_view_is_tried_with_its_cel_version(winnow, name):
@@ -168,7 +186,7 @@ def test_a_change_keeps_a_hash_context_unless_it_is_emptied(winnow, name):
     hashed = cel("true").with_options(hash=["email"])
     view.create("python-users", hashed.with_options(hash_context="billing"))
     assert view.preview()["matched"] > 0
-    with pytest.raises(ServiceError, match="hash_context='billing'"):
+    with pytest.raises(ServiceError, match="hash_context"):
         view.change(hashed, widen=True)
     assert view.status()["revision"]["beside"]["hash_context"] == "billing"
     view.change(hashed.with_options(hash_context=""), widen=True)

@@ -153,8 +153,8 @@ async fn a_view_hides_a_field_until_a_change_says_otherwise() {
     assert_eq!((preview.matched, preview.records.len()), (1, 0));
     assert_eq!(view.test(&TestRecord::new(r#"{"region":"us"}"#)).await.unwrap().explanation.verdict, Verdict::Rejected);
 
-    let refusal = view.change(&eu()).await.unwrap_err();
-    assert!(refusal.to_string().contains(r#".option("hide", ["email"]), or .option("hide", json!([]))"#), "{refusal}");
+    let refusal = problem_of(view.change(&eu().option("hide", json!([]))).overrule(["shows_more"]).await);
+    assert!(refusal.findings.iter().any(|finding| finding.reason == "shows_more") && refusal.overrule.is_empty());
     view.change(&eu().option("hide", json!([]))).widen().await.unwrap();
     assert_eq!(delivered().await["email"], "a@example.com");
 
@@ -164,12 +164,36 @@ async fn a_view_hides_a_field_until_a_change_says_otherwise() {
 }
 
 #[tokio::test]
+async fn a_mistake_is_refused_until_it_is_overruled() {
+    let (view, group) = (winnow().view("rust-misspelt"), on_kafka("rust-users").group("misspelt"));
+    let (misspelt, other) = (Filter::cel("regoin == 'eu'"), Filter::cel("regoin == 'us'"));
+    let reasons = problem_of(view.create("rust-users", &misspelt).await).overrule;
+    assert_eq!(reasons, ["no_record_fits"]);
+    problem_of(view.create("rust-users", &misspelt).overrule(&reasons).strict().await);
+    view.create("rust-users", &misspelt).overrule(&reasons).await.unwrap();
+    view.delete_with_topic().await.unwrap();
+
+    assert_eq!(problem_of(group.create(&misspelt).await).overrule, reasons);
+    group.overrule(&reasons).create(&misspelt).await.unwrap();
+    problem_of(group.overrule(&reasons).strict().change(&other).await);
+    group.overrule(&reasons).change(&other).await.unwrap();
+    group.delete().await.unwrap();
+}
+
+fn problem_of<Done: std::fmt::Debug>(outcome: winnow_client::Result<Done>) -> winnow_client::Problem {
+    match outcome {
+        Err(winnow_client::Error::Service(problem)) => *problem,
+        other => panic!("The service didn't refuse: {other:?}"),
+    }
+}
+
+#[tokio::test]
 async fn a_change_of_a_view_must_name_its_hash_context() {
     let view = winnow().view("rust-hashed");
     let hashed = || Filter::cel("true").option("hash", ["email"]);
     view.create("rust-users", &hashed().option("hash_context", "one")).await.unwrap();
-    assert!(view.change(&hashed()).await.unwrap_err().to_string().contains(r#".option("hash_context", "one")"#));
-    view.change(&hashed().option("hash_context", "")).await.unwrap();
+    assert!(view.change(&hashed()).widen().await.unwrap_err().to_string().contains("hash_context"));
+    view.change(&hashed().option("hash_context", "")).widen().await.unwrap();
     view.delete().await.unwrap();
 }
 
