@@ -56,6 +56,8 @@ export interface ApplyEntry {
 export interface Tenant extends Pick<TenantFilter, 'value' | 'hasFilter'> {
   /** The name in that table's heading, such as `orders-{tenant}`. */
   readonly pattern: string;
+  /** The view's text if it keeps `cel_version` 1, which expands optionals differently. Undefined without optionals. */
+  readonly filterInVersion1?: string | undefined;
 }
 
 /** The keys under one heading of the file. */
@@ -76,6 +78,8 @@ export interface ApplyStep {
   readonly heading: string;
   readonly before: ApplyEntry | undefined;
   readonly after: ApplyEntry | undefined;
+  /** Present if the step only pauses or resumes a tenant's view, and so has no diff. */
+  readonly action?: 'pause' | 'resume' | undefined;
   /** A consequence of the step that the printed diff doesn't show. */
   readonly note?: string | undefined;
   readonly warnings?: readonly Warning[] | undefined;
@@ -116,13 +120,17 @@ export function definitionIn(revision: Revision): AppliedFilter {
  * that may have optionals otherwise gets that of `others[0]`, which it replaces.
  */
 export function withCelVersionOf(entry: ApplyEntry, ...others: readonly (AppliedFilter | undefined)[]): ApplyEntry {
-  const { definition, celVersion } = entry;
+  const { definition, celVersion, tenant } = entry;
   if (definition === undefined || celVersion !== undefined) return entry;
   const { dialect, filter, ...options } = definition;
   const same = others.find((other) => other?.dialect === dialect && other.filter === filter);
-  const replaced = others[0]?.dialect === dialect && mayHaveOptionals(filter) ? others[0] : undefined;
+  const replaced =
+    others[0]?.dialect === dialect && (tenant?.filterInVersion1 || mayHaveOptionals(filter)) ? others[0] : undefined;
   if (!hasCelVersion1(same ?? replaced)) return entry;
-  return { ...entry, definition: definitionOf(dialect, filter, { ...options, cel_version: 1 }) };
+  return {
+    ...entry,
+    definition: definitionOf(dialect, tenant?.filterInVersion1 ?? filter, { ...options, cel_version: 1 }),
+  };
 }
 
 /** Returns the filter to send for an entry. Without `cel_version`, the service would keep the present version. */

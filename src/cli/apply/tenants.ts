@@ -8,6 +8,7 @@ import { checkTopicName } from '../../server/catalog/naming.js';
 import { tomlValue } from '../../config/toml.js';
 import { refuse } from '../../core/error-codes.js';
 import { TOPIC_NAME_CHARS_MAX } from '../../core/limits/fetch-limits.js';
+import { hasCelVersion1, mayHaveOptionals } from '../../core/options/cel-version.js';
 import type { TenantFilter, TenantValue } from '../../engine/filter/dialect/compiled-filter.js';
 import { EXPRESSIONS } from '../../engine/filter/dialect/dialects.js';
 import { INT_MIN, UINT_MAX } from '../../engine/filter/term-values.js';
@@ -61,9 +62,12 @@ export function tablesOfTenants(pattern: string, given: EntryTable): [Tenant, En
   checkTopicName(filledIn(pattern, 'a'), 'name');
   checkShared(table);
   const { filter, description, hash_context = table.hash?.length ? PLACEHOLDER : undefined } = table;
-  const filterOf = EXPRESSIONS.tenancy!.filtersOf(tenant_field, filter);
+  const filterOf = EXPRESSIONS.tenancy!.filtersOf(tenant_field, filter, hasCelVersion1(table));
+  const inVersion1 = mayHaveOptionals(filter ?? '')
+    ? EXPRESSIONS.tenancy!.filtersOf(tenant_field, filter, true)
+    : undefined;
   return valuesOf(tenants).map((value) => [
-    { pattern, value, hasFilter: filter !== undefined },
+    { pattern, value, hasFilter: filter !== undefined, filterInVersion1: inVersion1?.(value) },
     {
       ...table,
       filter: filterOf(value),
@@ -103,7 +107,11 @@ function checkShared(table: EntryTable): void {
 
 function valuesOf(tenants: readonly unknown[]): TenantValue[] {
   // A script that fails to list the tenants must not let --prune delete them all.
-  if (tenants.length === 0) refuse('invalid_request', 'tenants is empty. If the last one has left, remove the table.');
+  if (tenants.length === 0)
+    refuse(
+      'invalid_request',
+      'tenants is empty. If the last tenant has left, pause or delete its view, and remove the table.',
+    );
   if (tenants.length > TENANTS_MAX)
     refuse('invalid_request', `A table may have ${figure(TENANTS_MAX)} tenants, not ${figure(tenants.length)}.`);
   const values = tenants.map(valueOf);

@@ -355,15 +355,17 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     expect(await service.apply(file)).toBe('No changes.\n');
   });
 
-  it("a table of tenants with optionals keeps its views' version", async () => {
+  it('a table of tenants with optionals is unchanged, and a new tenant gets the same text', async () => {
     const table = `[views."of-{tenant}"]\ntopic = "orders"\nprivate = true\ntenant_field = "org"\ntenants = ["a"]
 filter = '!stock.?b.hasValue() && discount < 5'`;
     const service = await Service.start(databases.createPlace());
     const saved = where('org == "a" && !stock.?b.hasValue() && discount < 5', { cel_version: 1 });
     await service.winnow.view('of-a').create('orders', saved, { private: true });
-    await service.apply(table, '--widen');
+    for (const file of [table, `${table}\ncel_version = 1`]) expect(await service.apply(file)).toBe('No changes.\n');
     expect(await service.offsetsOfView('of-a')).toEqual([0]);
-    expect(await service.apply(table)).toBe('No changes.\n');
+    await service.apply(table.replace('["a"]', '["a", "b"]'));
+    const [a, b] = await Promise.all(['of-a', 'of-b'].map((name) => service.winnow.view(name).status()));
+    expect(b!.revision).toMatchObject({ filter_text: a!.revision!.filter_text.replace('"a"', '"b"'), cel_version: 1 });
   });
 
   it('kafka check names the old filters in one short note, and its commands compare the versions', async () => {

@@ -11,7 +11,7 @@ import { testDatabases } from '../../support/catalog/databases.js';
 import { newFolder, removeFolders } from '../../support/scan/column-store.js';
 import { startService } from '../../support/service-process.js';
 import { SETTINGS_OF_ANY_RELEASE } from '../../support/test-settings.js';
-import { MAIN } from '../../support/command.js';
+import { MAIN, winnow } from '../../support/command.js';
 import { catalogSettings, FILTERS, fileOf, GUARD_SCHEMAS, orderClusters, Replica, where } from './cel-version-scene.js';
 
 const RELEASE = '00b8dad6';
@@ -91,6 +91,20 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     await next.expectVersion(2);
     await old.expectVersion(1);
   }, 120_000);
+
+  it.each(['stock.?b.orValue(0) > 0', '!stock.?b.hasValue()', 'payload.?stock.?b.orValue(1) == 1 && discount < 5'])(
+    'a table of tenants that 0.9.0 applied with the filter %s is unchanged',
+    async (filter) => {
+      const env = await startCluster(databases.createPlace());
+      const table = `[views."of-{tenant}"]\ntopic = "orders"\nprivate = true\ntenant_field = "org"\ntenants = ["a", "b"]`;
+      const file = join(newFolder(), 'tenants.toml');
+      writeFileSync(file, `${table}\nfilter = '${filter}'`);
+      await runOld(await start(oldMain, env), 'apply', file);
+      const { address } = await start(MAIN, env);
+      expect(await winnow(['apply', file, '--address', address])).toMatchObject({ code: 0, out: 'No changes.\n' });
+    },
+    120_000,
+  );
 
   it('each release goes on from the continuations of the other', async () => {
     const env = await startCluster(databases.createPlace());

@@ -93,8 +93,8 @@ export interface TenantFilter {
 
 /** Each method throws a `Refusal` for a text that doesn't parse. */
 export interface Tenancy {
-  /** Returns a function that writes the filter for one tenant, as canonical text. */
-  filtersOf(field: string, filter: string | undefined): (value: TenantValue) => string;
+  /** Returns a function that writes the filter for one tenant, as canonical text of that `cel_version`. */
+  filtersOf(field: string, filter: string | undefined, isVersion1?: boolean): (value: TenantValue) => string;
   tenantIn(text: string): TenantFilter | undefined;
   /**
    * Returns the same filter with the tenant's `condition` first, as canonical text. It is undefined if the filter may

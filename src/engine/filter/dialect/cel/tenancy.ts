@@ -36,10 +36,10 @@ const FIELD_ADVICE =
   'decoded(record.key) or bigEndian(record.key).';
 
 export const TENANCY: Tenancy = {
-  filtersOf(fieldText, filter) {
+  filtersOf(fieldText, filter, isVersion1) {
     const field = parseCel(fieldText, () => refuse('invalid_request', FIELD_ADVICE));
     if (!isField(field)) refuse('invalid_request', FIELD_ADVICE);
-    const conditions = filter === undefined ? [] : chainedBy('&&', parsed(filter));
+    const conditions = filter === undefined ? [] : chainedBy('&&', parseCel(filter, refuseIn(filter), isVersion1));
     const rest = mentions(field, isPayload) ? conditions.map(afterTenant) : conditions;
     return (value) => joined(field, '==', value, rest);
   },
