@@ -229,12 +229,21 @@ export const VIEW_PROPERTY_MEMBERS = {
 
 export type ViewProperties = Readonly<Type.Static<Type.TObject<typeof VIEW_PROPERTY_MEMBERS>>>;
 
+export const PAUSE_REASONS = ['restore', 'tenant_removed'] as const;
+
 export const ViewObjectSchema = Type.Object({
   ...VIEW_NAME_MEMBERS,
   topic: Type.String({ description: 'The base topic, which has the records.' }),
   base_id: Type.String({ description: "Kafka's id of the base, in 32 hex digits." }),
   topic_id: Type.String({ description: "Kafka's id of the empty topic that has the view's name." }),
   state: words(['active', 'paused', 'deleted'], 'The consumers of a paused or deleted view wait.'),
+  pause_reason: Type.Optional(
+    words(
+      PAUSE_REASONS,
+      '`restore`: the view may show more than before a restore, so resuming it needs `widen`. `tenant_removed`: ' +
+        '`winnow apply` paused the view, and resumes it when its tenant is listed again.',
+    ),
+  ),
   ...VIEW_PROPERTY_MEMBERS,
   faults_of: Type.Optional(Type.String({ description: 'The view whose faults it delivers.' })),
   binding: GroupObjectSchema.properties.binding,

@@ -186,13 +186,12 @@ describe('apply', () => {
     await applied(table({ filter: 'true' }), ...flags);
   });
 
-  it('takes the view of a removed tenant for a mistake, and names the ACLs that outlast --prune', async () => {
+  it('names the ACLs of a removed tenant that outlast --prune', async () => {
     broker.acls.push({ user: 'birch', pattern: `${base}-birch` });
     await applied(table());
     broker.acls.push({ user: 'audit', pattern: `${base}-*` });
     await winnow.view(`${base}-large`).create(base, cel`total == 9`);
     const fewer = table({ tenants: ['acme', 'cedar'] });
-    expect(await refused(fewer, '--strict')).toMatch(/warning +tenant_removed.*\n {2}For the tenant birch\./);
     expect((await applied(fewer, '--prune')).out).toMatch(
       /These ACLs remain.*allow User:birch Read on orders\d+-birch.*Those with \* also apply to other topics/,
     );
@@ -204,6 +203,49 @@ describe('apply', () => {
     const named = new RegExp(`-(?:copy|later)\\] note +same_filter.*${base}-birch`, 'g');
     expect((await applied(table() + copy('copy'))).error.match(named)).toHaveLength(1);
     expect((await applied(table() + copy('later'))).error.match(named)).toHaveLength(1);
+  });
+});
+
+describe('a tenant that leaves the list', () => {
+  const fewer = (): string => table({ tenants: ['acme', 'cedar'] });
+  const birch = (): View => winnow.view(`${base}-birch`);
+  const stateOf = async (view: View): Promise<string> => (await view.status()).state;
+
+  beforeEach(() => applied(table()));
+
+  it('has its view paused, and no other view of the topic', async () => {
+    const other = winnow.view(`${base}-large`);
+    await other.create(base, cel`total == 9`);
+    expect((await apply(fewer(), '--dry-run', '--exit-code')).code).toBe(1);
+    expect(await stateOf(birch())).toBe('active');
+    expect((await applied(fewer())).out).toMatch(/^pause \[views\.\S+-birch\]\n.*\nleave .*large.*\n1 change made/);
+    expect([await stateOf(birch()), await stateOf(other)]).toEqual(['paused', 'active']);
+    expect((await applied(fewer(), '--exit-code')).out).toContain('No changes.');
+    expect(
+      (await runHere(['view', 'show', `${base}-birch`, '--address', strict.address, '--token', 'owner'])).out,
+    ).toContain('Its tenant has left the list');
+  });
+
+  it('reads again once it is listed again, with the changes that it has missed, but not through an export', async () => {
+    await applied(fewer());
+    await applied((await run('export')).out);
+    expect(await stateOf(birch())).toBe('paused');
+    expect((await applied(table())).out).toMatch(/^resume \[views\.\S+-birch\]\n/);
+    expect(await stateOf(birch())).toBe('active');
+    for (const keys of [{ byte_rate: 2048 }, { filter: 'total > 5' }]) {
+      await applied(fewer());
+      await applied(table(keys));
+      expect(await stateOf(birch())).toBe('active');
+      expect((await applied(table(keys))).out).toBe('No changes.\n');
+    }
+  });
+
+  it.each(['before', 'after'])('stays paused if an operator has paused its view %s it left', async (when) => {
+    if (when === 'after') await applied(fewer());
+    await birch().pause();
+    await applied(fewer());
+    await applied(table({ filter: 'total > 5' }));
+    expect(await stateOf(birch())).toBe('paused');
   });
 });
 

@@ -1,9 +1,9 @@
-/** What `winnow catalog restore` says about views, and when it refuses (docs/contract/catalog.md "Restores"). */
+/** What `winnow catalog restore` says about views, and which it pauses (docs/contract/catalog.md "Restores"). */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { backupCatalog, checkCatalog, viewsOfCatalog } from '../../src/server/catalog/backup.js';
 import { openCatalog } from '../../src/server/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../src/server/catalog/settings.js';
@@ -20,26 +20,27 @@ const [old, backup, strictConfig] = ['old.db', 'backup', 'strict.toml'].map((nam
 const NAMES = ['deleted', 'forgotten', 'listed', 'narrowed', 'open', 'paused', 'widened'];
 const WIDER = ['deleted', 'forgotten', 'listed', 'narrowed', 'paused'];
 
+const put = (scene: CatalogScene, name: string, wanted: Wanted, replace = false) =>
+  scene.done({
+    kind: 'put_view',
+    stream: 'kafka',
+    name,
+    topic: 'orders',
+    base_id: 'b'.repeat(32),
+    topic_id: String(NAMES.indexOf(name) + 1).repeat(32),
+    use: { definition: saved(wanted) },
+    ...(name !== 'open' && name !== 'listed' && { private: true }),
+    ...(replace && { replace, names_list: true }),
+  });
+
 beforeAll(async () => {
   const scene = new CatalogScene((await openCatalog({ file: old, url: '', ...DEFAULT_SETTINGS }))!);
-  const put = (name: string, wanted: Wanted, replace = false) =>
-    scene.done({
-      kind: 'put_view',
-      stream: 'kafka',
-      name,
-      topic: 'orders',
-      base_id: 'b'.repeat(32),
-      topic_id: String(NAMES.indexOf(name) + 1).repeat(32),
-      use: { definition: saved(wanted) },
-      ...(name !== 'open' && name !== 'listed' && { private: true }),
-      ...(replace && { replace, names_list: true }),
-    });
-  for (const name of NAMES) await put(name, name === 'open' ? { filter_text: 'paid' } : { hide: ['card'] });
+  for (const name of NAMES) await put(scene, name, name === 'open' ? { filter_text: 'paid' } : { hide: ['card'] });
   await backupCatalog({ file: old, url: '' }, backup);
-  await put('narrowed', { hide: ['card', 'email'] }, true);
-  await put('listed', { filter_text: 'paid', hide: ['card'] }, true);
-  await put('open', { filter_text: 'false' }, true);
-  await put('widened', {}, true);
+  await put(scene, 'narrowed', { hide: ['card', 'email'] }, true);
+  await put(scene, 'listed', { filter_text: 'paid', hide: ['card'] }, true);
+  await put(scene, 'open', { filter_text: 'false' }, true);
+  await put(scene, 'widened', {}, true);
   await scene.done({ kind: 'set_view_paused', stream: 'kafka', name: 'paused', paused: true });
   await scene.done({ kind: 'delete_view', stream: 'kafka', name: 'deleted' });
   await scene.done({ kind: 'delete_view', stream: 'kafka', name: 'forgotten', forget: true });
@@ -57,7 +58,7 @@ async function restore(...options: string[]) {
   return { ...ended, place, paused: views?.filter(({ state }) => state === 'paused').map(({ name }) => name) };
 }
 
-test('a restore names each private view and each gain, and then goes on', async () => {
+test('a restore pauses each view that may show more, and says why', async () => {
   const { code, error, paused } = await restore('--replaces', old);
   const more = (view: string, why: string) =>
     `warning   shows_more. The ${view} may show more after the restore. ${why}`;
@@ -67,25 +68,40 @@ test('a restore names each private view and each gain, and then goes on', async 
     more('view listed', 'The view no longer has a filter, so readers get every record.'),
     more('private view narrowed', 'Readers get fields that were hidden: email.'),
     more('private view paused', 'It is paused now, and would deliver again.'),
-    'note      private_view. The private view widened comes back, and shows no more than now.',
   ]);
-  expect([code, paused]).toEqual([0, []]);
+  expect([code, paused]).toEqual([0, WIDER]);
 });
 
-test('--strict changes nothing if there is no catalog to compare with', async () => {
-  const { code, error, paused } = await restore('--strict');
-  expect([code, paused]).toEqual([2, undefined]);
+test('without a catalog to compare with, it pauses every view that is private or hides fields', async () => {
+  const { code, error, paused } = await restore('--yes');
+  expect([code, paused]).toEqual([0, [...WIDER, 'widened']]);
   expect(error).toContain('The private view widened may show more after the restore. There is no catalog to compare');
 });
 
-test('views.strict compares with the configured catalog, and refuses until the command has --widen or --pause', async () => {
-  const refused = await restore('--config', strictConfig, '--yes');
-  expect([refused.code, refused.paused]).toEqual([2, undefined]);
-  expect(refused.error).toMatch(/hidden: email.*views\.strict.*--pause.*--widen/s);
-  expect(await restore('--config', strictConfig, '--strict', '--widen')).toMatchObject({ code: 0, paused: [] });
-  const { code, paused, place } = await restore('--config', strictConfig, '--strict', '--pause');
-  expect([code, paused, await checkCatalog(place)]).toEqual([0, WIDER, []]);
-  expect((await viewsOfCatalog(place)).filter(({ isPrivate }) => isPrivate)).toHaveLength(5);
+test.each([
+  [[], WIDER],
+  [['--widen'], []],
+  [['--strict'], undefined],
+  [['--strict', '--widen'], []],
+  [['--strict', '--pause'], WIDER],
+  [['--widen', '--pause'], WIDER],
+])('with views.strict, the configured catalog and the flags %j, it pauses %j', async (flags, expected) => {
+  const { code, paused } = await restore('--config', strictConfig, ...flags);
+  expect([code, paused]).toEqual([expected ? 0 : 2, expected]);
+});
+
+test('a view that a restore has paused resumes only with widen, even after a change and another pause', async () => {
+  const { place } = await restore('--replaces', old);
+  expect(await checkCatalog(place)).toEqual([]);
+  const scene = new CatalogScene((await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!, 100);
+  onTestFinished(() => scene.catalog.close());
+  const pause = { kind: 'set_view_paused', stream: 'kafka', name: 'narrowed' } as const;
+  await put(scene, 'narrowed', { hide: ['card', 'phone'] }, true);
+  await scene.done({ ...pause, paused: true });
+  await expect(scene.done({ ...pause, paused: false })).rejects.toThrow(/A restore paused the view/);
+  expect(await scene.done({ ...pause, paused: false, widen: true })).toMatchObject({ state: 'active', private: true });
+  await scene.done({ ...pause, paused: true });
+  expect(await scene.done({ ...pause, paused: false })).toMatchObject({ state: 'active' });
 });
 
 test('a backup can come through a pipe', () => {

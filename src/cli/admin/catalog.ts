@@ -4,10 +4,9 @@
  *
  * Exit codes: 0 success, 1 `check` found damage, 2 the command was refused or the catalog is unreachable.
  */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { CatalogLocation } from '../../server/catalog/open-catalog.js';
 import type { Config } from '../../config/load.js';
-import { checkOptions, widenOption } from '../check/check-first.js';
 import { guarded, STANDARD_OUTPUT } from '../command-output.js';
 import { figure } from '../terminal-text.js';
 import { catalogOption, type ConfigArguments, configOption, readConfig } from './config-options.js';
@@ -25,11 +24,12 @@ export function register(program: Command): void {
   configured('backup', 'write a consistent snapshot of the catalog to a new file')
     .argument('<file>', 'file to write')
     .action(async (file: string, options: ConfigArguments) => run('backup', options, (place) => backup(place, file)));
-  widenOption(
-    checkOptions(configured('restore', 'restore a backup (of SQLite or PostgreSQL) into a new, unused catalog')),
-  )
+  configured('restore', 'restore a backup (of SQLite or PostgreSQL) into a new, unused catalog')
     .option('--replaces <place>', 'the old catalog, to compare views with (default with --catalog: the configured one)')
-    .option('--pause', 'restore the views that may show more as paused')
+    .option('--widen', "don't pause the views that may show more than before")
+    .option('--strict', 'restore nothing if a view may show more')
+    .option('--pause', 'pause such views even with --strict or --widen')
+    .addOption(new Option('-y, --yes').hideHelp())
     .argument('<file>', 'backup to read')
     .action(async (file: string, options: RestoreArguments) =>
       run('restore', options, async (place, config) => {

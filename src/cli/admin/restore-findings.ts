@@ -1,6 +1,6 @@
 /**
  * Finds the views that would show their consumers more data after a catalog restore (docs/contract/catalog.md
- * "Restores"). Nobody asked for these changes one by one, so each is reported as a likely mistake.
+ * "Restores"). Nobody asked for these changes one by one, so the restore pauses those views.
  */
 import type { SavedView } from '../../server/catalog/views/saved-views.js';
 import { hidesFields } from '../../core/options/filter-options.js';
@@ -9,27 +9,25 @@ import { type CompareDeps, compareDefinitions } from '../../views/tasks/compare/
 import { planCompare } from '../../views/tasks/plan-compare.js';
 
 /** A view in the backup that is private or hides fields, either in the backup or in the catalog being replaced. */
-export interface BroughtView {
+interface WiderView {
   readonly view: SavedView;
-  readonly showsMore: boolean;
   /** What the restore means for the view, in whole sentences. */
   readonly text: string;
 }
 
-/** Returns the backup's private views, and those views with hidden fields that may show more after the restore. */
-export function broughtViews(
+/** Returns the backup's views that are private or hide fields, and that may show more after the restore. */
+export function findWiderViews(
   backup: readonly SavedView[],
   replaced: readonly SavedView[] | undefined,
   deps: CompareDeps,
-): BroughtView[] {
+): WiderView[] {
   const present = new Map(replaced?.map((view) => [keyOf(view), view]));
   return backup.flatMap((view) => {
     const before = present.get(keyOf(view));
     if (view.revision === undefined || !(isGuarded(view) || (before !== undefined && isGuarded(before)))) return [];
     const gained = replaced === undefined ? 'There is no catalog to compare it with.' : gainText(before, view, deps);
     const named = `The ${view.isPrivate ? 'private ' : ''}view ${view.name}`;
-    if (gained !== '') return { view, showsMore: true, text: `${named} may show more after the restore. ${gained}` };
-    return view.isPrivate ? { view, showsMore: false, text: `${named} comes back, and shows no more than now.` } : [];
+    return gained === '' ? [] : { view, text: `${named} may show more after the restore. ${gained}` };
   });
 }
 

@@ -1,4 +1,4 @@
-/** `winnow catalog restore`. It first says which views would expose more data (docs/contract/catalog.md "Restores"). */
+/** `winnow catalog restore`. It pauses the views that may show more (docs/contract/catalog.md "Restores"). */
 import { resolve } from 'node:path';
 import { restoreCatalog, viewsOfCatalog } from '../../server/catalog/backup.js';
 import type { CatalogLocation } from '../../server/catalog/open-catalog.js';
@@ -7,22 +7,19 @@ import type { Config } from '../../config/load.js';
 import { Refusal, refuse } from '../../core/error-codes.js';
 import { rustRegexEngine } from '../../engine/filter/text/rust-regex.js';
 import { loadModules } from '../../server/pool/modules.js';
-import type { Finding } from '../../api/filter-request.js';
-import { findingAt, note } from '../../api/findings.js';
-import { type CheckArguments, decide } from '../check/check-first.js';
-import { keyboardFor } from '../check/question.js';
+import { findingAt } from '../../api/findings.js';
 import { STANDARD_OUTPUT } from '../command-output.js';
 import { figure } from '../terminal-text.js';
 import { printWarnings } from '../warnings.js';
 import { type ConfigArguments, readConfig } from './config-options.js';
-import { type BroughtView, broughtViews } from './restore-findings.js';
+import { findWiderViews } from './restore-findings.js';
 
-export interface RestoreArguments extends ConfigArguments, CheckArguments {
+export interface RestoreArguments extends ConfigArguments {
   readonly replaces?: string;
+  readonly widen?: true;
   readonly pause?: true;
+  readonly strict?: true;
 }
-
-const PAUSE_ADVICE = 'To restore such views paused, add --pause. If readers are meant to get more, add --widen.';
 
 export async function restore(
   place: CatalogLocation,
@@ -31,44 +28,41 @@ export async function restore(
   config: Config,
 ): Promise<void> {
   let paused: SavedView[] = [];
-  const rows = await restoreCatalog(place, file, async (views) => {
-    const wider = await approve(views, options, config);
-    return (paused = options.pause ? wider : []);
-  });
+  const rows = await restoreCatalog(
+    place,
+    file,
+    async (views) => (paused = await viewsToPause(views, options, config)),
+  );
   STANDARD_OUTPUT.out(`${figure(rows)} rows restored from ${file}`);
   if (paused.length === 0) return;
   STANDARD_OUTPUT.out(`paused: ${paused.map(({ name }) => name).join(', ')}`);
   STANDARD_OUTPUT.out(
-    'Start the service, and correct each with "winnow view change". Keep the warnings above, because ' +
-      '"winnow view resume" delivers what they name, and does not warn again.',
+    'Start the service, correct each view, and then run "winnow view resume NAME --widen". If their readers may get ' +
+      'all that the backup shows, restore into another new catalog with --widen instead.',
   );
 }
 
-/** Returns the views that may expose more data. Throws if a strict mode or the user's answer stops the restore. */
-async function approve(views: readonly SavedView[], options: RestoreArguments, config: Config): Promise<SavedView[]> {
+/** Prints each view that may show more, and returns those views unless `--widen` allows them. */
+async function viewsToPause(
+  views: readonly SavedView[],
+  options: RestoreArguments,
+  config: Config,
+): Promise<SavedView[]> {
   if (views.length === 0) return [];
   const replaced = await replacedViews(options, config);
   const modules = await loadModules('walker');
   // Assume that schemas exist: the service may have a registry or schema folder that this command doesn't know of.
-  const brought = broughtViews(views, replaced, { regex: rustRegexEngine(() => modules.regex), hasSchemas: true });
-  const wider = brought.filter(({ showsMore }) => showsMore).map(({ view }) => view);
-  const isSettled = options.widen === true || options.pause === true;
-  const findings = brought.map((one) => findingOf(one, isSettled));
-  printWarnings(STANDARD_OUTPUT, findings);
-  if (wider.length === 0 || isSettled) return wider;
+  const wider = findWiderViews(views, replaced, { regex: rustRegexEngine(() => modules.regex), hasSchemas: true });
+  const level = options.widen ? 'note' : 'mistake';
+  printWarnings(
+    STANDARD_OUTPUT,
+    wider.map(({ text }) => findingAt(level, 'shows_more', text)),
+  );
+  if (wider.length === 0 || (options.widen && !options.pause)) return [];
   if (replaced === undefined) STANDARD_OUTPUT.error('If the old catalog can still be read, name it with --replaces.');
-  if (config.views.strict)
-    refuse('conflict', `Nothing was changed, because views.strict is set and a view may show more. ${PAUSE_ADVICE}`);
-  const keyboard = keyboardFor();
-  const canStop = options.strict === true || (keyboard !== undefined && options.yes !== true);
-  const lateAdvice = 'To keep such views from delivering, restore into another new catalog with --pause, and use that.';
-  STANDARD_OUTPUT.error(canStop ? PAUSE_ADVICE : lateAdvice);
-  await decide(findings, options, keyboard);
-  return wider;
-}
-
-function findingOf({ showsMore, text }: BroughtView, isSettled: boolean): Finding {
-  return showsMore ? findingAt(isSettled ? 'note' : 'mistake', 'shows_more', text) : note('private_view', text);
+  if (options.strict && !options.pause)
+    refuse('conflict', 'Nothing was changed, because a view may show more. To restore it paused, leave out --strict.');
+  return wider.map(({ view }) => view);
 }
 
 /**

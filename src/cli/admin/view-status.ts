@@ -260,7 +260,16 @@ export function isServed(view: ViewObject & Partial<ViewStatus>): boolean {
 }
 
 /** Says how to resume a paused view, or to enable its disabled filter revision. Otherwise returns undefined. */
-export function resumeHint({ name, state, revision }: ViewObject & Partial<ViewStatus>): string | undefined {
+export function resumeHint({
+  name,
+  state,
+  pause_reason,
+  revision,
+}: ViewObject & Partial<ViewStatus>): string | undefined {
+  if (pause_reason === 'restore')
+    return `It may show more since a restore. Check it, and then: ${commandText('winnow view resume', [name], '--widen')}`;
+  if (pause_reason === 'tenant_removed')
+    return 'Its tenant has left the list. To resume it, list the tenant and apply.';
   if (state === 'paused') return `To resume it: ${commandText('winnow view resume', [name])}`;
   if (revision?.enabled !== false) return undefined;
   return `To resume its filter: winnow filter enable ${revision.filter_id} ${revision.revision}`;

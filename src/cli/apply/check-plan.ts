@@ -31,14 +31,13 @@ export interface PlanCheck {
 
 /**
  * Checks the steps. Also checks the topic of each group in the file that has the same name as a group or view that the
- * plan deletes. `former` has the views of the tenants that the file no longer lists.
+ * plan deletes.
  */
 export async function checkPlan(
   { winnow, sampling, output }: ApplyAccess,
   steps: readonly ApplyStep[],
   wanted: ReadonlyMap<string, ApplyEntry>,
-  former: ReadonlyMap<string, ApplyEntry>,
-  { widen, prune }: CheckArguments & { readonly prune?: true },
+  { widen }: CheckArguments,
 ): Promise<PlanCheck> {
   const findings = new Map<string, readonly Finding[]>();
   const refused: Finding[] = [];
@@ -91,7 +90,6 @@ export async function checkPlan(
     ...renamings(steps),
     ...findWiderReplacements(steps, widen ? 'note' : 'mistake'),
     ...findDuplicateViews(steps, findings),
-    ...(prune ? [] : removedTenants(former)),
   ];
   for (const [heading, finding] of ofFile) findings.set(heading, [...(findings.get(heading) ?? []), finding]);
   return { findings, refused };
@@ -105,15 +103,6 @@ function losesTenantsFilter(before: ApplyEntry, { tenant }: ApplyEntry): boolean
 function asMissingFilterMistake(finding: Finding): Finding {
   if (finding.reason !== 'shows_more') return finding;
   return { ...finding, level: 'mistake', hint: `The table lacks the filter that the view has. ${finding.hint}` };
-}
-
-function* removedTenants(former: ReadonlyMap<string, ApplyEntry>): Generator<[heading: string, Finding]> {
-  for (const [heading, { names }] of former) {
-    const hint =
-      `The view ${names[0]} is still there for its readers, but its tenant isn't in the list, so it gets none of the ` +
-      "table's changes. Delete it with --prune, or list the tenant again.";
-    yield [heading, mistake('tenant_removed', hint)];
-  }
 }
 
 /** Finds private views that get the same base and filter in this run. The service compares only existing views. */

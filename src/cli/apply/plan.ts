@@ -4,6 +4,7 @@
  *
  * Invariants:
  * - A group gets its filter in the change that creates it, and loses one only with `prune`.
+ * - A view is resumed only if its tenant is in a list again, and nobody but `apply` has paused the view.
  * - A step fails with `conflict` if its object has changed since it was read.
  * - If a run stops after any step, planning again yields the remaining steps.
  */
@@ -62,6 +63,10 @@ const REMOVAL_NOTES = {
   views: "Its consumers wait. Its empty topic stays, with the groups' offsets.",
 };
 
+const PAUSE_NOTE = "Its tenant isn't in the list, so its consumers wait. --prune deletes it.";
+
+const RESUME_NOTE = 'Its tenant is in the list again, so its consumers go on from their positions.';
+
 const GIVEN_BACK_NOTE = 'Its consumers get no more matches. Its topic is given back, unless groups have offsets there.';
 
 export class Planner {
@@ -97,7 +102,8 @@ export class Planner {
     }
   }
 
-  async plan(): Promise<Plan> {
+  /** `former` has the views of the tenants that the file no longer lists. */
+  async plan(former: ReadonlyMap<string, ApplyEntry>): Promise<Plan> {
     const dropped = await listOf(everyFilter(this.#access.winnow.filters, { state: 'dropped' }));
     const each = async (
       plan: (heading: string, entry: ApplyEntry, held?: CurrentEntry) => Promise<ApplyStep | void> | ApplyStep | void,
@@ -118,8 +124,16 @@ export class Planner {
     const filters = await each((heading, entry, held) => this.#planSavedFilter(heading, entry, held, dropped));
     // No group can be bound to an archived filter, so archiving comes after the groups and views.
     const archived = await each((heading, entry, held) => this.#archiving(heading, entry, held));
-    const { steps: removals, left } = this.#removals();
-    return { steps: [...filters, ...users, ...archived, ...removals], left, stream: this.#stream };
+    // Pauses come first, so that a former tenant stops reading even if a later step fails.
+    const pauses = this.#mayPrune ? [] : inOrder(former).flatMap(([heading, view]) => this.#planPause(heading, view));
+    const { steps: removals, left } = this.#removals(new Set(pauses.map(({ heading }) => heading)));
+    return { steps: [...pauses, ...filters, ...users, ...archived, ...removals], left, stream: this.#stream };
+  }
+
+  #planPause(heading: string, view: ApplyEntry): ApplyStep[] {
+    const { state, changed_at } = this.#held.views.get(view.names[0]!)!;
+    const run = () => this.#send('PATCH', pathOf(view), changed_at, { paused: true, pause_reason: 'tenant_removed' });
+    return state === 'paused' ? [] : [{ heading, before: view, after: view, action: 'pause', note: PAUSE_NOTE, run }];
   }
 
   /** Has the service validate an entry. Saved filters come first, so groups and views get their canonical text. */
@@ -248,12 +262,16 @@ export class Planner {
     const isOwn = definition !== undefined && saved === undefined;
     const isDescribed = !isOwn || description === (held?.filter?.description ?? '');
     const rate = entry.byteRate === held?.byteRate ? undefined : { byte_rate: entry.byteRate ?? null };
-    if (isBound && isDescribed && !rate) return undefined;
+    const view = section === 'views' ? this.#held.views.get(names[0]!) : undefined;
+    // Only a list of tenants resumes a view. An export has a table for every view, also for that of a former tenant.
+    const resumes = entry.tenant !== undefined && view?.pause_reason === 'tenant_removed';
+    const isUnchanged = isBound && isDescribed && !rate;
+    if (isUnchanged && !resumes) return undefined;
     const step = { heading, before, after: { ...entry, generation: generation ?? held?.generation } };
     const path = pathOf(entry);
     if (section === 'groups' && this.#held.views.get(names[1]!)?.stream === names[0])
       refuse('conflict', `${names[1]} is a view, and gives every group the same records.`);
-    const changedAt = held?.changedAt ?? (topic === undefined ? 0 : (this.#held.views.get(names[0]!)?.changed_at ?? 0));
+    const changedAt = held?.changedAt ?? view?.changed_at ?? 0;
     const source_generation = generation ?? '';
     if (definition === undefined) {
       if (held === undefined)
@@ -275,26 +293,25 @@ export class Planner {
     const run = async (widen: boolean): Promise<void> => {
       const own = held?.filter;
       if (!isDescribed && own) await this.#send('PATCH', `/v1/filters/${own.id}`, own.changed_at, { description });
-      if (isBound && rate) await this.#send('PATCH', path, this.#held.views.get(names[0]!)!.changed_at, rate);
-      if (isBound) return;
-      const use = isOwn ? bodyOf(filterToSend(entry, held)) : this.#revisions.get(key);
-      const body = { ...entry.lists, ...use, ...more, ...rate, ...wideningMembers({ widen, tenantCondition }) };
-      const { binding } = await this.#send(
-        'PUT',
-        target + query,
-        changedAt,
-        body,
-        entry.tenant && this.#access.sampling,
-      );
-      if (!isDescribed && !own) await this.#access.winnow.filters.describe(binding!.filter_id, description);
+      let changed: Pick<GroupObject, 'changed_at' | 'binding'> | undefined = view;
+      if (isBound && rate) changed = await this.#send('PATCH', path, view!.changed_at, rate);
+      if (!isBound) {
+        const use = isOwn ? bodyOf(filterToSend(entry, held)) : this.#revisions.get(key);
+        const body = { ...entry.lists, ...use, ...more, ...rate, ...wideningMembers({ widen, tenantCondition }) };
+        changed = await this.#send('PUT', target + query, changedAt, body, entry.tenant && this.#access.sampling);
+        if (!isDescribed && !own) await this.#access.winnow.filters.describe(changed.binding!.filter_id, description);
+      }
+      if (resumes) await this.#send('PATCH', path, changed!.changed_at, { paused: false });
     };
     const endsPause = !isBound && held?.revision?.enabled === false;
     const dropped = hiding.droppedLists(held?.definition ?? {}, definition);
     const notes = [
+      ...(resumes ? [RESUME_NOTE] : []),
       ...(endsPause ? ['Its filter is paused. Another filter ends that pause.'] : []),
       ...dropped.map((list) => `Without ${list}, its consumers may get fields that were hidden.`),
     ];
-    return { ...step, note: notes.join(' ') || undefined, givesFilter: !isBound, run };
+    const action = isUnchanged ? 'resume' : undefined;
+    return { ...step, action, note: notes.join(' ') || undefined, givesFilter: !isBound, run };
   }
 
   /** Plans a saved filter: first the revisions that groups and views need, then the file's text as the latest. */
@@ -356,11 +373,11 @@ export class Planner {
   }
 
   /** Plans the deletions. Saved filters are deleted last, when no group or view uses them any more. */
-  #removals(): Plan {
+  #removals(paused: ReadonlySet<string>): Plan {
     const steps: ApplyStep[] = [];
     const left: Plan['left'][number][] = [];
     for (const [heading, before] of inOrder(this.#held.entries)) {
-      if (this.#wanted.has(heading)) continue;
+      if (this.#wanted.has(heading) || paused.has(heading)) continue;
       const { section, hasOffsets, revision, changedAt, filter: planSavedFilter } = before;
       if (hasOffsets && revision === undefined) {
         left.push({ heading, note: "It holds only its consumers' offsets, so --prune leaves it too." });

@@ -40,8 +40,8 @@ export function printProgress(
   output.error(`winnow apply: ${stage} ${figure(done + 1)} of ${figure(total)}.${state}`);
 }
 
-export function actionOf({ before, after }: ApplyStep): string {
-  return before === undefined ? 'create' : after === undefined ? 'delete' : 'change';
+export function actionOf({ action, before, after }: ApplyStep): string {
+  return action ?? (before === undefined ? 'create' : after === undefined ? 'delete' : 'change');
 }
 
 function withTableAdvice(warning: Warning, entry: ApplyEntry | undefined): Warning {
@@ -98,7 +98,7 @@ export class Printer {
   /** `advice` is printed for each entry, because its commands differ. */
   difference(step: ApplyStep, note: string | undefined, advice: readonly string[] = []): void {
     const { heading } = step;
-    const [before, after] = [linesOf(step.before), linesOf(step.after)];
+    const [before, after] = step.action ? [[], []] : [linesOf(step.before), linesOf(step.after)];
     const lines = [
       ...before.filter((line) => !after.includes(line)).map((line) => `\n  - ${line}`),
       ...after.map((line) => `\n  ${before.includes(line) ? ' ' : '+'} ${line}`),

@@ -63,9 +63,9 @@ export async function applyFile(service: ServiceAccess, file: string, options: A
   const { dryRun, json, prune = false } = options;
   const wanted = entriesIn(readText(file));
   const held = await readCatalog(access);
-  const { steps, left, stream } = await new Planner(access, held, wanted, prune).plan();
   const former = formerTenants(held.entries, wanted);
-  const { findings, refused } = await checkPlan(access, steps, wanted, former, options);
+  const { steps, left, stream } = await new Planner(access, held, wanted, prune).plan(former);
+  const { findings, refused } = await checkPlan(access, steps, wanted, options);
   const ofWhole = [
     ...(stream === undefined ? [] : await tableFindings(access.winnow, stream, steps)),
     ...sizeFindings((prune ? wanted : new Map([...held.entries, ...wanted])).values(), steps),

@@ -241,7 +241,11 @@ async function restoreRows(sql: Sql, rows: AsyncIterable<TableRow>, paused: read
   if (damage.length > 0)
     refuse('invalid_request', `The backup contains a damaged catalog: ${damage.join('; ')}. Use an earlier backup.`);
   for (const { stream, name } of paused)
-    await sql.run("UPDATE views SET state = 'paused' WHERE stream = ? AND name = ?", stream, name);
+    await sql.run(
+      "UPDATE views SET state = 'paused', pause_reason = 'restore' WHERE stream = ? AND name = ?",
+      stream,
+      name,
+    );
   await beginEpoch(sql, WALL_CLOCK.unixMs() * 1000);
   return count;
 }

@@ -20,7 +20,7 @@ import type { GroupFault } from '../../api/group-status.js';
 import type { ResolvedGroup, ResolvedRevision } from '../../api/policy.js';
 import type { OffsetSnapshot } from '../../api/view-history.js';
 import type { GroupStarts } from './groups/start-note.js';
-import type { TopicNotes, ViewHistories, ViewName, StoredView, ViewTopics } from './views/view.js';
+import type { TopicNotes, ViewHistories, ViewName, ViewPause, StoredView, ViewTopics } from './views/view.js';
 
 /** The full name of a consumer group. */
 export interface GroupKey {
@@ -187,7 +187,7 @@ export type Mutation =
       readonly to: ResetTarget;
     }
   | ({ readonly kind: 'put_view' } & ViewName & ViewTopics & ViewUse)
-  | ({ readonly kind: 'set_view_paused'; readonly paused: boolean } & ViewName)
+  | ({ readonly kind: 'set_view_paused' } & ViewName & ViewPause)
   | ({ readonly kind: 'set_view_rate'; readonly byte_rate: number | null } & ViewName)
   /** `forget`: the empty topic with the view's name was deleted or given back, so the view's row needn't be kept. */
   | ({ readonly kind: 'delete_view'; readonly forget?: true } & ViewName);

@@ -37,7 +37,7 @@ export async function changeLine(
   const saved = 'id' in result ? { filter_id: result.id } : {};
   const filter = removed ?? (await readAffectedFilter(sql, { ...mutation, ...saved }));
   const details = Object.entries(mutation).filter(([name]) =>
-    /^(description|enabled|paused|forget|topic|private|byte_rate)$/.test(name),
+    /^(description|enabled|paused|pause_reason|widen|forget|topic|private|byte_rate)$/.test(name),
   );
   return [{ ...fields, ...Object.fromEntries(details), ...(filter && filterFields(filter)) }, 'catalog changed'];
 }

@@ -196,6 +196,9 @@ const CEL_VERSIONS: readonly string[] = [
   'ALTER TABLE past_views ADD COLUMN cel_version SMALLINT',
 ];
 
+/** Why Winnow itself paused a view. An earlier release leaves the column as it is, so it counts only while paused. */
+const PAUSE_REASONS: readonly string[] = ['ALTER TABLE views ADD COLUMN pause_reason TEXT'];
+
 export interface Migration {
   /** They must work in both databases. */
   readonly statements: readonly string[];
@@ -217,7 +220,7 @@ export const MIGRATIONS: readonly Migration[] = [
   { statements: VIEW_INDEXES, oldest: 5 },
   { statements: REVISION_AUTHORS, oldest: 5 },
   { statements: [...START_FACTS, ...VIEW_TENANTS, ...VIEW_RATES, ...VIEW_HISTORIES], oldest: 5 },
-  { statements: CEL_VERSIONS, oldest: 5 },
+  { statements: [...CEL_VERSIONS, ...PAUSE_REASONS], oldest: 5 },
 ];
 
 /** The first schema that has epochs. */

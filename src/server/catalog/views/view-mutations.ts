@@ -21,6 +21,7 @@ import { refuse } from '../../../core/error-codes.js';
 import { FIELD_LIST_NAMES } from '../../../core/options/filter-options.js';
 import { viewDeletion } from '../../../core/remedy.js';
 import { viewKey } from '../../../core/view-key.js';
+import { mistake } from '../../../api/findings.js';
 import type { OffsetSnapshot } from '../../../api/view-history.js';
 import type { Mutation, ViewUse } from '../catalog.js';
 import type { Change } from '../change.js';
@@ -45,13 +46,16 @@ import { findView, livingOf, readView, refuseMissingView } from './views.js';
 
 type Asked<Kind extends Mutation['kind']> = Extract<Mutation, { kind: Kind }>;
 
-type SavedView = Omit<StoredView, 'policy_generation' | 'changed_at' | 'byte_rate'> & Pick<ViewUse, 'byte_rate'>;
+type SavedView = Omit<StoredView, 'policy_generation' | 'changed_at' | 'byte_rate' | 'pause_reason'> &
+  Pick<ViewUse, 'byte_rate'> & { readonly pause_reason?: StoredView['pause_reason'] };
 
-const SAVE_VIEW = `INSERT INTO views (stream, name, base, base_id, topic_id, state, private_seal, tenant, byte_rate)
-  VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
+const SAVE_VIEW = `INSERT INTO views
+  (stream, name, base, base_id, topic_id, state, pause_reason, private_seal, tenant, byte_rate)
+  VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
   ON CONFLICT (stream, name) DO UPDATE
   SET base = excluded.base, base_id = excluded.base_id, topic_id = excluded.topic_id, state = excluded.state,
-    private_seal = excluded.private_seal, tenant = excluded.tenant, byte_rate = excluded.byte_rate`;
+    pause_reason = excluded.pause_reason, private_seal = excluded.private_seal, tenant = excluded.tenant,
+    byte_rate = excluded.byte_rate`;
 
 export async function putView(
   change: Change,
@@ -77,7 +81,7 @@ export async function putView(
   const deleted = living ? undefined : (await readLastDelivery(sql, asked)).delivery?.definition;
   const chosen = await chooseFilter(change, key, kept, asked, deleted);
   const { byte_rate = living?.byte_rate ?? null } = asked;
-  const view = { ...asked, byte_rate, state: living?.state ?? 'active' };
+  const view = { ...asked, byte_rate, state: living?.state ?? 'active', pause_reason: living?.pause_reason };
   if (chosen === undefined) return setProperties(change, living!, view, snapshot);
   const row = kept ?? (await beginIdentity(change, key, '', current));
   const bound = await setBinding(change, row, chosen);
@@ -121,10 +125,29 @@ async function checkFilter(sql: Sql, living: StoredView | undefined, asked: Aske
   if (!asked.names_table) checkSameForm(name, bound.beside, definition.beside);
 }
 
+/**
+ * An operator's pause replaces that of `winnow apply`, and never the other way round. So `apply` resumes only a view
+ * that nobody else wants paused. The pause of a restore ends only with `widen`.
+ */
 export async function setViewPaused(change: Change, asked: Asked<'set_view_paused'>): Promise<StoredView> {
   const view = livingOf(await readView(change.sql, asked));
-  const state = asked.paused ? 'paused' : 'active';
-  return view.state === state ? view : saveView(change, { ...view, state });
+  const { paused, pause_reason, widen } = asked;
+  if (view.state === 'active') return paused ? saveView(change, { ...view, state: 'paused', pause_reason }) : view;
+  if (paused) {
+    const replacesReason = view.pause_reason === 'tenant_removed' && pause_reason === undefined;
+    return replacesReason ? saveView(change, { ...view, pause_reason }) : view;
+  }
+  if (view.pause_reason === 'restore' && !widen) refuseRestoredView(view);
+  return saveView(change, { ...view, state: 'active' });
+}
+
+function refuseRestoredView({ name }: ViewName): never {
+  const remedy = { cli: ' Then add --widen ("widen": true).', console: '' };
+  const hint =
+    `A restore paused the view ${name}, because it may show more than before the restore. Check that its readers may ` +
+    `get what its filter and lists of fields now deliver.${remedy.cli}`;
+  const finding = { ...mistake('shows_more', hint), remedy };
+  refuse('conflict', hint, { remedy, findings: [finding] });
 }
 
 export async function setViewRate(
@@ -172,6 +195,7 @@ async function saveView(change: Change, view: SavedView): Promise<StoredView> {
     base_id,
     topic_id,
     state,
+    (state === 'paused' && view.pause_reason) || null,
     seal,
     view.tenant ? JSON.stringify(view.tenant) : null,
     view.byte_rate ?? null,

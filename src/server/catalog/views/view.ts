@@ -3,7 +3,7 @@
  * (its *base*) and a filter. The broker has an empty topic with the view's name. The view's filter is stored like a
  * consumer group's, as the *binding* of a group without a name (`core/view-key.ts`).
  */
-import type { Binding, ViewProperties } from '../../../api/catalog.js';
+import type { Binding, PAUSE_REASONS, ViewProperties } from '../../../api/catalog.js';
 import type { HistoryEntry, OffsetSnapshot, RewindNote } from '../../../api/view-history.js';
 
 export const VIEW_STATES = ['active', 'paused', 'deleted'] as const;
@@ -25,6 +25,8 @@ export interface ViewTopics {
 /** A deleted view keeps its tenant, because its readers keep their ACLs. */
 export interface StoredView extends ViewName, ViewTopics, ViewProperties {
   readonly state: (typeof VIEW_STATES)[number];
+  /** Present only if a restore or `winnow apply` has paused the view. */
+  readonly pause_reason?: (typeof PAUSE_REASONS)[number];
   /** The view whose faults (records that its filter can't evaluate) this view delivers. Stored in the revision. */
   readonly faults_of?: string;
   /** The filter and revision that the view uses. Missing only for a deleted view. */
@@ -42,6 +44,13 @@ export interface ViewHistories {
     view: ViewName,
     entry: { readonly author: string | undefined; readonly rewind: RewindNote; readonly snapshot?: OffsetSnapshot },
   ): Promise<number>;
+}
+
+/** A request to pause or resume a view. */
+export interface ViewPause {
+  readonly paused: boolean;
+  readonly pause_reason?: 'tenant_removed';
+  readonly widen?: boolean;
 }
 
 export interface TakeOver {

@@ -1,5 +1,6 @@
 /** Reads views, and indexes them for the Kafka listener (docs/contract/catalog.md §9). */
 import { refuse } from '../../../core/error-codes.js';
+import { PAUSE_REASONS } from '../../../api/catalog.js';
 import type { StreamTopics } from '../catalog.js';
 import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Sql, SqlRow } from '../db/database.js';
@@ -26,7 +27,7 @@ export interface KafkaTopics {
  * with `faults_of`, because for other views it can hold long field lists.
  */
 const SELECT_VIEWS = `SELECT ${GROUP_COLUMNS}, v.base, v.base_id, v.topic_id, v.state, v.private_seal, v.tenant,
-  v.byte_rate, r.beside FROM views v
+  v.byte_rate, v.pause_reason, r.beside FROM views v
   LEFT JOIN group_identities g ON g.stream = v.stream AND g.topic = v.name AND g.group_name = '' AND g.is_current = 1
   LEFT JOIN filter_revisions r ON r.filter_id = g.filter_id AND r.revision = g.revision AND r.beside LIKE '%"faults_of":%'
   WHERE v.stream = ?`;
@@ -88,6 +89,7 @@ function viewOf(row: SqlRow): StoredView {
   const groupRow = groupRowOf(row);
   const { stream, topic: name, binding, policy_generation, changed_at } = groupRow.group;
   const tenant = row['tenant'] === null ? undefined : (JSON.parse(textOf(row, 'tenant')) as SqlRow);
+  const pause_reason = row['state'] === 'paused' && PAUSE_REASONS.find((known) => known === row['pause_reason']);
   return {
     stream,
     name,
@@ -95,6 +97,7 @@ function viewOf(row: SqlRow): StoredView {
     base_id: textOf(row, 'base_id'),
     topic_id: textOf(row, 'topic_id'),
     state: VIEW_STATES.find((known) => known === row['state']) ?? refuseDamage('state'),
+    ...(pause_reason && { pause_reason }),
     ...(row['private_seal'] === sealOf(groupRow) && { private: true }),
     ...(tenant && { tenant: { name: textOf(tenant, 'name'), condition: textOf(tenant, 'condition') } }),
     ...(binding && row['byte_rate'] !== null && { byte_rate: integerOf(row, 'byte_rate') }),

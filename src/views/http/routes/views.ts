@@ -37,9 +37,9 @@ function ofView(access: readonly Action[]) {
 
 /** A byte rate protects the source topic's other readers, so setting it also needs permission on that topic. */
 async function patchView(call: RouteCall, body: wire.ChangeViewRequest): Promise<OperationOutcome> {
-  const { operation_id, paused, byte_rate } = body;
+  const { operation_id, paused, byte_rate, ...ofPause } = body;
   if (paused !== undefined && byte_rate === undefined)
-    return changeView(call, operation_id, ADMIN, { kind: 'set_view_paused', ...viewOf(call), paused });
+    return changeView(call, operation_id, ADMIN, { kind: 'set_view_paused', ...viewOf(call), paused, ...ofPause });
   if (paused !== undefined || byte_rate === undefined)
     refuse('invalid_request', 'Send either "paused" or "byte_rate".', { field: '/paused' });
   const view = (await storedView(call)) ?? refuseMissingView(viewOf(call).name);
