@@ -79,6 +79,12 @@ export const CheckViewReplySchema = Type.Object(
 export const ChangeViewRequestSchema = Type.Object(
   {
     paused: Type.Optional(Type.Boolean({ description: 'A paused view delivers nothing.' })),
+    pause_reason: Type.Optional(
+      Type.Literal('tenant_removed', { description: 'With `paused: true`: lets `winnow apply` resume the view.' }),
+    ),
+    widen: Type.Optional(
+      Type.Boolean({ description: 'With `paused: false`: needed to resume a view that a restore has paused.' }),
+    ),
     byte_rate: ByteRate,
     ...OPERATION_MEMBER,
   },

@@ -73,7 +73,6 @@ export const REASON_CODES = {
   wide_acl: note('A prefix or wildcard ACL grants the view, or a reader may be able to read the source topic too.'),
   roles_not_checked: note("The cloud provider's roles, which Winnow doesn't check, may grant more than the ACLs show."),
   not_private: note("The view isn't private, so its readers can also read everything in the source topic."),
-  private_view: note('Restoring this backup brings a private view back.'),
   history_incomplete: orNote(unchecked('Whether `view undo` takes back the latest change, which may be unrecorded')),
   option_reset: note("The change leaves out the view's policy, codec or schema, so the default applies instead."),
   same_filter: note('Another private view has the same source topic and filter, so both deliver the same records.'),
@@ -85,7 +84,6 @@ export const REASON_CODES = {
   unknown_fields: note("Without `keep`, readers get fields of nested Protobuf messages that the schema doesn't list."),
 
   // Tenants, and the files of `winnow apply`
-  tenant_removed: mistake("The file for `apply` no longer lists a tenant, but that tenant's view can still be read."),
   tenant_type: orNote(mistake("A tenant's value may not identify just that tenant, given the field's type.")),
   name_changed: mistake('`apply --prune` would replace a view or group with a renamed copy, which has no offsets.'),
   tenants_not_private: note("The tenants' views aren't private, so each tenant can also read the whole source topic."),

@@ -177,13 +177,26 @@ describe('apply', () => {
     expect(await refused(table(), '--address', lenient.address)).toMatch(/for "acme": Couldn't check the view's name/);
   });
 
-  it('takes a lost line `filter` for a mistake, unless the change is written out', async () => {
+  it('refuses a lost line `filter` without --widen, also in a table that replaces another', async () => {
     await applied(table({ filter: 'total > 5' }));
-    const flags = ['--address', lenient.address, '--strict'];
-    expect(await refused(table(), ...flags)).toMatch(/table lacks the filter[^]*add --widen/);
+    const flags = ['--address', lenient.address, '--yes'];
+    expect(await refused(table(), ...flags)).toMatch(/shows_more[^]*add --widen/);
     expect((await refused(table({}, 'new-{tenant}'), ...flags, '--prune')).match(/lacks its filter/g)).toHaveLength(1);
-    await applied(table(), ...flags, '--widen', '--dry-run');
-    await applied(table({ filter: 'true' }), ...flags);
+    await applied(table(), ...flags, '--widen');
+  });
+
+  it('changes nothing for a mistake in its last entry, until that finding is overruled', async () => {
+    await applied(table());
+    const misspelt = table({ tenant_field: undefined, tenants: undefined, filter: 'totl > 5' }, 'z');
+    const text = table({ tenants: ['acme', 'new'] }) + misspelt;
+    const flags = ['--address', lenient.address];
+    expect(await refused(text, ...flags, '--overrule', 'topic_missing')).toContain('--overrule no_record_fits');
+    expect(await refused(text, ...flags, '--yes', '--strict')).toContain('leave out --strict');
+    expect(await refused(text, '--yes')).toContain('views.strict');
+    expect((await apply(text, ...flags, '--overrule', 'no_record_fits')).out).toContain('4 changes made');
+    expect((await apply(text.replace('totl > 5', 'totl > 5 && total > 1'), ...flags, '--yes')).out).toContain(
+      '1 change made',
+    );
   });
 
   it('names the ACLs of a removed tenant that outlast --prune', async () => {
@@ -385,6 +398,6 @@ describe('a byte rate', () => {
     });
     await expect(winnow.view(name).setByteRate(0)).rejects.toThrow('1024');
     await view('delete', name);
-    expect(await view(...create, '--hide', 'email')).not.toContain('byte rate');
+    expect(await view(...create, '--hide', 'email', '--widen')).not.toContain('byte rate');
   });
 });

@@ -73,6 +73,9 @@ topic = "orders"
 filter = "total > 9007199254740993"
 `;
 
+/** Most groups here are in the stream `s`, which no broker has. */
+const overrule = ['stream_missing'];
+
 const folder = newFolder();
 let broker: AdminBroker;
 let service: TestService;
@@ -115,7 +118,7 @@ const run = (verb: string, ...more: string[]) =>
 
 function apply(text: string, ...more: string[]) {
   writeUnder(folder, 'catalog.toml', text);
-  return run('apply', join(folder, 'catalog.toml'), ...more);
+  return run('apply', join(folder, 'catalog.toml'), '--overrule', overrule.join(), ...more);
 }
 
 async function applied(text: string, ...more: string[]): Promise<string> {
@@ -166,6 +169,8 @@ it(
       const validate = random.next() < 0.5 && { validate: random.pick(['all', 'candidates'] as const) };
       return { dialect, filter: writers[dialect](random), ...policy, ...validate };
     };
+    // Random filters have many mistakes.
+    const anyway = { create: true, replace: true, overrule: [...overrule, 'never_true', 'unknown_member'] };
     const odd = () => Array.from({ length: 3 }, () => random.pick([...`a.'"\\ é🛰\n\x7f\u202e/%#`, "'''"])).join('');
     const unlessInvalid = (error: { code: string }) => expect(error.code).toMatch(/invalid_request|unsupported/);
     const selections = async () => {
@@ -179,18 +184,18 @@ it(
     for (let round = 0; round < fuzzScale(20, 200); round++) {
       await startOver();
       for (let at = 0; at < 4; at++) {
-        await group(odd()).filter().configure(definition(), { create: true, replace: true }).catch(unlessInvalid);
-        await winnow.view(`v${at}`).create('orders', definition()).catch(unlessInvalid);
+        await group(odd()).filter().configure(definition(), anyway).catch(unlessInvalid);
+        await winnow.view(`v${at}`).create('orders', definition(), { overrule: anyway.overrule }).catch(unlessInvalid);
         const saved = await winnow.filters
           .register({ name: `f.${at}`, description: odd(), ...definition() })
           .catch(unlessInvalid);
         if (!saved) continue;
-        await group(odd()).filter().configureWith(saved.id, 1, { create: true, replace: true });
+        await group(odd()).filter().configureWith(saved.id, 1, anyway);
         if (at % 2 === 0) await winnow.filters.revise(saved.id, 1, definition()).catch(unlessInvalid);
       }
       const [text, before] = [await exportText(), await selections()];
       await startOver();
-      await applied(text);
+      await applied(text, '--yes');
       expect([await exportText(), await selections()]).toEqual([text, before]);
       expect(await applied(text)).toBe('No changes.\n');
     }
@@ -254,14 +259,17 @@ it('shows old and new text with --dry-run, to a key that may only read', async (
   expect([await catalog.position(), broker.topics.has('v')]).toEqual([1, false]);
 });
 
-it("warns of a group whose topic the listener's broker lacks, with one check for the groups of a topic", async () => {
+it("refuses a group whose topic the listener's broker lacks, with one check for the groups of a topic", async () => {
   const right = '[groups.kafka.orders.a]\n[groups.kafka.orders.b]\n';
   const [wrong, warning] = [right.replace('orders', 'ordres'), 'Kafka has no topic ordres'];
   const spy = vi.spyOn(SavedFilters.prototype, 'check');
   onTestFinished(() => spy.mockRestore());
   expect(await applied(right)).not.toContain('!');
   expect(spy).toHaveBeenCalledOnce();
-  expect(await applied(wrong)).toContain(`create [groups.kafka.ordres.a]\n  ! ${warning}`);
+  expect((await apply(wrong)).code).toBe(2);
+  expect(await applied(wrong, '--overrule', 'topic_missing')).toContain(
+    `create [groups.kafka.ordres.a]\n  ! ${warning}`,
+  );
   // A key that may not read the topic's records learns this too.
   expect(await apply(wrong, '--prune', '--dry-run', '--token', 'ci')).toMatchObject({
     code: 2,
@@ -276,6 +284,7 @@ it('names the grants that the check of a view against recent records needs', asy
     "warning   records_not_checked. Couldn't check the filter against recent records of orders. That needs these grants:";
   const grants = 'scan stream:kafka/orders broker:kafka/orders\n';
   expect(await create('admin')).toMatchObject({ code: 0, error: `${start} ${grants}` });
+  await winnow.view('v').delete();
   expect(await create('blind')).toMatchObject({ code: 0, error: `${start} ${grants}` });
   const text = '[views.v]\ntopic = "orders"\nfilter = "a == 2"';
   expect(await apply(text, '--dry-run', '--token', 'advised')).toMatchObject({ code: 0, error: '' });
@@ -356,7 +365,7 @@ it.each(['changes', 'creates'])(
     const text = [own('a', 'a == 1'), own('b', 'b == 1'), own('c', 'c == 1')].join('\n');
     const filter = { dialect: 'cel', filter: 'b == 2' };
     beforeChange(1, () =>
-      verb === 'changes' ? group('b').filter().configure(filter, { replace: true }) : group('b').create({}),
+      verb === 'changes' ? group('b').filter().configure(filter, { replace: true, overrule }) : group('b').create({}),
     );
     expect(await apply(text)).toMatchObject({
       code: 2,
@@ -437,7 +446,7 @@ it('logs each change once, with its caller and a bounded text, and neither retri
     filter: `a in [${Array.from({ length: 4 }, (_, at) => `"${String(at).repeat(900)}"`)}]`,
   };
   for (const operationId of ['1', '1', '2'])
-    await group('g').create({ filter: { dialect: 'cel', filter: 'a == 1' }, operationId });
+    await group('g').create({ filter: { dialect: 'cel', filter: 'a == 1' }, operationId, overrule });
   await expect(group('g').filter().configure(long)).rejects.toThrow();
   for (const operationId of ['3', '3']) await group('g').reset(0, 5, { operationId });
   await group('g').delete();

@@ -157,10 +157,10 @@ export function register(program: Command): void {
     await view.pause(),
     [`View ${name} is paused. Its consumers wait, and keep their positions.`],
   ]);
-  command('resume', 'let a paused view deliver again', async ({ view, name }) => [
-    await view.resume(),
+  command('resume', 'let a paused view deliver again', async ({ view, name, options }) => [
+    await view.resume({ widen: options.widen }),
     [`View ${name} is no longer paused. Its consumers go on from their positions.`],
-  ]);
+  ]).option('--widen', 'confirm that a view that a restore has paused may show more than before the restore');
   command('skip', 'drop the one record at which a view is stuck, for all its consumers', skip)
     .requiredOption('--partition <id>', 'the partition')
     .requiredOption('--offset <offset>', 'the record to skip')

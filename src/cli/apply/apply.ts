@@ -12,8 +12,7 @@ import type { ApplyArguments } from './run-apply.js';
 /** Adds the commands to the program. */
 export function register(program: Command): void {
   const about = 'make the views of a running service equal to a file, and its groups and saved filters too';
-  const yes = 'go on after a likely mistake, such as a group that moves to a missing topic';
-  widenOption(checkOptions(serviceCommand(program, 'apply', about), yes))
+  widenOption(checkOptions(serviceCommand(program, 'apply', about)))
     .argument('<file>', 'TOML file as `winnow export` writes it, - for standard input')
     .option('--dry-run', 'print the difference, and change nothing')
     .option('--prune', "also delete what the file doesn't have")

@@ -4,10 +4,10 @@
  */
 import { droppedLists, EVERY_RECORD } from '../../server/catalog/views/hiding.js';
 import { type CheckTarget, SavedFilters } from '../../client/filters.js';
-import type { ViewDefinition, ViewFaults, ViewLists } from '../../client/view.js';
+import type { ViewDefinition, ViewFaults } from '../../client/view.js';
 import { refuse } from '../../core/error-codes.js';
 import type { FilterCheck, Finding } from '../../api/filter-request.js';
-import { findingAt, mistake, note } from '../../api/findings.js';
+import { findingAt, hasCode, mistake, note } from '../../api/findings.js';
 import { type CheckArguments, refusedByService } from '../check/check-first.js';
 import { withEntryLocation } from './catalog-file.js';
 import { type ApplyEntry, type ApplyStep, headingOf, describeEntryLocation, filterToSend } from './entry.js';
@@ -15,10 +15,7 @@ import type { ApplyAccess } from './plan.js';
 import { printProgress } from './printer.js';
 import { tenantFilterOf } from './tenants.js';
 
-/** These findings mean that the check couldn't tell whether the topic exists. */
-const TOPIC_UNKNOWN_REASONS: readonly string[] = ['topic_not_checked', 'filter_not_checked'];
-
-type WrittenFilter = ViewDefinition | ViewLists | ViewFaults;
+type WrittenFilter = ViewDefinition | ViewFaults;
 
 /** The findings of each entry, by its TOML heading. */
 export type PlanFindings = Map<string, readonly Finding[]>;
@@ -67,17 +64,13 @@ export async function checkPlan(
   const giving = steps.flatMap(({ after, ...step }) => (after && step.givesFilter ? [{ ...step, after }] : []));
   for (const [done, { heading, before, after }] of giving.entries()) {
     printProgress(output, 'Checking', done, giving.length);
-    const losesFilter = after.lacksFilter === true && before?.definition?.filter !== EVERY_RECORD;
-    // The service accepts field lists without a filter only if the request names the source topic, as for a new view.
-    const target = targetOf(after, before === undefined || losesFilter);
+    const target = targetOf(after, before === undefined);
     const tenantCondition = before?.tenantCondition ? undefined : after.tenantCondition;
     await check(
       heading,
       { ...target, ...(tenantCondition && { tenantCondition }) },
-      writtenFilterOf({ ...after, definition: after.definition && filterToSend(after, before) }, losesFilter, steps),
+      writtenFilterOf(after, before, steps),
     );
-    if (!widen && before && losesTenantsFilter(before, after))
-      findings.set(heading, findings.get(heading)!.map(asMissingFilterMistake));
   }
   // An earlier run may have created a group under a misspelt topic. That group needs no step now, but the real one is
   // about to be pruned, so check it too.
@@ -87,22 +80,12 @@ export async function checkPlan(
       await check(heading, targetOf(entry, false));
   }
   const ofFile = [
-    ...renamings(steps),
+    ...renamings(steps, findings),
     ...findWiderReplacements(steps, widen ? 'note' : 'mistake'),
     ...findDuplicateViews(steps, findings),
   ];
   for (const [heading, finding] of ofFile) findings.set(heading, [...(findings.get(heading) ?? []), finding]);
   return { findings, refused };
-}
-
-/** True if the `filter` line was removed from a table. The service can't tell: it still gets the tenant's condition. */
-function losesTenantsFilter(before: ApplyEntry, { tenant }: ApplyEntry): boolean {
-  return tenant?.hasFilter === false && tenantFilterOf(before)?.hasFilter === true;
-}
-
-function asMissingFilterMistake(finding: Finding): Finding {
-  if (finding.reason !== 'shows_more') return finding;
-  return { ...finding, level: 'mistake', hint: `The table lacks the filter that the view has. ${finding.hint}` };
 }
 
 /** Finds private views that get the same base and filter in this run. The service compares only existing views. */
@@ -122,10 +105,10 @@ function* findDuplicateViews(steps: readonly ApplyStep[], known: PlanFindings): 
   }
 }
 
-/** Returns the filter without what the file omits, so the check can tell a forgotten line from an intended change. */
+/** Returns the filter as the step will send it, with the schemas to check it against. */
 function writtenFilterOf(
   entry: ApplyEntry,
-  losesFilter: boolean,
+  before: ApplyEntry | undefined,
   steps: readonly ApplyStep[],
 ): WrittenFilter | undefined {
   const { definition, lists, jsonSchemas, registry } = entry;
@@ -136,8 +119,7 @@ function writtenFilterOf(
     const followed = steps.find(({ heading }) => heading === headingOf('views', faults_of));
     return followed !== undefined && followed.before === undefined ? undefined : { faults_of };
   }
-  const { filter, ...options } = { ...lists, ...jsonSchemas, ...definition, ...(registry && { registry }) };
-  return losesFilter ? options : { ...options, filter };
+  return { ...lists, ...jsonSchemas, ...filterToSend(entry, before), ...(registry && { registry }) };
 }
 
 /**
@@ -149,15 +131,16 @@ function* findWiderReplacements(
   level: Finding['level'],
 ): Generator<[heading: string, Finding]> {
   const deleted = steps.filter(({ before, after }) => after === undefined && before!.private);
-  const tenants = new Map(deleted.map((step) => [step, tenantFilterOf(step.before!)?.value]));
+  const tenants = new Map(deleted.map((step) => [step, tenantFilterOf(step.before!)]));
   for (const { heading, before, after } of steps) {
     if (before !== undefined || !after!.private) continue;
     for (const old of deleted.filter((step) => step.before!.topic === after!.topic)) {
       // A new tenant doesn't take the place of another that leaves.
-      if (after!.tenant && ![undefined, after!.tenant.value].includes(tenants.get(old))) continue;
+      if (after!.tenant && ![undefined, after!.tenant.value].includes(tenants.get(old)?.value)) continue;
       const had = old.before!.definition!;
       const lacksFilter =
-        (after!.lacksFilter && had.filter !== EVERY_RECORD) || losesTenantsFilter(old.before!, after!);
+        (after!.lacksFilter && had.filter !== EVERY_RECORD) ||
+        (after!.tenant?.hasFilter === false && tenants.get(old)?.hasFilter);
       const lacking = [...(lacksFilter ? ['filter'] : []), ...droppedLists(had, after!.lists!)];
       if (lacking.length === 0) continue;
       const hint =
@@ -168,13 +151,23 @@ function* findWiderReplacements(
   }
 }
 
-/** Finds the new groups and views that have the topic and filter of a deleted one, as after a typo in the name. */
-function* renamings(steps: readonly ApplyStep[]): Generator<[heading: string, Finding]> {
+/**
+ * Finds the new groups and views that may replace a deleted one by a typo. They have its topic and filter, or they have
+ * its name and a topic that couldn't be checked.
+ */
+function* renamings(steps: readonly ApplyStep[], known: PlanFindings): Generator<[heading: string, Finding]> {
+  const namesakes = deletedByName(steps);
   const deleted = new Map(
     steps.flatMap(({ heading, before, after }) => (after ? [] : [[selectionOf(before!), heading]])),
   );
   for (const { heading, before, after } of steps) {
-    const selection = before === undefined ? selectionOf(after!) : undefined;
+    if (before !== undefined || after!.section === 'filters') continue;
+    const namesake = namesakes.get(after!.names.at(-1)!);
+    if (namesake !== undefined && known.get(heading)?.some(hasCode('topic_not_checked', 'filter_not_checked'))) {
+      const hint = `--prune deletes ${namesake}, and this namesake's topic couldn't be checked. If it is misspelt, correct it.`;
+      yield [heading, mistake('name_changed', hint)];
+    }
+    const selection = selectionOf(after!);
     const old = selection && deleted.get(selection);
     if (old === undefined) continue;
     const fate = after!.section === 'views' ? 'would wait' : 'would lose their filter';
@@ -208,32 +201,4 @@ function targetOf({ section, names, topic: base, private: isPrivate }: ApplyEntr
 function deletedByName(steps: readonly ApplyStep[]): Map<string, string> {
   const deletions = steps.filter(({ before, after }) => after === undefined && before!.section !== 'filters');
   return new Map(deletions.map(({ heading, before }) => [before!.names.at(-1)!, heading]));
-}
-
-/** True if the finding says that a topic or stream isn't there. */
-function isMissing({ reason }: Finding): boolean {
-  return reason === 'topic_missing' || reason === 'stream_missing';
-}
-
-/** Refuses to prune a group or view if the file has one of the same name on a topic that may not exist (a typo). */
-export function refuseMisspeltMove(
-  steps: readonly ApplyStep[],
-  wanted: ReadonlyMap<string, ApplyEntry>,
-  all: PlanFindings,
-  { strict }: CheckArguments,
-): void {
-  const deleted = deletedByName(steps);
-  const created = new Set(steps.filter(({ before }) => before === undefined).map(({ heading }) => heading));
-  for (const [heading, { section, names }] of wanted) {
-    const findings = all.get(heading) ?? [];
-    const doomed = section === 'filters' ? undefined : deleted.get(names.at(-1)!);
-    const isUnknown = created.has(heading) && findings.some(({ reason }) => TOPIC_UNKNOWN_REASONS.includes(reason));
-    if (doomed === undefined || !(isUnknown || findings.some(isMissing))) continue;
-    const state = findings.some(isMissing) ? "doesn't exist" : "couldn't be checked";
-    refuse(
-      'conflict',
-      `Nothing was changed. --prune would delete ${doomed}, and the topic of its namesake ${heading} ${state}. ` +
-        `If that name is misspelt, correct it. If not, add --yes${strict ? ' and leave out --strict' : ''}.`,
-    );
-  }
 }

@@ -1,6 +1,7 @@
 /** The catalog as `winnow apply` and `winnow export` see it: plain entries, without ids, times or pauses. */
 import { validationOf } from '../../server/catalog/selection.js';
 import type { Revision } from '../../client/change.js';
+import type { ChangeViewOptions } from '../../client/view.js';
 import { tomlKey, tomlValue } from '../../config/toml.js';
 import { savedOptionsOf } from '../../core/options/saved-filter.js';
 import { needsSchema } from '../../core/codecs.js';
@@ -85,8 +86,10 @@ export interface ApplyStep {
   readonly warnings?: readonly Warning[] | undefined;
   /** True if consumers may get other records, or a group is new. */
   readonly givesFilter?: boolean;
-  /** Makes the change. `widen` (`--widen`) confirms that a view's new filter may expose more data. */
-  run(widen: boolean): Promise<{ readonly warnings?: readonly Warning[] } | void>;
+  /** Makes the change. The service checks a new filter again, and `consent` says what the user has accepted. */
+  run(
+    consent: Pick<ChangeViewOptions, 'widen' | 'overrule' | 'strict'>,
+  ): Promise<{ readonly warnings?: readonly Warning[] } | void>;
 }
 
 /** Returns the entry's heading in the file, such as `[views.eu-orders]`. It also names it in maps and messages. */

@@ -290,25 +290,24 @@ export class Planner {
       : topic
         ? ['', { topic, ...(entry.private && { private: true }) }]
         : ['?create=true', { source_generation }];
-    const run = async (widen: boolean): Promise<void> => {
+    const run: ApplyStep['run'] = async ({ widen, overrule, strict: strict_check }) => {
       const own = held?.filter;
       if (!isDescribed && own) await this.#send('PATCH', `/v1/filters/${own.id}`, own.changed_at, { description });
       let changed: Pick<GroupObject, 'changed_at' | 'binding'> | undefined = view;
       if (isBound && rate) changed = await this.#send('PATCH', path, view!.changed_at, rate);
       if (!isBound) {
         const use = isOwn ? bodyOf(filterToSend(entry, held)) : this.#revisions.get(key);
-        const body = { ...entry.lists, ...use, ...more, ...rate, ...wideningMembers({ widen, tenantCondition }) };
+        const ofView = section === 'views' ? wideningMembers({ widen, tenantCondition }) : {};
+        const body = { ...entry.lists, ...use, ...more, ...rate, ...ofView, overrule, strict_check };
         changed = await this.#send('PUT', target + query, changedAt, body, entry.tenant && this.#access.sampling);
         if (!isDescribed && !own) await this.#access.winnow.filters.describe(changed.binding!.filter_id, description);
       }
       if (resumes) await this.#send('PATCH', path, changed!.changed_at, { paused: false });
     };
     const endsPause = !isBound && held?.revision?.enabled === false;
-    const dropped = hiding.droppedLists(held?.definition ?? {}, definition);
     const notes = [
       ...(resumes ? [RESUME_NOTE] : []),
       ...(endsPause ? ['Its filter is paused. Another filter ends that pause.'] : []),
-      ...dropped.map((list) => `Without ${list}, its consumers may get fields that were hidden.`),
     ];
     const action = isUnchanged ? 'resume' : undefined;
     return { ...step, action, note: notes.join(' ') || undefined, givesFilter: !isBound, run };

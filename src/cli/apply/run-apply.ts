@@ -17,13 +17,13 @@ import { figure } from '../terminal-text.js';
 import { grantsOfNewTenants } from './acl-advice.js';
 import { adoptTenants } from './adopt-tenants.js';
 import { entriesIn, exported, inOrder, linesOf, withEntryLocation, tableOf } from './catalog-file.js';
-import { checkPlan, refuseMisspeltMove } from './check-plan.js';
+import { checkPlan } from './check-plan.js';
 import { type ApplyStep, headingOf } from './entry.js';
 import { Planner } from './plan.js';
 import { actionOf, Printer, printProgress } from './printer.js';
 import { readCatalog } from './read-catalog.js';
 import { recoveryAfter } from './recovery-advice.js';
-import { refuseMixedTenants, sizeFindings, tableFindings } from './table-findings.js';
+import { sizeFindings, tableFindings } from './table-findings.js';
 import { formerTenants } from './tenants.js';
 
 /** As in `git diff --exit-code`. */
@@ -77,13 +77,7 @@ export async function applyFile(service: ServiceAccess, file: string, options: A
   }
   const keyboard = keyboardFor(file);
   const printer = new Printer(output, new Map([...held.entries, ...wanted, ...former]));
-  const mayGoOn = async (): Promise<void> => {
-    if (!options.yes && refused.length === 0) {
-      refuseMisspeltMove(steps, wanted, findings, options);
-      refuseMixedTenants(ofWhole);
-    }
-    await decide([...findings.values()].flat(), options, dryRun ? undefined : keyboard, refused);
-  };
+  const mayGoOn = () => decide([...findings.values()].flat(), options, dryRun ? undefined : keyboard, refused);
   for (const [heading, found] of findings) printer.warn(heading, findingsToPrint(found, options, keyboard));
   // A changed `views.hash_secret` isn't a change in the file, so no check has reported it for unchanged views.
   for (const { name, problems } of held.views.values()) {
@@ -101,10 +95,11 @@ export async function applyFile(service: ServiceAccess, file: string, options: A
     if (!dryRun) printProgress(output, 'Changing', done, steps.length);
     const { heading, before, after } = step;
     const found = findings.get(heading) ?? [];
-    // Send `widen` only if the check ran. Otherwise the user hasn't been shown what the view would newly expose.
-    const isChecked = !found.some(({ reason }) => reason === 'filter_not_checked');
-    const widen = options.widen === true && after?.section === 'views' && isChecked;
-    const reply = await (dryRun ? undefined : step.run(widen))?.catch((thrown: unknown) => {
+    // A mistake that has appeared since the plan was checked isn't overruled, unless `--overrule` names it.
+    const mistakes = found.filter(({ level }) => level === 'mistake').map(({ reason }) => reason);
+    const overrule = [...new Set([...mistakes, ...(options.overrule ?? [])])];
+    const consent = { widen: options.widen, strict: options.strict, ...(overrule.length > 0 && { overrule }) };
+    const reply = await (dryRun ? undefined : step.run(consent))?.catch((thrown: unknown) => {
       printer.warn(heading, withoutPrintedWarnings(found, findingsOf(thrown)));
       printer.flush();
       const advice = 'Once the cause is gone, the same command does the rest.';

@@ -1,5 +1,4 @@
 /** Checks of `winnow apply` that need a whole table with `tenants`, or the file (docs/contract/filter-check.md). */
-import { refuse } from '../../core/error-codes.js';
 import { readingOptionsOf } from '../../core/options/filter-options.js';
 import { FETCH_TEXTS_CACHED_MAX } from '../../core/limits/fetch-filter-limits.js';
 import type { Winnow } from '../../client/winnow.js';
@@ -41,13 +40,6 @@ export async function tableFindings(
       if (finding !== undefined) findings.push([heading, finding]);
   }
   return findings;
-}
-
-/** Refuses if the type of the tenant field could give a tenant records that aren't its own. */
-export function refuseMixedTenants(findings: readonly EntryFinding[]): void {
-  const [heading] = findings.find(([, { reason, level }]) => reason === 'tenant_type' && level === 'mistake') ?? [];
-  if (heading !== undefined)
-    refuse('conflict', `Nothing was changed. ${heading} could get others' records. To accept that, add --yes.`);
 }
 
 function privacyFinding({ private: isPrivate, topic }: ApplyEntry): Finding | undefined {

@@ -48,7 +48,7 @@ def list_of(names: str | Iterable[str]) -> list[str]:
 
 def check_members(overrule: Iterable[str], strict: bool) -> Json:
     """Return the members that tell the service how to treat the findings of its check. Defaults are left out."""
-    return without_none({"overrule": list_of(overrule) or None, "strict": strict or None})
+    return without_none({"overrule": list_of(overrule) or None, "strict_check": strict or None})
 
 
 def path_of(*names: str) -> str:

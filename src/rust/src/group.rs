@@ -26,7 +26,7 @@ pub struct Group {
     pub(crate) connection: Arc<Connection>,
     pub(crate) address: GroupAddress,
     pub(crate) operation_id: Option<u128>,
-    /// The members `overrule` and `strict`, for the requests that give the group a filter.
+    /// The members `overrule` and `strict_check`, for the requests that give the group a filter.
     pub(crate) check: Body,
 }
 
@@ -66,7 +66,7 @@ impl Group {
     /// Returns a handle whose filters are also refused if something couldn't be checked. It can't overrule a finding.
     #[must_use]
     pub fn strict(&self) -> Self {
-        Self { check: self.check.clone().with("strict", true), ..self.clone() }
+        Self { check: self.check.clone().with("strict_check", true), ..self.clone() }
     }
 
     /// Creates the group with its filter, in one step. The same again changes nothing, and another filter is refused.

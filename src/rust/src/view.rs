@@ -136,7 +136,7 @@ impl ViewChange {
 
     /// Also refuses the change if something couldn't be checked. No finding can then be overruled.
     pub fn strict(mut self) -> Self {
-        self.body.set("strict", true);
+        self.body.set("strict_check", true);
         self
     }
 
