@@ -50,11 +50,11 @@ export const NOT_CHANGE_EVENT = 15;
 export const UNAVAILABLE_VALUE = 16;
 /** A record without a key is no row. It is left out, whatever the policies are. */
 export const KEYLESS = 17;
-/** This and the following are always left out too. This one: a row lacks a tested column, or has another type there. */
+/** A row lacks a tested column, or has another type there. */
 export const COLUMN_CHANGED = 18;
 /** A NULL in the old row may be real or stand for an unchanged value, and the verdict depends on which. */
 export const OLD_ROW_UNSURE = 19;
-/** COLUMN_CHANGED or OLD_ROW_UNSURE in a record that is older than the view's filter, so probably harmless. */
+/** COLUMN_CHANGED or OLD_ROW_UNSURE in a record that is older than the view. It is left out, like KEYLESS. */
 export const OLDER_ROW = 20;
 
 export type Reason = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17 | 18 | 19 | 20;

@@ -224,7 +224,10 @@ export interface LoweredFilter {
 
 /** The properties of an `as_table` view that affect its verdicts. They are not part of any digest. */
 export interface TableTerms {
-  /** When the view got its filter. An older record may predate a column that the filter tests. */
+  /**
+   * When the view was made. An older record may predate a column that the filter tests. A change of the filter doesn't
+   * move this time, or a filter that still can't judge a row would pass the row at which the view has been waiting.
+   */
   readonly sinceMicros: number;
   readonly isPrivate: boolean;
 }

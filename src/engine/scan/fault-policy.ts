@@ -1,9 +1,20 @@
 /** Decides what happens to a record whose verdict is `fault` (docs/contract/codecs.md §1). */
-import { isDataFault, type Reason, SCHEMA_PENDING, TOO_LARGE, UNKNOWN_SCHEMA } from '../../core/record/verdict.js';
+import {
+  COLUMN_CHANGED,
+  isDataFault,
+  OLD_ROW_UNSURE,
+  type Reason,
+  SCHEMA_PENDING,
+  TOO_LARGE,
+  UNKNOWN_SCHEMA,
+} from '../../core/record/verdict.js';
 import type { FaultPolicy, LoweredFilter } from '../filter/ir.js';
 
 export function policyFor({ faultPolicy, tooLargePolicy, usesRegistry }: LoweredFilter, reason: Reason): FaultPolicy {
   if (reason === SCHEMA_PENDING) return 'stop';
+  // A renamed column affects every later row, so `drop` would silently freeze the readers' tables.
+  if (reason === COLUMN_CHANGED) return 'stop';
+  if (reason === OLD_ROW_UNSURE) return faultPolicy;
   // A foreign or mismatched record only gets the verdict `fault` if `foreign_policy` or `mismatch_policy` is `pass`.
   if (!isDataFault(reason)) return 'pass';
   if (reason === TOO_LARGE) return tooLargePolicy ?? faultPolicy;

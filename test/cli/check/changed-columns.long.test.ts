@@ -105,7 +105,7 @@ it('notes that a private view passes older rows for their lack of a column', asy
 
 it('advises a condition on the table if the topic has others', async () => {
   write(event({ region: 'eu' }), event({ name: 'Ann' }, {}, { table: 'users' }));
-  expect(await findingsOf(IN_EU)).toMatch(/^note column_changed .*source\.table/);
+  expect(await findingsOf(IN_EU)).toMatch(/^mistake column_changed .*source\.table/);
   expect(await findingsOf(`source.table == "orders" && ${IN_EU}`)).toBe('');
 });
 

@@ -27,7 +27,7 @@ import {
 } from '../../support/rewrite/view-outputs.js';
 
 const FORMS = ['debezium', 'upsert'] as const;
-const CHANGED = 'left out: column_changed';
+const CHANGED = 'stop: column_changed';
 const TOMBSTONE = recordOf(null);
 const HISTORIES = { quick: 1, full: 20, fuzz: 2000 }[testSize];
 
@@ -103,7 +103,7 @@ describe.each(Object.entries(ENCODINGS))('a table in %s whose columns change', F
     return runners.get(key)!;
   };
 
-  it('equals its query or has said that it may not, and equals it with a filter for both forms', () => {
+  it('equals its query until it stops, and equals it with a filter for both forms', () => {
     const random = new Seeded(fuzzSeed(1));
     const said = new Set<string>();
     for (let history = 0; history < HISTORIES; history++) {
@@ -448,7 +448,7 @@ it.each([
   expect([bad, retyped].map(update).map(upsert(where))).toEqual([TOMBSTONE, CHANGED]);
 });
 
-describe("a record from before the view's filter", () => {
+describe('a record from before the view', () => {
   const TERMS = { table: { sinceMicros: 2000, isPrivate: false } };
   const old = (record: TestRecord): TestRecord => ({ ...record, timeMicros: 1000 });
   const [IN, OUT] = [{ a: 1 }, { a: 0 }];
@@ -489,16 +489,30 @@ describe('a placeholder in the old row', () => {
 });
 
 describe("a NULL in SQL Server's old row", () => {
-  const UNSURE = 'left out: old_row_unsure';
+  const UNSURE = 'stop: old_row_unsure';
   const update = (after: object, connector = 'sqlserver'): TestRecord => event({ org: null, n: 1 }, after, connector);
 
-  it('is counted only if a row may have had to leave', () => {
+  it('stops the view only if a row may have had to leave', () => {
     const view = debezium('after.org == "acme" && after.n == 1');
     expect(view(update({ org: 'acme', n: 2 }))).toBe(UNSURE);
     expect(view(update({ org: 'acme', n: 1 }))).toEqual(event(null, { org: 'acme', n: 1 }, 'sqlserver'));
     expect(view(update({ org: 'birch', n: 2 }))).toBe('rejected');
     expect(view(update({ org: 'acme', n: 2 }, 'postgresql'))).toBe('rejected');
     expect(debezium('after.org == 7 && after.n == 1')(update({ org: 7, n: 2 }))).toBe('rejected');
+  });
+
+  it('follows the fault policy, which a changed column does not', () => {
+    const view = debezium('after.org == "acme" && after.n == 1', { fault_policy: 'drop' });
+    expect(view(update({ org: 'acme', n: 2 }))).toBe('drop: old_row_unsure');
+    expect(view(event(null, { owner: 'acme', n: 1 }))).toBe(CHANGED);
+  });
+
+  it('is no record for a view of faults, and neither is a changed column', () => {
+    const faults = debezium('after.org == "acme" && after.n == 1', { deliversFaults: true });
+    expect([update({ org: 'acme', n: 2 }), event(null, { owner: 'acme', n: 1 })].map(faults)).toEqual([
+      'rejected',
+      'rejected',
+    ]);
   });
 
   it('shows a row that may be rejected only in a view that is not private', () => {

@@ -6,7 +6,7 @@ import { recordOf, viewOutput, viewOutputs } from '../../support/rewrite/view-ou
 
 const LIMIT = 'timestamp("2027-01-01T00:00:00Z")';
 const LATE = '2030-01-01T00:00:00Z';
-const CHANGED = 'left out: column_changed';
+const CHANGED = 'stop: column_changed';
 
 /** Returns whether an `upsert` view keeps each row, or why it left the row out. A row is its columns as JSON. */
 function kept(where: string, ...rows: string[]): unknown[] {

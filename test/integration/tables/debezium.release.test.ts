@@ -181,7 +181,7 @@ it(
     const filter = cel`payload.payload.after.region == "eu"`;
     const hide = ['payload.payload.before.note', 'payload.payload.after.note'];
     const winnow = new Winnow({ address: scene.httpAddress, onWarning: () => undefined });
-    await winnow.view('ordinary').create(BASE, filter);
+    await winnow.view('ordinary').create(BASE, { ...filter, as_table: 'none' });
     await winnow.view('hiding').create(BASE, { ...filter, as_table: 'debezium', hide });
     for (const view of ['ordinary', 'hiding']) await addSink(view, view, scene.address);
     const expectAllTables = async (): Promise<void> => {
@@ -235,14 +235,14 @@ it(
       conditionsOf(await new Winnow({ address: scene.httpAddress }).view(name).status()).map(({ code }) => code);
     await eventually(async () => expect(await codesOf('ordinary')).toEqual(['schema_drift']));
     for (const name of ['hiding', 'eu-latest'])
-      await eventually(async () => expect(await codesOf(name), name).toEqual(['column_changed', 'schema_drift']));
+      await eventually(async () => expect((await codesOf(name)).toSorted(), name).toEqual(['schema_drift', 'stuck']));
     expect(await codesOf('eu-orders')).toEqual([]);
     expect(await select(europe, 'hiding', 'true', 'id')).toEqual(frozen.map(({ id }) => ({ id })));
 
-    await follow('after.area', 'hiding');
-    await rebuild('hiding');
+    const inBothNames = cel`payload.payload.after.region == "eu" || payload.payload.after.area == "eu"`;
+    await winnow.view('hiding').change({ ...inBothNames, hide }, { widen: true, overrule: ['table_changed'] });
     await changeRows(shop, random, 9000, 'area');
-    await expectCopy('hiding', afterRename, 'id, area, total');
+    await expectCopy('hiding', "area = 'eu'", 'id, area, total');
     await expectCopy('orders', afterRename);
     await expectCopy('whole');
     for (const name of ['eu-orders', 'hiding'])

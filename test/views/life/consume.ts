@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ViewStatus } from '../../../src/api/views.js';
 import { type Habit, type Reading, storedOffsets } from './cluster.js';
-import { fateOf, formOf, isDelivered, matches, rewrites } from './definition.js';
+import { fateOf, formOf, hasChangedColumn, isDelivered, matches, rewrites } from './definition.js';
 import type { Life } from './life.js';
 import type { Group } from './model.js';
 import { type Delivery, type LogRecord, placeText, type Row } from './records.js';
@@ -77,7 +77,7 @@ export async function consume(life: Life, group: Group, habit: Habit): Promise<L
   return got;
 }
 
-/** Each partition must be at its end, or at a broken record that the status names. */
+/** Each partition must be at its end, or at a faulty record that the status names. */
 async function hasArrived(life: Life, group: Group, positions: readonly number[]): Promise<boolean> {
   const { model } = life;
   const short = model.log.flatMap(
@@ -148,6 +148,12 @@ function faultsOfValue({ model }: Life, record: LogRecord, value: string | null)
   });
 }
 
+/** A row that is older than the view may be from before the column got its type, and stops nothing. */
+function mustWaitAt({ model }: Life, record: LogRecord): boolean {
+  const isExcused = model.skipped.has(record) || model.olderThanView.has(record) || record.state !== 'committed';
+  return !isExcused && hasChangedColumn(model.definition, record);
+}
+
 function notePasses(life: Life, group: Group, got: readonly LogRecord[], { positions }: Reading): void {
   const { model } = life;
   const { version, definition } = model;
@@ -156,8 +162,8 @@ function notePasses(life: Life, group: Group, got: readonly LogRecord[], { posit
     const from = Math.max(group.owedFrom[partition]!, model.logStarts[partition]!);
     const passed = records.slice(from, positions[partition]);
     for (const record of passed) {
-      if (isOnView && !record.isBroken && fateOf(definition, record) === 'dropped')
-        life.note("a table's column has another type");
+      if (isOnView && mustWaitAt(life, record))
+        life.object("a table passes a row that it can't judge", placeText(record));
       if (isOnView && record.state === 'aborted') life.note('a group reads past an aborted transaction');
       if (got.includes(record) || model.skipped.has(record) || (isOnView && !isDelivered(definition, record))) continue;
       // A group on the base filters for itself.
@@ -198,10 +204,14 @@ async function matchLagOf(life: Life, group: Group): Promise<number | undefined>
 function checkMatchLag(life: Life, announced: number, { deliveries, positions }: Reading): void {
   const { log, ends, definition } = life.model;
   // A match counts even if an open transaction holds it back. Whether a broken record would stop the view isn't known yet.
-  if (log.some((records, partition) => records.slice(ends[partition]).some(({ isBroken }) => isBroken))) return;
+  const isFaulty = (record: LogRecord): boolean => record.isBroken || hasChangedColumn(definition, record);
+  if (log.some((records, partition) => records.slice(ends[partition]).some(isFaulty))) return;
+  if ([...life.model.olderThanView].some((record) => hasChangedColumn(definition, record))) return;
   const lags = log.map((records, partition) => {
     const mayWait = (record: LogRecord): boolean =>
-      record.isBroken || isDelivered(definition, record.state === 'open' ? { ...record, state: 'committed' } : record);
+      record.isBroken ||
+      mustWaitAt(life, record) ||
+      isDelivered(definition, record.state === 'open' ? { ...record, state: 'committed' } : record);
     const first =
       deliveries.find((one) => one.partition === partition) ?? records.slice(positions[partition]).find(mayWait);
     return first === undefined ? 0 : records.length - first.offset;

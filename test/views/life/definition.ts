@@ -239,14 +239,21 @@ export function settingOf(name: PropertyName): fc.Arbitrary<Partial<Definition>>
 /** With `as_delete`, a table's reader gets a delete. With `stops`, the partition waits, unless the record can't match. */
 export type Fate = 'selected' | 'as_delete' | 'rejected' | 'dropped' | 'stops';
 
-export function fateOf(definition: Definition, { before, after, isBroken, state }: LogRecord): Fate {
+export function fateOf(definition: Definition, record: LogRecord): Fate {
+  const { before, after, isBroken, state } = record;
   if (state !== 'committed') return 'rejected';
   if (isBroken) return ({ stop: 'stops', drop: 'dropped', pass: 'selected' } as const)[definition.fault_policy];
   if (matches(definition, after)) return 'selected';
-  // A table's view leaves out a row whose tested column has another type.
-  if (definition.as_table !== 'none' && matches({ ...definition, mismatch_policy: 'pass' }, after)) return 'dropped';
+  if (hasChangedColumn(definition, record)) return 'stops';
   if (definition.as_table === 'upsert') return 'as_delete';
   return definition.as_table === 'debezium' && matches(definition, before) ? 'as_delete' : 'rejected';
+}
+
+/** True if a table can't judge the record, because a tested column has another type. */
+export function hasChangedColumn(definition: Definition, { before, after, isBroken }: LogRecord): boolean {
+  if (isBroken || definition.as_table === 'none' || matches(definition, after)) return false;
+  const rows = definition.as_table === 'debezium' ? [before, after] : [after];
+  return rows.some((row) => matches({ ...definition, mismatch_policy: 'pass' }, row) && !matches(definition, row));
 }
 
 export function isDelivered(definition: Definition, record: LogRecord): boolean {

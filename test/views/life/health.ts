@@ -30,10 +30,6 @@ export async function checkHealth(life: Life): Promise<void> {
       if (!isRaised) life.object(`the ${name} calls a view ok that is ${trouble}`, said);
     // An open base counts as `broken`, which goes before the other states.
     if (isAlerted && gauge !== (isOpen ? 'broken' : trouble)) life.object('the metric has another state', said);
-  } else if (gauge === 'drifted' && model.log.flat().some(({ after }) => typeof after?.total === 'string')) {
-    // A table's view has left out a row whose column has another type. The warning outlasts later changes of the view.
-    if (!state.includes('column_changed') || row.isOk)
-      life.object('the list or the console lacks a changed column', said);
   } else if (isAlerted || hasProblem || row.isBad) {
     // Nearly all records may be broken, which no alert on the view's state is about.
     if (!status.mostly_left_out || !hasProblem || isListedOk) life.object('a sound view has a problem', said);

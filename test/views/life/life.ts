@@ -116,6 +116,8 @@ export class Life {
   /** Notes that the view has a new definition, and objects unless it is `expected`. */
   async noteVersion(operation: string, expected: Definition): Promise<void> {
     const { changes } = JSON.parse(await this.site.ask(`/v1/views/${this.view}/history`)) as ViewHistory;
+    if (this.model.versions.length === 0 || this.model.definition.saved)
+      for (const record of this.model.log.flat()) this.model.olderThanView.add(record);
     this.model.versions.push({
       number: changes.findLast(({ kind }) => kind !== 'rewind')!.number,
       definition: expected,

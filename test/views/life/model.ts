@@ -86,6 +86,8 @@ export class Model {
   /** How the open transaction will end. It is undefined while none is open. */
   transactionEnd: TransactionEnd | undefined;
   readonly skipped = new Set<LogRecord>();
+  /** Records from before the view was made, or before it had a filter of its own. */
+  readonly olderThanView = new Set<LogRecord>();
   /** Records that a group may have read under a definition, or after a reset, that the catalog has lost. */
   readonly forgotten = new Set<LogRecord>();
   /** By `CONTEXT VALUE`. */

@@ -191,6 +191,8 @@ const scripts = {
       ['produce and consume', [{ ...matching(0)[0], total: 'many' }]],
       ['check health'],
       ['change', { to: { as_table: 'debezium' }, by: 'request' }],
+      ['produce and consume', matching(2)],
+      ['follow view show'],
       ['produce and consume', [{ ...matching(1)[0], total: 'many' }]],
     ],
   },

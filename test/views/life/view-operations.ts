@@ -7,6 +7,7 @@ import {
   type Definition,
   definitionIn,
   differences,
+  fateOf,
   formOf,
   isAllowed,
   matches,
@@ -171,7 +172,8 @@ const cure = operation({
   weight: 12,
   commands: ['view show', 'view resume', 'view skip'],
   given: NOTHING,
-  applies: ({ model }) => model.isPaused || model.retained.some(({ isBroken }) => isBroken),
+  applies: ({ model }) =>
+    model.isPaused || model.retained.some((record) => fateOf(model.definition, record) === 'stops'),
   async run(life) {
     const { model } = life;
     const { stuck } = await life.status();
@@ -182,10 +184,11 @@ const cure = operation({
     const valueOf = (flag: string): number => Number(advice[advice.indexOf(flag) + 1]);
     if (model.isPaused) model.isPaused = false;
     else {
-      life.note('a broken record stops the view');
       await checkHealth(life);
       const record = model.log[valueOf('--partition')]?.[valueOf('--offset')];
-      if (!record?.isBroken) return life.object('view show advises to skip a sound record', said);
+      if (record === undefined || fateOf(model.definition, record) !== 'stops')
+        return life.object('view show advises to skip a sound record', said);
+      life.note(record.isBroken ? 'a broken record stops the view' : "a table's column has another type");
       model.skipped.add(record);
     }
     await life.must(...advice);

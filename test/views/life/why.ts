@@ -39,7 +39,8 @@ function isRightVerdict({ model }: Life, record: LogRecord, now: WhyVerdict | un
     stops: 'stops',
   };
   const isMismatch = [record.before, record.after].some((row) => typeof row?.total === 'string');
-  return now.verdict === verdicts[fate] || (fate === 'rejected' && isMismatch && now.verdict === 'left_out');
+  const mayBeLeftOut = isMismatch && (fate === 'rejected' || model.olderThanView.has(record));
+  return now.verdict === verdicts[fate] || (mayBeLeftOut && now.verdict === 'left_out');
 }
 
 /** A table's view tests the old row of a delete. For an update, a condition may fail in either row. */

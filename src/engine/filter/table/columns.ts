@@ -8,7 +8,7 @@
  * of an update if the producer has only left out a NULL (`lostColumnTest`).
  */
 import { type Path, pathKey } from '../../../core/record/path.js';
-import { COLUMN_CHANGED, FAULT, OLD_ROW_UNSURE, outcome, REJECTED } from '../../../core/record/verdict.js';
+import { COLUMN_CHANGED, FAULT, OLD_ROW_UNSURE, outcome } from '../../../core/record/verdict.js';
 import { type Outcome, UNAVAILABLE_VALUE } from '../../../core/record/verdict.js';
 import { parametersAt } from '../functions/call.js';
 import type { ValueType } from '../functions/value-types.js';
@@ -29,8 +29,8 @@ import {
 } from './event-tests.js';
 import { otherEncodingTests, otherFormTests } from './other-forms.js';
 
-export const CHANGED = outcome(REJECTED, COLUMN_CHANGED);
-export const UNSURE = outcome(REJECTED, OLD_ROW_UNSURE);
+export const CHANGED = outcome(FAULT, COLUMN_CHANGED);
+export const UNSURE = outcome(FAULT, OLD_ROW_UNSURE);
 export const UNAVAILABLE = outcome(FAULT, UNAVAILABLE_VALUE);
 
 const KINDS_OF_TYPES: Partial<Record<ValueType, Literal['kind']>> = {

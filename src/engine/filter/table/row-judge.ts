@@ -106,7 +106,7 @@ export class RowJudge {
     }));
   }
 
-  /** True if a doubt applies. With `isOld` (the record predates the view's filter), changed columns don't count. */
+  /** True if a doubt applies. With `isOld` (the record predates the view), changed columns don't count. */
   hasDoubt(isOld = false): boolean {
     if (this.suspect() === NO) return false;
     for (const doubt of this.doubts) if (!(isOld && doubt.result === CHANGED) && this.has(doubt)) return true;
@@ -124,10 +124,10 @@ export class RowJudge {
     const { asTable, table: { sinceMicros = 0, isPrivate = false } = NO_TERMS } = this.filter;
     // Assume that the old row matched. A needless delete leaves the consumer's table right, but reveals that row.
     if (found === UNSURE && plain === YES && !isPrivate) return YES;
-    if ((found !== CHANGED && found !== UNSURE) || !isBefore(this.maker, sinceMicros)) return found;
+    if (!isColumnDoubt(found) || !isBefore(this.maker, sinceMicros)) return found;
     // An old record with an infinite time is no record from before the column was added.
     for (let at = 0; at < this.tests.length; at++) if (this.failsAtInfinity(at)) return CHANGED;
-    // The record predates the filter, so the column may not have existed yet. The view's check covered such records.
+    // The record predates the view, so the column may not have existed yet. The view's check covered such records.
     if (found === UNSURE || (plain === YES && isPrivate)) return OLDER;
     const needsColumn = asTable === 'upsert' && this.resultOf(this.logic, other, true) === NO;
     return needsColumn && plain !== YES ? OLDER : plain;
@@ -159,7 +159,8 @@ export class RowJudge {
     for (const child of logic.children) {
       const value = this.resultOf(child, other, atBest);
       if (value === decisive) return value;
-      if (value !== otherwise && verdictOf(result) !== FAULT) result = value;
+      // Any other fault outranks a column's doubt, which `judge` waives for a record that is older than the view.
+      if (value !== otherwise && (verdictOf(result) !== FAULT || isColumnDoubt(result))) result = value;
     }
     return result;
   }
@@ -225,6 +226,7 @@ export class RowJudge {
 const [EITHER, BOTH] = [[YES, NO] as const, [NO, YES] as const];
 const NO_TERMS: Partial<NonNullable<LoweredFilter['table']>> = {};
 const isTrue = (test: () => boolean): boolean => test();
+const isColumnDoubt = (result: Outcome): boolean => result === CHANGED || result === UNSURE;
 
 /** True if the current record is older than `sinceMicros`. A record without a timestamp counts as new. */
 export function isBefore(maker: PartMaker, sinceMicros: number): boolean {

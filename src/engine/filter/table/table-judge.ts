@@ -3,7 +3,7 @@
  * ordinary filters derived from the view's filter, its *parts*, so it works with both evaluators.
  *
  * Invariants: the verdict depends only on the record and on the view's `TableTerms`. A row is deleted only if it is
- * known not to match (`row-judge.ts`).
+ * known not to match (`row-judge.ts`). A row that may or may not match is a fault, so the view waits there.
  */
 import { onceForEach } from '../../../core/once-for-each.js';
 import type { Path } from '../../../core/record/path.js';
@@ -113,7 +113,7 @@ function debeziumJudge(filter: LoweredFilter, maker: PartMaker): TableJudge {
   const [before, after] = [new RowJudge(derived.oldRow, maker), new RowJudge(filter, maker)];
 
   const family = maker.shared(derived.familyName, () => ({
-    /** The earliest `sinceMicros` of the views that share this object. Older records predate all their filters. */
+    /** The earliest `sinceMicros` of the views that share this object. Older records predate all those views. */
     sinceMicros: Infinity,
     isOrdinary(marks: number): boolean {
       const kind = kindOf(marks);

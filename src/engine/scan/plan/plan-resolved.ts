@@ -122,7 +122,7 @@ export function planResolvedFilter(
   };
 }
 
-/** Returns undefined unless the filter has `as_table`. `sinceMicros` is when the view first had this filter. */
+/** Returns undefined unless the filter has `as_table`. The caller sets `created_at_micros` to that of revision 1. */
 export function tableTermsOf({ definition, isPrivate }: ResolvedEntry): FilterEntrySpec['table'] {
   if (definition === null || tableFormOf(definition.beside) === undefined) return undefined;
   return { sinceMicros: definition.created_at_micros ?? 0, isPrivate: isPrivate === true };

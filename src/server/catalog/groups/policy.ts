@@ -18,7 +18,7 @@ import { checkFollowing } from '../views/following.js';
 /** A single query, to save round trips. The binding comes from the group's row, so a lost revision is noticed. */
 const SELECT_POLICY = `SELECT ${GROUP_COLUMNS}, r.dialect, r.filter_text, r.options, r.beside, r.created_at_micros, r.enabled,
     r.cel_version, catalog_position,
-    (SELECT MIN(o.created_at_micros) FROM filter_revisions o WHERE o.filter_id = g.filter_id AND o.digest = g.digest) AS since
+    (SELECT o.created_at_micros FROM filter_revisions o WHERE o.filter_id = g.filter_id AND o.revision = 1) AS since
   FROM catalog_state, group_identities g
   LEFT JOIN filter_revisions r ON r.filter_id = g.filter_id AND r.revision = g.revision AND r.digest = g.digest
   WHERE g.stream = ? AND g.topic = ? AND g.group_name = ? AND g.is_current = 1`;
@@ -42,8 +42,7 @@ export async function readPolicy(sql: Sql, key: GroupKey, sourceGeneration: stri
   }
   if (!isViewKey(key)) return { ...about, mode: 'filtered', revision };
   const followed = followedIn(revision);
-  // A table view's result depends on when its filter was created. Use the first revision with this digest, so that a
-  // change of options doesn't reset that time.
+  // A table's verdicts depend on when the view got its first revision (`TableTerms.sinceMicros`).
   const aged = { ...revision, created_at_micros: integerOf(row, 'since') };
   if (followed === undefined) return { ...about, mode: 'filtered', revision: withViewDefaults(aged) };
   await checkFollowing(sql, { stream: key.stream, name: key.topic }, followed);

@@ -17,7 +17,7 @@ import { runnableEntryOf } from '../../../server/run/definition.js';
 import { EVERY_RECORD, explainRange } from '../../../server/samples/newest-records.js';
 import type { LogChunk, ResolvedEntry } from '../../status/record-fate.js';
 import type { PreviewReply, PreviewRequest } from '../../../api/preview.js';
-import type { WithRejectionRequest, WithRejection } from '../../../api/rejection.js';
+import type { Rejection, WithRejectionRequest, WithRejection } from '../../../api/rejection.js';
 import type { TestedField, WhyReply, WhyVerdict } from '../../../api/view-why.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { kafkaOf } from '../routes/view-call.js';
@@ -40,7 +40,7 @@ interface TrialTerms {
   readonly mayQuote: boolean;
 }
 
-/** The reasons for leaving out a record for which the answer also shows the fields that the filter tested. */
+/** The reasons for leaving out a record, or for stopping at it, for which the answer also shows the fields that the filter tested. */
 const NEEDS_FIELDS: readonly string[] = ['type_mismatch', 'column_changed', 'older_row'];
 
 type Previewed = PreviewReply & WithRejection;
@@ -97,22 +97,27 @@ export async function tryRevision(
   };
   const filter = await kafkaOf(call).filterOf(entry, view.topic, call.trace.shard);
   const { isDelivered, stop, leftOut } = await filter.fateOf(chunk, partition, offset, call.trace.disconnected);
+  const asTable = isOfFaults ? undefined : tableFormOf(revision.beside);
+  const explain = async (): Promise<Partial<Rejection> & { readonly needs: string | undefined }> => {
+    const why = { asTable, mayQuote: mayQuote && !hidesFields(revision.beside) };
+    const { rejection } = await preview(record, { ...withoutLists(runnableEntryOf(revision)), why });
+    const failed = rejection?.failed;
+    return { ...rejection, needs: failed && `needs ${failed.condition}, ${lackText(failed.fields)}` };
+  };
   if (stop !== undefined) {
-    const [{ reason }, stops] = [stop, `stops at it (${faultText(stop)})`];
+    const { reason } = stop;
+    const { failed, needs } = NEEDS_FIELDS.includes(reason) ? await explain() : {};
+    const stops = `${needs ? `${needs}. So it ` : ''}stops at it (${faultText(stop)})`;
     return isSkipped
-      ? { verdict: 'left_out', reason, detail: `${stops}, and an operator has skipped it.` }
-      : { verdict: 'stops', reason, detail: `${stops}.` };
+      ? { verdict: 'left_out', reason, ...failed, detail: `${stops}, and an operator has skipped it.` }
+      : { verdict: 'stops', reason, ...failed, detail: `${stops}.` };
   }
   if (isOfFaults && !isDelivered) return { verdict: 'rejected', detail: `rejects it: no fault of ${view.faults_of}.` };
-  const asTable = isOfFaults ? undefined : tableFormOf(revision.beside);
   const selected = { verdict: 'selected', detail: 'lets it through.' } as const;
   if (isDelivered && asTable === undefined) return selected;
   if (leftOut !== undefined && !NEEDS_FIELDS.includes(leftOut))
     return { verdict: 'left_out', reason: leftOut, detail: `can't deliver it (${leftOut}).` };
-  const why = { asTable, mayQuote: mayQuote && !hidesFields(revision.beside) };
-  const { failed, isRemoval } =
-    (await preview(record, { ...withoutLists(runnableEntryOf(revision)), why })).rejection ?? {};
-  const needs = failed && `needs ${failed.condition}, ${lackText(failed.fields)}`;
+  const { failed, isRemoval, needs } = await explain();
   if (leftOut !== undefined)
     return { verdict: 'left_out', reason: leftOut, ...failed, detail: `${needs ?? "can't deliver it"} (${leftOut}).` };
   if (!isDelivered) return { verdict: 'rejected', ...failed, detail: `${needs ?? 'rejects it'}.` };

@@ -138,7 +138,7 @@ async function verdictLookup(
     const change = changeThatSet(entry, history);
     if (!known.has(change)) {
       const found: WhyVerdict = definition
-        ? await tryRevision(record, aged(definition, history), { isSkipped, mayQuote }).catch(unknownIfLasting)
+        ? await tryRevision(record, await aged(record, definition), { isSkipped, mayQuote }).catch(unknownIfLasting)
         : { verdict: 'unknown', detail: 'has a filter that was dropped.' };
       known.set(change, { ...found, change, filter_id, revision, detail: `Change ${change} ${found.detail}` });
     }
@@ -167,12 +167,8 @@ function unknownIfLasting(thrown: unknown): WhyVerdict {
   return { verdict: 'unknown', detail: `can't run now. ${problem.detail}` };
 }
 
-/**
- * Gives a revision the creation time of the first revision with the same filter, as is done for the view's consumers.
- * The time matters because records older than the filter may be judged differently.
- */
-function aged(revision: Revision, history: readonly HistoryEntry[]): Revision {
-  const { filter_id, digest } = revision;
-  const first = history.find(({ definition }) => definition?.filter_id === filter_id && definition.digest === digest);
-  return { ...revision, created_at_micros: (first?.definition ?? revision).created_at_micros };
+/** Gives a revision the creation time of revision 1, as is done for the view's consumers (`TableTerms.sinceMicros`). */
+async function aged({ call }: StoredRecord, revision: Revision): Promise<Revision> {
+  const { created_at_micros } = await call.catalog().revision(revision.filter_id, 1);
+  return { ...revision, created_at_micros };
 }

@@ -1,8 +1,8 @@
 /**
  * Checks that the filter of an `as_table` view can evaluate the rows sampled by a trial, a dry run of the view
  * (docs/guides/copy-part-of-a-table.md). A filter can't if a tested column was added, renamed or given another type. If
- * that affects the newest rows, the readers' copy of the table freezes. If it affects older rows, a copy that is
- * rebuilt from the topic is wrong until the connector takes a new snapshot.
+ * that affects the newest rows, the view waits. If it affects only rows that are older than the view, a copy that is
+ * filled from the topic is wrong until the connector takes a new snapshot.
  *
  * Records arrive in no order, so only the position of the latest row of each `Sort` is kept, and no value of a row.
  */
@@ -62,6 +62,10 @@ export interface JudgedRow {
 }
 
 const NEW_SNAPSHOT = 'So a rebuild needs a new snapshot ("Rebuild the copy" in docs/guides/copy-part-of-a-table.md).';
+
+const BOTH_FORMS =
+  'If the column has changed, test it as it is now and also as it was, as in region == "eu" || area == "eu", ' +
+  'active in [1, true], or has(vip) && vip.';
 
 /** Decoding a column's default needs no size limit: it is part of a schema that has already been read. */
 const NO_LIMITS = { maxPayloadBytes: Infinity, maxDepth: 64 };
@@ -139,14 +143,14 @@ export function columnFindings({ tables, defaults, infiniteDates }: ColumnSample
     if (changed === undefined || !isAfter(changed, snapshot)) continue;
     const lack = `lack ${listed(changed)}, or have another type there than the filter tests`;
     if (whole === undefined && hasWhole) {
-      const hint = `The rows of another table in the topic ${lack}. The view leaves them out, but can't tell that from a rename, so it won't be "ok". Add a condition on source.table.`;
-      findings.push(note('column_changed', hint));
+      const hint = `The rows of another table in the topic ${lack}. The view can't tell that from a rename, and would wait at the next such row. Add a condition on source.table.`;
+      findings.push(mistake('column_changed', hint));
     } else if (isAfter(changed, whole)) {
-      const hint = `The newest rows ${lack}. The view leaves out their changes, so readers' tables freeze. If the column has changed, test it as it is now and also as it was, as in region == "eu" || area == "eu", or active in [1, true].`;
+      const hint = `The newest rows ${lack}. The view would wait at such a row. ${BOTH_FORMS}`;
       findings.push(mistake('column_changed', hint));
     } else {
       const hasDefault = [...changed.columns].some((column) => defaults.has(column));
-      const hint = `Older rows ${lack}. A table that is filled from them lacks each that hasn't changed since${hasDefault ? ", although the column's default may match" : ''}. ${NEW_SNAPSHOT}`;
+      const hint = `Older rows ${lack}. A reader waits at such a row if the row is newer than the view. Otherwise its table lacks each such row that hasn't changed since${hasDefault ? ", although the column's default may match" : ''}. ${NEW_SNAPSHOT} ${BOTH_FORMS}`;
       findings.push((hasDefault ? mistake : note)('older_rows', hint));
     }
   }

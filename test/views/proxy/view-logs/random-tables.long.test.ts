@@ -2,12 +2,16 @@
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it } from 'vitest';
-import { Winnow } from '../../../../src/client/client.js';
 import { winnow } from '../../../support/command.js';
 import { FUZZ_SUITE, fuzzSample, fuzzSeed, testSize } from '../../../support/fuzz-mode.js';
-import { serviceWith, stat } from '../../../support/http-service.js';
 import type { SeenRecord } from '../../../support/kafka/kafkajs-batches.js';
-import { AlteredTable, asJson, MEANT_FILTERS, type MeantFilter } from '../../../support/random/altered-table.js';
+import {
+  type Alteration,
+  AlteredTable,
+  asJson,
+  MEANT_FILTERS,
+  type MeantFilter,
+} from '../../../support/random/altered-table.js';
 import { type Feed, RandomTable, type Row, TENANTS } from '../../../support/random/random-table.js';
 import { Seeded } from '../../../support/random/seeded.js';
 import { newFolder, removeFolders, writeUnder } from '../../../support/scan/column-store.js';
@@ -138,7 +142,14 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', FUZZ_SU
     async (given) => {
       const [base, folder, random] = [stage.base(PARTITIONS), newFolder(), new Seeded(fuzzSeed(1))];
       writeUnder(folder, 'views.toml', definitionsOf(base.name, given));
-      const applied = await winnow(['apply', join(folder, 'views.toml'), '--address', stage.service.address]);
+      const applied = await winnow([
+        'apply',
+        join(folder, 'views.toml'),
+        '--overrule',
+        'no_acl',
+        '--address',
+        stage.service.address,
+      ]);
       expect(applied.code, applied.error).toBe(0);
       const views = TENANTS.flatMap((tenant) => ['whole', 'hiding'].map((kind) => ({ tenant, kind })));
       const readers = await Promise.all(
@@ -167,64 +178,87 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', FUZZ_SU
   );
 });
 
-describe('when a tested column changes', FUZZ_SUITE, () => {
-  const stage = new Stage({ kafka: { private_bases: '*', tail_interval: '0ms' } });
+describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s, a table', FUZZ_SUITE, (fetch_once) => {
+  const stage = new Stage({ kafka: { fetch_once, tail_interval: '0ms' } });
+
+  /** A table's view with one reader, which has read 60 changes. Then the table is altered, and gets 60 more. */
+  async function altered(as_table: Case['form'], alteration: Alteration, filter: MeantFilter) {
+    const [base, table] = [stage.base(), new AlteredTable(new Seeded(fuzzSeed(1)))];
+    const name = `${base.name}-copy`;
+    const view = stage.winnow.view(name);
+    const write = (): void => {
+      const events = Array.from({ length: 60 }, () => table.change());
+      const timestamp = Date.now();
+      base.log().appendRecords(events.map(({ id, value }) => ({ key: `${id}`, value: asJson(value), timestamp })));
+    };
+    write();
+    await view.create(base.name, { dialect: 'cel', filter_text: filter.where, as_table });
+    const [consumer, ids] = [await stage.open({ [name]: 0 }), new Set<number>()];
+    /** Returns the reader's rows, and the fault at which the reader waits. Without a fault, it has read everything. */
+    const read = async () => {
+      let fault;
+      while (consumer.place.offset < base.log().end && fault?.offset !== consumer.place.offset) {
+        for (const { key, value } of (await consumer.poll()).flatMap(({ records }) => records))
+          ids[value === null || JSON.parse(value as string).op === 'd' ? 'delete' : 'add'](Number(key));
+        fault = (await view.status()).partitions.find(({ stuck }) => stuck)?.last_fault;
+      }
+      return {
+        ids: [...ids].toSorted((a, b) => a - b),
+        fault: fault?.offset === consumer.place.offset ? fault : undefined,
+      };
+    };
+    const run = (...words: string[]) => winnow(['view', ...words, name, '--address', stage.service.address]);
+    expect(await read()).toEqual({ ids: table.idsOf(filter) });
+    await expect.poll(() => Date.now()).toBeGreaterThan(Date.now() + 1);
+    table.made.add(alteration);
+    write();
+    return { table, view, name, write, read, run };
+  }
 
   it.each([
     ['debezium', 'rename', 0, 1],
     ['upsert', 'retype', 5, 7],
-  ] as const)('%s says so at a %s, and is right again after the steps', async (as_table, alteration, ...indexes) => {
-    const [base, table] = [stage.base(), new AlteredTable(new Seeded(fuzzSeed(1)))];
-    const [first, covering] = indexes.map((at) => MEANT_FILTERS[at]!) as [MeantFilter, MeantFilter];
-    const name = `${base.name}-copy`;
-    const view = stage.winnow.view(name);
-    const definitionOf = ({ where }: MeantFilter) => ({ dialect: 'cel', filter_text: where, as_table }) as const;
-    const write = (): void => {
-      const events = Array.from({ length: 60 }, () => table.change());
-      const timestamp = Date.now() + 1;
-      base.log().appendRecords(events.map(({ id, value }) => ({ key: `${id}`, value: asJson(value), timestamp })));
-    };
-    const rebuilt = async (): Promise<number[]> => {
-      const [consumer, ids] = [await stage.open({ [name]: 0 }), new Set<number>()];
-      while (consumer.place.offset < base.log().end)
-        for (const { key, value } of (await consumer.poll()).flatMap(({ records }) => records))
-          ids[value === null || JSON.parse(value as string).op === 'd' ? 'delete' : 'add'](Number(key));
-      return [...ids].toSorted((a, b) => a - b);
-    };
-    const codesAt = async (client: Winnow): Promise<string[]> =>
-      (await client.view(name).status()).problems.map(({ code }) => code);
+  ] as const)(
+    'of the form %s waits at a %s until its filter is right, and then equals its query',
+    async (form, alteration, ...indexes) => {
+      const [first, covering] = indexes.map((at) => MEANT_FILTERS[at]!) as [MeantFilter, MeantFilter];
+      const { table, view, name, write, read, run } = await altered(form, alteration, first);
+      const waiting = await read();
+      expect(waiting.fault).toMatchObject({ reason: 'column_changed' });
+      const stop = { partition_id: 0, offset: waiting.fault!.offset };
+      expect(stage.service.lines).toContainEqual(
+        expect.objectContaining({ view: name, advice: expect.stringContaining('cover both forms') }),
+      );
+      const [shown, previewed] = [await run('show'), await run('preview')];
+      expect(shown.out + shown.error).toMatch(/column_changed[^]*cover both forms/);
+      expect(previewed.out + previewed.error).toMatch(/The newest rows lack `(region|active)`/);
 
-    write();
-    await view.create(base.name, definitionOf(first));
-    expect([await rebuilt(), await codesAt(stage.winnow)]).toEqual([table.idsOf(first), []]);
+      // The waiting rows are older than each of these filters, none of which can judge them.
+      const misspelt = covering.where.replace('area', 'aera').replace('true', '"true"');
+      for (const flags of [[], ['--fault-policy', 'drop'], ['--where', misspelt]]) {
+        if (flags.length > 0) expect((await run('change', '--yes', ...flags)).code).toBe(0);
+        const { ids, fault } = await read();
+        expect([ids, fault?.offset], flags.join(' ')).toEqual([waiting.ids, stop.offset]);
+        expect((await view.why(stop)).now).toMatchObject({
+          verdict: 'stops',
+          reason: 'column_changed',
+          detail: expect.stringMatching(alteration === 'rename' ? /\.region is missing.* stops at it/ : /stops at it/),
+        });
+      }
 
-    table.made.add(alteration);
-    write();
-    await rebuilt();
-    expect(await codesAt(stage.winnow)).toEqual(['column_changed']);
-    expect(stage.service.lines).toContainEqual(
-      expect.objectContaining({ view: name, advice: expect.stringContaining('cover both forms') }),
-    );
-    const shown = await winnow(['view', 'preview', name, '--address', stage.service.address]);
-    expect(shown.out + shown.error).toMatch(/The newest rows lack `(region|active)`/);
-    const answers = await Promise.all([60, 61, 62, 63, 64, 65].map((offset) => view.why({ partition_id: 0, offset })));
-    expect(answers.map(({ now }) => now!.reason)).toContain('column_changed');
+      expect((await run('change', '--yes', '--where', covering.where)).code).toBe(0);
+      expect(await read()).toEqual({ ids: table.idsOf(covering) });
+      write();
+      expect(await read()).toEqual({ ids: table.idsOf(covering) });
+      expect((await view.status()).stuck).toBeFalsy();
+    },
+  );
 
-    // This replica has served no reader, like one that has just started.
-    const other = await serviceWith(stage.env);
-    expect(await codesAt(new Winnow({ address: other.address }))).toEqual(['column_changed']);
-    expect(await stat(other, 'winnow_view_conditions', { code: 'column_changed' })).toBe(1);
-    await other.close();
-
-    const frozen = await rebuilt();
-    await view.change({ ...definitionOf(first), fault_policy: 'drop' });
-    expect(await codesAt(stage.winnow)).toEqual(['column_changed']);
-    expect(await rebuilt()).toEqual(frozen);
-    const again = await Promise.all([60, 61, 62, 63, 64, 65].map((offset) => view.why({ partition_id: 0, offset })));
-    expect(again.map(({ now }) => now!.reason)).toEqual(answers.map(({ now }) => now!.reason));
-
-    await view.change(definitionOf(covering));
-    write();
-    expect([await rebuilt(), await codesAt(stage.winnow)]).toEqual([table.idsOf(covering), []]);
+  it("goes past only that row which it can't judge and which an operator skips", async () => {
+    const { view, read, run } = await altered('debezium', 'rename', MEANT_FILTERS[0]!);
+    const { offset } = (await read()).fault!;
+    expect((await run('skip', '--partition', '0', '--offset', String(offset))).code).toBe(0);
+    expect((await read()).fault!.offset).toBeGreaterThan(offset);
+    expect((await view.why({ partition_id: 0, offset })).now).toMatchObject({ verdict: 'left_out' });
   });
 });
