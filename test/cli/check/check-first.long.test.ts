@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Catalog } from '../../../src/server/catalog/catalog.js';
-import { SavedFilters } from '../../../src/client/filters.js';
+import { View } from '../../../src/client/view.js';
 import { Winnow } from '../../../src/client/winnow.js';
 import { ACTIONS } from '../../../src/core/access/permission.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
@@ -68,15 +68,21 @@ function run(line: string, ...more: string[]): Promise<Ended> {
 
 const file = (text: string): string => writeUnder(files, 'file', text);
 
-/** Expects that `--strict` refuses for this reason and changes nothing, and that the command otherwise warns and goes on. */
-async function expectFinding(warning: string | RegExp, line: string, ...more: string[]): Promise<void> {
+/** Expects that each of the `refusing` flags changes nothing for this reason, and that `accepting` warns and goes on. */
+async function expectOnly(warning: RegExp, words: string[], refusing: string[][], accepting: string[]): Promise<void> {
   const position = await catalog.position();
   const error = expect.stringMatching(warning);
-  expect(await run(line, ...more, '--strict', '--yes')).toMatchObject({ code: 2, out: '', error });
+  for (const flags of refusing)
+    expect(await run(words[0]!, ...words.slice(1), ...flags)).toMatchObject({ code: 2, out: '', error });
   expect(await catalog.position()).toBe(position);
-  expect(await run(line, ...more)).toMatchObject({ code: 0, error });
+  expect(await run(words[0]!, ...words.slice(1), ...accepting)).toMatchObject({ code: 0, error });
   expect(await catalog.position()).toBeGreaterThan(position);
 }
+
+const expectFinding = (warning: RegExp, ...words: string[]) =>
+  expectOnly(warning, words, [[], ['--strict', '--yes'], ['--overrule', 'hash_hidden']], ['--yes']);
+
+const expectWarning = (warning: RegExp, ...words: string[]) => expectOnly(warning, words, [['--strict', '--yes']], []);
 
 async function expectPass(line: string, ...more: string[]): Promise<string> {
   const { code, error } = await run(line, ...more, '--strict');
@@ -92,6 +98,30 @@ describe('a misspelt field', () => {
     expect(await expectPass(`group configure shop orders ${name} --replace --where region=="EU"`)).toBe('');
     await expectFinding(MEANT, `group configure shop orders ${name} --replace --where regoin!="US"`);
     await expectFinding(MEANT, 'apply', file(`[groups.shop.orders.${name}]\nfilter = 'reigon == "EU"'`));
+  });
+
+  it('is overruled by the flag that the refusal prints, and the same filter then needs no flag', async () => {
+    const line = `group create shop orders ${name} --where regoin=="EU"`;
+    const [flag] = /--overrule [\w,]+/.exec((await run(line)).error)!;
+    expect(await run(`${line} ${flag}`)).toMatchObject({ code: 0, error: expect.stringMatching(MEANT) });
+    expect(await run(line)).toMatchObject({ code: 0, error: '' });
+  });
+
+  it('is refused to a program too, which gets no group until it overrules the finding', async () => {
+    const group = new Winnow({ address: service.address, token: 'ops', onWarning() {} }).group({
+      stream: 'shop',
+      topic: 'orders',
+      name,
+    });
+    const filter = { dialect: 'cel', filter: 'regoin == "EU"' } as const;
+    const refusal = { code: 'conflict', overrule: ['no_record_fits'], findings: [{ level: 'mistake' }] };
+    await expect(group.create({ filter })).rejects.toMatchObject(refusal);
+    await expect(group.create({ filter, overrule: refusal.overrule, strict: true })).rejects.toMatchObject({
+      ...refusal,
+      overrule: undefined,
+    });
+    await expect(group.info()).rejects.toMatchObject({ code: 'not_found' });
+    expect((await group.create({ filter, overrule: refusal.overrule })).warnings).toMatchObject(refusal.findings);
   });
 
   it('is found in a saved filter when a group gets it', async () => {
@@ -171,7 +201,7 @@ describe("a view's empty topic", () => {
   it('is a mistake as a topic or a base if the catalog has lost the view', async () => {
     broker.add(name, { limit: '1' });
     const lost = /topic_is_view.*this catalog doesn't have/;
-    await expectFinding(lost, `group create kafka ${name} g`);
+    await expectFinding(lost, `group create kafka ${name} g --where a==1`);
     await expectFinding(lost, `view create ${name}b --topic ${name} --where a==1`);
   });
 });
@@ -187,7 +217,7 @@ describe('a lost view that is created again', () => {
   });
 
   it("looks like another Winnow's on its own base, and has no other finding", async () => {
-    const { code, error } = await run(create('right'));
+    const { code, error } = await run(`${create('right')} --overrule other_winnow`);
     expect([code, error.match(/^warning +\w+/gm)]).toEqual([0, ['warning   other_winnow']]);
   });
 
@@ -271,12 +301,12 @@ it("finds a view's name that is someone's topic, and leaves the topic as it is",
 describe('--strict', () => {
   it('refuses if the key may not read records, and names the grants', async () => {
     const line = `group create shop orders ${name} --where region=="EU"`;
-    await expectFinding(/grants: scan stream:shop\/orders store:data\/shop\/orders\/\*\n/, line, '--token', 'team');
+    await expectWarning(/grants: scan stream:shop\/orders store:data\/shop\/orders\/\*\n/, line, '--token', 'team');
   });
 
   it("refuses if the broker hides the topic's settings", async () => {
     broker.denied.add('DescribeConfigs');
-    await expectFinding(/compaction_not_checked.*DescribeConfigs/, `group create kafka orders ${name} --where a==1`);
+    await expectWarning(/compaction_not_checked.*DescribeConfigs/, `group create kafka orders ${name} --where a==1`);
   });
 
   releaseTest('refuses if the broker fails, and --prune then keeps the namesake of a new group', async () => {
@@ -287,7 +317,7 @@ describe('--strict', () => {
     const path = file(`[groups.kafka.orders.${name}]`);
     const pruned = await run('apply --prune', path, '--address', other.address);
     expect(pruned).toMatchObject({ code: 2, error: expect.stringContaining("couldn't be checked") });
-    await expectFinding(/topic_not_checked/, `group create kafka orders ${name}`, '--address', other.address);
+    await expectWarning(/topic_not_checked/, `group create kafka orders ${name} --where a==1`, '--address', other.address);
   });
 
   it('goes on if there are no records to try, and says so', async () => {
@@ -404,8 +434,13 @@ it("view create and change don't call a view ok whose filter can't judge records
     { stream: 'shop', topic: 'avro', group: name },
     { dialect: 'cel', filter: 'a == 1' },
   );
-  const spy = vi.spyOn(SavedFilters.prototype, 'check').mockResolvedValue(found);
-  onTestFinished(() => spy.mockRestore());
+  for (const method of ['create', 'change'] as const) {
+    const send = View.prototype[method] as (...given: unknown[]) => Promise<object>;
+    const spy = vi.spyOn(View.prototype, method).mockImplementation(async function (this: View, ...given: unknown[]) {
+      return { ...(await send.apply(this, given)), warnings: found.findings };
+    } as never);
+    onTestFinished(() => spy.mockRestore());
+  }
   for (const line of [`view create ${name} --topic orders --where a==1`, `view change ${name} --where a==2`])
     expect((await run(line)).out).toMatch(/state +can't evaluate some recent records/);
 });

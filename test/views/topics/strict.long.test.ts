@@ -7,6 +7,7 @@ import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes
 import type { Finding } from '../../../src/api/filter-request.js';
 import { Stage } from '../proxy/view-logs/stage.js';
 import { winnow } from '../../support/command.js';
+import { ANY_MISTAKE } from '../../support/overrule.js';
 import { serviceWith, type TestService } from '../../support/http-service.js';
 
 interface Reply {
@@ -22,7 +23,7 @@ interface Reply {
 const ORDER = { region: 'eu', id: 'c-1', email: 'ann@example.test', card: '4000-1', total: 5 };
 const where = (filter_text: string) => ({ dialect: 'cel', filter_text });
 const [EU, ALL] = [where('region == "eu"'), where('true')];
-const LISTS = { hide: ['card', 'email'], hash: ['id'] };
+const LISTS = { keep: ['*'], hide: ['card', 'email'], hash: ['id'] };
 const NARROWER = { ...EU, ...LISTS, hide: ['card', 'email', 'total'] };
 const APPLIED = { status: 'applied' };
 
@@ -83,26 +84,29 @@ describe('a change that shows more', () => {
   beforeEach(async () => void expect(await firm.create({ ...EU, ...LISTS })).toMatchObject(APPLIED));
 
   it.each([
-    ['a list is left out', { ...EU, hash: ['id'] }, 'mistake'],
-    ['a list is emptied', { ...EU, ...LISTS, hide: [] }, 'note'],
-    ['a list is shorter', { ...EU, ...LISTS, hide: ['card'] }, 'note'],
-    ['the filter is written out', { ...ALL, ...LISTS }, 'note'],
-  ])('is told if %s, and a strict service takes it only with widen', async (_, body, level) => {
+    ['a list is left out', { ...EU, keep: ['*'], hash: ['id'] }],
+    ['a list is emptied', { ...EU, ...LISTS, hide: [] }],
+    ['a list is shorter', { ...EU, ...LISTS, hide: ['card'] }],
+    ['the filter is written out', { ...ALL, ...LISTS }],
+  ])("is refused if %s, and only widen makes it, which overruling doesn't replace", async (_, body) => {
     const revision = await lax.revision();
     const checked = await lax.check(body);
-    expect([findingOf(checked)?.level, checked.is_strict]).toEqual([level, undefined]);
+    expect([findingOf(checked)?.level, checked.is_strict]).toEqual(['mistake', undefined]);
     const [foretold, refused] = [await firm.check(body), await firm.change(body)];
     expect(refused).toMatchObject({ code: 'conflict', detail: expect.stringContaining('--widen') });
     expect(foretold).toMatchObject({ is_strict: true, findings: refused.findings });
     expect(await lax.revision()).toEqual(revision);
     expect(mistakesOf(await firm.check({ ...body, widen: true }))).toEqual([]);
-    expect(findingOf(await lax.change(body))?.hint).toBe(findingOf(checked)!.hint);
-    await lax.change({ ...EU, ...LISTS });
+    const overruled = await lax.change({ ...body, ...ANY_MISTAKE });
+    expect(overruled).toMatchObject({ code: 'conflict', findings: checked.findings });
+    expect(overruled).not.toHaveProperty('overrule');
+    expect(await lax.change({ ...body, widen: true })).toMatchObject(APPLIED);
+    expect(await lax.change({ ...EU, ...LISTS })).toMatchObject(APPLIED);
     expect(await firm.change({ ...body, widen: true })).toMatchObject(APPLIED);
   });
 
   it('is a mistake if a request with the base has lists and no filter', async () => {
-    const hint = expect.stringContaining('leaves out the filter, which was `region == "eu"`');
+    const hint = expect.stringContaining('no longer has a filter');
     expect(findingOf(await lax.check({ topic: base, private: true, ...LISTS }))).toMatchObject({
       level: 'mistake',
       hint,
@@ -150,7 +154,7 @@ describe('a deleted view that is created again', () => {
     ['on another base', () => ({ topic: newBase(), private: true })],
   ])('is compared with what it delivered, %s', async (_, target) => {
     const body = { ...target(), ...EU };
-    const hint = expect.stringContaining('leaves out keep, which was `["total"]`');
+    const hint = expect.stringContaining('no longer has `keep`');
     expect(findingOf(await lax.check(body))).toMatchObject({ level: 'mistake', hint });
     expect(mistakesOf(await firm.create(body))).toEqual(['shows_more']);
     expect(stage.broker.topics.has(name)).toBe(false);
@@ -161,7 +165,7 @@ describe('a deleted view that is created again', () => {
     onTestFinished(() => database.close());
     await database.write((sql) => sql.run('DELETE FROM past_views'));
     const levelOf = async (body: object) => findingOf(await lax.check({ topic: base, private: true, ...body }))?.level;
-    expect([await levelOf(EU), await levelOf({ ...EU, keep: ['total'] })]).toEqual(['mistake', 'note']);
+    expect([await levelOf(EU), await levelOf({ ...EU, keep: ['total'] })]).toEqual(['mistake', 'mistake']);
     expect(mistakesOf(await firm.create({ ...EU, keep: ['total'] }))).toEqual(['shows_more']);
   });
 
@@ -184,13 +188,13 @@ it('a name that becomes private again is compared with its last private view, wh
 describe('a strict service', () => {
   it('takes a change that leaves out a list, if the others hide as much', async () => {
     await firm.create({ ...EU, ...LISTS });
-    const body = { ...EU, hide: ['card', 'email', 'id'] };
+    const body = { ...EU, keep: ['*'], hide: ['card', 'email', 'id'] };
     expect((await firm.check(body)).findings).toMatchObject([{ level: 'note', reason: 'list_dropped' }]);
     expect(await firm.change(body)).toMatchObject(APPLIED);
   });
 
   it.each([
-    ['path_not_found', { ...EU, hide: ['emial'] }],
+    ['path_not_found', { ...EU, keep: ['*'], hide: ['emial'] }],
     ['no_record_fits', where('regoin == "eu"')],
     ['nothing_hidden', { keep: [], hash: ['id'] }],
   ])('refuses a new view with %s, even with widen, and makes no topic', async (reason, body) => {
@@ -214,8 +218,19 @@ describe('a strict service', () => {
     expect(stage.broker.topics.get(name)!.limit).toBeFalsy();
   });
 
-  it('checks no view that is open to the readers of its base', async () => {
-    expect(await firm.create({ ...where('regoin == "eu"'), private: false })).toMatchObject(APPLIED);
+  it('overrules no finding about a private view, which a service without the setting does', async () => {
+    const body = { ...where('regoin == "eu"'), overrule: ['no_record_fits'] };
+    const refused = await firm.create(body);
+    expect(refused).toMatchObject({ code: 'conflict', is_strict: true });
+    expect(refused).not.toHaveProperty('overrule');
+    expect(await lax.create({ ...body, strict_check: true })).toMatchObject({ code: 'conflict' });
+    expect(await lax.create({ ...body, overrule: ['no_acl'] })).toMatchObject({ overrule: body.overrule });
+    expect(stage.broker.topics.has(name)).toBe(false);
+    expect(await lax.create(body)).toMatchObject(APPLIED);
+  });
+
+  it('lets a caller overrule and widen a view that is open to the readers of its base', async () => {
+    expect(await firm.create({ ...where('regoin == "eu"'), ...ANY_MISTAKE, private: false })).toMatchObject(APPLIED);
     expect(await firm.check(ALL)).not.toHaveProperty('is_strict');
     expect(await firm.change(ALL)).toMatchObject(APPLIED);
   });
@@ -233,8 +248,8 @@ describe('a strict service', () => {
   });
 
   it('takes the definition that a view has, and with it a new secret, whatever the checks find', async () => {
-    const body = { ...EU, hide: ['emial'], hash: ['id'] };
-    await lax.create(body);
+    const body = { ...EU, keep: ['*'], hide: ['emial'], hash: ['id'] };
+    await lax.create({ ...body, ...ANY_MISTAKE });
     expect([await firm.create(body), await firm.change(body)]).toMatchObject([APPLIED, APPLIED]);
     const settings = { WINNOW_VIEWS_STRICT: 'true', WINNOW_VIEWS_HASH_SECRET: 't'.repeat(32) };
     const replica = await serviceWith({ ...stage.env, ...settings });
@@ -248,11 +263,10 @@ describe('a strict service', () => {
   });
 });
 
-it('a request that leaves out keep and shortens hash is told of both, and of no list that the view never had', async () => {
+it('a request that leaves out keep and shortens hash is told of both', async () => {
   await lax.create({ ...EU, keep: ['region'], hash: ['email', 'card'] });
   const reply = await lax.check({ ...EU, hash: ['email'] });
   expect(mistakesOf(reply)).toEqual(['shows_more', 'path_dropped', 'list_dropped']);
-  expect(findingOf(reply)!.hint.match(/leaves out \w+/g)).toEqual(['leaves out keep']);
 });
 
 describe('an empty keep beside another list', () => {
@@ -264,7 +278,7 @@ describe('an empty keep beside another list', () => {
       records: [{ after: { payload_json: expect.stringMatching(/^{"id":"[\w-]{36}"}$/) } }],
     });
     await lax.create({ ...body, keep: ['total'] });
-    const removal = await lax.check(body);
+    const removal = await lax.check({ ...body, widen: true });
     expect([mistakesOf(removal), findingOf(removal)?.level]).toEqual([[], 'note']);
   });
 });
@@ -272,9 +286,9 @@ describe('an empty keep beside another list', () => {
 describe('a hash context', () => {
   it('goes only with a request that names it, or that hashes no more', async () => {
     await lax.create({ ...EU, ...LISTS, hash_context: 'team' });
-    expect(await lax.change({ ...EU, ...LISTS })).toMatchObject({ detail: expect.stringContaining('--hash-context') });
+    expect(await lax.change({ ...EU, ...LISTS, widen: true })).toMatchObject({ detail: expect.stringContaining('--hash-context') });
     expect(await lax.change({ ...EU, hash_context: '' })).toMatchObject({ code: 'conflict' });
-    expect(findingOf(await lax.check({ ...EU, ...LISTS, hash_context: '' }))?.level).toBe('note');
-    expect(await firm.change({ ...EU, hide: ['card', 'email', 'id'], hash: [] })).toMatchObject(APPLIED);
+    expect(findingOf(await lax.check({ ...EU, ...LISTS, hash_context: '' }))?.level).toBe('mistake');
+    expect(await firm.change({ ...EU, keep: ['*'], hide: ['card', 'email', 'id'], hash: [] })).toMatchObject(APPLIED);
   });
 });

@@ -10,6 +10,7 @@ import { FetchMetrics } from '../../../../src/server/metrics/fetch-metrics.js';
 import { type LogLine, serviceWith, stat, type TestService } from '../../../support/http-service.js';
 import { LogBroker } from '../../../support/kafka/log-broker.js';
 import type { Appending, ModelLog } from '../../../support/kafka/model-log.js';
+import { ANY_MISTAKE } from '../../../support/overrule.js';
 import { until } from '../relay/stage.js';
 import { Consumer, type Terms } from './consumer.js';
 
@@ -61,7 +62,7 @@ export class Base {
 
   async view(label: string, filter = only(label), isPrivate = false): Promise<string> {
     const name = `${this.name}-${label}`;
-    await this.#stage.winnow.view(name).create(this.name, filter, { private: isPrivate });
+    await this.#stage.winnow.view(name).create(this.name, filter, { ...ANY_MISTAKE, private: isPrivate });
     return name;
   }
 
