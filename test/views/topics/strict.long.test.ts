@@ -127,8 +127,10 @@ describe('a change that shows more', () => {
 
   it('is compared with a change that lands during its checks', async () => {
     const sibling = { ...EU, ...LISTS, hide: ['card', 'email', 'region'], operation_id: '31' };
-    let overtaking: Promise<Reply> | undefined;
-    stage.broker.beforeFetch = () => (overtaking ??= lax.change(NARROWER));
+    stage.broker.beforeFetch = () => {
+      stage.broker.beforeFetch = () => undefined;
+      return lax.change(NARROWER);
+    };
     expect(await firm.change(sibling)).toMatchObject({ code: 'unavailable', retryable: true });
     expect(mistakesOf(await firm.change(sibling))).toContain('shows_more');
     expect((await lax.revision()).beside).toMatchObject({ hide: NARROWER.hide });
@@ -286,7 +288,9 @@ describe('an empty keep beside another list', () => {
 describe('a hash context', () => {
   it('goes only with a request that names it, or that hashes no more', async () => {
     await lax.create({ ...EU, ...LISTS, hash_context: 'team' });
-    expect(await lax.change({ ...EU, ...LISTS, widen: true })).toMatchObject({ detail: expect.stringContaining('--hash-context') });
+    expect(await lax.change({ ...EU, ...LISTS, widen: true })).toMatchObject({
+      detail: expect.stringContaining('--hash-context'),
+    });
     expect(await lax.change({ ...EU, hash_context: '' })).toMatchObject({ code: 'conflict' });
     expect(findingOf(await lax.check({ ...EU, ...LISTS, hash_context: '' }))?.level).toBe('mistake');
     expect(await firm.change({ ...EU, keep: ['*'], hide: ['card', 'email', 'id'], hash: [] })).toMatchObject(APPLIED);
