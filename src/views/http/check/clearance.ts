@@ -46,8 +46,8 @@ export async function clearView(
   const { view, last } = change;
   if (change.isUnchanged || lacksReplace(change)) return { warnings: changeFindings(change), mark: last.mark };
   const isExistingView = last.state === 'living';
-  const { warnings = [] } = isExistingView ? {} : await checkNewView(call, view.topic, view.private);
-  const findings = [...warnings.map(withLevel), ...(await checkViewChange(call, change)).findings];
+  const { warnings = [], notes = [] } = isExistingView ? {} : await checkNewView(call, view.topic, view.private);
+  const findings = [...[...warnings, ...notes].map(withLevel), ...(await checkViewChange(call, change)).findings];
   const consent = { overrule, isStrict: isStrict || change.isStrict, isExistingView: isExistingView && !isStrict };
   refuseMistakes(call, findings, consent, change.isStrict);
   return { warnings: findings, mark: last.mark };

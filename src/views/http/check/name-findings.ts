@@ -60,7 +60,7 @@ async function lockedWarnings(call: RouteCall, locked: LockedTopic, base: string
   return ofOwner === undefined ? ofBase : [ofOwner, ...ofBase];
 }
 
-export async function checkNames(call: RouteCall, topic: string): Promise<void> {
+async function checkNames(call: RouteCall, topic: string): Promise<void> {
   const { name } = viewOf(call);
   if (name.startsWith('__') || topic.startsWith('__'))
     refuse('invalid_request', "Topics that start with __ are Kafka's own. They can't be views or bases.");

@@ -21,13 +21,12 @@ import { adoptionWarning } from '../../topics/other-winnow.js';
 import { warning } from '../../../api/findings.js';
 import type { PutViewRequest } from '../../../api/views.js';
 import { baseGroupNotes } from '../check/base-groups.js';
-import { checkNames } from '../check/name-findings.js';
 import { clearanceOfRetry, clearView } from '../check/clearance.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { appliedOutcome, firstOutcome, unlessNotFound } from '../../../server/http/routes/catalog-change.js';
 import { operationIdOf } from '../../../server/http/routes/catalog-request.js';
 import { definitionIn, visibleEntry } from '../../../server/http/routes/groups.js';
-import { checkGuarded, checkSwitchable, permitPublishing } from './private-views.js';
+import { checkSwitchable, permitPublishing } from './private-views.js';
 import { ADMIN, changeView, kafkaOf, livingView, permit, storedView, viewOf } from './view-call.js';
 import { permitFollowing, viewToFollow, viewUseOf, withTableForm, withText } from './view-filter.js';
 import { snapshotFor } from './view-history.js';
@@ -98,7 +97,7 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
     const snapshot = first ? undefined : await snapshotFor(call, mutation);
     return changeView(call, operationId, ADMIN, mutation, { ...guards, snapshot });
   };
-  const outcome = await (living ? save(living) : createView(call, topic, isPrivate, save));
+  const outcome = await (living ? save(living) : createView(call, topic, save));
   const entry = faults_of === undefined ? await unlessNotFound(() => visibleEntry(call, wanted)) : undefined;
   const ofGroups = living || faults_of !== undefined ? [] : await baseGroupNotes(call, view.name, topic);
   const reply = withMoreWarnings(outcome, [...clearance.warnings, ...ofGroups]);
@@ -106,13 +105,10 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
   return entry === undefined ? reply : withWarnings(call, reply, withoutLists(entry), source);
 }
 
-/** Runs all checks that can refuse before it creates the topic on the broker. */
-async function createView(call: RouteCall, topic: string, isPrivate: boolean, save: Save): Promise<OperationOutcome> {
+/** Provides the view's empty topic on the broker, and saves the view. `clearView` has checked the name. */
+async function createView(call: RouteCall, topic: string, save: Save): Promise<OperationOutcome> {
   const { stream, name } = viewOf(call);
-  await checkNames(call, topic);
   const kafka = kafkaOf(call);
-  const access = isPrivate ? await checkGuarded(kafka, name, topic) : undefined;
-  const ofAcls = [...(access?.warnings ?? []), ...(access?.notes ?? [])];
   const before = await storedView(call);
   const notes = call.catalog().topicNotes;
   let dropNote: (() => Promise<unknown>) | undefined;
@@ -128,7 +124,7 @@ async function createView(call: RouteCall, topic: string, isPrivate: boolean, sa
       if (provision === 'made' || provision === 'closed') await notes.noteOrigin(id, 'made').catch(asRefusal);
       const hint = `The topic ${name} existed, without records. It is now the view's, and refuses writes.`;
       const ofTopic = provision === 'closed' ? warning('topic_closed', hint) : ofOwner;
-      return withMoreWarnings(outcome, [...(ofTopic ? [ofTopic] : []), ...ofAcls]);
+      return withMoreWarnings(outcome, ofTopic ? [ofTopic] : []);
     },
     noteCreation: async () => {
       dropNote = await notes.noteCreation(name);
