@@ -1,6 +1,7 @@
 /** The ways in which a user gives a view a definition: a request, the commands, a file for `winnow apply`, and a program. */
 import { writeFileSync } from 'node:fs';
-import { Winnow } from '../../../src/client/client.js';
+import { type ServiceError, Winnow } from '../../../src/client/client.js';
+import { Connection } from '../../../src/client/connection.js';
 import {
   type Definition,
   differences,
@@ -39,25 +40,49 @@ async function savedFlags(life: Life, definition: Definition): Promise<string[]>
   return ['--saved', name];
 }
 
-/** A request skips the checks before a change, and so takes a tenth of a command's time. */
+/** The name may have had a narrower view, so a command has `--widen`. */
 export async function create(life: Life, definition: Definition, by: 'request' | 'command'): Promise<void> {
   if (definition.tenant) return void (await life.must('apply', fileOf(life, definition), '--widen'));
-  if (by === 'request' && !definition.saved) return put(life, '', definition, []);
+  if (by === 'request' && !definition.saved) return put(life, '', definition, [], true);
   const names = unusualIn(definition).filter((name) => !definition.saved || OF_THE_VIEW.includes(name));
   const saved = definition.saved ? await savedFlags(life, definition) : [];
-  await life.must('view', 'create', life.view, '--topic', life.base, ...flagsOf(definition, names), ...saved);
+  await life.must(
+    'view',
+    'create',
+    life.view,
+    '--topic',
+    life.base,
+    ...flagsOf(definition, names),
+    ...saved,
+    '--widen',
+  );
 }
 
-export function changeByRequest(life: Life, next: Definition): Promise<Outcome> {
-  return outcomeOf(put(life, '?replace=true', next, differences(life.model.definition, next)), []);
+export function changeByRequest(life: Life, next: Definition, widen: boolean): Promise<Outcome> {
+  return outcomeOf(put(life, '?replace=true', next, differences(life.model.definition, next), widen), []);
 }
 
-async function put(life: Life, query: string, definition: Definition, changed: readonly PropertyName[]): Promise<void> {
+async function put(
+  life: Life,
+  query: string,
+  definition: Definition,
+  changed: readonly PropertyName[],
+  widen: boolean,
+): Promise<void> {
   const { filter, ...others } = keysOf(definition, [...unusualIn(definition), ...changed]);
   const rate = 'byte_rate' in others && { byte_rate: definition.byte_rate || null };
-  const body = { topic: life.base, dialect: 'cel', filter_text: filter, ...others, ...rate };
+  const body = { topic: life.base, dialect: 'cel', filter_text: filter, ...others, ...rate, widen };
   life.diary.push(`PUT ${query} ${JSON.stringify(body)}`);
-  await life.site.ask(`/v1/views/${life.view}${query}`, 'PUT', body);
+  const connection = new Connection({ address: life.site.service.address, onWarning: () => undefined });
+  const path = `/v1/views/${life.view}${query}`;
+  await overruling((overrule) => connection.sendWithRetries({ method: 'PUT', path, body: { ...body, overrule } }));
+}
+
+/** Does what `--yes` does: if the service refuses the change for mistakes that can be overruled, sends it again. */
+function overruling(send: (overrule?: readonly string[]) => Promise<unknown>): Promise<unknown> {
+  return send().catch((thrown: ServiceError) =>
+    thrown.problem?.overrule ? send(thrown.problem.overrule) : Promise.reject(thrown),
+  );
 }
 
 function keysOf(definition: Definition, names: Iterable<PropertyName>): Record<string, unknown> {
@@ -72,7 +97,7 @@ function outcomeOf(change: Promise<unknown>, warnings: readonly unknown[]): Prom
 }
 
 /** Names only what changes. */
-export async function changeByCommand(life: Life, next: Definition): Promise<Outcome> {
+export async function changeByCommand(life: Life, next: Definition, widen: boolean): Promise<Outcome> {
   const present = life.model.definition;
   const changed = differences(present, next);
   const isNewFilter = changed.some((name) => name !== 'byte_rate');
@@ -81,21 +106,24 @@ export async function changeByCommand(life: Life, next: Definition): Promise<Out
       ? await savedFlags(life, next)
       : flagsOf(next, present.saved && isNewFilter ? [...new Set(['filter' as const, ...changed])] : changed);
   const leaving = changed.includes('tenant') ? ['--leave-tenant', ...flagsOf(next, ['filter'])] : [];
-  return life.run('view', 'change', life.view, ...flags, ...leaving);
+  return life.run('view', 'change', life.view, ...flags, ...leaving, ...(widen ? ['--widen'] : []));
 }
 
-export function changeByFile(life: Life, next: Definition): Promise<Outcome> {
-  return life.run('apply', fileOf(life, next, differences(life.model.definition, next)), '--widen');
+export function changeByFile(life: Life, next: Definition, widen: boolean): Promise<Outcome> {
+  return life.run('apply', fileOf(life, next, differences(life.model.definition, next)), ...(widen ? ['--widen'] : []));
 }
 
 /** A program names the filter and repeats the lists, but knows nothing of the other options. Returns the warnings. */
-export async function changeByProgram(life: Life, next: Definition): Promise<Outcome> {
+export async function changeByProgram(life: Life, next: Definition, widen: boolean): Promise<Outcome> {
   const warnings: unknown[] = [];
   const winnow = new Winnow({ address: life.site.service.address, onWarning: (one) => void warnings.push(one) });
   const names = unusualIn(next).filter((name) => name === 'filter' || DELIVERY.includes(name));
   const filter = { dialect: 'cel', ...keysOf(next, names) };
   life.diary.push(`view.change(${JSON.stringify(filter)})`);
-  return outcomeOf(winnow.view(life.view).change(filter as never), warnings);
+  return outcomeOf(
+    overruling((overrule) => winnow.view(life.view).change(filter as never, { widen, overrule })),
+    warnings,
+  );
 }
 
 /** A list that is to end must be given as empty, so the file also has the properties in `changed`. */

@@ -87,7 +87,7 @@ const repairAndRewind = operation({
   given: givens({ by: fc.constantFrom('command', 'file') }),
   async run(life, { by }) {
     const next: Definition = { ...life.model.definition, filter: ['after.area == "eu"'] };
-    const { said } = await (by === 'file' ? changeByFile : changeByCommand)(life, next);
+    const { said } = await (by === 'file' ? changeByFile : changeByCommand)(life, next, true);
     await life.noteVersion(`a change by ${by}`, next);
     const advice = adviceIn(said, 'view rewind');
     if (!advice?.includes('--since')) return life.object('a repair prints no rewind to a time', said);

@@ -20,6 +20,8 @@ export interface Backup {
   readonly isPaused: boolean;
 }
 
+const CHECKED_COMMANDS = /^(apply|view (create|change|undo)|filter register) /;
+
 export class Life {
   readonly site: Site;
   readonly model: Model;
@@ -67,7 +69,9 @@ export class Life {
     return { address, topic, group: this.nameOf(group), policy: group.policy, partitions: this.model.log.length };
   }
 
-  async run(...words: string[]): Promise<Outcome> {
+  /** Random definitions have many mistakes, whose effects the model knows. So a command overrules all that it can. */
+  async run(...given: string[]): Promise<Outcome> {
+    const words = CHECKED_COMMANDS.test(given.join(' ')) ? [...given, '--yes'] : given;
     const outcome = await this.site.run(...words);
     this.diary.push(`$ winnow ${words.join(' ')}`, ...(outcome.code === 0 ? [] : [outcome.said.trim()]));
     return outcome;

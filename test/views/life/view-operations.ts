@@ -50,7 +50,12 @@ const change = operation({
     let next = { ...present, ...to };
     const isForCommand = present.saved || next.saved || 'tenant' in to || (by === 'program' && !to.filter);
     const way = isForCommand || leavesTenant(next) ? 'command' : by;
-    const { code, said } = await WAYS[way](life, next);
+    const first = await WAYS[way](life, next, false);
+    const bared = baredFields(present, next);
+    if (first.code === 0 && bared.length > 0)
+      life.object(`a change by ${way} shows a field without widen`, bared.join());
+    const { code, said } =
+      first.code !== 0 && first.said.includes('--widen') ? await WAYS[way](life, next, true) : first;
     if (leavesTenant(next)) {
       if (code !== 0) return;
       life.object("a tenant's view takes a filter for other tenants", said);
@@ -251,12 +256,13 @@ const restore = operation({
     const { file, versions, isPaused } = life.backup!;
     const catalog = site.newPath('db');
     const { said } = await life.must('catalog', 'restore', file, '--catalog', catalog, '--replaces', site.catalog);
+    const isHeldBack = said.includes(`paused: ${life.view}`);
     const bared = baredFields(model.definition, versions.at(-1)!.definition);
-    if (bared.length > 0 && !said.includes('warning')) life.object('a restore shows a field without a warning', said);
+    if (bared.length > 0 && !isHeldBack) life.object('a restore shows a field without --widen', said);
     await life.restart(catalog);
     if (versions.at(-1) === model.version) model.forgetTrails();
     else model.forgetHistory();
-    Object.assign(model, { versions: [...versions], isPaused });
+    Object.assign(model, { versions: [...versions], isPaused: isPaused || isHeldBack });
     life.backup = undefined;
   },
 });
