@@ -14,6 +14,7 @@ import { WinnowError } from '../../client/errors.js';
 import type { SavedFilters } from '../../client/filters.js';
 import type { Winnow } from '../../client/winnow.js';
 import { addressText, type BrokerSettings } from '../../config/broker-url.js';
+import { isDefaultClientId, overridesGroup } from '../../config/client-ids.js';
 import { clientEntry } from '../../config/name-patterns.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import { hasCelVersion1 } from '../../core/options/cel-version.js';
@@ -30,10 +31,6 @@ import type { Delivery, KafkaFindings, ReaderDelivery, ReaderName } from './kafk
 import { everyFilter } from './saved-filter.js';
 import { type ServiceAccess, unless } from './service-command.js';
 import { isServed } from './view-status.js';
-
-/** Matches the default client ids of Kafka libraries. Java's is left out: it includes the group id, so it differs. */
-const DEFAULT_CLIENT_ID =
-  /^(rdkafka|kgo|sarama|kafkajs|(kafka-python|aiokafka)-\d\S*|.* \(github\.com\/segmentio\/kafka-go\))$/;
 
 /** This many names fill about two lines. */
 const READERS_NAMED_MAX = 10;
@@ -84,9 +81,12 @@ export async function checkReaders(
       if (!ofViews.some((reader) => reader.view === view)) findings.problem('view_lost', lostViewText(view), { view });
     }
     for (const { client_id, topic } of summary?.unknown_readers ?? []) {
+      const why = isDefaultClientId(client_id)
+        ? "its library's default client id proves no group"
+        : 'its group is unknown';
       findings.problem(
         'group_unknown',
-        `Client "${client_id}" waits for ${topic}, because its group is unknown. Let it read a view. Or list it in kafka.clients, which takes patterns such as "flink-*=SAVED_FILTER". If it has a group, give it a client.id of its own.`,
+        `Client "${client_id}" waits for ${topic}, because ${why}. Let it read a view. Or list it in kafka.clients, which takes patterns such as "flink-*=SAVED_FILTER". If it has a group, give it a client.id of its own.`,
       );
     }
     for (const [name, filter] of clients) {
@@ -324,10 +324,10 @@ function sharedClientIds(groups: readonly KafkaGroup[], clients: ListenerSetting
     }
   }
   return [...uses.values()]
-    .filter(({ clientId, names }) => names.size > 1 && !clients.has(clientId))
+    .filter(({ clientId, names }) => names.size > 1 && !overridesGroup([clientId, clients.get(clientId) ?? null]))
     .map(
       ({ clientId, names }) =>
-        `The groups ${[...names].sort().join(', ')} share the client id "${clientId}". If they also share an address, the listener refuses their fetches. Give each its own client.id.`,
+        `The groups ${[...names].sort().join(', ')} share the client id "${clientId}". If they also share an address, the listener refuses their fetches where one of them has a filter. Give each its own client.id.`,
     );
 }
 
@@ -341,14 +341,14 @@ function memberWarnings(
   return groups.flatMap(({ group, members }) => {
     const hasFilter = filtered.has(group);
     return [...new Set(members.map(({ clientId }) => clientId))].flatMap((clientId) => {
-      const [entry] = clientEntry(clients, clientId) ?? [];
+      const entry = clientEntry(clients, clientId);
       const member = `Client ${clientId} is in the group ${group}`;
-      if (entry === clientId) return `${member}, but kafka.clients decides what it receives.`;
-      if (hasFilter && DEFAULT_CLIENT_ID.test(clientId))
-        return `Group ${group} is recognised only by its library's default client id, "${clientId}". Another program with that id and address may get its filter. Give it a client.id of its own, or let it read a view.`;
+      if (entry !== undefined && overridesGroup(entry)) return `${member}, but kafka.clients decides what it receives.`;
+      if (hasFilter && isDefaultClientId(clientId))
+        return `Group ${group} has its library's default client id, "${clientId}", which proves no group, so its consumers may wait. Give it a client.id of its own, or let it read a view.`;
       return entry === undefined || hasFilter
         ? []
-        : `${member}, which has no filter, so ${entry} in kafka.clients decides what it receives.`;
+        : `${member}, which has no filter, so ${entry[0]} in kafka.clients decides what it receives.`;
     });
   });
 }

@@ -275,12 +275,13 @@ export interface LastDelivery {
   readonly mark: string;
 }
 
-/** One snapshot of a stream's views, deleted ones too, and of the topics on which a group has a filter. */
+/** One snapshot of a stream's views, deleted ones too, and of the groups that have a filter. */
 export interface StreamTopics {
   readonly position: number;
   readonly epoch: number;
   readonly views: readonly StoredView[];
-  readonly filtered: ReadonlySet<string>;
+  /** The names of the groups, by topic. */
+  readonly filtered: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
 /** A page of a list, newest first; `before_id` of the next page is the last id of this one. */

@@ -26,15 +26,28 @@ export type ReadRights = ReadonlyMap<string, ReadRight>;
  * Who is fetching, as far as the listener knows: a consumer `group`, a client `named` in the configuration, a client
  * whose group is `unknown`, or one that has named several groups (`unclear`).
  *
- * `otherwise` is the fallback from a pattern in `kafka.clients` that matches the client id: a saved filter, or null for
+ * `otherwise` is the fallback from an entry of `kafka.clients` that matches the client id: a saved filter, or null for
  * all records. It applies to a topic on which the reader's group can't have a filter.
+ *
+ * `candidates` are the groups that the connection may read for, if nothing proves one. Such a reader gets no group's
+ * filter, and waits on a topic where one of its candidates has a filter.
  */
 export type Reader =
-  | { readonly is: 'group'; readonly group: string; readonly otherwise?: string | null }
+  | {
+      readonly is: 'group';
+      readonly group: string;
+      readonly candidates?: readonly string[];
+      readonly otherwise?: string | null;
+    }
   /** The configuration names the client id, with a saved filter or with none. */
   | { readonly is: 'named'; readonly filter: string | null }
   | { readonly is: 'unknown'; readonly otherwise?: string | null }
-  | { readonly is: 'unclear'; readonly groups: readonly string[]; readonly otherwise?: string | null };
+  | {
+      readonly is: 'unclear';
+      readonly groups: readonly string[];
+      readonly candidates?: readonly string[];
+      readonly otherwise?: string | null;
+    };
 
 /** Observes a connection's fetches, to preserve its consumer group's position in filtered partitions (`floors/`). */
 export interface FollowsFetches {

@@ -3,8 +3,9 @@
  * "Which filter"). A client is the combination of address, client id and user. It names its group on one connection and
  * fetches on others, and it may really be two programs. `settle_time` gives a second program time to show up.
  *
- * - A client is served at once if `kafka.clients` lists its exact id, if the fetching connection has itself named the
- *   group, or if Java's default client id contains the group.
+ * - A client is served at once if `kafka.clients` gives its exact id a filter, if the fetching connection has itself
+ *   named the group, or if Java's default client id contains the group.
+ * - A library's default client id, such as `rdkafka`, proves no group. It only narrows the groups down to `candidates`.
  * - A client that joins a group or fetches committed offsets is served at once too, except within `settle_time` of our
  *   start or of a broker's failure.
  * - A client that reconnects with only a heartbeat, a commit or FindCoordinator waits for `settle_time`. So does a
@@ -15,11 +16,12 @@
  * Invariants:
  * - Only connections that a broker has accepted change what is known.
  * - A connection that has fetched for one group never fetches for another.
- * - A pattern in `kafka.clients` never replaces a group's filter, so a matching client first gets `settle_time` to name
- *   a group.
+ * - Most entries of `kafka.clients` never replace a group's filter (`overridesGroup`), so a matching client first gets
+ *   `settle_time` to name a group.
  * - A client is forgotten when its last connection closes, so the limit on connections also limits this table.
  */
-import { clientEntry, isPattern } from '../../config/name-patterns.js';
+import { isDefaultClientId, overridesGroup } from '../../config/client-ids.js';
+import { clientEntry } from '../../config/name-patterns.js';
 import type { ListenerSettings } from '../../config/listener-settings.js';
 import type { Clock } from '../../core/clock.js';
 import { GROUPS_KEPT_MAX } from './limits.js';
@@ -41,11 +43,20 @@ export class Link {
    */
   readonly software: string | undefined;
   readonly groups = new Set<string>();
+  readonly hasDefaultId: boolean;
+  /**
+   * With a default client id: the groups that the client had named when this connection began to fetch. They stay, since
+   * a consumer that uses assign() may close the connection on which it has named its group.
+   */
+  readonly firstGroups = new Set<string>();
   isAccepted = false;
+  /** When its first request after the login came. That may be a Fetch that waits, and so never reaches a broker. */
+  sinceMs = Infinity;
   readFor: string | undefined;
 
   constructor(address: string, clientId: string, { user, software }: ClientProgram = {}) {
     this.clientId = clientId;
+    this.hasDefaultId = isDefaultClientId(clientId);
     this.key = JSON.stringify([address, clientId, user]);
     this.software = software && `${software.name} ${software.version}`;
   }
@@ -64,6 +75,8 @@ interface Client {
   readonly former: Map<string, number>;
   /** Until then, a second program may be fetching without having named its group. */
   settledAtMs: number;
+  /** True if a connection has named more groups than are remembered. */
+  hasMoreGroups?: true;
   needsOneReplica?: true;
 }
 
@@ -98,12 +111,17 @@ export class Readers {
     }
     if (!link.isAccepted) client.links += 1;
     link.isAccepted = true;
+    link.sinceMs = Math.min(link.sinceMs, this.clock.nowMs());
     for (const group of groups) {
       const isFirst = client.settledAtMs === Infinity;
       client.software = isFirst || client.software === link.software ? link.software : undefined;
       const sinceMs = isStart ? this.outageAtMs : this.clock.nowMs();
       client.settledAtMs = Math.min(client.settledAtMs, sinceMs + this.settings.settle_time);
-      if (link.groups.has(group) || link.groups.size === GROUPS_KEPT_MAX) continue;
+      if (link.groups.has(group)) continue;
+      if (link.groups.size === GROUPS_KEPT_MAX) {
+        client.hasMoreGroups = true;
+        continue;
+      }
       link.groups.add(group);
       client.groups.set(group, (client.groups.get(group) ?? 0) + 1);
       client.former.delete(group);
@@ -139,19 +157,19 @@ export class Readers {
    * topic depends on the consumer's group.
    */
   readerOf(link: Link, needsGroup?: boolean): Reader {
-    const filter = this.settings.clients.get(link.clientId);
-    if (filter !== undefined && !isPattern(link.clientId)) return { is: 'named', filter };
     const client = this.clients.get(link.key);
     const entry = client === undefined ? clientEntry(this.settings.clients, link.clientId) : client.entry;
+    if (entry !== undefined && overridesGroup(entry)) return { is: 'named', filter: entry[1] };
+    if (link.sinceMs === Infinity) link.sinceMs = this.clock.nowMs();
     if (client !== undefined && needsGroup !== undefined && (needsGroup || entry !== undefined))
       client.needsOneReplica = true;
-    const reader = client === undefined ? UNKNOWN : this.groupOf(link, client);
+    const reader =
+      client === undefined ? UNKNOWN : this.addCandidates(link, client, this.groupOf(link, client), needsGroup);
     if (entry === undefined) return reader;
     const isWithoutGroup =
       reader.is === 'unknown' &&
-      client !== undefined &&
-      (client.settledAtMs === Infinity || isStranger(link, client)) &&
-      this.clock.nowMs() >= client.sinceMs + this.settings.settle_time;
+      (client === undefined || client.settledAtMs === Infinity || isStranger(link, client)) &&
+      this.clock.nowMs() >= (client ?? link).sinceMs + this.settings.settle_time;
     return isWithoutGroup ? { is: 'named', filter: entry[1] } : { ...reader, otherwise: entry[1] };
   }
 
@@ -167,7 +185,23 @@ export class Readers {
     return { is: 'group', group };
   }
 
-  private isSettled({ settledAtMs, former }: Client, group: string): boolean {
+  /**
+   * Adds the groups that a connection may read for, if nothing proves one. They are complete only once the connection is
+   * `settle_time` old, because a program that reconnects may fetch before it names its group.
+   */
+  private addCandidates(link: Link, client: Client, reader: ByGroup, needsGroup = false): ByGroup {
+    if (reader.is === 'group' && (!link.hasDefaultId || isProven(link, reader.group))) return reader;
+    const isNew = this.clock.nowMs() < link.sinceMs + this.settings.settle_time;
+    if (link.hasDefaultId && (isNew || link.firstGroups.size === 0))
+      for (const group of client.groups.keys()) link.firstGroups.add(group);
+    if (reader.is === 'unknown') return reader;
+    if (needsGroup && (isNew || !this.isSettled(client, link.readFor))) return UNKNOWN;
+    if (reader.is === 'unclear' && (!needsGroup || client.hasMoreGroups)) return reader;
+    const named = reader.is === 'group' ? [reader.group] : reader.groups;
+    return { ...reader, candidates: [...new Set([...named, ...link.firstGroups])] };
+  }
+
+  private isSettled({ settledAtMs, former }: Client, group: string | undefined): boolean {
     const nowMs = this.clock.nowMs();
     const mayReturn = [...former].some(([other, atMs]) => other !== group && nowMs < atMs + this.settings.settle_time);
     return nowMs >= settledAtMs && !mayReturn;

@@ -141,11 +141,11 @@ it('warns of a misspelt topic, a filter in another stream and a shared client id
   expect(warnings).toEqual([
     expect.stringContaining('Group two has a filter in the stream main'),
     expect.stringContaining('The groups one, two share the client id "kafkajs"'),
-    expect.stringContaining(`Group one is recognised only by its library's default client id, "kafkajs"`),
+    expect.stringContaining(`Group one has its library's default client id, "kafkajs"`),
     expect.stringContaining('Kafka has no topic chnages'),
   ]);
   expect((await check({ clients: ['kafkajs=*'] })).warnings).toContain(
-    'Client kafkajs is in the group one, but kafka.clients decides what it receives.',
+    'Client kafkajs is in the group two, which has no filter, so kafkajs in kafka.clients decides what it receives.',
   );
 });
 

@@ -248,7 +248,7 @@ describe('client ids', () => {
     'app@host (github.com/segmentio/kafka-go)',
   ])('the default %s is a warning only for a group with a filter', async (id) => {
     expect((await check({ filtered: ['g'], members: { g: id } })).warnings).toEqual([
-      expect.stringContaining(`Group g is recognised only by its library's default client id, "${id}"`),
+      expect.stringContaining(`Group g has its library's default client id, "${id}"`),
     ]);
     expect((await check({ filtered: ['other'], members: { g: id } })).warnings).toEqual([]);
   });

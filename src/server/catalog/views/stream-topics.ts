@@ -1,11 +1,14 @@
 /**
- * Reads a snapshot of the views of a stream (for Kafka, a cluster), and of the topics on which a group has a filter.
+ * Reads a snapshot of the views of a stream (for Kafka, a cluster), and of the groups that have a filter.
  * Given an earlier snapshot, it reads only what has changed since (docs/contract/catalog.md §9). Changes are found by
  * the column `changed_at`, which every release writes, so a replica of any release may make them.
  *
- * Invariant: two snapshots share a view's object only if the view still filters in the same way. The object is replaced
- * when the view changes, when its filter changes, when the view whose faults it delivers changes, and in a new catalog
- * *epoch*, which begins when the catalog has gone back in time, as after a restore.
+ * Invariants:
+ * - Two snapshots share a view's object only if the view still filters in the same way. The object is replaced when the
+ *   view changes, when its filter changes, when the view whose faults it delivers changes, and in a new catalog
+ *   *epoch*, which begins when the catalog has gone back in time, as after a restore.
+ * - A group stays among the filtered groups until somebody changes that group. So it stays if the catalog has lost its
+ *   filter, and the proxy makes its readers wait.
  */
 import { isViewKey } from '../../../core/view-key.js';
 import type { StreamTopics } from '../catalog.js';
@@ -22,25 +25,26 @@ const SELECT_CHANGED = 'SELECT stream, topic, group_name FROM group_identities W
 const SELECT_WITH_CHANGED_FILTER = `SELECT stream, topic, group_name FROM group_identities
   WHERE filter_id IN (SELECT id FROM filters WHERE state IN ('active', 'archived') AND changed_at > ?)`;
 
-const SELECT_FILTERED = `SELECT DISTINCT topic FROM group_identities
+const SELECT_FILTERED = `SELECT topic, group_name FROM group_identities
   WHERE stream = ? AND is_current = 1 AND group_name <> '' AND filter_id IS NOT NULL`;
 
 export async function readStreamTopics(sql: Sql, stream: string, known?: StreamTopics): Promise<StreamTopics> {
   const { catalog_position: position, epoch } = await readCounters(sql);
+  const rows =
+    known &&
+    (await sql.rows(`${SELECT_CHANGED} UNION ALL ${SELECT_WITH_CHANGED_FILTER}`, known.position, known.position));
+  const changed = rows?.filter((row) => row['stream'] === stream) ?? [];
+  const groups = changed.filter((row) => !isOfView(row));
   // Read everything in a new epoch, because `changed_at` doesn't show which changes the catalog has lost.
-  if (known?.epoch !== epoch)
-    return { position, epoch, views: await readViews(sql, stream), filtered: await readFiltered(sql, stream) };
-  const rows = await sql.rows(
-    `${SELECT_CHANGED} UNION ALL ${SELECT_WITH_CHANGED_FILTER}`,
-    known.position,
-    known.position,
-  );
-  const changed = rows.filter((row) => row['stream'] === stream);
+  if (known?.epoch !== epoch) {
+    const filtered = await readFiltered(sql, stream, known?.filtered, groups);
+    return { position, epoch, views: await readViews(sql, stream), filtered };
+  }
   return {
     position,
     epoch,
     views: await renewViews(sql, stream, known.views, topicsOf(changed.filter(isOfView))),
-    filtered: changed.every(isOfView) ? known.filtered : await readFiltered(sql, stream),
+    filtered: groups.length === 0 ? known.filtered : await readFiltered(sql, stream, known.filtered, groups),
   };
 }
 
@@ -59,8 +63,20 @@ async function renewViews(
   ]);
 }
 
-async function readFiltered(sql: Sql, stream: string): Promise<Set<string>> {
-  return topicsOf(await sql.rows(SELECT_FILTERED, stream));
+/** Returns the groups that have a filter now, and those of `known` that haven't `changed` since. */
+async function readFiltered(
+  sql: Sql,
+  stream: string,
+  known: StreamTopics['filtered'] | undefined,
+  changed: readonly SqlRow[],
+): Promise<StreamTopics['filtered']> {
+  const filtered = new Map(Array.from(known ?? [], ([topic, groups]) => [topic, new Set(groups)]));
+  for (const row of changed) filtered.get(textOf(row, 'topic'))?.delete(textOf(row, 'group_name'));
+  for (const row of await sql.rows(SELECT_FILTERED, stream)) {
+    const topic = textOf(row, 'topic');
+    filtered.set(topic, (filtered.get(topic) ?? new Set<string>()).add(textOf(row, 'group_name')));
+  }
+  return new Map([...filtered].filter(([, groups]) => groups.size > 0));
 }
 
 function isOfView(row: SqlRow): boolean {

@@ -17,8 +17,8 @@ export interface KafkaTopics {
   viewNamed(name: string): StoredView | undefined;
   /** Finds a view by the id of its empty topic. */
   viewWithId(topicId: string): StoredView | undefined;
-  /** True if any group has a filter on this topic. */
-  hasGroupFilter(topic: string): boolean;
+  /** True if any group, or any of `groups`, has a filter on this topic. A filter that the catalog has lost counts. */
+  hasGroupFilter(topic: string, groups?: readonly string[]): boolean;
 }
 
 /**
@@ -81,7 +81,7 @@ export function indexTopics({ views, filtered }: Pick<StreamTopics, 'views' | 'f
     views,
     viewNamed: (name) => byName.get(name),
     viewWithId: (topicId) => byId.get(topicId),
-    hasGroupFilter: (topic) => filtered.has(topic),
+    hasGroupFilter: (topic, groups) => groups?.some((group) => filtered.get(topic)?.has(group)) ?? filtered.has(topic),
   };
 }
 

@@ -152,7 +152,10 @@ export const GROUPS: RouteGroup = {
       examples: [{ operation_id: '1007' }],
       ...describeChangeRoute('1007', 2, groupExample(GROUP_EXAMPLE, 1, 1, 2), [STREAM_MISSING]),
       handle: async ({ body: { operation_id, source_generation = '', group_id }, ...call }) => {
-        const outcome = await changeGroup(call, operation_id, group_id === undefined ? MANAGE_GROUP : ['broker'], {
+        const actions = group_id === undefined ? MANAGE_GROUP : (['broker'] as const);
+        call.trace.permit(actions, call.group);
+        await checkFilterKept(call, source_generation, group_id);
+        const outcome = await changeGroup(call, operation_id, actions, {
           kind: 'create_group',
           group: call.group,
           source_generation,
@@ -465,4 +468,21 @@ async function groupFilter(catalog: Catalog, key: GroupKey): Promise<GroupFilter
   const owned = await catalog.listFilters({ page_size: 1, owner: key });
   const filter = owned.find(({ state }) => state !== 'dropped') ?? refuse('not_found', 'The group has no filter.');
   return { group, filter, revision: await catalog.revision(filter.id, filter.revision) };
+}
+
+/**
+ * Refuses to recreate a Kafka group that has a filter. The new group would have none, and a Kafka consumer names no
+ * generation, so it would go on without an error and get every record.
+ */
+async function checkFilterKept(call: GroupCall, generation: string, groupId: number | undefined): Promise<void> {
+  if (call.kafka?.settings.stream !== call.group.stream) return;
+  const group = (await call.catalog().progress.of(call.group))?.group;
+  if (group?.binding === undefined) return;
+  const { source_generation, group_id } = group.identity;
+  if (source_generation === generation && (groupId ?? group_id) === group_id) return;
+  refuse(
+    'conflict',
+    'The group has a filter under another generation or id. Without that filter, its Kafka consumers would get every ' +
+      'record. Create the group together with a filter, or delete the group first.',
+  );
 }

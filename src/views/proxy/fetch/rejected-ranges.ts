@@ -1,7 +1,8 @@
 /**
  * Says whether retention has deleted only records that a group's filter had rejected (docs/contract/kafka-progress.md).
  */
-import { clientEntry, isPattern } from '../../../config/name-patterns.js';
+import { overridesGroup } from '../../../config/client-ids.js';
+import { clientEntry } from '../../../config/name-patterns.js';
 import { Refusal } from '../../../core/error-codes.js';
 import type { FilteringOptions } from '../fetch-options.js';
 import type { ReaderRange } from '../floors/floors.js';
@@ -20,7 +21,7 @@ export function rejectedRangeTest(
   const readerOf = ({ group, clientId }: ReaderRange): KnownReader => {
     const [name, filter = null] = clientEntry(clients, clientId) ?? [];
     if (name === undefined) return { is: 'group', group };
-    return isPattern(name) ? { is: 'group', group, otherwise: filter } : { is: 'named', filter };
+    return overridesGroup([name, filter]) ? { is: 'named', filter } : { is: 'group', group, otherwise: filter };
   };
   return async (range) => {
     if (grace?.isServing === true) return false;

@@ -3,7 +3,7 @@
  *
  * Invariants:
  * - A view is read from its source topic and under its own filter, whoever the reader is.
- * - A reader whose group isn't known reads a topic only if no group has a filter there, so its group can't matter.
+ * - A reader whose group isn't known reads a topic only if no group that it may be in has a filter there.
  */
 import type { KafkaTopics } from '../../../server/catalog/views/views.js';
 import type { StoredView } from '../../../server/catalog/views/view.js';
@@ -28,7 +28,8 @@ export function resolveRoute(
   const reader = call.reader(topics && (topics.hasGroupFilter(name) || settings.require_filter));
   if (reader.is === 'group' || reader.is === 'named') return { is: 'open', reader, topic: name, source: topic };
   const { otherwise } = reader;
-  if (topics?.hasGroupFilter(name) === false && (otherwise !== undefined || !settings.require_filter))
+  const candidates = reader.is === 'unclear' ? reader.candidates : undefined;
+  if (topics?.hasGroupFilter(name, candidates) === false && (otherwise !== undefined || !settings.require_filter))
     return { is: 'open', reader: { is: 'named', filter: otherwise ?? null }, topic: name, source: topic };
   return closed({
     reason: `group_${reader.is}`,

@@ -1,8 +1,10 @@
 /**
  * Finds out which records of a topic a reader gets (docs/guides/kafka-listener.md "Which filter").
  *
- * Invariant: a reader gets unfiltered records only if `kafka.clients` lists it without a filter, or the catalog has
- * just answered that its group has none for the topic. A view is always filtered. Any failure gives a `problem`.
+ * Invariants:
+ * - A reader gets unfiltered records only if it is in no group, or the catalog has just answered that its group has no
+ *   filter for the topic. A view is always filtered. Any failure gives a `problem`.
+ * - A reader gets a group's filter only if it is proven to be in that group.
  */
 import type { NotedReader } from '../../../server/catalog/catalog.js';
 import type { StoredView } from '../../../server/catalog/views/view.js';
@@ -47,6 +49,20 @@ export type Selection =
 const NO_FILTER: Problem = {
   code: 'not_found',
   detail: 'The group has no filter for this topic, and kafka.require_filter is set. Give it one.',
+};
+
+const FILTER_LOST: Problem = {
+  code: 'not_found',
+  detail:
+    "The catalog has lost the group's filter in a restore or failover. Give the group its filter again. To let it " +
+    'read every record instead, restart Winnow.',
+};
+
+export const DEFAULT_CLIENT_ID: Problem = {
+  code: 'conflict',
+  detail:
+    "The reader has its library's default client id, so Winnow can't tell it from a group with a filter on the same " +
+    'host. Give each of these programs a client.id of its own, or let them read views.',
 };
 
 export class Selections {
@@ -101,21 +117,35 @@ export class Selections {
     return selections;
   }
 
-  async #lookUp({ reader, topic }: ReaderOfTopic, isFetched: boolean, confirmed: Confirmation): Promise<Selection> {
+  async #lookUp(
+    { reader, topic }: ReaderOfTopic,
+    isFetched: boolean,
+    confirmed: Confirmation,
+    isRetry = false,
+  ): Promise<Selection> {
     const { settings, policies, groupMonitor } = this.#options;
     const { stream } = settings;
     if (reader.is === 'named') return this.#selectNamed(reader.filter, topic, isFetched, confirmed);
     let found: KafkaGroup | undefined;
+    let isFiltered = false;
     if (reader.is === 'view') found = await policies.resolveView(reader.view, confirmed);
     // A client can name the group '', which must not reach the filter of a view.
-    else if (!isViewKey(reader))
+    else if (!isViewKey(reader)) {
       found = await policies.resolveKafkaGroup({ stream, topic, group: reader.group }, confirmed);
+      const topics = await policies.kafkaTopics(stream, confirmed);
+      isFiltered =
+        Boolean(found?.entry.definition) || topics.hasGroupFilter(topic, reader.candidates ?? [reader.group]);
+      if (isFiltered && reader.candidates !== undefined) return { is: 'problem', problem: DEFAULT_CLIENT_ID };
+    }
     if (found !== undefined && isFetched) groupMonitor.noteListenerRead(found.reader);
     if (found !== undefined && found.entry.definition !== null) {
       const stops = this.#stopsOf(found.reader);
       await stops.refresh();
       return { is: 'filtered', common: { stream, topic, entry: found.entry }, stops };
     }
+    // The two answers also disagree if the group was changed between them, so ask once more.
+    if (isFiltered && !isRetry) return this.#lookUp({ reader, topic }, isFetched, policies.confirmation(), true);
+    if (isFiltered) return { is: 'problem', problem: FILTER_LOST };
     if (reader.is === 'group' && reader.otherwise !== undefined)
       return this.#selectNamed(reader.otherwise, topic, isFetched, confirmed);
     return settings.require_filter || reader.is === 'view'

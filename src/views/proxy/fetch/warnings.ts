@@ -10,13 +10,14 @@ import type { LeftOut } from '../../../api/page.js';
 import type { FetchCall } from '../exchange.js';
 import type { Stop } from './group-stops.js';
 import type { FilteringOptions } from '../fetch-options.js';
-import type { KnownReader, ReaderOfTopic } from './selections.js';
+import { DEFAULT_CLIENT_ID, type KnownReader, type ReaderOfTopic } from './selections.js';
 
 const NOT_SERVED = {
   group_unknown:
     'a Kafka client waits until its group is known: if it has none, let it read a view (winnow view create), or add ' +
-    'its client id or a pattern to kafka.clients. If it has one, all its connections must reach one replica from one ' +
-    'address, so a balancer or NAT must keep that address (in Kubernetes, externalTrafficPolicy: Local)',
+    'its client id or a pattern to kafka.clients. If it has one, it needs a client.id of its own, not a default such ' +
+    'as rdkafka. All its connections must also reach one replica from one address, so a balancer or NAT must keep ' +
+    'that address (in Kubernetes, externalTrafficPolicy: Local)',
   group_unclear: 'one Kafka client id is in several groups: give each program its own client.id, or a view',
   topic_unknown: 'a Kafka client fetches a topic whose id is not known yet',
   view_paused: 'a Kafka client waits for a paused view: winnow view resume lets it go on',
@@ -51,7 +52,9 @@ export class Warnings {
     this.#report(call, reason, fields, NOT_SERVED[reason]);
   }
 
-  problem(call: FetchCall, reader: KnownReader | undefined, topic: string, { code, detail }: Problem): void {
+  problem(call: FetchCall, reader: KnownReader | undefined, topic: string, problem: Problem): void {
+    const { code, detail } = problem;
+    if (problem === DEFAULT_CLIENT_ID) return this.closed(call, { reason: 'group_unknown', ...nameOf(reader), topic });
     const other = code === 'capacity_exhausted' ? 'overloaded' : 'filter_failed';
     const reason = code === 'revision_disabled' || code === 'catalog_unavailable' ? code : other;
     this.#report(call, reason, { ...nameOf(reader), topic, code }, 'a Kafka client waits for its filter', { detail });

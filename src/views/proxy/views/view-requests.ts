@@ -21,7 +21,7 @@ import { type Refused, type refuseProduce, viewsWritten } from './refusals.js';
 export type TopicSource = Pick<Policies, 'confirmation' | 'kafkaTopics' | 'lastKafkaTopics'>;
 
 /** Stands in for a catalog that has never answered. Its views are then treated as lost (lost-views.ts). */
-const NO_VIEWS = indexTopics({ views: [], filtered: new Set() });
+const NO_VIEWS = indexTopics({ views: [], filtered: new Map() });
 
 export class ViewRequests {
   private readonly source: TopicSource;

@@ -170,6 +170,34 @@ describe('which filter applies', () => {
     expect(partitionsOf(await stage.fetch([0], { isCommitted: true }))).toMatchObject([stage.more]);
   });
 
+  it.each([[[GROUP.group]], [['other', GROUP.group]]])(
+    'is never that of a mere candidate, as in %j, and the reader is told why it waits',
+    async (candidates) => {
+      const stage = await FetchStage.open();
+      stage.reader = { is: 'group', group: candidates[0]!, candidates };
+      expect(await stage.read(0)).toEqual([[]]);
+      expect(stage.proxyState.unknownReaders.list()).toEqual([{ client_id: 'till', topic: GROUP.topic }]);
+      expect(await stage.counted('kafka_withheld_total')).toEqual({ group_unknown: 1 });
+      await stage.scene.done({ kind: 'release', group: GROUP });
+      stage.endPauses();
+      expect(await stage.read(0)).toEqual(ALL);
+    },
+  );
+
+  it.each([
+    { is: 'group', group: 'a', candidates: ['a'] },
+    { ...UNCLEAR, candidates: ['a', 'b'] },
+  ] as const)('is none for %j, until a candidate gets a filter while the broker waits', async (reader) => {
+    const stage = await FetchStage.open();
+    await stage.policies.kafkaTopics(GROUP.stream);
+    stage.reader = reader;
+    expect(await stage.read(0)).toEqual(ALL);
+    const group = { ...GROUP, group: 'a' };
+    await stage.scene.createGroup(group, '');
+    stage.whileBrokerWaits = () => stage.scene.done({ kind: 'bind', group, filter_id: 1, revision: 1 });
+    expect(await stage.read(0)).toEqual([[]]);
+  });
+
   it('is one that was bound while the broker waited', async () => {
     const stage = await FetchStage.open();
     await stage.scene.done({ kind: 'release', group: GROUP });

@@ -250,8 +250,9 @@ describe('an assignment that asks about deleted offsets', () => {
       const answers = [isRejected(topic, 1, 4), isRejected(topic, 0, 4), isRejected(topic, 1, 5)];
       expect(await Promise.all(answers), topic).toEqual([true, false, false]);
     }
-    for (const other of [{ group: 'unfiltered' }, { clientId: 'whole' }, { partition: 1 }])
+    for (const other of [{ group: 'unfiltered' }, { group: 'unfiltered', clientId: 'whole' }, { partition: 1 }])
       expect(await isRejected(base.name, 1, 4, other)).toBe(false);
+    expect(await isRejected(base.name, 1, 4, { clientId: 'whole' }), "the group's filter wins").toBe(true);
     await stage.winnow.view(view).change(only('.'));
     expect(await isRejected(view, 1, 4)).toBe(false);
   });

@@ -27,6 +27,7 @@ beforeEach(() => {
       clients: new Map([
         ['audit', 'cards'],
         ['backup', null],
+        ['karafka', 'cards'],
         ['flink-*', 'cards'],
       ]),
     },
@@ -56,7 +57,15 @@ describe('just after the start', () => {
 
   it('takes a configured client id at its word', () => {
     expect(readers.readerOf(connect(['a'], { clientId: 'audit' }))).toEqual({ is: 'named', filter: 'cards' });
-    expect(readers.readerOf(connect([], { clientId: 'backup' }))).toEqual({ is: 'named', filter: null });
+  });
+
+  it("never lets an entry for all records replace a group's filter", () => {
+    const fetcher = connect([], { clientId: 'backup' });
+    expect(readers.readerOf(fetcher)).toEqual({ is: 'unknown', otherwise: null });
+    nowMs += SETTLE_MS;
+    expect(readers.readerOf(fetcher)).toEqual({ is: 'named', filter: null });
+    connect(['a'], { clientId: 'backup' });
+    expect(readers.readerOf(fetcher)).toEqual({ ...A, otherwise: null });
   });
 });
 
@@ -124,6 +133,73 @@ describe('programs that share a client id', () => {
     connect(['b'], { program: { user: 'bob' } });
     const seen = ['ann', 'bob', 'cy'].map((user) => readers.readerOf(connect([], { program: { user } })));
     expect(seen).toEqual([A, { is: 'group', group: 'b' }, UNKNOWN]);
+  });
+});
+
+describe("a library's default client id", () => {
+  const KCAT = { clientId: 'rdkafka' };
+  beforeEach(() => void (nowMs = 60_000));
+
+  function readerOnceSettled(link: Link) {
+    readers.readerOf(link, true);
+    nowMs += SETTLE_MS;
+    return readers.readerOf(link, true);
+  }
+
+  it.each(['rdkafka', 'sarama', 'kgo', 'kafkajs', 'kafka-python-2.0.3', 'console-consumer', 'consumer-1', ''])(
+    '%j proves no group',
+    (clientId) => {
+      const member = connect(['a'], { clientId });
+      expect(readers.readerOf(member, true)).toEqual(A);
+      expect(readerOnceSettled(connect([], { clientId }))).toEqual({ ...A, candidates: ['a'] });
+    },
+  );
+
+  it.each(['consumer-a-1', 'rdkafka-billing', 'my-sarama'])('%j is no such id', (clientId) => {
+    connect(['a'], { clientId });
+    expect(readers.readerOf(connect([], { clientId }), true)).toEqual(A);
+  });
+
+  it('makes a new connection wait for other groups to show, but only on a topic with a filter', () => {
+    connect(['a'], KCAT);
+    const fetcher = connect([], KCAT);
+    expect([true, false].map((needsGroup) => readers.readerOf(fetcher, needsGroup).is)).toEqual(['unknown', 'group']);
+    connect(['b'], KCAT);
+    expect(readers.readerOf(fetcher, true)).toEqual(UNKNOWN);
+    expect(readerOnceSettled(fetcher)).toEqual({ ...BOTH, candidates: ['a', 'b'] });
+  });
+
+  it('ends that wait for a connection that sends nothing but Fetches, also for a listed client', () => {
+    connect(['a'], KCAT);
+    expect(readerOnceSettled(new Link('here', 'rdkafka'))).toEqual({ ...A, candidates: ['a'] });
+    expect(readerOnceSettled(new Link('here', 'backup'))).toEqual({ is: 'named', filter: null });
+  });
+
+  it("doesn't give a consumer that only fetches its neighbour's group", () => {
+    connect(['a'], KCAT);
+    const [coordinator, fetcher] = [connect(['b'], KCAT), connect([], KCAT)];
+    readers.readerOf(fetcher, true);
+    readers.forget(coordinator);
+    expect(readerOnceSettled(fetcher)).toEqual({ ...A, candidates: ['a', 'b'] });
+  });
+
+  it('lets a consumer go on once a later neighbour has left', () => {
+    connect(['a'], KCAT);
+    const fetcher = connect([], KCAT);
+    readerOnceSettled(fetcher);
+    const neighbour = connect(['b'], KCAT);
+    expect(readers.readerOf(fetcher, true)).toMatchObject(BOTH);
+    readers.forget(neighbour);
+    expect(readerOnceSettled(fetcher)).toEqual({ ...A, candidates: ['a'] });
+  });
+
+  it('has no candidates if it has named more groups than are remembered', () => {
+    connect(['a', 'b', 'c'], KCAT);
+    expect(readerOnceSettled(connect([], KCAT))).toEqual(BOTH);
+  });
+
+  it("doesn't replace a group's filter by its entry in kafka.clients", () => {
+    expect(readers.readerOf(connect(['a'], { clientId: 'karafka' }), true)).toEqual({ ...A, otherwise: 'cards' });
   });
 });
 
