@@ -130,6 +130,9 @@ export type MeReply = Type.Static<typeof MeSchema>;
 const waitingClients = (description: string) =>
   Type.Array(Type.Object({ client_id: Type.String(), topic: Type.String() }), { description });
 
+const RefusedClientSchema = Type.Object({ client_id: Type.String(), address: Type.String(), reason: Type.String() });
+export type RefusedClient = Type.Static<typeof RefusedClientSchema>;
+
 export const KafkaSummarySchema = Type.Object(
   {
     address: Type.String({ description: 'The `HOST:PORT` that clients connect to.' }),
@@ -147,11 +150,11 @@ export const KafkaSummarySchema = Type.Object(
     fetch_once: Type.Optional(Type.Boolean({ description: '`kafka.fetch_once`, with `auto` resolved.' })),
     is_strict: Type.Optional(Type.Boolean({ description: '`views.strict`.' })),
     has_private_bases: Type.Optional(Type.Boolean({ description: 'True if `kafka.private_bases` has an entry.' })),
-    certificate_rights: Type.Optional(
-      Type.Object(
-        { shared: Type.Boolean({ description: 'True if they are all one user there.' }), detail: Type.String() },
-        { description: 'Whose permissions clients with certificates get at the broker, without `kafka.logins_file`.' },
-      ),
+    refused_clients: Type.Optional(
+      Type.Array(RefusedClientSchema, {
+        description:
+          'Up to 64 clients that were refused in the last 30 s, because they could get more rights than at the broker.',
+      }),
     ),
     bytes_spared: Type.Optional({
       ...Uint53,

@@ -169,6 +169,7 @@ export const CHECK_CODES = {
   view_lost: mistake('Clients wait for a view that the catalog lacks.'),
   group_unknown: mistake('A client without a known group waits.'),
   filter_missing: mistake('`kafka.clients` names no active filter.'),
+  client_refused: mistake('The proxy refuses a client that could get more rights than at the broker.'),
   login_refused: mistake('`kafka.logins_file` is invalid, or an entry fails.'),
   loopback_advertised: warning("Other machines can't reach the advertised host."),
   no_filters: warning('Nothing is filtered.'),

@@ -417,6 +417,7 @@ export const SETTINGS = {
     allow_anonymous: flag(false, {
       doc: 'Lets the proxy listen beyond loopback without `kafka.tls_ca`. Anyone who reaches it reaches the broker.',
     }),
+    ignore_host_acls: flag(false, { doc: 'Serves clients even if they could get around ACLs that name a host.' }),
     connections_max: integer(4096, {
       min: 1,
       max: 65_536,

@@ -23,13 +23,12 @@ import { isLoopback } from '../../core/loopback.js';
 import { BrokerFault } from '../../connectors/remote/retries.js';
 import { type Feature, probeFeatures } from '../../views/topics/cluster-features.js';
 import { withoutAclsText } from '../../views/topics/host-acls.js';
-import { type CertificateRights, certificateRights } from '../../views/topics/proxy-rights.js';
 import { parseBrokerArgument } from '../input/broker-argument.js';
 import type { ClusterArguments } from '../input/cluster-option.js';
 import { namedClusters } from '../input/named-clusters.js';
 import { checkReaders, summaryOf } from './kafka-readers.js';
 import { type CheckReport, KafkaFindings, type ReaderDelivery } from './kafka-report.js';
-import { checkHostAcls, checkLogins } from './kafka-rights.js';
+import { checkLogins } from './kafka-rights.js';
 import type { ServiceAccess } from './service-command.js';
 
 /** Topics per Metadata request. If each has 1,000 partitions, the response is 4 MB. */
@@ -43,12 +42,7 @@ type Settings = Pick<
   readonly tls?: object;
   readonly broker?: BrokerSettings;
   readonly logins_file?: string;
-  readonly certificate_rights?: CertificateRights | undefined;
 };
-
-export function settingsOfFile(kafka: ListenerSettings): Settings {
-  return { ...kafka, certificate_rights: certificateRights(kafka) };
-}
 
 export async function settingsOfService(access: ServiceAccess): Promise<Settings> {
   const summary =
@@ -110,7 +104,7 @@ export async function checkListener(
         await checkTopics(listener, topics.slice(at, at + TOPICS_PER_REQUEST), findings);
     }
     const answering = direct instanceof BrokerFault ? undefined : broker;
-    await checkRights(settings, known, answering, seen && listener, findings);
+    await checkRights(settings, known, answering, access, findings);
     const features = answering && (await checkFeatures(answering, known, readers, findings));
     if (broker === undefined && entrance.login !== undefined)
       findings.note(
@@ -152,21 +146,19 @@ async function checkFeatures(
   return found.features;
 }
 
-/** Checks logins and ACLs. Pass undefined for `direct` (the broker) or `listener` if it hasn't answered. */
+/** Checks the logins, and names the clients that the listener refuses. `direct` is the broker, if it has answered. */
 async function checkRights(
-  { broker, logins_file, certificate_rights: rights }: Settings,
+  { broker, logins_file }: Settings,
   known: BrokerSettings,
   direct: Cluster | undefined,
-  listener: Cluster | undefined,
+  access: ServiceAccess,
   findings: KafkaFindings,
 ): Promise<void> {
-  if (rights?.shared) findings.warn('rights_in_doubt', rights.detail);
-  else if (rights !== undefined) findings.note('rights', rights.detail);
+  for (const { client_id, address, reason } of (await summaryOf(access))?.refused_clients ?? [])
+    findings.problem('client_refused', `Client "${client_id}" at ${address} is refused: ${reason}.`);
   if (broker !== undefined && logins_file) await checkLogins({ broker, logins_file }, direct?.addresses[0], findings);
-  const asked = direct ?? listener;
   const withoutAcls = withoutAclsText(known);
   if (withoutAcls !== undefined) findings.note('rights', withoutAcls);
-  else if (asked !== undefined) await checkHostAcls(asked, broker, findings);
 }
 
 /** Returns the connection settings for the listener that the command line names, or undefined if it names none. */

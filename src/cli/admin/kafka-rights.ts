@@ -1,6 +1,5 @@
 /**
- * The part of `winnow kafka check` that checks the clients' permissions. It tries the credentials in
- * `kafka.logins_file`, and warns of host-specific ACLs, because the broker sees Winnow's address, not the client's.
+ * The part of `winnow kafka check` that tries the credentials in `kafka.logins_file`.
  *
  * Invariant: a login goes only to the addresses in `kafka.broker`.
  */
@@ -10,35 +9,14 @@ import { entryLine, type LoginTable, type MappedLogin, readLoginsFile } from '..
 import { readTlsFiles } from '../../config/tls-files.js';
 import type { Destination } from '../../core/destination.js';
 import { Refusal } from '../../core/error-codes.js';
-import type { Cluster } from '../../connectors/kafka/client/cluster.js';
 import { BrokerConnection, MAPPED_ADVICE } from '../../connectors/kafka/client/connection.js';
 import { CLUSTER_METADATA } from '../../connectors/kafka/client/requests.js';
 import { BrokerFault } from '../../connectors/remote/retries.js';
 import { someOf } from '../../views/topics/acl-rules.js';
-import { ALL_ACLS, hostAclWarnings, uncheckedText, whyUnlisted } from '../../views/topics/host-acls.js';
 import type { KafkaFindings } from './kafka-report.js';
 
 /** Logins tried in parallel. A broker delays each failed one by 100 ms, and SCRAM costs it a few ms of CPU time. */
 const LOGINS_AT_ONCE = 8;
-
-/** Warns of ACLs that name a host. `cluster` is the broker, or the listener if only the listener answers. */
-export async function checkHostAcls(
-  cluster: Cluster,
-  configured: BrokerSettings | undefined,
-  findings: KafkaFindings,
-): Promise<void> {
-  // The suggested commands may use the listener's address, because Kafka's tools work through it too.
-  const broker = configured ?? { addresses: cluster.addresses };
-  try {
-    const answer = await cluster.send(undefined, ALL_ACLS);
-    const why = whyUnlisted(answer);
-    if (why !== undefined) findings.warn('acls_not_checked', uncheckedText(why, broker));
-    for (const warning of await hostAclWarnings(answer, broker)) findings.warn('rights_in_doubt', warning);
-  } catch (thrown) {
-    if (!(thrown instanceof BrokerFault)) throw thrown;
-    findings.warn('acls_not_checked', uncheckedText(thrown.message, broker));
-  }
-}
 
 /** Tries each login in the file at `address`: an address in `kafka.broker` that accepted Winnow's own login, if any. */
 export async function checkLogins(

@@ -34,12 +34,12 @@ export function register(program: Command): void {
 
 function check(listener: string | undefined, options: CheckArguments): Promise<void> {
   return withService('kafka check', options, async (access) => {
-    const { checkListener, settingsOfFile, settingsOfService } = await import('./kafka-check.js');
+    const { checkListener, settingsOfService } = await import('./kafka-check.js');
     const { kafka } = await readConfig(options);
     const file = configFileOf(options);
     if (kafka === undefined && file !== undefined)
       refuse('invalid_request', `${file} doesn't turn the listener on. Set listen and broker under [kafka].`);
-    const settings = kafka === undefined ? await settingsOfService(access) : settingsOfFile(kafka);
+    const settings = kafka ?? (await settingsOfService(access));
     const report = await checkListener(settings, listener, access, options);
     for (const line of options.json === true ? [JSON.stringify(report)] : reportLines(report)) access.output.out(line);
     return report.problems.length === 0 ? EXIT_DONE : EXIT_PROBLEM;

@@ -17,7 +17,7 @@ import { type BrokerArgument, refuseNoTopic } from '../input/broker-argument.js'
 const RETRY_MS_MAX = 1000;
 
 const LENDS =
-  "the listener would lend your client certificate to this machine's other users. Use winnow serve with kafka.tls_ca";
+  "the listener would lend your client certificate to this machine's other users. Use winnow serve with kafka.logins_file";
 const TOO_OLD = 'the broker gives its topics no ids, as Kafka 3.0 and later do';
 
 export interface VisitedCluster extends ClusterOutline {

@@ -9,6 +9,7 @@ import type { Reader } from '../../server/audit/read.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../connectors/kafka/protocol/messages.js';
 import { type Request, shortened, userNamed } from './request.js';
+import type { GuardedClient } from './rights-guard.js';
 import { type TokenOwner, tokenOwner } from './token-owner.js';
 
 /** A SASL login whose SaslHandshake the broker has accepted. */
@@ -44,6 +45,11 @@ export class ClientIdentity {
     return this.#mechanism;
   }
 
+  /** True once the broker has accepted a SaslHandshake. It then serves the connection only as the SASL user. */
+  get usesSasl(): boolean {
+    return this.#attempt !== undefined;
+  }
+
   /**
    * A string that is different for each of the broker's principals. Undefined if the login doesn't reveal the
    * principal, as with Kerberos or an opaque token. Trust it only once the broker has answered a request after login.
@@ -64,6 +70,13 @@ export class ClientIdentity {
   /** True for the temporary access key of an IAM role. AWS's signer libraries get a new key for each connection. */
   get hasTemporaryKey(): boolean {
     return this.#token?.issuer === undefined && this.#token?.name.startsWith('ASIA') === true;
+  }
+
+  /** Says who the broker takes the client for. `login` is the client's entry in `kafka.logins_file`, if it has one. */
+  describe(login: { readonly user: string } | undefined): Pick<GuardedClient, 'address' | 'hasLogin' | 'user'> {
+    const { address, caller } = this.#reader;
+    const user = login?.user ?? (this.#reader.login === 'sasl' ? caller! : undefined);
+    return { address, hasLogin: login !== undefined || this.usesSasl, user };
   }
 
   /**

@@ -87,6 +87,20 @@ export const BASE_TRUSTED_MS = 100;
 /** How long a connection's read permissions are cached, in ms. New data stops at most this long after a revocation. */
 export const RIGHTS_TRUSTED_MS = 1_000;
 
+export const RIGHTS_GUARD_LIMITS = {
+  /**
+   * How long a list of the cluster's ACLs is used, for each ACL in it. So a short list is always fresh, and a list of
+   * 100,000 ACLs, which has several MB, is fetched only every 10 s.
+   */
+  trustedMsPerAcl: 0.1,
+  /** How long the last list is used while no broker answers, so that a broker's restart disconnects nobody else. */
+  outageMsMax: 30_000,
+  /** How many refused clients `winnow kafka check` names. */
+  refusalsKept: 64,
+  /** How long it names each. Libraries connect again within 10 s. */
+  refusalShownMs: 30_000,
+} as const;
+
 /**
  * Replaces RIGHTS_TRUSTED_MS for a connection whose Fetch replies have contained nothing new for this long. Such
  * replies disclose nothing, so the longer time only delays the authorization error.

@@ -9,6 +9,7 @@ import type { MessageMemory } from './message-memory.js';
 import type { Pace } from './pace.js';
 import type { Readers } from './readers.js';
 import type { ClusterView } from './replies.js';
+import type { RightsGuard } from './rights-guard.js';
 import type { TopicIds } from './topic-ids.js';
 import type { UpstreamContext } from './upstream.js';
 import type { UserConnections } from './user-connections.js';
@@ -22,6 +23,7 @@ export interface RelayContext extends UpstreamContext {
   readonly replies: MessageMemory;
   readonly filtered: MessageMemory;
   readonly readers: Readers;
+  readonly guard: RightsGuard;
   readonly users: UserConnections;
   readonly load: RecentLoad;
   readonly audit: Pick<Audit, 'note'> | undefined;

@@ -5,15 +5,15 @@
  * - Requests are read one at a time, and requests and replies keep the client's order. A client that stops reading
  *   holds the memory of one request, and of one reply or several small lookup replies (`pipeline.ts`).
  * - With `kafka.logins_file`, the proxy first logs in for the certificate's subject. No client SASL is relayed.
+ * - No request but a login reaches the broker before `rights-guard.ts` has admitted the client.
  * - Any failure closes both connections. Clients then retry, as they do when a broker goes away.
  * - Once a reply finds the client disconnected, its remaining requests are dropped, as by a broker: the client resends
  *   them on a new connection, and an old commit could overwrite a newer one. Only acks=0, never resent, still passes.
  */
 import type { Socket } from 'node:net';
 import type { LoginTable } from '../../config/logins-file.js';
-import { clientAddress } from '../../core/dual-stack.js';
+import { clientAddress, isFromThisMachine } from '../../core/dual-stack.js';
 import { LOGIN_APIS } from '../../connectors/kafka/protocol/apis.js';
-import { SASL_AUTHENTICATE, SASL_LIFE_FROM } from '../../connectors/kafka/protocol/messages.js';
 import { KEEP_ALIVE_MS, OVERLAPPING_SHARE, ROOM_BYTES_MIN, ROOM_SHARE_MAX, SMALL_MESSAGE_BYTES } from './limits.js';
 import { failureOf } from './broker-failure.js';
 import { BrokerRequests } from './broker-requests.js';
@@ -29,6 +29,7 @@ import { libraryOf } from './libraries.js';
 import type { ConnectionLoad } from './load/connection-load.js';
 import { ClientLogin, LoginRefusal } from './logins/client-login.js';
 import { refuseSasl } from './logins/refuse-sasl.js';
+import { relayAuthenticate } from './logins/relay-authenticate.js';
 import type { PooledBuffer } from './message-memory.js';
 import { MessageSocket } from './message-socket.js';
 import type { NamedPartition, PacedKind } from './pace.js';
@@ -80,6 +81,7 @@ export class Relay {
   private closing: Promise<void> | undefined;
   private isOnlyReplyLeft = false;
   private isLoggingIn = false;
+  private isAdmitted = false;
   /** True after a broker reply has confirmed the client's token, until the connection is counted for that user. */
   private isUncounted = false;
   private isDraining = false;
@@ -309,10 +311,13 @@ export class Relay {
       this.isDraining = true;
     }
     if (LOGIN_APIS.has(name)) this.rights.forget();
+    else if (!this.isAdmitted) await this.admit(request);
+    // A first login changes the client's principal. A later one can't.
+    if (name === 'SaslHandshake') this.isAdmitted &&= this.identity.usesSasl;
     if (name === 'SaslHandshake') this.isLoggingIn = this.link?.isAccepted !== true;
     else if (this.isLoggingIn && !LOGIN_APIS.has(name)) await this.probeLogin(request);
     if (name === 'SaslAuthenticate' && this.context.settings.private_bases.length > 0)
-      return this.authenticate(request);
+      return [await relayAuthenticate(request, this.forward.bind(this), this.rights, this.context.clock.nowMs())];
     if (!LOGIN_APIS.has(name)) this.keeper ??= this.createKeeper();
     const { pause } = this.context.arrivals;
     // A new connection must get through its login in time, and a write shouldn't wait for readers.
@@ -321,6 +326,13 @@ export class Relay {
     if (name === 'ApiVersions' && this.upstream.broker === undefined && this.route.addresses.length > 1)
       return rewriteReply(request, await this.sendToAnyBroker(request, body), this.context.cluster);
     return this.runHandlingSteps(request, body, message, overlap);
+  }
+
+  private async admit({ clientId }: Request): Promise<void> {
+    const client = { ...this.identity.describe(this.upstream.login), clientId, disconnected: this.disconnected.signal };
+    const isLocal = isFromThisMachine(this.client.socket);
+    await this.context.guard.admit({ ...client, isLocal, end: (fault) => this.end(fault) });
+    this.isAdmitted = true;
   }
 
   /** Takes the steps of the request's row in {@link HANDLING}. */
@@ -464,20 +476,6 @@ export class Relay {
 
   private rateLimit(kind: PacedKind, partitions: readonly NamedPartition[]): Promise<void> {
     return this.context.pace.wait(this.disconnected.signal, `${this.address} ${this.clientId}`, kind, partitions);
-  }
-
-  /**
-   * Relays a SaslAuthenticate, and notes for private views when the session expires. The broker expires it even if the
-   * client's version has no field for the lifetime, so such a request is sent in the next version, with the same body.
-   */
-  private async authenticate(request: Request): Promise<ReplyParts> {
-    const isTooOld = request.version < SASL_LIFE_FROM;
-    const sent = isTooOld ? requestAfter(request, request.name, SASL_LIFE_FROM, request.body) : request;
-    const sentAtMs = this.context.clock.nowMs();
-    const body = await this.forward(sent, sent.body);
-    const reply = SASL_AUTHENTICATE.reply.read(body, sent.version);
-    this.rights.noteLogin(sentAtMs, Number(reply.lifeMs));
-    return [isTooOld ? SASL_AUTHENTICATE.reply.write(reply, request.version) : body];
   }
 
   /**

@@ -1,17 +1,25 @@
 /**
- * Finds the broker's ACLs that depend on a host, and writes warnings about them. The broker sees Winnow's address for
- * every client of the proxy, so it can't tell one client's host from another's.
+ * Finds an ACL through which a client of the proxy could get more rights than at the broker. The broker sees Winnow's
+ * address for every such client. So a denial for the client's host has no effect there, and an ACL that allows Winnow's
+ * host lets the client in from anywhere.
+ *
+ * Invariants:
+ * - Any host in an ACL may be Winnow's, because a NAT hides from Winnow which address the broker sees.
+ * - A client may be any principal, unless an ACL has its name. Only the broker knows the principal behind Kerberos or a
+ *   delegation token, and its settings can map a subject or a user name to another name.
  */
-import { addressText, type BrokerSettings } from '../../config/broker-url.js';
-import { shellWord } from '../../core/shell-word.js';
+import { BlockList, isIP } from 'node:net';
+import type { BrokerSettings } from '../../config/broker-url.js';
 import { type BrokerRequest, withVersions } from '../../connectors/kafka/client/requests.js';
 import { DESCRIBE_ACLS } from '../../connectors/kafka/protocol/admin-messages.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
 import { OPERATIONS } from '../../connectors/kafka/protocol/operations.js';
 import { hasAcls, rightsKindOf } from '../../connectors/kafka/rights-kind.js';
-import { ALLOW, PREFIXED, someOf } from './acl-rules.js';
-import { ownPrincipal } from './own-principal.js';
+import { ALLOW, EVERYONE, PREFIXED } from './acl-rules.js';
 import type { AclAnswer } from './topic-admin.js';
+
+type Resource = AclAnswer['resources'][number];
+type Acl = Resource['acls'][number];
 
 /** Kafka's code for ANY in each field of a DescribeAcls filter. */
 const ANY = 1;
@@ -19,7 +27,7 @@ const ANY = 1;
 /** The names of resource types, indexed by Kafka's codes. */
 const RESOURCES = ['resource', 'resource', 'topic', 'group', 'cluster', 'transactional id', 'delegation token', 'user'];
 
-/** A topic's longest name. Principals and groups can be far longer, and ten of them would drown the warning. */
+/** A topic's longest name. Principals and groups can be far longer, and would drown a message. */
 const NAME_LENGTH_MAX = 249;
 
 /** A search can't ask for "any host but `*`", so this lists every ACL. */
@@ -31,7 +39,7 @@ export const ALL_ACLS: BrokerRequest<AclAnswer> = {
   otherwise: () => ({ error: KAFKA_ERRORS.unsupportedVersion, resources: [] }),
 };
 
-/** Returns the message that replaces the check on a cluster without ACLs, or undefined if the cluster has ACLs. */
+/** Returns what `winnow kafka check` says of a cluster without ACLs, or undefined if the cluster has ACLs. */
 export function withoutAclsText(broker: BrokerSettings): string | undefined {
   const kind = rightsKindOf(broker);
   if (hasAcls(kind)) return undefined;
@@ -42,52 +50,96 @@ export function withoutAclsText(broker: BrokerSettings): string | undefined {
   );
 }
 
-/** Says why the answer has no ACLs, after the words "the broker". A broker without an authorizer has none to miss. */
-export function whyUnlisted({ error }: AclAnswer): string | undefined {
-  if (error === KAFKA_ERRORS.none || error === KAFKA_ERRORS.securityDisabled) return undefined;
-  if (error === KAFKA_ERRORS.clusterForbidden) return 'lists them only for a principal with Describe on the cluster';
-  return `answers with Kafka's error ${error}`;
-}
+export class HostAcls {
+  /** How many ACLs the cluster has, for any host. */
+  readonly count: number = 0;
+  readonly #principals = new Set<string>();
+  /** The resources that have an ACL with a host, by the result of `holderOf` for that ACL. */
+  readonly #resources = new Map<string, Set<Resource>>();
+  readonly #networks = new Map<string, BlockList | undefined>();
+  /** By address and principal. A program has many connections. */
+  readonly #conflicts = new Map<string, string | undefined>();
 
-export function uncheckedText(why: string, broker: BrokerSettings): string {
-  return `Couldn't look for ACLs by host, which can't hold behind the listener: the broker ${why}. ${listAdvice(broker)}`;
-}
-
-/** Returns at most two warnings: one for the denials, and one for the ACLs that allow. */
-export async function hostAclWarnings({ resources }: AclAnswer, broker: BrokerSettings): Promise<string[]> {
-  // Winnow's own login does come from Winnow's address.
-  const own = await ownPrincipal(
-    broker,
-    resources.flatMap(({ acls }) => acls),
-  );
-  const [denials, grants] = [new Set<string>(), new Set<string>()];
-  for (const { type, name, patternType, acls } of resources) {
-    const resource = `${RESOURCES[type] ?? 'resource'} ${cut(name)}${patternType === PREFIXED ? '*' : ''}`;
-    for (const { principal, host, operation, permissionType } of acls) {
-      // Only brokers use ClusterAction, and their requests never pass the listener.
-      if (host === '*' || principal === own.name || OPERATIONS[operation] === 'ClusterAction') continue;
-      (permissionType === ALLOW ? grants : denials).add(`${cut(principal)} from ${cut(host)} on ${resource}`);
+  constructor({ resources }: Pick<AclAnswer, 'resources'>) {
+    for (const resource of resources) {
+      this.count += resource.acls.length;
+      for (const { principal } of resource.acls) this.#principals.add(principal);
+      for (const holder of resource.acls.filter(dependsOnHost).map(holderOf))
+        this.#resources.set(holder, (this.#resources.get(holder) ?? new Set<Resource>()).add(resource));
     }
   }
-  const warnings: string[] = [];
-  if (denials.size > 0)
-    warnings.push(
-      `ACLs that deny by host don't hold behind the listener: ${someOf([...denials].toSorted())}. The broker sees ` +
-        "Winnow's address, so such a user gets through from the denied host. If that host is Winnow's, the user is " +
-        `denied from everywhere. Deny the user on all hosts, or keep that host from the listener with a firewall. ${listAdvice(broker)}`,
-    );
-  if (grants.size > 0)
-    warnings.push(
-      `ACLs that allow by host don't hold behind the listener: ${someOf([...grants].toSorted())}. The broker sees ` +
-        "Winnow's address, so such a user is refused even from the allowed host. If that host is Winnow's, the user " +
-        `gets through from everywhere. Allow Winnow's address too, and limit the hosts with a firewall. ${listAdvice(broker)}`,
-    );
-  return warnings;
+
+  /**
+   * Describes an ACL that may give a client more rights behind the proxy, or returns undefined if there is none. `user`
+   * is the name with which the client has logged in, if Winnow knows it.
+   */
+  findConflict(user: string | undefined, address: string): string | undefined {
+    const principal = user !== undefined && this.#principals.has(`User:${user}`) ? `User:${user}` : undefined;
+    const key = `${address} ${principal}`;
+    if (!this.#conflicts.has(key)) this.#conflicts.set(key, this.#searchResources(principal, address));
+    return this.#conflicts.get(key);
+  }
+
+  #searchResources(client: string | undefined, address: string): string | undefined {
+    const holders = client === undefined ? [...this.#resources.keys()] : [client, EVERYONE];
+    for (const resource of new Set(holders.flatMap((holder) => [...(this.#resources.get(holder) ?? [])]))) {
+      const acls = resource.acls.filter((acl) => client === undefined || holders.includes(holderOf(acl)));
+      const allowedHere = new Set(
+        acls
+          .filter(({ permissionType, host }) => permissionType === ALLOW && this.#covers(host, address) === true)
+          .map(({ principal, operation }) => `${OPERATIONS[operation]} ${principal}`),
+      );
+      const isAllowedHere = ({ principal, operation }: Acl): boolean =>
+        [OPERATIONS[operation], 'All'].some((name) =>
+          [client ?? principal, principal, EVERYONE].some((holder) => allowedHere.has(`${name} ${holder}`)),
+        );
+      const conflict = acls
+        .filter(dependsOnHost)
+        .find((acl) =>
+          acl.permissionType === ALLOW ? !isAllowedHere(acl) : this.#covers(acl.host, address) !== false,
+        );
+      if (conflict !== undefined) return describeConflict(resource, conflict);
+    }
+    return undefined;
+  }
+
+  /** Undefined if `host` is neither an address nor a network. Another authorizer than Kafka's may understand it. */
+  #covers(host: string, address: string): boolean | undefined {
+    if (host === '*') return true;
+    if (!this.#networks.has(host)) this.#networks.set(host, parseNetwork(host));
+    return this.#networks.get(host)?.check(address, isIP(address) === 6 ? 'ipv6' : 'ipv4');
+  }
 }
 
-function listAdvice({ addresses }: BrokerSettings): string {
-  const command = `kafka-acls --bootstrap-server ${shellWord(addressText(addresses[0]!))} --list`;
-  return `To list all ACLs, run this, with an administrator's credentials in --command-config FILE if the broker needs them: ${command}`;
+/** Any user may be a member of a group or a role, such as `Group:billing`, so its ACL counts as everyone's. */
+function holderOf({ principal }: Acl): string {
+  return principal.startsWith('User:') ? principal : EVERYONE;
+}
+
+/** Only brokers use ClusterAction, and the proxy passes none of their requests. */
+function dependsOnHost({ host, operation }: Acl): boolean {
+  return host !== '*' && OPERATIONS[operation] !== 'ClusterAction';
+}
+
+/** Parses an address such as `10.0.0.1`, or a network such as `10.0.0.0/8`. */
+function parseNetwork(host: string): BlockList | undefined {
+  const [, address = '', bits] = /^([^/%]+)(?:\/(\d{1,3}))?$/.exec(host) ?? [];
+  const version = isIP(address);
+  const bitsMax = version === 6 ? 128 : 32;
+  if (version === 0 || Number(bits) > bitsMax) return undefined;
+  const network = new BlockList();
+  network.addSubnet(address, Number(bits ?? bitsMax), version === 6 ? 'ipv6' : 'ipv4');
+  return network;
+}
+
+function describeConflict({ type, name, patternType }: Resource, { principal, host, permissionType }: Acl): string {
+  const resource = `${RESOURCES[type] ?? 'resource'} ${cut(name)}${patternType === PREFIXED ? '*' : ''}`;
+  const whom = `${cut(principal)} from ${cut(host)}`;
+  return permissionType === ALLOW
+    ? `an ACL on the ${resource} allows ${whom}, which may be Winnow's address at the broker, and no ACL there allows ` +
+        "the same from the client's host. Add such an ACL if the client should have that right"
+    : `an ACL on the ${resource} denies ${whom}, and the broker would see Winnow's address instead. Run the client on ` +
+        'another host, or make the denial hold for all hosts';
 }
 
 function cut(name: string): string {

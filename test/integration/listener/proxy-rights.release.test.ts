@@ -1,4 +1,4 @@
-/** What the start-up log and `winnow kafka check` say about rights, on a real broker with certificates and ACLs. */
+/** What `winnow kafka check` says about the clients' logins, on a real broker with certificates and ACLs. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,9 +6,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import type { CheckReport } from '../../../src/cli/admin/kafka-report.js';
 import { type Identity, issueIdentity } from '../../support/certificates.js';
 import { winnow } from '../../support/command.js';
-import { Connection } from '../private-views/connection.js';
 import { loginOf, Stage } from '../private-views/stage.js';
-import { eventually } from './scene.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'winnow-rights-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -38,14 +36,6 @@ describe.each(['SSL', 'SASL_SSL'])('at a port with %s', (protocol) => {
         ...ssl.map((line) => `listener.name.users.ssl.${line}`),
       ],
     });
-    const acl = { ResourcePatternType: 3, Principal: 'User:billing', Operation: 3 };
-    const Creations = [
-      { ...acl, ResourceType: 2, ResourceName: 'orders', Host: '192.0.2.1', PermissionType: 2 },
-      { ...acl, ResourceType: 3, ResourceName: 'team', Host: '192.0.2.2', PermissionType: 3 },
-    ];
-    const admin = new Connection(stage.scene.broker.address);
-    expect((await admin.ask('CreateAcls', { Creations })).errors).toEqual([]);
-    admin.close();
   }, 240_000);
   afterAll(() => stage.scene.stop());
 
@@ -81,28 +71,13 @@ describe.each(['SSL', 'SASL_SSL'])('at a port with %s', (protocol) => {
     return { log: () => service.log(), check };
   }
 
-  const whose = hasSasl ? 'has the permissions of that principal' : 'the broker sees User:CN=winnow,O=Example';
-
-  test("both say whose rights clients get, and that they couldn't look for ACLs", async () => {
-    const { log, check } = await serve();
-    await eventually(() => expect(log()).toContain(whose));
-    await eventually(() => expect(log()).toMatch(/Couldn't look for ACLs by host.*Describe on the cluster/));
+  test('a client with a certificate gets in only with a SASL login', async () => {
+    const { check } = await serve();
     for (const flags of [['--config', CONFIG], []]) {
-      const { code, warnings, notes } = await check('billing', ...flags);
-      expect(code).toBe(0);
-      expect(hasSasl ? notes : warnings).toContainEqual(expect.stringContaining(whose));
-      expect(warnings).toContainEqual(expect.stringContaining("Couldn't look for ACLs by host"));
-    }
-  });
-
-  test('with Describe on the cluster, both name the ACLs by host', async () => {
-    await stage.grant(hasSasl ? 'winnow' : 'CN=winnow,O=Example', ['Describe', 'cluster', 'kafka-cluster']);
-    const { log, check } = await serve();
-    const { code, warnings } = await check('billing', '--config', CONFIG);
-    expect(code).toBe(0);
-    for (const named of [/deny.*User:billing from 192.0.2.1 on topic orders/, /allow.*from 192.0.2.2 on group team/]) {
-      expect(warnings).toContainEqual(expect.stringMatching(named));
-      await eventually(() => expect(log()).toMatch(named));
+      const { code, problems } = await check('billing', ...flags);
+      expect([code, problems.some((one) => one.includes('give its certificate a login'))]).toEqual(
+        hasSasl ? [0, false] : [1, true],
+      );
     }
   });
 
@@ -119,7 +94,6 @@ describe.each(['SSL', 'SASL_SSL'])('at a port with %s', (protocol) => {
       problems: [],
       notes: ['The broker accepts 1 of 1 entries in kafka.logins_file.'],
     });
-    expect(log()).not.toContain(whose);
 
     writeFileSync(LOGINS, sound + entry('shop', hasSasl ? billing : stranger, 'wrong-password'));
     const { code, problems } = await checked();

@@ -48,9 +48,7 @@ async function checkerOf(file: string): Promise<(resolving: readonly string[]) =
     const { code, out } = await winnow(['kafka', 'check', '--json', '--address', service.address, ...more]);
     const report: CheckReport = JSON.parse(out);
     expect(code).toBe(report.problems.length === 0 ? 0 : 1);
-    // The mock lists no ACLs. That warning rightly differs: only the file tells the command where the broker is.
-    const warnings = report.warnings.filter((text) => !text.startsWith("Couldn't look for ACLs"));
-    return { ...report, warnings, findings: report.findings.filter((one) => one.code !== 'acls_not_checked') };
+    return report;
   }
   return async (resolving) => {
     vi.stubEnv('NODE_OPTIONS', `--import "${join(MAIN, '../../../test/support/loopback-names.js')}"`);

@@ -21,6 +21,9 @@ const CHANGED = new Map([
 /** Commands that send their filter to a service have always refused these flags. They still say why, but no help lists them. */
 const NEVER_TAKEN = /^flag (filter|group|index|view) \w+ --schema-(registry|id-bytes)$/;
 
+/** An optional member that said whose rights clients with certificates share. The proxy now refuses such clients. */
+const NEVER_SENT = /^schema KafkaSummary (certificate_rights|shared|detail)$/;
+
 let today: Set<string>;
 
 beforeAll(async () => {
@@ -33,6 +36,10 @@ it.each(['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0']
     const released = JSON.parse(readFileSync(join(ROOT, `test/fixtures/release-${release}/public-names.json`), 'utf8'));
     const wanted = Object.entries<string[]>(released).flatMap(([start, ends]) => ends.map((end) => `${start} ${end}`));
     expect(wanted.length).toBeGreaterThan(1000);
-    expect(wanted.filter((name) => !today.has(CHANGED.get(name) ?? name) && !NEVER_TAKEN.test(name))).toEqual([]);
+    expect(
+      wanted.filter(
+        (name) => !today.has(CHANGED.get(name) ?? name) && !NEVER_TAKEN.test(name) && !NEVER_SENT.test(name),
+      ),
+    ).toEqual([]);
   },
 );

@@ -24,9 +24,9 @@ export class Connection {
   #wake = (): void => undefined;
   #requests = 0;
 
-  constructor(address: string, tls?: ConnectionOptions) {
+  constructor(address: string, tls?: ConnectionOptions, localAddress = '127.0.0.1') {
     const [host, port] = address.split(':');
-    const peer = { host: host!, port: Number(port) };
+    const peer = { host: host!, port: Number(port), localAddress, family: 4 };
     this.#socket = (tls === undefined ? connect(peer) : connectTls({ ...peer, ...tls })).setNoDelay(true);
     this.#socket.on('data', (chunk: Buffer) => {
       this.#unread = Buffer.concat([this.#unread, chunk]);

@@ -7,7 +7,12 @@ import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { cel } from '../../../src/client/client.js';
 import { freePorts } from '../../support/free-ports.js';
-import { GROUP_SETTINGS, type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
+import {
+  GROUP_SETTINGS,
+  type KafkaBroker,
+  type KafkaBrokerOptions,
+  startKafkaBroker,
+} from '../../support/kafka/kafka-broker.js';
 import { type Mechanism, MECHANISMS } from '../clients/clients.js';
 import type { Login } from '../clients/reader.js';
 import type { Message } from '../listener/definitions.js';
@@ -24,7 +29,13 @@ const [LITERAL, PREFIXED] = [3, 4];
 const [DENY, ALLOW] = [2, 3];
 
 /** A name such as `team-*` is a prefix. */
-export type Right = readonly [keyof typeof OPERATIONS, keyof typeof RESOURCES, name: string, 'denied'?];
+export type Right = readonly [
+  keyof typeof OPERATIONS,
+  keyof typeof RESOURCES,
+  name: string,
+  ('denied' | undefined)?,
+  host?: string,
+];
 
 export interface NamedTopic {
   readonly name: string;
@@ -45,6 +56,8 @@ export interface StageOptions {
   readonly brokers?: number;
   readonly settings?: readonly string[];
   readonly plugIn?: string;
+  /** Further ports, for a single broker. */
+  readonly morePorts?: KafkaBrokerOptions['ports'];
 }
 
 export class Stage {
@@ -59,14 +72,14 @@ export class Stage {
   }
 
   /** Starts all but the listener. Nobody has a right yet. */
-  static async start({ users, brokers = 1, settings = [], plugIn }: StageOptions): Promise<Stage> {
+  static async start({ users, brokers = 1, settings = [], plugIn, morePorts }: StageOptions): Promise<Stage> {
     const everyone = ['winnow', ...users];
     const ports: number[] = [];
     const nodes: KafkaBroker[] = [];
     while (nodes.length < brokers) {
       const [port] = await freePorts(1);
       const node = await startKafkaBroker({
-        ports: { USERS: { port: port!, protocol: 'SASL_PLAINTEXT' } },
+        ports: { USERS: { port: port!, protocol: 'SASL_PLAINTEXT' }, ...morePorts },
         settings: [...GROUP_SETTINGS, ...securityFor(everyone), ...settings],
         plugIn,
         ...(nodes[0] && { joins: { first: nodes[0], node: nodes.length + 1 } }),
@@ -251,14 +264,14 @@ function securityFor(users: readonly string[]): string[] {
   ];
 }
 
-function aclOf(user: string, [operation, resource, name, denied]: Right): Message {
+function aclOf(user: string, [operation, resource, name, denied, host = '*']: Right): Message {
   const isPrefix = name !== '*' && name.endsWith('*');
   return {
     ResourceType: RESOURCES[resource],
     ResourceName: isPrefix ? name.slice(0, -1) : name,
     ResourcePatternType: isPrefix ? PREFIXED : LITERAL,
     Principal: `User:${user}`,
-    Host: '*',
+    Host: host,
     Operation: OPERATIONS[operation],
     PermissionType: denied === undefined ? ALLOW : DENY,
   };

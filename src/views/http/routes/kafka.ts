@@ -1,10 +1,16 @@
 /** The route that tells `winnow kafka check` about the listener (docs/guides/kafka-listener.md). */
 import { asRefusal, Refusal, refuse } from '../../../core/error-codes.js';
-import { certificateRights } from '../../topics/proxy-rights.js';
+import type { KafkaListener } from '../../proxy/kafka-listener.js';
 import type { TopicAdmin } from '../../topics/topic-admin.js';
 import { type KafkaSummary, KafkaSummarySchema } from '../../../api/capabilities.js';
 import { route } from '../../../server/http/route.js';
 import { flagOf } from '../../../server/http/routes/catalog-request.js';
+
+declare module '../../../server/http/app-options.js' {
+  interface KafkaSide {
+    readonly listener: KafkaListener | undefined;
+  }
+}
 
 /**
  * The most source topics listed as fetched with clients' own logins. Enough to show where broker load could be saved.
@@ -33,6 +39,7 @@ export const KAFKA_ROUTE = route({
       fetch_once: true,
       is_strict: false,
       has_private_bases: false,
+      refused_clients: [],
       bytes_spared: 0,
       client_reads: [],
     },
@@ -44,7 +51,6 @@ export const KAFKA_ROUTE = route({
       return refuse('unsupported', 'This service has no Kafka listener. Start it with winnow serve --kafka HOST:PORT.');
     const { tls, server_names, stream, require_filter, clients, fetch_once, private_bases } = kafka.settings;
     const bases = kafka.proxyState.baseReads.list();
-    const certificate_rights = certificateRights(kafka.settings);
     return {
       address: kafka.address(),
       tls: tls !== undefined,
@@ -57,7 +63,7 @@ export const KAFKA_ROUTE = route({
       fetch_once,
       is_strict: config.views.strict,
       has_private_bases: private_bases.length > 0,
-      ...(certificate_rights && { certificate_rights }),
+      refused_clients: kafka.listener?.usage.guard.listRefused() ?? [],
       bytes_spared: bases.reduce((sum, { bytesSpared }) => sum + bytesSpared, 0),
       client_reads: bases
         .flatMap(({ topic, clientReaders }) => (clientReaders.length > 0 ? { topic, readers: [...clientReaders] } : []))

@@ -44,6 +44,11 @@ export class ClientLogin {
     this.#clock = clock;
   }
 
+  /** The SASL user, or the subject of the certificate, with which the proxy logs in. */
+  get user(): string {
+    return this.#login.user;
+  }
+
   /** The client certificate for the TLS handshake with the broker. It never defaults to Winnow's own certificate. */
   get certificate(): SecureContextOptions {
     return this.#login.tls ?? NO_CERTIFICATE;

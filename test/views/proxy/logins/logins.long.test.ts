@@ -341,7 +341,7 @@ describe('a changed file', () => {
   });
 });
 
-describe('without the file', () => {
+describe('without the file, at a broker without an authorizer', () => {
   test("the broker sees Winnow's certificate, and the subject counts as the connection's user", async () => {
     const { clientOf, warnings } = await listen(await startBroker(), '', {
       logins_file: '',

@@ -3,6 +3,8 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { connect as connectTls, type ConnectionOptions, createServer as createTls, type TlsOptions } from 'node:tls';
 import { expect, onTestFinished, vi } from 'vitest';
+import { DESCRIBE_ACLS } from '../../../../src/connectors/kafka/protocol/admin-messages.js';
+import { KAFKA_ERRORS } from '../../../../src/connectors/kafka/protocol/error-codes.js';
 import { METADATA } from '../../../../src/connectors/kafka/protocol/messages.js';
 import { RawWriter } from '../../../support/kafka/raw-writer.js';
 import type { Read } from '../../../../src/server/audit/read.js';
@@ -67,15 +69,19 @@ export function onMessages(socket: Socket, take: (message: Buffer) => void): voi
 /** Returns the reply's body, or nothing to stay silent. */
 type Answer = (request: Request, socket: Socket) => Uint8Array | undefined;
 
+const noAuthorizer: Answer = ({ version }) =>
+  DESCRIBE_ACLS.reply.write({ error: KAFKA_ERRORS.securityDisabled }, version);
+
 export class MockBroker {
   port = 0;
   /** Ports by node id, for Metadata. */
   nodes = new Map<number, number>();
   /** Without an entry, a request gets its own body back. */
   readonly answers: Partial<Record<ApiName, Answer>> = {
-    ApiVersions: () => {
-      const body = new RawWriter().int16(0).int32(5);
-      for (const key of [1, 2, 3, 17, 36]) body.int16(key).int16(0).int16(99);
+    ApiVersions: ({ clientId }) => {
+      const keys = [1, 2, 3, 17, 36, ...(clientId === 'winnow' ? [APIS.DescribeAcls.key] : [])];
+      const body = new RawWriter().int16(0).int32(keys.length);
+      for (const key of keys) body.int16(key).int16(0).int16(99);
       return body.finish();
     },
     Metadata: () => {
@@ -119,7 +125,9 @@ export class MockBroker {
       hasShakenHands ||= request.name === 'SaslHandshake';
       // In the middle of a login, Kafka answers one such request before it closes.
       if (socket.writableEnded || (isEarly && !hasShakenHands)) return void socket.destroy();
-      const body = (this.answers[request.name] ?? (() => request.body))(request, socket);
+      const isOwnListing = request.clientId === 'winnow' && request.name === 'DescribeAcls';
+      const answer = isOwnListing ? noAuthorizer : this.answers[request.name];
+      const body = answer === undefined ? request.body : answer(request, socket);
       if (body !== undefined) reply(socket, request, body);
       if (isEarly || (isRefused && given !== undefined)) socket.end();
     });
