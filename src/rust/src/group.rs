@@ -73,7 +73,8 @@ impl Group {
     ///
     /// The topic may be made later, so one that doesn't exist gets a warning, and no error.
     pub async fn create(&self, filter: &Filter) -> Result<Changed> {
-        self.apply(Method::PUT, "/filter?create=true", filter.members().and(self.generation()).and(self.check.clone())).await
+        self.apply(Method::PUT, "/filter?create=true", filter.members().and(self.generation()).and(self.check.clone()))
+            .await
     }
 
     /// Creates a group that gets every record. If the group exists, it keeps its filter.

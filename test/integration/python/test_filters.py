@@ -117,7 +117,7 @@ def test_a_view_is_created_tried_changed_and_deleted(winnow, name):
     view = winnow.view(name)
     view.create("python-users", cel("region == $r", r="eu"))
     assert verdict(view.test({"region": "us"})) == "rejected"
-    view.change(cel("region == $r", r="us").with_options(hide=["email"]))
+    view.change(cel("region == $r", r="us").with_options(hide=["email"]), widen=True)
     assert verdict(view.test({"region": "us"})) == "selected"
     assert view.preview()["matched"] == 1
     assert "example.com" not in str(view.preview())
@@ -151,9 +151,9 @@ def test_a_mistake_is_refused_until_it_is_overruled(winnow, name, kind):
 def test_a_view_is_tried_with_its_cel_version(winnow, name):
     view = winnow.view(name)
     whole_seconds = cel("duration(took).getMilliseconds() > 1000")
-    view.create("python-users", whole_seconds.with_options(cel_version=1))
+    view.create("python-users", whole_seconds.with_options(cel_version=1), overrule=["no_record_fits"])
     assert verdict(view.test({"took": "2.1s"})) == "rejected"
-    view.change(whole_seconds.with_options(cel_version=2))
+    view.change(whole_seconds.with_options(cel_version=2), overrule=["no_record_fits"])
     assert verdict(view.test({"took": "2.1s"})) == "selected"
     view.delete(delete_topic=True)
 

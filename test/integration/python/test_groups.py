@@ -238,7 +238,8 @@ def test_dropped_records_are_logged(stuck_group, caplog):
 
 def test_a_hint_about_the_filter_is_logged(winnow, name, caplog):
     group = winnow.topic("kafka", "python-values", broker="kafka").group(name)
-    group.create(cel('id != "7"'))
+    group.create(cel('id != "7"'), overrule=["no_record_fits"])
+    caplog.clear()
     with group.reader([1]) as reader:
         assert offsets(reader.poll())
     assert "no_record_fits: `id` is a number" in caplog.text
@@ -338,8 +339,8 @@ def test_threads_that_poll_at_once_get_each_record_once(group):
         assert sorted(chain(*pool.map(read, range(4)))) == list(range(10))
 
 
-def test_a_new_group_on_a_misspelt_topic_gets_a_warning(shop, name, caplog):
-    shop("ordrs").group(name).create(cel("true"))
+def test_an_overruled_mistake_is_logged(shop, name, caplog):
+    shop("ordrs").group(name).create(cel("true"), overrule=["topic_missing"])
     assert "Did you mean orders?" in caplog.text
 
 

@@ -92,8 +92,9 @@ async fn a_reader_begins_at_its_start_and_examines_as_much_as_it_may() {
 }
 
 #[tokio::test]
-async fn a_new_group_on_a_misspelt_topic_gets_a_warning() {
-    let created = stored("ordrs").group("misspelt").create(&Filter::cel("n > 7")).await.unwrap();
+async fn an_overruled_mistake_is_a_warning() {
+    let group = stored("ordrs").group("misspelt").overrule(["topic_missing"]);
+    let created = group.create(&Filter::cel("n > 7")).await.unwrap();
     assert!(matches!(&created.warnings[..], [warning] if warning.hint.contains("Did you mean orders?")), "{created:?}");
 }
 
