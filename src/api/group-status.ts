@@ -108,6 +108,9 @@ const SchemaDriftSchema = Type.Object(
     steps: Type.Array(Type.String(), { description: 'What to do, in this order.' }),
     fields: Type.Optional(Type.Array(Type.String(), { description: 'As CEL writes them.' })),
     ...DRIFT_ADVICE_MEMBERS,
+    stops_delivery: Type.Optional(
+      Type.Literal(true, { description: 'The view is private and might deliver a hidden field, so its readers wait.' }),
+    ),
     suggested_hide: Type.Optional(
       Type.Array(Type.String(), { description: "The view's list `hide`, with the new names that were found." }),
     ),

@@ -42,7 +42,7 @@ export interface HealthFacts {
   readonly waiting?: readonly object[];
   readonly throttled?: true;
   readonly mostly_left_out?: true;
-  readonly schema_drift?: { readonly detail: string };
+  readonly schema_drift?: { readonly detail: string; readonly stops_delivery?: true };
   readonly problems?: readonly Problem[];
   readonly warnings?: readonly Hinted[];
   readonly access?: { readonly warnings: readonly Hinted[] } | undefined;
@@ -119,6 +119,11 @@ export const CONDITIONS = {
     ...drifted('The newest records have changed in a tested or hidden field.'),
     label: 'schema drift',
     find: ({ schema_drift: drift }) => (drift ? [{ detail: drift.detail }] : []),
+  },
+  hidden_field_moved: {
+    ...stopping('A private view might deliver a hidden field under a new name. Hide that name, or accept the drift.'),
+    label: 'stopped',
+    find: ({ schema_drift: drift }) => drift?.stops_delivery === true,
   },
   fell_to_zero: {
     severity: 'warning',

@@ -146,6 +146,7 @@ export class KafkaService implements KafkaSide {
     this.grace = graceOf(parts);
     this.matchLag = matchLagOf(parts, this);
     this.drift = driftWatchOf(parts, this, this.#stopping.signal);
+    parts.policies.guardViews((...read) => this.drift.stored.guard.check(...read));
   }
 
   /** Starts the checks and opens the listener. Call `close` even if it rejects. */
@@ -237,7 +238,7 @@ function matchLagOf(
 
 function driftWatchOf(
   { settings, catalog, running, metrics, log }: KafkaServiceParts,
-  { cluster, isPrivateBase, topics }: Pick<KafkaService, 'cluster' | 'isPrivateBase' | 'topics'>,
+  { cluster, topics }: Pick<KafkaService, 'cluster' | 'topics'>,
   stopped: AbortSignal,
 ): DriftWatch {
   return new DriftWatch({
@@ -247,7 +248,6 @@ function driftWatchOf(
     topics,
     clock: PROCESS_CLOCK,
     unixMs: WALL_CLOCK.unixMs,
-    isPrivateBase,
     lookup: () => new KafkaOffsetLookup(cluster, stopped),
     read: async (topic, partition, from, bytesMax, signal) =>
       (await PartitionLog.open(cluster, { topic, partition, isCommitted: true }, signal, true)).read(

@@ -1,5 +1,5 @@
 /** Describes a schema drift (a change in the records that affects a filter's fields) for a view's or group's status. */
-import { tableFormOf } from '../../core/options/filter-options.js';
+import { hidesFields, tableFormOf } from '../../core/options/filter-options.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import type { DriftMembers, PastDrift, SchemaDrift } from '../../api/group-status.js';
 import { changeSteps, rewindSteps, suggestFilter, suggestHide, timeText } from './repair-steps.js';
@@ -35,10 +35,16 @@ export function driftMembersOf(
   if (filter === undefined)
     return drifts.some(({ end }) => !end) ? { schema_drift: { detail: WITHHELD.detail, steps: [] } } : {};
   const open = drifts.filter((drift) => isOpen(filter, drift));
-  if (!hasDetails) return open.length > 0 ? { schema_drift: WITHHELD } : {};
+  const stop = hasStopped(filter, open) && { stops_delivery: true as const };
+  if (!hasDetails) return open.length > 0 ? { schema_drift: { ...WITHHELD, ...stop } } : {};
   const past = drifts.filter((drift) => !open.includes(drift)).map((drift) => pastDriftOf(filter, drift));
   const warning = warningOf(filter, open);
-  return { ...(warning && { schema_drift: warning }), ...(past.length > 0 && { past_drifts: past }) };
+  return { ...(warning && { schema_drift: { ...warning, ...stop } }), ...(past.length > 0 && { past_drifts: past }) };
+}
+
+/** The same rule as in `leak-guard.ts`, which stops the view. */
+function hasStopped({ view, spec }: WatchedFilter, open: readonly StoredDrift[]): boolean {
+  return view?.private === true && hidesFields(spec) && open.some(isLeak);
 }
 
 function pastDriftOf(filter: WatchedFilter, drift: StoredDrift): PastDrift {
@@ -91,6 +97,7 @@ function warningOf(filter: WatchedFilter, open: readonly StoredDrift[]): SchemaD
     `The newest records of ${filter.topic} ${changes.join('; and they ')}.`,
     `That began near offset ${offset} of partition ${partition}${timeMs > 0 ? `, at ${timeText(timeMs)}` : ''}.`,
     hidden.length > 0 && 'A hidden field may now be delivered under another name.',
+    hasStopped(filter, open) && 'So the view has stopped, and its readers wait.',
     tested.length > 0 && 'The filter may miss matches, or select wrong records.',
     tested.length > 0 &&
       tableFormOf(filter.revision.beside) === 'upsert' &&

@@ -8,8 +8,9 @@ import type { Catalog, DriftEdit, GroupKey } from '../../server/catalog/catalog.
 import type { KafkaTopics } from '../../server/catalog/views/views.js';
 import { asRefusal } from '../../core/error-codes.js';
 import { DRIFT_STORED } from '../../core/limits/drift-limits.js';
-import { type Findings, isOpen, type StoredDrift, withFindings } from './stored-drift.js';
-import { ANY_TOPIC, type WatchedFilter, type WatchedFilters } from './watched-filters.js';
+import { LeakGuard } from './leak-guard.js';
+import { type Findings, isOpen, parseDrifts, type StoredDrift, withFindings } from './stored-drift.js';
+import type { WatchedFilter, WatchedFilters } from './watched-filters.js';
 
 export interface DriftStoreOptions {
   readonly catalog: Pick<Catalog, 'driftNotes'>;
@@ -25,6 +26,7 @@ interface Entry {
 }
 
 export class DriftStore {
+  readonly guard: LeakGuard;
   readonly #options: DriftStoreOptions;
   readonly #filters: WatchedFilters;
   /** By {@link nameOf} the view or group. */
@@ -35,10 +37,7 @@ export class DriftStore {
   constructor(options: DriftStoreOptions, filters: WatchedFilters) {
     this.#options = options;
     this.#filters = filters;
-  }
-
-  get isEmpty(): boolean {
-    return this.#entries.size === 0;
+    this.guard = new LeakGuard(options.catalog, options.settings.stream);
   }
 
   /** Returns the drifts of a view or group as of the last refresh. */
@@ -96,11 +95,12 @@ export class DriftStore {
     if (version === undefined) return this.#entries.clear();
     const topics = await this.#options.topics();
     if (this.#loaded?.version === version && this.#loaded.topics === topics) return;
+    this.guard.expire();
     const notes = await catalog.driftNotes.ofStream(settings.stream);
-    const listed = notes.length > 0 ? await this.#filters.of(topics, ANY_TOPIC) : [];
+    const listed = notes.length > 0 ? await this.#filters.of(topics) : [];
     const filters = new Map(listed.map((filter) => [nameOf(filter.key), filter]));
     const entries = notes.map(
-      ({ key, text }) => [nameOf(key), { drifts: parse(text), filter: filters.get(nameOf(key)) }] as const,
+      ({ key, text }) => [nameOf(key), { drifts: parseDrifts(text), filter: filters.get(nameOf(key)) }] as const,
     );
     this.#entries = new Map(entries);
     this.#loaded = entries.every(([, { filter }]) => filter) ? { version, topics } : undefined;
@@ -112,11 +112,7 @@ export function nameOf({ topic, group }: GroupKey): string {
 }
 
 function editOf({ key, binding }: WatchedFilter, edit: (drifts: StoredDrift[]) => StoredDrift[]): DriftEdit {
-  return { key, boundAtMicros: binding.bound_at_micros, edit: (text) => textOf(edit(parse(text))) };
-}
-
-function parse(text = '[]'): StoredDrift[] {
-  return JSON.parse(text) as StoredDrift[];
+  return { key, boundAtMicros: binding.bound_at_micros, edit: (text) => textOf(edit(parseDrifts(text))) };
 }
 
 function textOf(drifts: readonly StoredDrift[]): string | undefined {

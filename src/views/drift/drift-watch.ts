@@ -5,7 +5,8 @@
  *
  * Invariants:
  * - It is independent of consumers' fetches. A round stores its findings in the catalog, and a status reads only those.
- * - It reads a topic only where the operator has agreed, by `kafka.fetch_once` or `kafka.private_bases`.
+ * - It reads every source topic that the broker lets Winnow read. A refused topic is retried only once a minute, and
+ *   shows only in the status: a cluster may well give Winnow no rights on a topic.
  */
 import type { Catalog, GroupKey } from '../../server/catalog/catalog.js';
 import type { KafkaTopics } from '../../server/catalog/views/views.js';
@@ -26,17 +27,16 @@ import type { DriftMembers } from '../../api/group-status.js';
 import { driftMembersOf, WHY_WITHHELD } from './advice.js';
 import { DriftStore, nameOf } from './drift-store.js';
 import { bytesOf, driftKey, PartitionWatch } from './partition-watch.js';
-import { ANY_TOPIC, type RunTask, type WatchedFilter, WatchedFilters } from './watched-filters.js';
+import { type RunTask, type WatchedFilter, WatchedFilters } from './watched-filters.js';
 
 export interface DriftWatchOptions {
-  readonly settings: Pick<ListenerSettings, 'stream' | 'fetch_once' | 'drift_interval'>;
+  readonly settings: Pick<ListenerSettings, 'stream' | 'drift_interval'>;
   readonly catalog: Pick<Catalog, 'progress' | 'revision' | 'driftNotes'>;
   readonly clock: Clock;
   readonly stopped: AbortSignal;
   readonly run: RunTask;
   unixMs(): number;
   topics(): Promise<KafkaTopics>;
-  isPrivateBase(topic: string): boolean;
   /** Returns an offset lookup whose calls share their broker requests. */
   lookup(): { ranges(name: { topic: string; isCommitted: boolean }): Promise<TopicRanges> };
   read(topic: string, partition: number, from: number, bytesMax: number, signal: AbortSignal): Promise<LogChunk>;
@@ -100,26 +100,20 @@ export class DriftWatch {
   }
 
   /** Returns the drift members of a view's or group's status. Without `hasDetails`, they name no field, offset or time. */
-  membersOf(
-    key: GroupKey,
-    { topic, binding }: { topic: string; binding?: Binding },
-    hasDetails: boolean,
-  ): DriftMembers {
+  membersOf(key: GroupKey, { binding }: { binding?: Binding }, hasDetails: boolean): DriftMembers {
     if (binding === undefined) return {};
     const stored = this.stored.of(key);
-    const why = this.#whyUnwatched(key, topic, hasDetails);
+    const why = this.#whyUnwatched(key, hasDetails);
     return {
       ...(stored && driftMembersOf(stored.filter, stored.drifts, hasDetails)),
       ...(why && { drift_not_watched: why }),
     };
   }
 
-  #whyUnwatched(key: GroupKey, topic: string, hasDetails: boolean): string | undefined {
+  #whyUnwatched(key: GroupKey, hasDetails: boolean): string | undefined {
     const { stream, drift_interval } = this.#options.settings;
     if (drift_interval === 0) return undefined;
     if (key.stream !== stream) return `Winnow watches only the listener's stream, ${stream}.`;
-    if (!this.#mayRead(topic))
-      return `Winnow reads ${topic} for that only with kafka.fetch_once = true, or if kafka.private_bases has it.`;
     const user = this.#affectedFilters.get(nameOf(key));
     const why = user && whyUnwatched(...user);
     return why && (hasDetails ? why : WHY_WITHHELD);
@@ -129,22 +123,29 @@ export class DriftWatch {
   async round(): Promise<boolean> {
     const { topics, lookup, clock, onWork } = this.#options;
     await this.stored.refresh();
-    // A non-empty store lists the filters of all topics. Ask for the same list, so that its cache is shared.
-    this.#regroup(await this.#filters.of(await topics(), this.stored.isEmpty ? this.#mayRead : ANY_TOPIC));
+    this.#regroup(await this.#filters.of(await topics()));
     for (const base of this.#bases.values()) base.endOffsets = undefined;
     const offsets = lookup();
     const shouldCheck = ({ keys, failure }: Base): boolean =>
       keys.length > 0 && clock.nowMs() >= (failure?.retryAtMs ?? 0);
+    const noteOutcome = (base: Base, refusal: Refusal | undefined): void => {
+      const retryAtMs = clock.nowMs() + (refusal?.problem.retryable ? 0 : limits.DRIFT_RETRY_MS);
+      base.failure = refusal && { detail: refusal.problem.detail, retryAtMs };
+    };
     const dueIn = async (base: Base) => {
       const ranges = await offsets.ranges({ topic: base.topic, isCommitted: true }).catch(asRefusal);
-      // No need to report a missing or unreachable topic here: the status already does.
-      if (ranges instanceof Refusal) return [];
+      if (ranges instanceof Refusal) {
+        // No need to report a missing or unreachable topic here: the status already does.
+        if (ranges.code !== 'not_found' && !ranges.problem.retryable) noteOutcome(base, ranges);
+        return [];
+      }
       if (ranges.id !== base.id) Object.assign(base, { id: ranges.id, partitions: [] });
       base.endOffsets = ranges.partitions.map((range) => (range instanceof Refusal ? undefined : range.end));
       const waiting = ranges.partitions.flatMap((range, partition) => {
         const watch = (base.partitions[partition] ??= new PartitionWatch(partition));
         return range instanceof Refusal || !watch.isDue(range, base.keys) ? [] : { base, watch, range };
       });
+      if (waiting.length === 0) noteOutcome(base, undefined);
       return waiting.sort((a, b) => a.watch.turn - b.watch.turn).map((one, rank) => ({ ...one, rank }));
     };
     const due = (await Promise.all([...this.#bases.values()].filter(shouldCheck).map(dueIn))).flat();
@@ -158,8 +159,7 @@ export class DriftWatch {
       if (!shouldCheck(base)) continue;
       base.turn = watch.turn = ++this.#turns;
       const refusal = await this.#checkPartition(base, watch, range).catch(asRefusal);
-      const retryAtMs = clock.nowMs() + (refusal?.problem.retryable ? 0 : limits.DRIFT_RETRY_MS);
-      base.failure = refusal && { detail: refusal.problem.detail, retryAtMs };
+      noteOutcome(base, refusal);
       // Stop the round: with a broker that is down, each further partition would wait for a timeout.
       if (refusal?.problem.retryable) break;
     }
@@ -168,9 +168,6 @@ export class DriftWatch {
     return due.some(({ watch }) => watch.turn <= turnsBefore);
   }
 
-  readonly #mayRead = (topic: string): boolean =>
-    this.#options.settings.fetch_once || this.#options.isPrivateBase(topic);
-
   #regroup(filters: readonly WatchedFilter[]): void {
     if (filters === this.#listed) return;
     const bases = new Map<string, Base>();
@@ -178,7 +175,6 @@ export class DriftWatch {
     this.#affectedFilters = new Map();
     for (const filter of filters) {
       const { topic, reading } = filter;
-      if (!this.#mayRead(topic)) continue;
       const name = `${topic} ${reading}`;
       const known = this.#bases.get(name) ?? { name, topic, keys: [], partitions: [], turn: 0 };
       const base: Base = bases.get(name) ?? { ...known, filters: [], fields: new Map() };

@@ -5,7 +5,7 @@
  * would have had in the old format. If the sampled records don't prove that, no filter is suggested. A sample can
  * mislead, so a private view never gets a suggestion: a wrong filter would show its readers other people's records.
  */
-import { tableFormOf } from '../../core/options/filter-options.js';
+import { hidesFields, tableFormOf } from '../../core/options/filter-options.js';
 import { rewindTimeText } from '../../core/rewind-time.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import { expressionEntry } from '../../engine/scan/plan/expression-entry.js';
@@ -17,7 +17,7 @@ const REPAIR_TABLE = 'To repair the table, follow "Rename a column" in docs/guid
 const RENAME_EXAMPLE =
   'as in (has(old) ? old : new) == 1, or old == 1 || new == 1 if the old field stays null or empty';
 const ADAPT_TENANTS =
-  'In the tenants\' file, make filter read both forms, and hide any new name too. Then run "winnow apply".';
+  'In the tenants\' file, make filter read both forms, and hide any new name too. Then run "winnow apply --widen".';
 const MOVE_TENANTS =
   "A tenant's view reads only one form of the tenant's field, so the best remedy is a producer that writes the old form too. " +
   'Otherwise wait until all producers write the new form, and all consumers are past the old records. ' +
@@ -43,12 +43,14 @@ export function changeSteps(
     steps.push(`To hide the new name too: ${change(`--hide ${shellWord(pathsToHide(spec, hidden).join(','))}`)}`);
   if (tested.length === 0 || repair.length > 0) return [...steps, ...repair];
   const text = suggestFilter(filter, tested);
-  if (text !== undefined) return [...steps, `To read both forms: ${change(`--where ${shellWord(text)}`)}`];
+  // A filter that reads both forms selects more records.
+  const widen = view?.private || hidesFields(spec) ? ['--widen'] : [];
+  if (text !== undefined) return [...steps, `To read both forms: ${change(...widen, `--where ${shellWord(text)}`)}`];
   // After a change of type or format, the field has kept its name.
   const example = tested.every(({ successor }) => successor) ? ` ${RENAME_EXAMPLE},` : '';
   return [
     ...steps,
-    `Ask the producer what has changed. Make the filter read both forms,${example} and check all other fields that it tests or hides: ${change('--where FILTER')}`,
+    `Ask the producer what has changed. Make the filter read both forms,${example} and check all other fields that it tests or hides: ${change(...widen, '--where FILTER')}`,
   ];
 }
 

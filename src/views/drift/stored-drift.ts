@@ -14,7 +14,9 @@ import { DRIFT_STORED } from '../../core/limits/drift-limits.js';
 import type { WatchedField } from '../tasks/drift/drift-task.js';
 import { driftKey, type FoundDrift } from './partition-watch.js';
 import type { PastDrift } from '../../api/group-status.js';
-import { covers, pathsOf, touches } from '../../engine/scan/plan/field-lists.js';
+import type { FieldLists } from '../../core/options/filter-options.js';
+import { EVERY_KEY } from '../../engine/rewrite/listed-path.js';
+import { covers, pathsOf, type RecordPath, touches } from '../../engine/scan/plan/field-lists.js';
 import type { WatchedFilter } from './watched-filters.js';
 
 /** The members inherited from `FoundDrift` describe the partition in which the drift began first. */
@@ -44,10 +46,19 @@ export interface Findings {
 
 /** True if the drift is still a warning under this filter. Undoing a repair reopens the drift. */
 export function isOpen(filter: WatchedFilter, drift: StoredDrift): boolean {
-  if (drift.end !== undefined && drift.end.by !== 'repair') return false;
-  if ('hidden' in drift.watched) return !allowsFor(filter, drift.watched, drift);
+  if (isLeak(drift)) return isOpenLeak(filter.spec, drift);
+  if (hasEndedForGood(drift)) return false;
   const [, field] = presentField(filter, drift) ?? [];
   return field !== undefined && !allowsFor(filter, field, drift) && usageOf(filter, field, drift) === drift.usage;
+}
+
+/** True if a view with these lists may deliver the drift's hidden field under a new name, and nobody has accepted that. */
+export function isOpenLeak(lists: FieldLists, drift: StoredDrift): boolean {
+  return 'hidden' in drift.watched && !hasEndedForGood(drift) && mayDeliver(lists, drift.watched.hidden, drift);
+}
+
+export function parseDrifts(text: string = '[]'): StoredDrift[] {
+  return JSON.parse(text) as StoredDrift[];
 }
 
 /** Returns the drifts of a view or group after a round. */
@@ -80,14 +91,28 @@ export function isLeak({ watched }: StoredDrift): boolean {
 }
 
 /** True if the filter tests the field's new name too, or keeps a hidden field's new name from its readers. */
-function allowsFor({ fields, spec }: WatchedFilter, field: WatchedField, { successor }: FoundDrift): boolean {
-  if (!('hidden' in field)) return [...fields.values()].some((one) => isAt(one, successor?.place));
-  const paths = pathsOf(spec);
+function allowsFor({ fields, spec }: WatchedFilter, field: WatchedField, found: FoundDrift): boolean {
+  if ('hidden' in field) return !mayDeliver(spec, field.hidden, found);
+  return [...fields.values()].some((one) => isAt(one, found.successor?.place));
+}
+
+/** True if the lists may deliver the field that the path `hidden` used to match. */
+function mayDeliver(lists: FieldLists, hidden: string, { successor }: FoundDrift): boolean {
+  const paths = pathsOf(lists);
   const kept = paths.filter(({ list }) => list === 'keep');
-  const [now] = pathsOf({ hide: [successor?.listed ?? field.hidden] });
-  if (successor && paths.some((path) => path.list !== 'keep' && covers(path, now!))) return true;
-  // With a `keep` list, the new name is delivered only if it lies inside an object that is kept whole.
-  return kept.length > 0 && !kept.some((path) => touches(now!, path) && path.steps.length < now!.steps.length);
+  const isMasked = (field: RecordPath): boolean => paths.some((path) => path.list !== 'keep' && covers(path, field));
+  const now = pathsOf({ hide: [successor?.listed ?? hidden] })[0]!;
+  if (successor && isMasked(now)) return false;
+  if (kept.length === 0) return true;
+  const near = kept.filter((path) => touches(now, path));
+  if (successor) return near.length > 0;
+  // An unknown new name is delivered only by a path that takes names which it doesn't list.
+  return near.some(({ steps }) => steps.length < now.steps.length || steps[now.steps.length - 1] === EVERY_KEY);
+}
+
+/** Only a repair can be undone. */
+function hasEndedForGood({ end }: StoredDrift): boolean {
+  return end !== undefined && end.by !== 'repair';
 }
 
 /** True if the filter was set after the change, and its definition can't show whether it allows for that change. */
@@ -112,7 +137,7 @@ function usageOf({ reading, spec }: WatchedFilter, field: WatchedField, drift: F
 }
 
 function withEnd(drift: StoredDrift, filter: WatchedFilter, findings: Findings): StoredDrift {
-  if (drift.end !== undefined && drift.end.by !== 'repair') return drift;
+  if (hasEndedForGood(drift)) return drift;
   const ended = (end: StoredDrift['end'], offsets: readonly (number | undefined)[]): StoredDrift => ({
     ...drift,
     ranges: drift.ranges.map(({ partition_id, offset }, at) => {

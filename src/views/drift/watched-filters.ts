@@ -32,17 +32,13 @@ interface KnownFilter {
 
 export type WatchedFilter = FilterUser & KnownFilter;
 
-export const ANY_TOPIC = (): boolean => true;
-
 export class WatchedFilters {
   readonly #catalog: Pick<Catalog, 'progress' | 'revision'>;
   readonly #stream: string;
   readonly #run: RunTask;
   /** By {@link revisionKey} and the tenant's condition. */
   #known = new Map<string, KnownFilter>();
-  #last:
-    | { readonly topics: KafkaTopics; readonly isWanted: unknown; readonly filters: readonly WatchedFilter[] }
-    | undefined;
+  #last: { readonly topics: KafkaTopics; readonly filters: readonly WatchedFilter[] } | undefined;
 
   constructor(catalog: Pick<Catalog, 'progress' | 'revision'>, stream: string, run: RunTask) {
     this.#catalog = catalog;
@@ -51,9 +47,9 @@ export class WatchedFilters {
   }
 
   /** Returns the same array until the catalog changes. A filter that can't be compiled is retried at the next call. */
-  async of(topics: KafkaTopics, isWanted: (topic: string) => boolean): Promise<readonly WatchedFilter[]> {
-    if (this.#last?.topics === topics && this.#last.isWanted === isWanted) return this.#last.filters;
-    const users = (await this.#usersIn(topics)).filter(({ topic }) => isWanted(topic));
+  async of(topics: KafkaTopics): Promise<readonly WatchedFilter[]> {
+    if (this.#last?.topics === topics) return this.#last.filters;
+    const users = await this.#usersIn(topics);
     const known = new Map<string, KnownFilter>();
     const filters: WatchedFilter[] = [];
     let left = DRIFT_NEW_FILTERS_MAX;
@@ -66,7 +62,7 @@ export class WatchedFilters {
       filters.push({ ...user, ...filter });
     }
     this.#known = known;
-    this.#last = filters.length === users.length ? { topics, isWanted, filters } : undefined;
+    this.#last = filters.length === users.length ? { topics, filters } : undefined;
     return filters;
   }
 

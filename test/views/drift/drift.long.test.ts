@@ -11,6 +11,8 @@ import { winnow } from '../../support/command.js';
 import { ask, stat } from '../../support/http-service.js';
 import { Scene, times, where, write, type Written } from './scene.js';
 
+const NOTHING_LISTED = { WINNOW_KAFKA_FETCH_ONCE: 'false', WINNOW_KAFKA_PRIVATE_BASES: 'other' };
+
 const scene = new Scene();
 const { stage, registry } = scene;
 
@@ -281,7 +283,12 @@ describe('a hidden field that vanishes', () => {
   it.each([{ hide: ['user.email', 'total'] }, { hash: ['**.email'] }])(
     'is hidden again by the printed command: %j',
     async (lists) => {
-      const { base, view, drift } = await drifted({ ...EU, ...lists }, user('email'), user('contact'), true);
+      const { base, view, drift } = await drifted(
+        { ...EU, keep: ['*'], ...lists },
+        user('email'),
+        user('contact'),
+        true,
+      );
       expect(drift?.detail).toMatch(/may now be `user.contact`.* may now be delivered under another name/);
       await follow(drift!.steps[0]!);
       expect((await delivered(view, base)).text).not.toContain('@example');
@@ -293,7 +300,7 @@ describe('a hidden field that vanishes', () => {
     const created = (name: string) =>
       changed((id) => ({ op: 'c', before: null, after: { id, [name]: `u${id}@example.test` } }));
     const { drift } = await drifted(
-      { ...EU, hide: ['before.email', 'after.email'] },
+      { ...EU, keep: ['*'], hide: ['before.email', 'after.email'] },
       created('email'),
       created('contact'),
       true,
@@ -308,7 +315,7 @@ describe('a hidden field that vanishes', () => {
 
   it('may have moved into an envelope too, so no filter is offered that would deliver it', async () => {
     const wrapped = (id: number) => ({ data: user('email')(id) });
-    const { drift } = await drifted({ ...EU, hide: ['user.email'] }, user('email'), wrapped, true);
+    const { drift } = await drifted({ ...EU, keep: ['*'], hide: ['user.email'] }, user('email'), wrapped, true);
     expect(drift!.steps.slice(0, 2)).toEqual([
       expect.stringContaining('user.email,data.user.email'),
       expect.stringMatching(/--where FILTER$/),
@@ -399,21 +406,21 @@ describe('the watch', () => {
     expect(JSON.parse((await get('owner', `/v1/views/${view}`)).text).drift_not_watched).toMatch(/^To see why/);
   });
 
-  it("doesn't read a base without leave, and the view says so but stays ok", async () => {
+  it('reads a source topic that no setting lists, and tells only the callers who may read that topic', async () => {
     const base = stage.base();
     const view = await scene.view(base, EU);
     write(base, [...times(40, order), ...times(100, renamed)]);
-    const { service, watch } = await scene.replica({
-      WINNOW_KAFKA_FETCH_ONCE: 'false',
-      WINNOW_KAFKA_PRIVATE_BASES: 'other',
-    });
-    const sent = base.bytesSent();
-    await watch.round();
-    expect(base.bytesSent()).toBe(sent);
-    expect((await new Winnow({ address: service.address }).view(view).status()).drift_not_watched).toContain(
-      'fetch_once',
+    const keys = { owner: 'owner:kafka/*', admin: 'filter:read:*/*/* filter:admin:*/*/*' };
+    const entries = Object.entries(keys).map(
+      ([key, grants]) => `${key} sha256:${createHash('sha256').update(key).digest('hex')} ${grants}`,
     );
-    const { out } = await winnow(['view', 'show', view, '--address', service.address]);
-    expect(out).toMatch(/^state +ok\n[^]*^note +It isn't watched for schema drift/m);
+    const { service, watch } = await scene.replica({ ...NOTHING_LISTED, WINNOW_AUTH_KEYS: entries.join() });
+    await scene.round(watch);
+    const viewAs = (token: string) => new Winnow({ address: service.address, token }).view(view);
+    expect((await viewAs('owner').status()).schema_drift).toMatchObject({ fields: ['region'], offset: 40 });
+    expect(JSON.stringify(await viewAs('admin').status())).not.toMatch(/drift|area/);
+    await expect(viewAs('admin').acceptDrift(['region'])).rejects.toMatchObject({ code: 'forbidden' });
+    expect(await viewAs('owner').acceptDrift(['region'])).toEqual(['region']);
+    expect(JSON.stringify(await viewAs('admin').history())).not.toMatch(/drift|area/);
   });
 });

@@ -40,7 +40,7 @@ function producer(seed: number): () => Event {
 }
 
 function filterOf(tenant: string, text = FILTER, hide = ['email']) {
-  return where(`org == "${tenant}" && ${text}`, { tenant_condition: `org == "${tenant}"`, hide });
+  return where(`org == "${tenant}" && ${text}`, { tenant_condition: `org == "${tenant}"`, keep: ['*'], hide });
 }
 
 function tenantViews(base: Base): Promise<string[]> {
@@ -84,7 +84,7 @@ describe('mixed events', FUZZ_SUITE, () => {
     const views = await tenantViews(base);
     const changed = (event = next()): Event => (event['org'] === 'org7' ? change(event) : event);
     await expectLastingAlarm(base, views, [views[7]!], next, () => changed());
-    await stage.winnow.view(views[7]!).change(filterOf('org7', repaired, hide));
+    await stage.winnow.view(views[7]!).change(filterOf('org7', repaired, hide), { widen: true });
     await scene.round();
     expect(await driftedAmong(views)).toEqual([]);
   });
@@ -180,7 +180,7 @@ describe('a field that turns up in a new object', () => {
 
   async function driftAfter(old: Event, milestone: Event, count: number, isHidden = false): Promise<string> {
     const base = stage.base();
-    const filter = isHidden ? where('sender == 1', { hide: ['number'] }) : where('number > 1');
+    const filter = isHidden ? where('sender == 1', { keep: ['*'], hide: ['number'] }) : where('number > 1');
     const view = await scene.view(base, filter, isHidden);
     write(base, [
       ...times(count + 1, () => ({ ...common, ...old, number: 2 })),

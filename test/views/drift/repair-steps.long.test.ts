@@ -99,7 +99,7 @@ describe('the advice for a drift', () => {
     const [base, folder] = [stage.base(), newFolder()];
     const apply = (filter: string): Promise<string> => {
       writeUnder(folder, 'views.toml', `${heading}\ntopic = "${base.name}"\nfilter = '${filter}'\n`);
-      return run('apply', join(folder, 'views.toml'), '--yes');
+      return run('apply', join(folder, 'views.toml'), '--yes', '--widen');
     };
     await apply('region == "eu"');
     onTestFinished(async () => void (await stage.winnow.view(view).delete({ deleteTopic: true })));

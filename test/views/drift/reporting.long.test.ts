@@ -1,7 +1,9 @@
 /** What the metrics and the commands tell an operator about the watch for schema drift, against a mock cluster. */
 import { expect, it } from 'vitest';
+import { DRIFT_RETRY_MS } from '../../../src/core/limits/drift-limits.js';
 import { winnow } from '../../support/command.js';
 import { ask } from '../../support/http-service.js';
+import { LOGIN } from '../proxy/view-logs/stage.js';
 import { Scene, times, where, write } from './scene.js';
 
 const scene = new Scene();
@@ -25,26 +27,32 @@ it('the metrics name the view that has drifted, and no other view of its topic',
   ]);
 });
 
-it("with SASL and the default settings, view create and view list say which views aren't watched", async () => {
-  const base = stage.base();
-  write(base, times(40, order));
-  const { service } = await scene.replica({ WINNOW_KAFKA_FETCH_ONCE: 'auto', WINNOW_KAFKA_PRIVATE_BASES: 'other' });
-  const run = (...words: string[]) => winnow(['view', ...words, '--address', service.address]);
-  const create = (name: string, ...more: string[]) =>
-    run('create', name, '--topic', base.name, '--where', 'region == "eu"', '--strict', ...more);
+it.each(['unreadable', 'hidden'] as const)(
+  'a source topic that is %s to Winnow shows only as a note, is not logged, and is tried again after a minute',
+  async (refusal) => {
+    const base = stage.base();
+    write(base, [...times(40, order), ...times(100, renamed)]);
+    for (let views = 0; views < 5; views++) await scene.view(base, where('region == "eu"'));
+    const { service, watch } = await scene.replica({
+      WINNOW_KAFKA_FETCH_ONCE: 'auto',
+      WINNOW_KAFKA_PRIVATE_BASES: 'other',
+    });
+    const list = () => winnow(['view', 'list', '--address', service.address]);
+    stage.broker[refusal].add(`${LOGIN} ${base.name}`);
+    service.lines.length = 0;
+    await scene.round(watch);
+    stage.broker[refusal].clear();
+    await scene.round(watch);
+    expect(service.lines.filter(({ level }) => level === 'warn' || level === 'error')).toEqual([]);
 
-  const created = await create('a');
-  expect(created.code, created.error).toBe(0);
-  expect(created.out).toMatch(/^note: a isn't watched for schema drift.*kafka\.fetch_once = true/m);
-  expect(JSON.parse((await create('b', '--json')).out).drift_not_watched).toContain('kafka.fetch_once = true');
-  for (const name of 'cde') await create(name);
+    const listed = await list();
+    expect(listed.code).toBe(0);
+    expect(listed.error).toMatch(/^note: \S+, \S+, \S+ and 2 more aren't watched .*Read.*\n$/);
+    const rows = listed.out.trimEnd().split('\n').slice(1);
+    expect(rows.map((row) => row.split(/ {2,}/)[4])).toEqual(times(5, () => 'ok'));
 
-  const listed = await run('list');
-  expect(listed.code).toBe(0);
-  expect(listed.error).toMatch(/^note: \w, \w, \w and 2 more aren't watched .*kafka\.fetch_once = true.*\n$/);
-  const rows = listed.out.trimEnd().split('\n').slice(1);
-  expect(rows.map((row) => row.split(/ {2,}/)[4])).toEqual(times(5, () => 'ok'));
-
-  // The stage's own replica has the setting that the note advises.
-  expect((await winnow(['view', 'list', '--address', stage.service.address])).error).toBe('');
-});
+    stage.skipTime(DRIFT_RETRY_MS);
+    await scene.round(watch);
+    expect(await list()).toMatchObject({ out: expect.stringContaining('schema drift'), error: '' });
+  },
+);

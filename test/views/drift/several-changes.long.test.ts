@@ -120,7 +120,7 @@ describe("a leak's warning", () => {
     const { name, view, driftAfter } = await watched(hiding('**.email'), parties('email', 'email'));
     await driftAfter(parties('contact', 'mail'));
     for (const one of ['buyer.contact', 'seller.mail']) {
-      await view.change(hiding('**.email', one));
+      await view.change(hiding('**.email', one), { widen: true });
       expect(await scene.driftOf(name)).toMatchObject({ offset: 60 });
     }
     await view.change(hiding('**.email', 'buyer.contact', 'seller.mail'));

@@ -18,7 +18,7 @@ const renamed = (id: number) => ({ ...order(id), region: undefined, area: order(
 const leaking = (id: number) => ({ ...order(id), email: undefined, contact: `new${id}@a.test` });
 const quoted = (id: number) => ({ ...order(id), shop: String(id % 3) });
 const [EU, BOTH] = [where('region == "eu"'), where('(has(region) ? region : area) == "eu"')];
-const HIDING = where('total > 5', { hide: ['email'] });
+const HIDING = where('total > 5', { keep: ['*'], hide: ['email'] });
 
 /** The log has 40 records in the old form, and then 100 in the new one. */
 async function drifted(filter: FilterDefinition, after: (id: number) => object, before: typeof after = order) {
@@ -106,7 +106,7 @@ describe('a stored drift', () => {
     base.log().start = 60;
     await view.delete();
     expect(await storedRows()).toHaveLength(length - 1);
-    await view.create(base.name, EU);
+    await view.create(base.name, EU, { overrule: ['no_record_fits'] });
     expect(await scene.driftOf(name, await scene.replica())).toBeUndefined();
   });
 
@@ -150,7 +150,7 @@ describe('an ended drift', () => {
     for (const verb of ['show', 'history'])
       expect((await run(`winnow view ${verb} ${name}`)).out).toMatch(/missed at offsets (39|40) to 139 of partition 0/);
     base.log().start = 60;
-    await view.change(EU);
+    await view.change(EU, { overrule: ['no_record_fits'] });
     expect(await scene.driftOf(name, await scene.replica())).toEqual(drift);
   });
 
@@ -170,13 +170,13 @@ describe('an ended drift', () => {
 describe("a leak's warning", () => {
   it("outlasts other changes and the producer's return, and ends when the new name is hidden", async () => {
     const { base, name, view } = await drifted(HIDING, leaking);
-    await view.change(where('total > 6', { hide: ['**.email'] }));
+    await view.change(where('total > 6', { keep: ['*'], hide: ['**.email'] }));
     expect((await view.status()).schema_drift).toMatchObject({ fields: ['email'], offset: 40 });
     write(base, times(100, order));
     await scene.round();
     stage.skipTime(DRIFT_QUIET_MS);
     expect(await scene.driftOf(name)).toMatchObject({ fields: ['email'] });
-    await view.change(where('total > 6', { hide: ['**.email', 'contact'] }));
+    await view.change(where('total > 6', { keep: ['*'], hide: ['**.email', 'contact'] }));
     expect(await scene.driftOf(name)).toBeUndefined();
     expect((await view.status()).past_drifts![0]!.detail).toContain('The hidden field may have been delivered');
   });

@@ -8,8 +8,10 @@
  *
  * Invariants:
  * - A note is keyed by the group's identity (its row id), so a later view or group of the same name doesn't inherit it.
- * - Writing a note is not a catalog mutation: it has no operation id, and doesn't advance `catalog_position`.
+ * - Writing a note is not a catalog mutation: it has no operation id. It advances `catalog_position` only for a private
+ *   view, which a drift can stop, so that every replica reads the note before it delivers more.
  */
+import { isViewKey } from '../../../core/view-key.js';
 import type { DriftEdit, DriftNotes } from '../catalog.js';
 import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Database, Sql } from '../db/database.js';
@@ -22,6 +24,7 @@ const SELECT_NOTES = `SELECT ${GROUP_COLUMNS}, t.former_limit AS note FROM group
   LEFT JOIN taken_topics t ON t.topic_id = ${NOTE_KEY} WHERE ${WITH_FILTER} AND g.stream = ?`;
 const SAVE = `INSERT INTO taken_topics (topic_id, former_limit) VALUES (?, ?)
   ON CONFLICT (topic_id) DO UPDATE SET former_limit = excluded.former_limit`;
+const SELECT_PRIVATE = 'SELECT name FROM views WHERE stream = ? AND name = ? AND private_seal IS NOT NULL';
 /** A replica of an earlier release deletes a view without its note. */
 const DROP_ORPHANS = `DELETE FROM taken_topics WHERE topic_id LIKE 'drift %' AND topic_id <> '${VERSION_KEY}'
   AND topic_id NOT IN (SELECT ${NOTE_KEY} FROM group_identities g WHERE g.is_current = 1)`;
@@ -42,9 +45,15 @@ export function sqlDriftNotes(database: Pick<Database, 'read' | 'write'>): Drift
       ),
     edit: (edits) =>
       database.write(async (sql) => {
-        let hasChanged = false;
-        for (const one of edits) if (await applyEdit(sql, one)) hasChanged = true;
+        let [hasChanged, isOfPrivateView] = [false, false];
+        for (const one of edits) {
+          if (!(await applyEdit(sql, one))) continue;
+          const { key } = one;
+          hasChanged = true;
+          isOfPrivateView ||= isViewKey(key) && (await sql.rows(SELECT_PRIVATE, key.stream, key.topic)).length > 0;
+        }
         if (!hasChanged) return;
+        if (isOfPrivateView) await sql.run('UPDATE catalog_state SET catalog_position = catalog_position + 1');
         await sql.run(DROP_ORPHANS);
         await sql.run(SAVE, VERSION_KEY, crypto.randomUUID());
       }),

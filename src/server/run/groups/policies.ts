@@ -34,7 +34,7 @@ import { JointRequests } from '../../../core/joint-requests.js';
 import { identityOfTopic } from '../../../core/log-identity.js';
 import { LoopShare } from '../../../core/loop-share.js';
 import { onceForEach } from '../../../core/once-for-each.js';
-import { rewritesRecords } from '../../../core/options/filter-options.js';
+import { type FieldLists, rewritesRecords } from '../../../core/options/filter-options.js';
 import { commandText } from '../../../core/shell-word.js';
 import type { Metrics } from '../../metrics/metrics.js';
 import { type ResolvedEntry, catalogNameOf, startInputOf } from '../../../engine/scan/plan/plan-resolved.js';
@@ -60,6 +60,9 @@ export type CheckOwner = (owner: ResolvedEntry['owner']) => void;
 
 /** Returns the catalog's position, or null if the catalog didn't answer. Only the first call asks the catalog. */
 export type Confirmation = () => Promise<number | null>;
+
+/** Throws if a view with these field lists must not deliver now. `topics` is the catalog as the read has confirmed it. */
+export type ViewGuard = (view: StoredView, lists: FieldLists, topics: KafkaTopics) => Promise<void>;
 
 export interface KafkaGroup {
   readonly entry: ResolvedEntry;
@@ -103,12 +106,18 @@ export class Policies {
   private readonly retryPosition = onceForEach((_failed: ReturnType<Confirmation>) =>
     this.reads.lookUp('', (catalog) => catalog.position()),
   );
+  private viewGuard: ViewGuard | undefined;
 
   constructor(options: PoliciesOptions) {
     this.clock = options.clock;
     this.metrics = options.metrics;
     this.reads = new CatalogReads(options);
     this.cache = new PolicyCache(options.cache, options.clock);
+  }
+
+  /** Makes every {@link resolveView} pass this check. */
+  guardViews(guard: ViewGuard): void {
+    this.viewGuard = guard;
   }
 
   /** Creates a `Confirmation` that all lookups of one request share. */
@@ -222,7 +231,8 @@ export class Policies {
 
   /**
    * Resolves the filter of a view from {@link kafkaTopics}. The result must run only on that view's source topic.
-   * Throws `conflict` if the view is paused or deleted, or is a view of faults with no view to follow.
+   * Throws `conflict` if the view is paused, deleted or stopped by its guard, or is a view of faults with no view to
+   * follow.
    */
   async resolveView(view: StoredView, confirmed = this.confirmation()): Promise<KafkaGroup> {
     const { name, state, binding } = view;
@@ -231,7 +241,8 @@ export class Policies {
       const remedy = { cli: commandText('winnow view resume', [name]), console: `press "Resume" on the view's page.` };
       refuse('conflict', `The view ${name} is paused. To resume it: ${remedy.cli}`, { remedy });
     }
-    const current = (await this.kafkaTopics(view.stream, confirmed)).viewNamed(name) ?? refuseMissingView(name);
+    const topics = await this.kafkaTopics(view.stream, confirmed);
+    const current = topics.viewNamed(name) ?? refuseMissingView(name);
     const kept = this.getCachedView(current);
     const found = kept ?? (await this.lookUpView(current));
     this.metrics.recordPolicy('filtered', kept === undefined ? 'catalog' : 'cache');
@@ -241,6 +252,7 @@ export class Policies {
     // longer be private, or may have another source topic.
     if (isNewer && (view.private || rewritesRecords(definition!.beside)))
       refuse('conflict', 'The view has just changed. The next read has its new filter.');
+    if (view.private) await this.viewGuard?.(view, definition!.beside, topics);
     return found;
   }
 

@@ -1,12 +1,14 @@
 /** The routes that end the warning of a schema drift (docs/operating/schema-drift.md). */
 import type { GroupKey } from '../../../server/catalog/catalog.js';
 import { SEE_VIEW } from '../../../core/access/caller.js';
+import { refuse } from '../../../core/error-codes.js';
 import { namesOf, viewKey } from '../../../core/view-key.js';
 import { AcceptDriftSchema } from '../../../api/group-status.js';
 import { route, type RouteCall } from '../../../server/http/route.js';
 import { authorFields } from '../../../server/http/routes/catalog-change.js';
 import { VIEW } from '../../../server/http/routes/catalog-examples.js';
 import { GROUP } from '../../../server/http/routes/catalog-request.js';
+import { mayKnowOfDrift } from '../../../server/http/routes/drift-members.js';
 import { ADMIN, kafkaOf, livingView, permit, viewOf } from './view-call.js';
 
 const ACCEPTANCE = {
@@ -54,6 +56,8 @@ async function accept(call: RouteCall, key: GroupKey, topic: string, fields: rea
   // The reply tells which fields have drifted.
   call.trace.permit(['filter:read'], key);
   call.trace.permit(SEE_VIEW, viewKey(key.stream, topic));
+  if (!mayKnowOfDrift(call, key.stream, topic))
+    refuse('forbidden', `To accept a drift, you must be allowed to read the records of ${topic}.`);
   const accepted = await kafkaOf(call).drift.stored.accept(key, fields);
   const facts = { ...authorFields(call), ...namesOf(key), fields: accepted };
   if (accepted.length > 0) call.log.info(facts, 'schema drift accepted');

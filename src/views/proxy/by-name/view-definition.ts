@@ -31,8 +31,8 @@ export async function definitionOfView(policies: Policies, view: StoredView): Pr
 /** Throws `conflict` unless the view is still as it was. */
 export async function confirmView(policies: Policies, { view, version }: ViewDefinition): Promise<void> {
   const now = (await policies.kafkaTopics(view.stream)).viewNamed(view.name) ?? refuseView(view.name, 'is deleted.');
-  // It is the same object until the view or its policy changes.
-  if (now !== view && (await definitionOfView(policies, now)).version !== version)
+  // It is the same object until the view or its policy changes. A private view can also stop because of a drift.
+  if ((now !== view || view.private) && (await definitionOfView(policies, now)).version !== version)
     refuseView(view.name, 'was changed while it was being read. Start again.');
 }
 
