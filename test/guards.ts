@@ -146,6 +146,8 @@ const AGAINST_LEAKS = [
   'integration/private-views/requests.long',
   'integration/private-views/rights.long',
   'views/proxy/fetch/gate',
+  'views/drift/stopped-views.long',
+  'views/http/check/keep-list.long',
   'server/catalog/view-changes.long',
   'cli/apply-tenants.long',
   'cli/tenant-tables.long',

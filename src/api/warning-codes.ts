@@ -23,7 +23,7 @@ export interface CodeRow {
 }
 
 const mistake = (meaning: string) => ({ level: 'mistake', meaning }) as const;
-export const required = (meaning: string) => ({ level: 'mistake', isRequirement: true, meaning }) as const;
+const required = (meaning: string) => ({ level: 'mistake', isRequirement: true, meaning }) as const;
 const unchecked = (meaning: string) => ({ level: 'unchecked', meaning }) as const;
 const note = (meaning: string) => ({ level: 'note', meaning }) as const;
 const warning = (meaning: string) => ({ level: 'warning', meaning }) as const;
@@ -81,7 +81,6 @@ export const REASON_CODES = {
   key_headers: note("When a row's key changes, Debezium puts the other key in a header. It may be another tenant's."),
   statement_visible: note('The records contain SQL statements, which can show readers hidden columns and other rows.'),
   null_passes: note('A test such as `region != "us"` also passes the records in which the field is null.'),
-  unknown_fields: note("Without `keep`, readers get fields of nested Protobuf messages that the schema doesn't list."),
 
   // Tenants, and the files of `winnow apply`
   tenant_type: orNote(mistake("A tenant's value may not identify just that tenant, given the field's type.")),
@@ -91,6 +90,8 @@ export const REASON_CODES = {
   tenant_left: warning("An older replica removed the view's tenant condition, so other tenants' records may leak."),
 
   // Hidden fields
+  keep_missing: orNote(required('A private view hides or hashes without `keep`, so it would deliver a renamed field.')),
+  kept_whole: orNote(required("A private view's `keep` lists an object whole that has a hidden or hashed field.")),
   path_not_found: orNote(mistake('A field to keep, hide or hash is in neither the sample nor the schema.')),
   path_ambiguous: mistake("A path such as `record.key` means a part of the record, not the payload's field so named."),
   field_renamed: mistake('A hidden field has another name in another schema version, and readers get it there.'),

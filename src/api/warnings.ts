@@ -23,6 +23,11 @@ export const WarningsSchema = Type.Array(
       reason: Type.String({ description: 'A stable code that programs can match on.' }),
       hint: Type.String(),
       remedy: Type.Optional(RemedySchema),
+      keep: Type.Optional(
+        Type.Array(Type.String(), {
+          description: "With `keep_missing` and `kept_whole`: the whole list `keep` that delivers today's fields.",
+        }),
+      ),
     },
     { $id: 'Warning' },
   ),

@@ -68,7 +68,8 @@ function write(id: unknown, more = {}, partition = 0): void {
 }
 
 function table(keys: object = {}, name = '{tenant}'): string {
-  const all = Object.entries({ topic: base, private: true, tenant_field: 'org.id', tenants: THREE, ...keys });
+  const keep = 'hide' in keys || 'hash' in keys ? ['*', 'record.key'] : undefined;
+  const all = Object.entries({ topic: base, private: true, tenant_field: 'org.id', tenants: THREE, keep, ...keys });
   const lines = all.flatMap(([key, value]) => (value === undefined ? [] : `${key} = ${tomlValue(value)}\n`));
   return `[views."${base}-${name}"]\n${lines.join('')}`;
 }
@@ -100,7 +101,7 @@ describe('apply', () => {
     expect((await applied(text)).out).toContain(`create [views.${base}-cedar]: like [views.${base}-acme]\n`);
     const { out } = await run('export');
     expect(out).toMatch(
-      /"For birch"\nfilter = 'org.id == "birch" && \(total > 5 \|\| total < 0\)'\n.*\nhash_context = "birch"/,
+      /"For birch"\nfilter = 'org.id == "birch" && \(total > 5 \|\| total < 0\)'\n.*\n.*\nhash_context = "birch"/,
     );
     for (const same of [text, out]) expect((await applied(same, '--prune')).out).toBe('No changes.\n');
   });
@@ -313,7 +314,7 @@ describe('the sample of all tenants', () => {
     const id = 'z'.repeat(250);
     write(id, { email: { at: 'home' } });
     const sampling = new Connection({ address: strict.address, token: 'owner', headers: { [SAMPLE_HEADER]: 'one' } });
-    const filter = { ...cel`org.id == ${id}`, hash: ['email'], fault_policy: 'drop' as const };
+    const filter = { ...cel`org.id == ${id}`, keep: ['*'], hash: ['email'], fault_policy: 'drop' as const };
     const creation = new View(sampling, `${base}-z`).create(base, filter, { private: true });
     await expect(creation).rejects.toThrow(/not_rewritable/);
   });
@@ -331,7 +332,7 @@ describe('the sample of all tenants', () => {
     const sampling = (token: string): Connection =>
       new Connection({ address: strict.address, token, headers: { [SAMPLE_HEADER]: 'one' } });
     const target = { view: `${base}-acme`, topic: base, private: true };
-    const filter = { ...cel`org.id == "acme"`, hide: ['email'] };
+    const filter = { ...cel`org.id == "acme"`, keep: ['*', 'record.key'], hide: ['email'] };
     const reasonsFor = async (token: string): Promise<string[]> =>
       (await new SavedFilters(sampling(token)).check(target, filter)).findings.map(({ reason }) => reason);
     expect(await reasonsFor('owner')).toEqual([]);

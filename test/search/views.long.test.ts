@@ -23,7 +23,7 @@ const GRANTS = {
 const MARKER = 'planted';
 const where = (filter_text: string) => ({ dialect: 'cel', filter_text });
 const OF_KIND_A = { ...where(`kind == "a" && kind != "${MARKER}"`), validate: 'all' };
-const HIDING = { hide: ['card'] };
+const HIDING = { keep: ['*'], hide: ['card'] };
 
 function keysOf(grants: Record<string, string>): string[] {
   return Object.entries(grants).map(
@@ -413,7 +413,7 @@ describe('a view that hides fields', () => {
   });
 
   it("has the hashes that a command gets at the listener's address", async () => {
-    const view = await published('bab', { hash: ['card'] });
+    const view = await published('bab', { keep: ['*'], hash: ['card'] });
     const { card } = (await view.search()).records[0]!.payload as { card: string };
     expect(card).toMatch(/^[\da-f-]{36}$/);
     expect((await view.search(where(`card == "${card}"`))).offsets).toEqual([1]);
@@ -465,7 +465,7 @@ describe('a view that hides fields', () => {
   });
 
   it('has a view of faults, which gives them as stored to those who may read the base', async () => {
-    const view = await published('a!b', { hash: ['n'] });
+    const view = await published('a!b', { keep: ['*'], hash: ['n'] });
     expect((await view.search()).problems).toMatchObject([{ reason: 'not_rewritable' }, { reason: 'malformed' }]);
     const faults = await new Named(view.base).put({ faults_of: view.name });
     expect(await faults.post('search')).toMatchObject({ code: 'forbidden' });
@@ -474,7 +474,7 @@ describe('a view that hides fields', () => {
     expect(records).toMatchObject([{ offset: 0, payload: { n: 0, card: MARKER } }]);
     const { offsets, end } = await faults.search();
     expect(offsets).toEqual([0, 1]);
-    await view.change({ ...OF_KIND_A, hash: [] });
+    await view.change({ ...OF_KIND_A, keep: ['*'], hash: [], widen: true });
     expect(await faults.post('search', { continuation: end.continuation })).toMatchObject({ code: 'conflict' });
   });
 });

@@ -232,6 +232,7 @@ async function createViews({ winnow }: Listener, side: Side, wishes: readonly Wi
       dialect: 'cel',
       filter: cel,
       ...(side.hides && { hide: HIDDEN_FIELDS }),
+      ...(side.hides && side.isPrivate && { keep: ['*', 'headers'] }),
       ...(side.isTable && { as_table: 'debezium' as const }),
     } as const;
     await winnow.view(name).create(topicOf(view % bases), filter, { private: side.isPrivate });

@@ -27,6 +27,7 @@ import type { ViewStatus } from '../../api/views.js';
 import { figure } from '../terminal-text.js';
 import { addGroupConditions, addViewConditions } from './kafka-conditions.js';
 import { fallbackWarning, repeatedFetches } from './kafka-fetching.js';
+import { addMigratedViews } from './kafka-migrated-views.js';
 import type { Delivery, KafkaFindings, ReaderDelivery, ReaderName } from './kafka-report.js';
 import { everyFilter } from './saved-filter.js';
 import { type ServiceAccess, unless } from './service-command.js';
@@ -145,11 +146,13 @@ async function viewReaders(
 ): Promise<ReaderDelivery[]> {
   const readers: ReaderDelivery[] = [];
   const told = new Set<string>();
+  const privateViews: ViewStatus[] = [];
   const running = new Set(inKafka.flatMap(({ group, members }) => (members.length > 0 ? group : [])));
   for await (const status of winnow.views()) {
     const { name: view, topic, state, revision, groups } = status;
     if (state === 'deleted' && groups.length === 0) continue;
     addViewConditions(status, findings, told);
+    if (status.private) privateViews.push(status);
     if (hasCelVersion1(revision)) findings.ofCelVersion1.push({ kind: 'view', name: view, topic });
     for (const { reason, pointer, hint } of status.access?.warnings ?? []) {
       // Warn only of a wide ACL on the source topic. A prefixed ACL that covers the view may well be intended.
@@ -185,6 +188,7 @@ async function viewReaders(
         );
     }
   }
+  await addMigratedViews(winnow, privateViews, findings);
   return readers;
 }
 

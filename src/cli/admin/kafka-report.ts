@@ -17,6 +17,8 @@ interface About {
   readonly group?: string;
   /** All readers that the finding is about, if its text may name only some. */
   readonly readers?: readonly ReaderName[];
+  /** The `keep` list to give to these views. */
+  readonly keep?: readonly string[];
 }
 
 export interface KafkaFinding extends About {

@@ -12,6 +12,7 @@ import type { DefinedFilter, DefineTask } from '../../engine/scan/task.js';
 import type { RegistryChoice } from './registries.js';
 
 export { covers, touches, pathsOf, type RecordPath } from '../../engine/scan/plan/field-lists.js';
+export { findKeptWhole, lacksKeep } from '../../engine/scan/plan/unlisted-fields.js';
 export {
   beginsWith,
   checkedCondition,

@@ -501,13 +501,6 @@ describe('the notes of a private view', () => {
     expect(await notesOf({ filter: 'region == null || region != "us"' }, 'null_passes')).toEqual([]);
     expect(await notesOf({ filter: 'tier != "a"' }, 'null_passes')).toEqual([]);
   });
-
-  it('name a Protobuf message that hide copies with its unknown fields', async () => {
-    register([`${proto('string email = 1; Address home = 2;')} message Address { string zip = 1; }`]);
-    expect(await notesOf({ hide: ['email'] }, 'unknown_fields')).toEqual([expect.stringMatching(/^note .*`home`/)]);
-    expect(await notesOf({ hide: ['email', 'home.zip'] }, 'unknown_fields')).toEqual([]);
-    expect(await notesOf({ keep: ['home.zip'] }, 'unknown_fields')).toEqual([]);
-  });
 });
 
 describe('a slow check', () => {
@@ -530,7 +523,7 @@ describe('a slow check', () => {
   it('says first that it read nothing, and casts no doubt on the paths', async () => {
     fallBehind();
     const hint = expect.stringContaining('None was read in time');
-    expect(await check({ hide: ['email'], filter: 'note != ""' }, true)).toMatchObject([
+    expect(await check({ keep: ['*'], hide: ['email'], filter: 'note != ""' }, true)).toMatchObject([
       { level: 'unchecked', reason: 'records_not_checked', hint },
       { reason: 'null_passes' },
     ]);

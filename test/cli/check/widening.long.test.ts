@@ -13,7 +13,7 @@ import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-
 import { runHere } from '../run-here.js';
 
 const EU = cel`region == "eu"`;
-const LISTS = { hide: ['card'], hash: ['email'] };
+const LISTS = { keep: ['*'], hide: ['card'], hash: ['email'] };
 const [FILTER_LINE, HIDE_LINE, HASH_LINE] = [`filter = '${EU.filter}'`, 'hide = ["card"]', 'hash = ["email"]'];
 
 const files = newFolder();
@@ -54,7 +54,10 @@ afterEach(async () => {
 
 const viewAt = ({ address }: TestService): View => new Winnow({ address }).view(name);
 const savedOptions = async (): Promise<object> => (await viewAt(lenient).status()).revision!.beside;
-const entry = (...lines: string[]): string[] => [`[views.${name}]`, 'topic = "orders"', 'private = true', ...lines];
+const entry = (...lines: string[]): string[] => {
+  const keep = lines.some((line) => line.startsWith('keep')) ? [] : ['keep = ["*"]'];
+  return [`[views.${name}]`, 'topic = "orders"', 'private = true', ...keep, ...lines];
+};
 const applying = (lines: readonly string[]): string => `apply ${writeUnder(files, 'views.toml', lines.join('\n'))}`;
 
 /** The words of `line` are split at spaces. */
@@ -154,7 +157,7 @@ describe('apply', () => {
 describe('view create', () => {
   it('lets the check see that a view is made again without its filter', async () => {
     await viewAt(lenient).delete();
-    const line = `view create ${name} --topic orders --private --hide card --hash email --strict`;
+    const line = `view create ${name} --topic orders --private --keep * --hide card --hash email --strict`;
     await expectRefused(line, /shows_more[^]*get more, add --widen/);
     expect(await run(`${line} --where true`)).toMatchObject({ code: 0 });
   });
@@ -214,7 +217,7 @@ describe('view delete', () => {
 
   it.each([
     { ...cel`region != ${"it's"}`, fault_policy: 'drop', keep: ['region'], hash: ['email'], hash_context: 'team a' },
-    { dialect: 'net', filter: '{"path":"region","value":"eu"}', net_compat: true, hide: ['card'] },
+    { dialect: 'net', filter: '{"path":"region","value":"eu"}', net_compat: true, keep: ['*'], hide: ['card'] },
     EU,
   ] as const)('prints a command that makes the view again as it was: %j', async (filter) => {
     await viewAt(lenient).delete({ deleteTopic: true });

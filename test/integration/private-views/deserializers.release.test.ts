@@ -74,7 +74,14 @@ it("Connect's JsonConverter reads every kind of envelope, as a key and as a valu
   const messages = envelopes.map(([value]): Message => ({ key: value, value }));
   await producer.send({ topic: 'all-connect', messages });
   await createView('eu-kept', 'all-connect', '--keep', 'payload.payload.total,record.key.payload.total');
-  await createView('eu-hidden', 'all-connect', '--hide', 'payload.payload.email,record.key.payload.email');
+  await createView(
+    'eu-hidden',
+    'all-connect',
+    '--keep',
+    '*,record.key.*',
+    '--hide',
+    'payload.payload.email,record.key.payload.email',
+  );
   await createView('eu-none', 'all-connect', '--keep', 'record.key.payload.total');
 
   const converters = ['key', 'value'].map((part) => `${part}.converter=org.apache.kafka.connect.json.JsonConverter`);

@@ -58,8 +58,8 @@ const NEEDS_FILTER = { cannot: 'every call takes a filter' };
 const SLIPS: Readonly<Record<string, Slip>> = {
   'the filter is left out': {
     records: WITH_US,
-    was: { filter: EU, hide: ['card'] },
-    written: { hide: ['card'] },
+    was: { filter: EU, keep: ['*'], hide: ['card'] },
+    written: { keep: ['*'], hide: ['card'] },
     fate: SHOWS_MORE,
     except: {
       command: { accepts: 'it keeps the filter' },
@@ -72,13 +72,13 @@ const SLIPS: Readonly<Record<string, Slip>> = {
     records: WITH_EMAIL,
     was: { filter: EU, keep: ['id'], hash: ['customer'] },
     written: { filter: `${EU} && has(card)`, hash: ['customer'] },
-    fate: SHOWS_MORE,
+    fate: { refuses: 'keep_missing' },
     except: { command: KEEPS_LISTS, console: KEEPS_LISTS, python: { refuses: 'conflict' } },
   },
   'hide is shorter': {
     records: WITH_EMAIL,
-    was: { filter: EU, hide: ['card', 'email'] },
-    written: { filter: EU, hide: ['card'] },
+    was: { filter: EU, keep: ['*'], hide: ['card', 'email'] },
+    written: { filter: EU, keep: ['*'], hide: ['card'] },
     fate: SHOWS_MORE,
   },
   'the filter is wider': {
@@ -104,7 +104,7 @@ const SLIPS: Readonly<Record<string, Slip>> = {
   },
   'hide is misspelt': {
     records: WITH_EMAIL,
-    written: { filter: EU, hide: ['emial'] },
+    written: { filter: EU, keep: ['*'], hide: ['emial'] },
     fate: { refuses: 'path_not_found' },
   },
   'keep is empty beside a hash': {
@@ -120,13 +120,13 @@ const SLIPS: Readonly<Record<string, Slip>> = {
   },
   'hide means a field called headers': {
     records: [{ ...ORDER, headers: { cookie: MARKER } }],
-    written: { filter: EU, hide: ['headers'] },
+    written: { filter: EU, keep: ['*'], hide: ['headers'] },
     fate: { refuses: 'path_ambiguous' },
   },
   'hide has after.email alone, while before is null': {
     records: [{ before: null, after: WITH_EMAIL[0], source: { table: 'orders' }, op: 'r', ts_ms: 1 }],
     later: [{ before: WITH_EMAIL[0], after: WITH_EMAIL[0], source: { table: 'orders' }, op: 'u', ts_ms: 2 }],
-    written: { filter: 'after.region == "eu"', hide: ['after.email'] },
+    written: { filter: 'after.region == "eu"', keep: ['*'], hide: ['after.email'] },
     fate: { refuses: 'still_visible' },
   },
   'a hidden name is flattened': {
@@ -134,7 +134,7 @@ const SLIPS: Readonly<Record<string, Slip>> = {
       { ...ORDER, user: { email: 'ann@example.org' } },
       { ...ORDER, 'user.email': MARKER },
     ],
-    written: { filter: EU, hide: ['user.email'] },
+    written: { filter: EU, keep: ['*'], hide: ['user.email'] },
     fate: { accepts: 'the path hides that name too' },
   },
   'a hidden field had another name': {
@@ -142,7 +142,7 @@ const SLIPS: Readonly<Record<string, Slip>> = {
       avroOrder(base, { name: 'email' }, MARKER),
       avroOrder(base, { name: 'contact', aliases: ['email'] }),
     ],
-    written: { filter: EU, hide: ['contact'] },
+    written: { filter: EU, keep: ['*'], hide: ['contact'] },
     fate: { refuses: 'field_renamed' },
   },
 };

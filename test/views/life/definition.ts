@@ -177,13 +177,20 @@ export function writtenValue(
   name: PropertyName,
   definition: Definition,
 ): ReturnType<Required<Property<unknown>>['written']> | undefined {
+  if (name === 'keep' && asksForEveryField(definition)) return ['*', 'record.key', 'headers'];
   return propertyOf(name).written?.(definition[name]);
+}
+
+/** A private view that hides or hashes must have `keep`, so an empty list in the model is written as `*`. */
+function asksForEveryField({ private: isPrivate, keep, hide, hash }: Definition): boolean {
+  return isPrivate && keep.length === 0 && hide.length + hash.length > 0;
 }
 
 /** Returns the properties that differ. The order within a list or a filter doesn't count. */
 export function differences(one: Definition, other: Definition): PropertyName[] {
   const text = (value: unknown): string => String(Array.isArray(value) ? [...new Set(value)].toSorted() : value);
-  return PROPERTY_NAMES.filter((name) => text(one[name]) !== text(other[name]));
+  const isKeepOther = asksForEveryField(one) !== asksForEveryField(other);
+  return PROPERTY_NAMES.filter((name) => text(one[name]) !== text(other[name]) || (name === 'keep' && isKeepOther));
 }
 
 export function hidesFields({ keep, hide, hash }: Definition): boolean {

@@ -133,7 +133,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
   it('a change of only options keeps the version, and another text gets version 2', async () => {
     const service = await upgraded();
     const [view, group] = [service.winnow.view('cheap'), service.group('cheap').filter()];
-    await view.change(where('discount < 5', { hide: ['coupon'] }));
+    await view.change(where('discount < 5', { keep: ['*'], hide: ['coupon'] }));
     await service.done('view', 'change', 'cheap', '--validate', 'all', '--byte-rate', '5MiB', '--yes');
     await service.done('view', 'change', 'cheap', '--where', 'discount<5', '--reset-options', '--yes');
     await group.configure(where('discount < 5', { validate: 'candidates' }));
@@ -186,7 +186,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     await service.expectVersion(1);
   });
 
-  it.each([[[]], [['--hide', 'coupon']]])(
+  it.each([[[]], [['--keep', '*', '--hide', 'coupon']]])(
     'a strict view with %j moves only with --widen, and undo moves it back and forth',
     async (flags) => {
       const service = await upgraded({ WINNOW_VIEWS_STRICT: 'true' });

@@ -152,7 +152,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
       await client.group(name).filter().configure(where(text), { replace: true });
     }
     expect(await next.winnow.view('cheap').status()).toMatchObject({ policy_generation, revision: { cel_version: 1 } });
-    await runOld(next, 'view', 'change', 'cheap', '--hide', 'coupon', '--yes');
+    await runOld(next, 'view', 'change', 'cheap', '--keep', '*', '--hide', 'coupon', '--yes');
     await next.expectVersion(1);
   }, 120_000);
 

@@ -187,7 +187,7 @@ describe('view create', () => {
   });
 
   it("doesn't say that of a private view", async () => {
-    const replies = [await team().create(base, LISTS, { private: true }), await team().status()];
+    const replies = [await team().create(base, { ...LISTS, keep: ['*'] }, { private: true }), await team().status()];
     expect(JSON.stringify(replies)).not.toContain('not_private');
   });
 

@@ -99,10 +99,10 @@ describe("a tenant's view", () => {
   });
 
   it('goes on hiding old rows, unless as_table takes over', async () => {
-    await apply({ hide: ['before.*', 'after.margin'] });
-    await expect(view.change(where(ACME, { hide: [] }), { widen: true })).rejects.toThrow(LEAVES);
-    await view.change(where(ACME, { hide: ['before.*'] }));
-    await view.change(where(ACME, { hide: [], as_table: 'debezium' }));
+    await apply({ keep: ['*'], hide: ['before.*', 'after.margin'] });
+    await expect(view.change(where(ACME, { keep: ['*'], hide: [] }), { widen: true })).rejects.toThrow(LEAVES);
+    await view.change(where(ACME, { keep: ['*'], hide: ['before.*'] }), { widen: true });
+    await view.change(where(ACME, { keep: ['*'], hide: [], as_table: 'debezium' }));
   });
 
   it('takes another field, or the end of as_table, only from its file', async () => {

@@ -268,7 +268,7 @@ describe('a strict service', () => {
 it('a request that leaves out keep and shortens hash is told of both', async () => {
   await lax.create({ ...EU, keep: ['region'], hash: ['email', 'card'] });
   const reply = await lax.check({ ...EU, hash: ['email'] });
-  expect(mistakesOf(reply)).toEqual(['shows_more', 'path_dropped', 'list_dropped']);
+  expect(mistakesOf(reply)).toEqual(['keep_missing', 'shows_more', 'path_dropped', 'list_dropped']);
 });
 
 describe('an empty keep beside another list', () => {

@@ -57,8 +57,8 @@ it('only another living private view of the same base is a twin', async () => {
 it('views that only hide fields are no twins', async () => {
   await clientOf()
     .view(`all-${topic}`)
-    .create(topic, { hide: ['card'] }, PRIVATE);
-  expect(await checked({ hide: ['email'] })).toEqual([]);
+    .create(topic, { keep: ['*'], hide: ['card'] }, PRIVATE);
+  expect(await checked({ keep: ['*'], hide: ['email'] })).toEqual([]);
 });
 
 it("a caller who may not read the twin's filter doesn't learn its name, and a tenant learns nothing", async () => {

@@ -68,7 +68,8 @@ export function droppedPathFindings({ view, wanted, last, gains, mayRead }: View
   // A path that has moved to another list is no mistake, even if that shows more, as from `hide` to `hash`.
   const isLost = (path: RecordPath): boolean => {
     if (masked.some((one) => covers(one, path))) return false;
-    if (path.list === 'keep') return !kept.some((one) => covers(one, path));
+    // Nor is listing the fields of an object in place of the whole object.
+    if (path.list === 'keep') return !kept.some((one) => covers(one, path) || covers(path, one));
     return gains.length > 0 && (kept.length === 0 || kept.some((one) => touches(path, one)));
   };
   return FIELD_LIST_NAMES.flatMap((list) => {

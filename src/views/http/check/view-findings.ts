@@ -4,6 +4,8 @@ import type { CheckSample, FilterCheck, Finding } from '../../../api/filter-requ
 import { isWaivable } from '../../../api/findings.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { checkFilterUnlessBusy, type Reading } from './filter-findings.js';
+import { allowFormerPaths } from './former-paths.js';
+import { withKeepFinding } from './keep-findings.js';
 import {
   droppedListFindings,
   droppedPathFindings,
@@ -26,7 +28,7 @@ export async function checkViewChange(call: RouteCall, change: ViewChange, sampl
     // A saved revision can have lists that the request doesn't name. Check those only if the caller may read them.
     ...hiddenHashFindings(mayRead ? listsIn(definition.beside) : wanted),
     ...(present ? secretFindings(view.name, present.options, wanted, call.config.views.hash_secret) : []),
-    ...ofBase.findings,
+    ...(await withKeepFinding(call, change, await allowFormerPaths(call, view, ofBase.findings))),
     ...changeFindings(change),
   ];
   return { ...ofBase, findings };

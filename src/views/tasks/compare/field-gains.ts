@@ -16,7 +16,7 @@ import type { FieldRule, RecordPart, RecordRules } from '../../../engine/rewrite
 import { type NamePart, type NameState, OTHER_NUMBER, OTHER_WORD } from '../../../engine/rewrite/flattened-names.js';
 import { EVERY_KEY, isName, type ListName, type Step } from '../../../engine/rewrite/listed-path.js';
 import { endsHere, keyOf, namesAfter } from '../../../engine/rewrite/path-tree.js';
-import { listedText, type RecordPath, rulesOf } from '../../../engine/scan/plan/field-lists.js';
+import { covers, listedText, type RecordPath, rulesOf } from '../../../engine/scan/plan/field-lists.js';
 
 /** The most field names that one comparison tries, at about 25 µs each. A list of 1,024 plain names needs 9,000. */
 const MEMBERS_MAX = 25_000;
@@ -101,13 +101,15 @@ function spellingWords(names: string): string {
   return `Unlike \`keep\`, \`hash\` ignores letter case, so readers get hashes of other spellings too${names}.`;
 }
 
-/** True if only `hide` has grown or `keep` has shrunk. Such a change needs no walk, however long the lists are. */
+/** True if only `hide` has grown, or `keep` is new or has shrunk. Such a change needs no walk, however long the lists are. */
 function onlyTakesAway(before: readonly RecordPath[], after: readonly RecordPath[]): boolean {
   const isWithin = (inner: readonly RecordPath[], outer: readonly RecordPath[], list: ListName): boolean => {
     const texts = new Set(outer.filter((path) => path.list === list).map(({ text }) => text));
     return inner.every((path) => path.list !== list || texts.has(path.text));
   };
-  const keepsLess = has(before, 'keep') === has(after, 'keep') && isWithin(after, before, 'keep');
+  const [kept, keptBefore] = [after, before].map((paths) => paths.filter(({ list }) => list === 'keep'));
+  const isNarrower = (): boolean => kept!.every((path) => keptBefore!.some((outer) => covers(outer, path)));
+  const keepsLess = keptBefore!.length === 0 || (kept!.length > 0 && (isWithin(after, before, 'keep') || isNarrower()));
   return (
     keepsLess && isWithin(before, after, 'hide') && isWithin(before, after, 'hash') && isWithin(after, before, 'hash')
   );

@@ -35,8 +35,8 @@ export interface Content {
   readonly isOpen?: boolean;
   /** Of a type: true if its values can be texts or bytes. */
   readonly mayBeText?: boolean;
-  /** Of a type: true if its values can carry fields of later versions, as Protobuf's do. */
-  readonly hasUnknownFields?: boolean;
+  /** Of a value with members: true if it is JSON in a text, or a map of Kafka Connect. */
+  readonly isOpaque?: boolean;
 }
 
 export interface Member {

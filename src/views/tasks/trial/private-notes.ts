@@ -16,7 +16,7 @@ import type { FieldRule } from '../../../engine/rewrite/field-rule.js';
 import type { Finding } from '../../../api/filter-request.js';
 import { note } from '../../../api/findings.js';
 import { listedText, type RecordPath } from '../../../engine/scan/plan/field-lists.js';
-import { type Field, hidesEveryMember, isAt, isHidden, pathText } from './field-tree.js';
+import { type Field, hidesEveryMember, isAt } from './field-tree.js';
 
 type Gap = 'nullValue' | 'missing';
 
@@ -116,27 +116,6 @@ export function rejectedRowNotes(
     `${fact} into the view, that shows the row as the filter rejected it. If they must not see it, list ` +
     `\`${row}.*\` in \`hide\`${paths.some(isHashed) ? ', and none of its fields in `hash`' : ''}.`;
   return [note('before_shows_rejected', `${hint} ${feed.oldRows?.risk ?? ''}`.trimEnd())];
-}
-
-/**
- * Warns that a Protobuf message that no path leads into is copied whole, even with fields that its schema doesn't
- * declare. `declared` are the fields of the latest schema.
- */
-export function unknownFieldNotes(paths: readonly RecordPath[], declared: readonly Field[]): Finding[] {
-  if (paths.length === 0 || paths.some(({ list }) => list === 'keep')) return [];
-  const copied = declared.find(
-    (field) =>
-      field.steps.length > 0 &&
-      field.within === undefined &&
-      field.rule.action !== 'enter' &&
-      !isHidden(field) &&
-      field.contents.some(({ hasUnknownFields }) => hasUnknownFields),
-  );
-  if (copied === undefined) return [];
-  const hint =
-    `Messages such as \`${pathText(copied)}\` are delivered whole, also with fields that their schema doesn't declare. ` +
-    'It is safer to list each field that readers may get in `keep`.';
-  return [note('unknown_fields', hint)];
 }
 
 /**

@@ -81,7 +81,9 @@ function contentsOf(whole: Value | Uint8Array, schema?: Value): Content[] {
     const marked = own.map((member) => (isMap || DATA_IN_NAME.test(member.name) ? { ...member, isKey: true } : member));
     return isMap ? marked : withImages(marked, feedIn(marked));
   };
-  return [{ members: () => (members ??= find()), isEmpty: value.size === 0 }];
+  return [
+    { members: () => (members ??= find()), isEmpty: value.size === 0, isOpaque: partOf(schema, 'type') === 'map' },
+  ];
 }
 
 /** Returns the fields that the Connect schema declares for a null or an empty list. */
@@ -113,5 +115,5 @@ function isMapByIds(members: readonly Member[]): boolean {
 
 function textContents(text: string): Content[] {
   const inner = /^\s*[{[]/.test(text) ? decodeJson(Buffer.from(text), IN_TEXT) : undefined;
-  return inner?.ok ? contentsOf(inner.value) : [{ text }];
+  return inner?.ok ? contentsOf(inner.value).map((content) => ({ ...content, isOpaque: true })) : [{ text }];
 }

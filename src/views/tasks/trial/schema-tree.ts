@@ -81,7 +81,7 @@ function ofMessage(message: ProtobufMessage): Content {
   if (/^(google\.protobuf|confluent\.type)\./.test(message.name)) return OTHER;
   if (message.isMapEntry || message.isWrittenEntry)
     return ofMap(() => [...protobufMember(message.byNumber.get(2)!).contents]);
-  return { identity: message, members: () => withImages(message.fields.map(protobufMember)), hasUnknownFields: true };
+  return { identity: message, members: () => withImages(message.fields.map(protobufMember)) };
 }
 
 /** Without explicit presence, a Protobuf field is never null: a consumer reads a missing field as zero or empty. */

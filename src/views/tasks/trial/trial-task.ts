@@ -11,6 +11,7 @@ import type { Effects } from './effects.js';
 import type { FeedSample } from './feed-sample.js';
 import type { Versions } from './former-names.js';
 import type { HashTraps } from './hash-traps.js';
+import type { SeenFields } from './keep-list.js';
 import type { MissingPath } from './missing-paths.js';
 import type { Namesakes } from './part-namesakes.js';
 import type { LostTypeHeaders } from './type-headers.js';
@@ -52,6 +53,8 @@ export interface TrialFound {
   knowsPayload: boolean;
   /** The notes on a private view that need no record. */
   privateNotes: readonly Finding[];
+  /** Present if the view is private, and needs another `keep` list. */
+  readonly seen: SeenFields | undefined;
   readonly traps: HashTraps;
   readonly lostTypeHeaders: LostTypeHeaders;
   /** What the latest schema means for consumers. */

@@ -26,6 +26,7 @@ import type { Finding } from '../../../api/filter-request.js';
 import type { Trial } from '../../../api/trial.js';
 import type { CompiledScan, ScanCompiler } from '../../../engine/scan/compile/compile.js';
 import { pathsOf, type RecordPath, rulesOf } from '../../../engine/scan/plan/field-lists.js';
+import { REWRITTEN_CODECS } from '../../../engine/scan/compile/hiding.js';
 import { sharedDecoders } from '../../../engine/scan/compile/payload-decoders.js';
 import { type Found, foundOf, writeRecordFrame } from '../../../engine/scan/describe/describe-records.js';
 import { RecordDecoder } from '../../../engine/scan/describe/record-decoder.js';
@@ -47,11 +48,12 @@ import { emptyFeedSample, noteFeed, noteTableFault } from './feed-sample.js';
 import { type Field, fieldsOf, type FieldTree } from './field-tree.js';
 import { noVersions, VersionComparer } from './former-names.js';
 import { noteEmptied, noteHashed } from './hash-traps.js';
+import { keepListFindings, noteSeenFields, startSeenFields } from './keep-list.js';
 import { allMissing, seekPaths } from './missing-paths.js';
 import { obviousJudge } from './obvious-judge.js';
 import { noteNamesakes } from './part-namesakes.js';
 import { deleteFindings, type HoldsFor, mayMatchDelete, modelJudge } from './passing-deletes.js';
-import { gapNotes, type IsEvent, passingGaps, rejectedRowNotes, unknownFieldNotes } from './private-notes.js';
+import { gapNotes, type IsEvent, passingGaps, rejectedRowNotes } from './private-notes.js';
 import { recordTree } from './record-tree.js';
 import { noteSchemaTraps } from './schema-traps.js';
 import { likelyType, schemaTree } from './schema-tree.js';
@@ -144,6 +146,7 @@ class TrialProgram extends ExplainingProgram {
     if (fate && output.reason === SCHEMA_PENDING) return PENDING;
 
     const before = this.seekIn(tree);
+    this.noteSeen(stored, before);
     noteFeed(found.feed, before, judged === AS_STORED);
     noteTableFault(found.feed, reasonOf(judged));
     this.noteColumns?.(found.columns, {
@@ -183,7 +186,10 @@ class TrialProgram extends ExplainingProgram {
     return {
       ...progressMembers(this.scan.spec, state),
       policy: this.scan.entries[0]!.policy.policy,
-      findings: trialFindings(this.found, this.paths, this.task),
+      findings: [
+        ...keepListFindings(this.found, this.paths, REWRITTEN_CODECS.includes(filter.codec)),
+        ...trialFindings(this.found, this.paths, this.task),
+      ],
       ofReaders: [
         ...this.privateFindings(holdsFor),
         ...feedFindings(this.found.feed, view),
@@ -202,10 +208,8 @@ class TrialProgram extends ExplainingProgram {
     const declared = this.trySchemas();
     noteFeed(found.feed, declared);
     if (!this.task.isPrivate) return;
-    found.privateNotes = [
-      ...gapNotes(passingGaps(scan.entries[0]!.lowered.root, declared), scan.spec.filters[0]!.dialect),
-      ...unknownFieldNotes(paths, declared),
-    ];
+    found.privateNotes = gapNotes(passingGaps(scan.entries[0]!.lowered.root, declared), scan.spec.filters[0]!.dialect);
+    if (found.seen) noteSeenFields(found.seen, paths, declared);
   }
 
   private privateFindings(holdsFor: HoldsFor): Finding[] {
@@ -254,6 +258,15 @@ class TrialProgram extends ExplainingProgram {
       found.schemaFailure = asRefusal(thrown).problem.detail.split('\n')[0];
       return [];
     }
+  }
+
+  private noteSeen(stored: Found, fields: readonly Field[]): void {
+    const { seen } = this.found;
+    if (seen === undefined) return;
+    const isTyped =
+      this.task.latest.schema === undefined && this.decoder.readingOf(stored).shown.datum?.writer !== undefined;
+    seen.hasRecords = true;
+    noteSeenFields(seen, this.paths, fields, isTyped);
   }
 
   private subjectOf(part: RecordPart): SubjectSchemas {
@@ -325,7 +338,7 @@ class TrialProgram extends ExplainingProgram {
   }
 }
 
-function nothingFound(paths: readonly RecordPath[], { latest, ofKeys }: TrialTask): TrialFound {
+function nothingFound(paths: readonly RecordPath[], { latest, ofKeys, isPrivate }: TrialTask): TrialFound {
   return {
     missing: allMissing(paths),
     ofSchema: noEffects(),
@@ -339,6 +352,7 @@ function nothingFound(paths: readonly RecordPath[], { latest, ofKeys }: TrialTas
     columns: { tables: new Map(), defaults: new Set(), infiniteDates: new Set() },
     knowsPayload: false,
     privateNotes: [],
+    seen: isPrivate ? startSeenFields(paths) : undefined,
     traps: new Map(),
     lostTypeHeaders: new Map(),
     ofConsumers: [],

@@ -105,6 +105,7 @@ function definitionsOf(topic: string, { form, payloads, tenantField }: Case): st
   return `
     [views."${topic}-whole-{tenant}"]${shared}
     [views."${topic}-hiding-{tenant}"]${shared}
+    keep = ["*", "record.key", "headers"]
     hide = ${JSON.stringify(payloads === 'rows' ? ['card'] : ['before.card', 'after.card'])}`;
 }
 
