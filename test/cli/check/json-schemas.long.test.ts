@@ -130,7 +130,10 @@ it.each(['[filters.applied]', '[groups.shop.orders.applied]', '[views.applied]\n
     const filter = filterOn('input.amont');
     const refused = { code: 2, out: '', error: expect.stringContaining('has no `amont`') };
     expect(await apply(table, filter, CLOSED)).toMatchObject(refused);
-    expect(await apply(table, filter, OPEN, '--overrule', 'no_record_fits')).toMatchObject({ code: 0, error: expect.stringContaining('not declare') });
+    expect(await apply(table, filter, OPEN, '--overrule', 'no_record_fits')).toMatchObject({
+      code: 0,
+      error: expect.stringContaining('not declare'),
+    });
     expect(await apply(table, filter, OPEN, '--dry-run', '--exit-code')).toMatchObject({ code: 0 });
     expect(await apply(table, filter, CLOSED)).toMatchObject(refused);
   },

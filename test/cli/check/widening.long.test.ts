@@ -4,7 +4,6 @@ import { Readable } from 'node:stream';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Catalog } from '../../../src/server/catalog/catalog.js';
 import { cel, type ServiceError, type View, Winnow } from '../../../src/client/client.js';
-import { SavedFilters } from '../../../src/client/filters.js';
 import { AclBroker } from '../../integration/console/acl-broker.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import type { Ended } from '../../support/command.js';
@@ -91,20 +90,20 @@ describe('apply', () => {
     ['list', [FILTER_LINE, HASH_LINE]],
   ])('takes a lost %s for a mistake, also after the view was pruned', async (_, lines) => {
     const line = applying(entry(...lines));
-    await expectRefused(`${line} --strict`, /shows_more[^]*get more, add --widen/);
+    await expectRefused(`${line} --yes`, /shows_more[^]*get more, add --widen/);
     await viewAt(lenient).delete();
-    await expectRefused(`${line} --strict`, /shows_more[^]*get more, add --widen/);
-    expect(await run(line)).toMatchObject({ code: 0, error: expect.stringContaining('shows_more') });
+    await expectRefused(`${line} --yes`, /shows_more[^]*get more, add --widen/);
+    expect(await run(`${line} --widen`)).toMatchObject({ code: 0, error: expect.stringContaining('shows_more') });
   });
 
-  it('asks a terminal about a lost filter', async () => {
+  it("doesn't ask a terminal about a lost filter, since only --widen allows that", async () => {
     const asked = terminal();
     await expectRefused(applying(entry(HIDE_LINE, HASH_LINE)), /shows_more/);
-    expect(asked).toEqual(['Go on anyway? [y/N] ']);
+    expect(asked).toEqual([]);
   });
 
-  it('lets --strict pass a change that is written out, and says in the difference what readers gain', async () => {
-    const line = `${applying(entry(FILTER_LINE, 'hide = []', HASH_LINE))} --strict --dry-run`;
+  it('lets --strict pass a change with --widen, and says in the difference what readers gain', async () => {
+    const line = `${applying(entry(FILTER_LINE, 'hide = []', HASH_LINE))} --strict --widen --dry-run`;
     const { code, out, error } = await run(line);
     const [, gain] = /shows_more\. (.*card.*)/.exec(error)!;
     expect([code, out]).toEqual([0, expect.stringContaining(gain!)]);
@@ -114,7 +113,7 @@ describe('apply', () => {
   it('makes no step if the service would refuse a later one, and --widen holds for one run', async () => {
     const withSaved = (...lines: string[]): string => applying([`[filters.${name}]`, FILTER_LINE, ...entry(...lines)]);
     const line = withSaved('filter = "true"', HIDE_LINE, HASH_LINE);
-    await expectRefused(line, /views\.strict.*add --widen/, strict);
+    await expectRefused(line, /Nothing was changed.*add --widen/, strict);
     expect(await run(`${line} --widen`, strict)).toMatchObject({
       code: 0,
       error: expect.stringContaining('shows_more'),
@@ -122,12 +121,6 @@ describe('apply', () => {
     expect((await run('export')).out).not.toContain('widen');
     await expectRefused(withSaved('filter = "true"', 'hide = []', HASH_LINE), /add --widen/, strict);
     await run(`filter drop ${name}`);
-  });
-
-  it("doesn't widen a view whose gains it couldn't tell", async () => {
-    const findings = [{ level: 'unchecked', pointer: '', reason: 'filter_not_checked', hint: 'Busy.' }] as const;
-    vi.spyOn(SavedFilters.prototype, 'check').mockResolvedValue({ findings: [...findings] });
-    await expectRefused(`${applying(entry(HIDE_LINE, HASH_LINE))} --widen`, /warning +shows_more/, strict);
   });
 
   it('compares a renamed view with the one that it prunes', async () => {
@@ -159,7 +152,7 @@ describe('view create', () => {
     await viewAt(lenient).delete();
     const line = `view create ${name} --topic orders --private --keep * --hide card --hash email --strict`;
     await expectRefused(line, /shows_more[^]*get more, add --widen/);
-    expect(await run(`${line} --where true`)).toMatchObject({ code: 0 });
+    expect(await run(`${line} --widen`)).toMatchObject({ code: 0 });
   });
 
   it('lets the check see an empty keep beside a hash, which --widen does not waive', async () => {
@@ -173,16 +166,11 @@ describe('with views.strict', () => {
     const asked = terminal();
     const line = `view change ${name} --where true`;
     for (const flags of ['', ' --yes', ' --strict'])
-      expect(await expectRefused(line + flags, /views\.strict.*add --widen/, strict)).not.toContain('leave out');
-    const error = await expectRefused(`${line} --hide card,crad --widen`, /views\.strict.*path_not_found/, strict);
+      expect(await expectRefused(line + flags, /Nothing was changed.*add --widen/, strict)).not.toContain('leave out');
+    const error = await expectRefused(`${line} --hide card,crad --widen`, /path_not_found.*views\.strict/, strict);
     expect(error).not.toContain('add --widen');
     expect(await run(`${line} --widen --strict`, strict)).toMatchObject({ code: 0 });
     expect(asked).toEqual([]);
-  });
-
-  it("view change shows the findings of a refusal that its own check didn't foresee", async () => {
-    vi.spyOn(SavedFilters.prototype, 'check').mockResolvedValue({ findings: [] });
-    await expectRefused(`view change ${name} --where true`, /warning +shows_more/, strict);
   });
 
   it("the client's error has the findings, and widen is sent only if it is true", async () => {
@@ -231,14 +219,14 @@ describe('view delete', () => {
   });
 
   it('names the lists of an earlier revision, which a replica of 0.3.0 may have dropped', async () => {
-    await viewAt(lenient).change({ ...EU, hide: [], hash: [] });
+    await viewAt(lenient).change({ ...EU, hide: [], hash: [] }, { widen: true });
     expect((await run(`view delete ${name}`)).out).toMatch(/earlier definition hid fields.*--hide card --hash email/);
   });
 });
 
 describe('a hash context', () => {
   beforeEach(async () => {
-    expect(await run(`view change ${name} --hash-context billing`)).toMatchObject({ code: 0 });
+    expect(await run(`view change ${name} --hash-context billing --widen`)).toMatchObject({ code: 0 });
   });
 
   it('stays through view change, until it is given or the last hash goes', async () => {
@@ -246,11 +234,11 @@ describe('a hash context', () => {
       expect(await run(`view change ${name} ${flags}`)).toMatchObject({ code: 0 });
       expect(await savedOptions()).toMatchObject({ hash_context: 'billing' });
     }
-    expect(await run(`view change ${name} --hash-context=`)).toMatchObject({ code: 0 });
+    expect(await run(`view change ${name} --hash-context= --widen`)).toMatchObject({ code: 0 });
     expect(await savedOptions()).not.toHaveProperty('hash_context');
-    await viewAt(lenient).change({ ...EU, ...LISTS, hash_context: 'sales' });
+    await viewAt(lenient).change({ ...EU, ...LISTS, hash_context: 'sales' }, { widen: true });
     expect(await savedOptions()).toMatchObject({ hash_context: 'sales' });
-    expect(await run(`view change ${name} --hash= --strict`)).toMatchObject({ code: 0 });
+    expect(await run(`view change ${name} --hash= --strict --widen`)).toMatchObject({ code: 0 });
     expect(await savedOptions()).not.toHaveProperty('hash_context');
   });
 
@@ -261,7 +249,7 @@ describe('a hash context', () => {
     expect((await run(applying([out]))).out).toBe('No changes.\n');
     await expectRefused(applying([out.replace(HASH_LINE, '')]), new RegExp(`views.${name}.*leave the context out`));
     await expectRefused(`${applying([out.replace('hash_context = "billing"', '')])} --strict`, /context/);
-    expect(await run(`${applying([out.replace('"billing"', '""')])} --strict`)).toMatchObject({ code: 0 });
+    expect(await run(`${applying([out.replace('"billing"', '""')])} --strict --widen`)).toMatchObject({ code: 0 });
     expect(await savedOptions()).not.toHaveProperty('hash_context');
   });
 });

@@ -133,7 +133,7 @@ async function groupWith(filter: string): Promise<string> {
   const group = `group-${topics++}`;
   const client = new Winnow({ address: service.address, token: 'owner', onWarning: () => undefined });
   const topic = client.stream(STORED.source.stream).topic('events', { broker: STORED.broker });
-  await topic.consumerGroup(group).create({ filter: { dialect: 'cel', filter } });
+  await topic.consumerGroup(group).create({ filter: { dialect: 'cel', filter }, overrule: ['no_record_fits'] });
   return group;
 }
 

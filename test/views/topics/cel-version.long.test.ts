@@ -29,6 +29,7 @@ import {
 
 const startCluster = orderClusters();
 const CONFLICT = { code: 'conflict' };
+const WIDEN = { widen: true };
 const TO_2 = { cel_version: 2 };
 
 afterAll(removeFolders);
@@ -142,7 +143,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     await group.configure(where('discount < 5'));
     await service.expectVersion(1);
 
-    await service.done('view', 'change', 'cheap', '--where', 'discount < 6', '--yes');
+    await service.done('view', 'change', 'cheap', '--where', 'discount < 6', '--yes', '--widen');
     await service.done(
       'group',
       'configure',
@@ -168,7 +169,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
       const moved = await group.filter().configure(where(text, { ...TO_2, validate: 'all' }), { replace: true });
       expect(moved).toMatchObject({ binding: { revision: 2 }, policy_generation: policy_generation + 1 });
       await expect(group.filter().rebind(moved.binding!.filter_id, 1)).rejects.toMatchObject(CONFLICT);
-      expect(await view.change(where(text, TO_2))).toMatchObject({
+      expect(await view.change(where(text, TO_2), WIDEN)).toMatchObject({
         binding: { revision: 2 },
         warnings: expect.arrayContaining([expect.objectContaining({ reason: 'shows_more' })]),
       });
@@ -240,7 +241,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     const service = await upgraded();
     const backup = join(newFolder(), 'backup.jsonl');
     await backupCatalog(service.catalog, backup);
-    await service.winnow.view('coupon').change(where('has(coupon)', TO_2));
+    await service.winnow.view('coupon').change(where('has(coupon)', TO_2), WIDEN);
     const { file, url } = service.catalog;
     const target = join(newFolder(), 'restored.db');
     const { code, error } = await runHere([
@@ -327,7 +328,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
       ['group', 'preview', 'kafka', 'orders'],
     ])
       expect(JSON.parse(await service.done(...words, 'cheap', '--json'))).toMatchObject({ matched: 1 });
-    const moved = await service.done('view', 'change', 'cheap', '--cel-version', '2', '--yes');
+    const moved = await service.done('view', 'change', 'cheap', '--cel-version', '2', '--widen');
     expect(moved).toMatch(/with cel_version=1\n.*0 of the 1 matches in 4 recent records, and adds 2/);
   });
 
@@ -347,10 +348,10 @@ describe.each(testDatabases())('on %s', (_, databases) => {
 
     const { canonical } = await service.winnow.filters.validate(where(text));
     for (const sent of [canonical, text.replace('5', '6')]) {
-      await view.change(where(sent));
+      await view.change(where(sent), WIDEN);
       expect(await service.offsetsOfView('cheap')).toEqual([0]);
     }
-    await view.change(where(text, TO_2));
+    await view.change(where(text, TO_2), WIDEN);
     expect(await service.offsetsOfView('cheap')).toEqual([0, 1, 3]);
     expect(await service.apply(file)).toBe('No changes.\n');
   });
@@ -360,10 +361,10 @@ describe.each(testDatabases())('on %s', (_, databases) => {
 filter = '!stock.?b.hasValue() && discount < 5'`;
     const service = await Service.start(databases.createPlace());
     const saved = where('org == "a" && !stock.?b.hasValue() && discount < 5', { cel_version: 1 });
-    await service.winnow.view('of-a').create('orders', saved, { private: true });
+    await service.winnow.view('of-a').create('orders', saved, { private: true, overrule: ['no_acl'] });
     for (const file of [table, `${table}\ncel_version = 1`]) expect(await service.apply(file)).toBe('No changes.\n');
     expect(await service.offsetsOfView('of-a')).toEqual([0]);
-    await service.apply(table.replace('["a"]', '["a", "b"]'));
+    await service.apply(table.replace('["a"]', '["a", "b"]'), '--overrule', 'no_acl');
     const [a, b] = await Promise.all(['of-a', 'of-b'].map((name) => service.winnow.view(name).status()));
     expect(b!.revision).toMatchObject({ filter_text: a!.revision!.filter_text.replace('"a"', '"b"'), cel_version: 1 });
   });

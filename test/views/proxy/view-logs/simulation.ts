@@ -13,6 +13,7 @@ import { MIB } from '../relay/stage.js';
 import { type Answer, CLOSED, type Consumer, LIBRARIES, type Place, type Terms } from './consumer.js';
 import { objectionTo, type Rule, type Sent, sizeObjection, type Source, valueOf, verdictOf } from './reference.js';
 import { SLEEPING, type Stage } from './stage.js';
+import { ANY_MISTAKE } from '../../../support/overrule.js';
 
 const [PARTITIONS, VIEWS, READERS_MAX, NODES] = [3, 5, 10, 2];
 const KINDS = 'aabbccddeeeeeeee'.split('');
@@ -336,7 +337,9 @@ export class Simulation {
     view.rules.push({ ...view.chosen, ...(what === 'pause' && { wants: undefined }), replacedAt: Infinity });
     this.#note(what, `${name} ${what === 'change' ? JSON.stringify(filter) : ''}`);
     const calls = this.#stage.winnow.view(name);
-    view.changing = this.#watch(what === 'change' ? calls.change(filter) : calls[what]()).then(() => {
+    view.changing = this.#watch(
+      what === 'change' ? calls.change(filter, { ...ANY_MISTAKE, widen: true }) : calls[what](),
+    ).then(() => {
       old.replacedAt = ++this.#time;
       view.changing = undefined;
       this.#note('answered', name);
