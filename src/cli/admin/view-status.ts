@@ -238,8 +238,9 @@ function fetchingMembers({ topic, fetching, private: isPrivate }: ViewStatus): P
 function rewriteAdvice({ name, revision }: ViewStatus, skip: string): string[] {
   const change = (flag: string): string => commandText('winnow view change', [name], flag);
   const faults = commandText('winnow view create', [`${name}-faults`], `--faults-of ${shellWord(name)}`);
-  const paths = [...(listsIn(revision?.beside).hide ?? []), 'PATH'].join(',');
-  const hide = revision ? ` If no consumer needs it: ${change(`--hide ${shellWord(paths)}`)}` : '';
+  const { hide: hidden = [], hash } = listsIn(revision?.beside);
+  const flags = `--hide ${shellWord([...hidden, 'PATH'].join(','))}${hash ? ' --overrule hash_hidden' : ''}`;
+  const hide = revision ? ` If no consumer needs it: ${change(flags)}` : '';
   return [
     `If the record is wrong, fix its producer. ${skip}`,
     `To leave out all such records: ${change('--fault-policy drop')}`,

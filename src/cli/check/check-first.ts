@@ -168,11 +168,11 @@ export async function decide(
   keyboard: Keyboard | undefined,
   refused: readonly Finding[] = [],
 ): Promise<string[]> {
-  if (refused.length > 0) refuseFor(refused, 'The service has views.strict, so no finding can be overruled.');
   const open = refusedFindings(findings, { overrule, isStrict: strict });
-  if (open.length > 0 && strict) refuseFor(open, 'To overrule a finding, leave out --strict.');
   const binding = open.filter((finding) => !mayOverrule(finding));
   if (binding.length > 0) refuseFor(binding, "Follow the warning's advice, because it can't be overruled.");
+  if (refused.length > 0) refuseFor(refused, 'The service has views.strict, so no finding can be overruled.');
+  if (open.length > 0 && strict) refuseFor(open, 'To overrule a finding, leave out --strict.');
   const mistakes = reasonsOf(findings.filter(({ level }) => level === 'mistake'));
   if (open.length === 0 || yes) return mistakes;
   if (keyboard === undefined) refuseFor(open, `If that is meant, add --yes, or --overrule ${mistakes.join(',')}.`);

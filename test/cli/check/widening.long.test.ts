@@ -142,7 +142,7 @@ describe('apply', () => {
   it('lets the check see an empty keep beside a hash', async () => {
     await expectRefused(
       `${applying(entry(FILTER_LINE, 'keep = []', 'hide = ["card", "region"]', HASH_LINE))} --strict`,
-      /nothing_hidden/,
+      /keep_missing/,
     );
   });
 });

@@ -12,6 +12,7 @@ import { MockRegistry } from '../../../support/mock-registry.js';
 import { until } from '../relay/stage.js';
 import { Consumer, LIBRARIES, type Terms } from './consumer.js';
 import { type Base, Stage } from './stage.js';
+import { ANY_MISTAKE } from '../../../support/overrule.js';
 
 const MARKER = 'MARKER';
 const ORDER = { kind: 'a', email: `${MARKER}@example.org`, card: `${MARKER}-4111` };
@@ -121,10 +122,13 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', (fetch_
       const base = stage.base();
       base.log().append([JSON.stringify({ kind: 'a', email: Array(500_000).fill('x') }), SOUND]);
       const reader = await readerOf(base, 'a', HIDING);
-      await reader.poll();
       const advised = `view change ${reader.place.topic} --fault-policy drop`;
-      const { out } = await run(`view show ${reader.place.topic}`);
-      expect(out).toContain(advised);
+      let out = '';
+      await until(async () => {
+        await reader.poll();
+        ({ out } = await run(`view show ${reader.place.topic}`));
+        expect(out).toContain(advised);
+      });
       expect(out).not.toContain('--fault-policy pass');
       expect(await run(advised)).toMatchObject({ code: 0 });
       expect(await readTo(reader, 2)).toMatchObject([{ offset: 1 }]);
@@ -202,9 +206,9 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', (fetch_
       base.log().append([UNHASHABLE]);
       await expectWaiting(reader);
       expect((await run(`view show ${reader.place.topic}`)).out).toMatch(
-        /stuck .*not_rewritable.*email.*\n.*fix its producer.*view skip[^]*--faults-of[^]*from all records.*--hide 'card,PATH'/,
+        /stuck .*not_rewritable.*email.*\n.*fix its producer.*view skip[^]*--faults-of[^]*from all records.*--hide 'card,PATH' --overrule hash_hidden/,
       );
-      await run(`view change ${reader.place.topic} --hide card,email`);
+      await run(`view change ${reader.place.topic} --hide card,email --overrule hash_hidden`);
       expect(valuesOf(await readTo(reader, 1))).toEqual([{ kind: 'a' }]);
     });
 
@@ -271,7 +275,7 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', (fetch_
         const faults = await faultsOf(base, reader, { library: LIBRARIES.unknown });
         base.log().append([record]);
         await expectWaiting(faults);
-        await viewOf(reader).change({ ...OF_KIND_A, ...more });
+        await viewOf(reader).change({ ...OF_KIND_A, ...more }, ANY_MISTAKE);
         expect(await readTo(faults, 1)).toMatchObject([faultOf(0, record, reason)]);
       },
     );
@@ -306,7 +310,7 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', (fetch_
       await expectProblem('has the base');
       await other.create(base.name, { faults_of: await base.view('b') });
       await expectProblem('is itself a view of the faults');
-      await other.create(base.name, OF_KIND_A);
+      await other.create(base.name, OF_KIND_A, ANY_MISTAKE);
       expect(await readTo(faults, 1)).toMatchObject([faultOf(0, CUT, 'malformed')]);
     });
   });
