@@ -5,7 +5,7 @@
 import { filterOfSaved, type SavedFilter } from '../core/options/saved-filter.js';
 import { withNamedCelVersion } from '../core/options/cel-version.js';
 import { rewritesRecords, tableFormOf } from '../core/options/filter-options.js';
-import { droppedLists, listsIn } from '../core/options/view-options.js';
+import { droppedLists } from '../core/options/view-options.js';
 
 interface FilterName {
   readonly filter_id: number;
@@ -26,11 +26,6 @@ interface Change extends FilterName {
   readonly definition?: Revision;
   readonly properties?: Properties;
   readonly after_gap?: true;
-}
-
-interface Check {
-  readonly gains?: readonly string[];
-  readonly findings: readonly { readonly reason: string }[];
 }
 
 export interface UndoPlan {
@@ -75,20 +70,6 @@ export function restoredFilter(wanted: Revision, present: Revision): FilterName 
   // To hide fields, send the filter as text: only then are the field lists and the current hash secret applied.
   const named = rewritesRecords(beside) ? withNamedCelVersion(filterOfSaved(wanted), present) : { filter_id, revision };
   return { ...named, ...optionsOff(wanted, present) };
-}
-
-/**
- * True if an undo would expose hidden fields, which needs consent because the user hasn't typed the field lists. More
- * records are fine. If the check can't tell (it failed, or the service is older), any difference in the lists counts.
- */
-export function exposesHiddenFields({ gains, findings }: Check, present: Revision, next: Revision): boolean {
-  const isInconclusive = findings.some(({ reason }) => reason === 'shows_more' || reason === 'filter_not_checked');
-  const differs = (list: string): boolean => JSON.stringify(present.beside[list]) !== JSON.stringify(next.beside[list]);
-  return (gains ?? (isInconclusive ? ['unknown'] : [])).some((kind) => {
-    if (kind === 'unknown') return Object.keys(listsIn({ ...present.beside, ...next.beside })).some(differs);
-    if (kind === 'hashes') return droppedLists(present.beside, next.beside).includes('hash_context');
-    return kind !== 'records';
-  });
 }
 
 /** The first change after `restored` under which groups may have missed records. `changes` has no rewinds. */

@@ -110,6 +110,7 @@ export type {
   ViewProblem,
   ViewStatus,
 } from '../api/views.js';
+export type { Rewind, RewindRequest } from '../api/view-rewind.js';
 export type { WhyGroup, WhyReply, WhyRequest, WhyVerdict } from '../api/view-why.js';
 export type { KafkaLoad, LoadRow } from '../api/kafka-load.js';
 export type { DeclaredField, Field, FieldsReply, FieldsRequest, TopValue } from '../api/browse/fields.js';

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { FieldsReply } from '../../src/client/client.js';
 import { withOptionsOf, withoutLists } from '../../src/console/deliver/definition.js';
-import { flagsOf, isFoundBy, listsOfChoice, offeredPaths } from '../../src/console/deliver/field-choice.js';
+import { isFoundBy, listsOfChoice, offeredPaths, withFutureFields } from '../../src/console/deliver/field-choice.js';
 import { pathsOf } from '../../src/engine/scan/plan/field-lists.js';
 
 it('offers only paths that the lists take, and a hash only for texts', () => {
@@ -35,7 +35,15 @@ it("keeps a view's lists and the context of its hashes when its filter changes t
   const before = { dialect: 'net', filter: '{}', net_compat: true, ...hiding };
   expect(withOptionsOf(before, next)).toEqual({ ...next, ...hiding });
   expect(withoutLists({ ...next, ...hiding })).toEqual(next);
-  expect(flagsOf(hiding)).toBe("--hide email --hash id --hash-context 'team a'");
+});
+
+it.each([
+  [['id'], { hide: ['email'] }, ['*']],
+  [['id', 'record.key', 'headers.trace'], { hide: ['email'] }, ['*', 'record.key', 'headers']],
+  [['id'], { hide: ['headers.user'], hash: ['record.key.id'] }, ['*', 'record.key.*', 'headers.*']],
+  [undefined, { hide: ['record.key'] }, ['*', 'headers']],
+])('keeps every future field of the parts in %j, except for %j', (seen, lists, keep) => {
+  expect(withFutureFields(seen, lists)).toEqual(keep);
 });
 
 it('ticks the fields that a path with ** hides', () => {

@@ -5,6 +5,7 @@ import { checkSameTopics } from '../../src/server/catalog/views/view-mutations.j
 import type { StoredView } from '../../src/server/catalog/views/view.js';
 import { ServiceError } from '../../src/client/errors.js';
 import {
+  adviceOn,
   hintOf,
   applyConsoleRemedy,
   messageOf,
@@ -12,6 +13,7 @@ import {
   withoutFlags,
 } from '../../src/console/parts/own-words.js';
 import { problemOf } from '../../src/core/error-codes.js';
+import { REASON_NAMES } from '../../src/core/record/verdict.js';
 import { plainGain } from '../../src/api/view-gain.js';
 import { showsMoreFindings } from '../../src/views/http/check/shows-more.js';
 import type { ViewChange } from '../../src/views/http/check/view-change.js';
@@ -78,6 +80,10 @@ it('drops only the sentence about --widen, also from a refusal that quotes the f
 it('drops a flag in brackets, and leaves a command that the console has no control for', () => {
   const message = 'The log is damaged (near byte 7). Check it with winnow inspect --verify.';
   expect(withoutFlags(`Use the codec text (--codec text). ${message}`)).toBe(`Use the codec text. ${message}`);
+});
+
+it.each(REASON_NAMES.slice(1))('gives the advice on the fault %s without a command or a flag', (reason) => {
+  expect(withoutFlags(adviceOn({ reason }))).not.toMatch(/winnow |--as-table|^$/);
 });
 
 it("splits off a command of Kafka's, unless it is all that the message says", () => {

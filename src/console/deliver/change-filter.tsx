@@ -1,7 +1,7 @@
 /** The dialog that changes a view's or group's filter. Its button is disabled until the change has been previewed. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { type FilterCheck, type FilterDefinition, ServiceError, type ViewFilter } from '../../client/client.js';
+import { type FilterDefinition, ServiceError, type ViewFilter } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import {
   hasCelVersion1,
@@ -10,7 +10,7 @@ import {
   withNamedCelVersion,
   withoutCelVersion,
 } from '../../core/options/cel-version.js';
-import { deliveryIn } from '../../core/options/view-options.js';
+import { deliveryIn, type DeliveryOptions } from '../../core/options/view-options.js';
 import { withBracketedBranches } from '../cel/parts.js';
 import { Fold } from '../parts/controls.js';
 import { Dialog } from '../parts/dialog.js';
@@ -20,10 +20,12 @@ import { Loaded, Notes, Problem, Remark } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { BeforeAndAfter } from './before-after.js';
 import { definitionOf, listsOf, optionsText, readRevision, textOf, withOptionsOf, withoutLists } from './definition.js';
+import { KeepOffer, ListsEditor } from './field-lists.js';
 import { ShownDiff } from './filter-diff.js';
 import { DraftEditor, isShownInEditor, describeIncompleteDraft, useTrial } from './filter-draft.js';
 import {
   afterChecks,
+  type Consent,
   type FindingsTarget,
   leavesTenant,
   ShownFindings,
@@ -32,7 +34,7 @@ import {
 } from './findings.js';
 import { TextChange } from './revisions.js';
 import { listSampleWarnings, DeliveryPreview } from './sample.js';
-import { TableChoice, type TableChoiceName } from './table-choice.js';
+import { TableChoice } from './table-choice.js';
 import {
   checkTargetOf,
   findSourceTopic,
@@ -51,6 +53,7 @@ interface ChangeFilterProps {
   readonly place?: TopicLocation | undefined;
   /** Whether the user saw the view as private. If that has changed meanwhile, the dialog refuses the change. */
   readonly isPrivate: boolean;
+  readonly showsLists?: boolean | undefined;
   readonly onChanged: () => void;
   readonly onClose: () => void;
 }
@@ -60,6 +63,7 @@ export function ChangeFilterDialog({
   proposed,
   place,
   isPrivate,
+  showsLists,
   onChanged,
   onClose,
 }: ChangeFilterProps): VNode {
@@ -91,8 +95,9 @@ export function ChangeFilterDialog({
   const before = present.revision && definitionOf(present.revision);
   const given = proposed && 'filter' in proposed ? proposed : (before ?? { dialect: 'cel', filter: '' });
   const start = revision ? definitionOf(revision) : withOptionsOf(before, given);
-  const apply = async (filter: FilterDefinition, widen: boolean): Promise<void> => {
-    await setFilter(winnow, target, saved ?? filter, present.changedAt, widen).catch(async (thrown: unknown) => {
+  const apply: ReviewProps['apply'] = async (filter, consent, edits) => {
+    const next = saved ? { ...saved, ...edits } : filter;
+    await setFilter(winnow, target, next, present.changedAt, consent).catch(async (thrown: unknown) => {
       const isConflict = thrown instanceof ServiceError && thrown.code === 'conflict';
       if (!isConflict || (await readTargetState(winnow, target))?.changedAt === present.changedAt) throw thrown;
       load.reload();
@@ -114,7 +119,7 @@ export function ChangeFilterDialog({
       label="Change the filter"
       place={found}
       checked={checkTargetOf(target)}
-      {...{ before, start, apply, isView, isPrivate }}
+      {...{ before, start, apply, isView, showsLists }}
       isFixed={!!saved}
     >
       <Notes texts={notes} />
@@ -128,7 +133,7 @@ export function ChangeFilterDialog({
   );
 }
 
-interface ReviewProps {
+export interface ReviewProps {
   readonly title: string;
   readonly label: string;
   readonly place: TopicLocation | undefined;
@@ -138,34 +143,23 @@ interface ReviewProps {
   readonly start: FilterDefinition;
   readonly isFixed?: boolean;
   readonly isView?: boolean;
-  readonly isPrivate?: boolean;
-  /** Returns true if the button must stay disabled until the user ticks "Let consumers get more". */
-  readonly needsWiden?: (check: FilterCheck) => boolean;
-  readonly apply: (filter: FilterDefinition, widen: boolean) => Promise<void>;
+  /** True if the editor of a view's field lists is unfolded from the start. */
+  readonly showsLists?: boolean | undefined;
+  /** `edits` has the field lists and `as_table`, as far as the user has set them in the dialog. `filter` includes them. */
+  readonly apply: (filter: FilterDefinition, consent: Consent, edits: DeliveryOptions) => Promise<void>;
   readonly onClose: () => void;
   /** Text that explains the effect of the change. */
   readonly children: ComponentChildren;
 }
 
 export function ReviewDialog(props: ReviewProps): VNode {
-  const {
-    place,
-    checked,
-    before,
-    start,
-    isFixed,
-    isView,
-    isPrivate = false,
-    label,
-    needsWiden,
-    apply,
-    children,
-    ...dialog
-  } = props;
+  const { place, checked, before, start, isFixed, isView, showsLists, label, apply, children, ...dialog } = props;
   const [draft, setAfter] = useState(start);
-  const [as_table, setForm] = useState<TableChoiceName>();
-  // The dialog doesn't edit hidden fields, so take them from `start`, which is reloaded after a conflicting change.
-  const delivery = { ...deliveryIn(start), ...(as_table && { as_table }) };
+  const [typed, setTyped] = useState<DeliveryOptions>({});
+  const edit = (options: DeliveryOptions): void => setTyped({ ...typed, ...options });
+  const edits = withoutBlankPaths(typed);
+  // What the user hasn't edited comes from `start`, which is reloaded after a conflicting change.
+  const delivery = { ...deliveryIn(start), ...edits };
   const after = useMemo(
     () => ({ ...withoutLists(withCelVersionAfter(before, draft, isFixed)), ...delivery }),
     [draft, JSON.stringify([delivery, before])],
@@ -181,20 +175,29 @@ export function ReviewDialog(props: ReviewProps): VNode {
   const running = useMemo(() => before, [JSON.stringify(before)]);
   const ofRunning = useFindings(isView ? checked : undefined, running);
   const present = isView && running ? ofRunning : undefined;
-  const asksToWiden = findings.value !== undefined && needsWiden?.(findings.value) === true;
-  const lacksConsent = needsWiden !== undefined && (findings.value === undefined || (asksToWiden && !findings.widen));
   const isBlind = diff.error !== undefined || diff.value?.examined === 0;
-  const isDisabled =
-    lacksConsent || [diff, preview, findings, present].some((load) => load && !(load.value ?? load.error));
-  const run = (): Promise<void> => apply(after, findings.widen);
+  const isDisabled = [diff, preview, findings, present].some((load) => load && !(load.value ?? load.error));
+  const run = (): Promise<unknown> => findings.send((consent) => apply(after, consent, edits));
   const action = { label: isBlind ? `${label} without a sample` : label, isDisabled, run };
   const isInEditor = check.error && !isFixed && isShownInEditor(check.error, after);
   return (
     <Dialog {...dialog} isWide action={afterChecks(action, findings)}>
       {!isFixed && <DraftEditor label="New filter" place={place} draft={after} onChange={setAfter} />}
       {text !== '' && <TextChange before={old} after={now} />}
-      {isView && !isFixed && <TableChoice findings={findings} chosen={delivery.as_table} onChoose={setForm} />}
-      <ShownFindings {...{ findings, present, asksToWiden }} />
+      {isView && !isFixed && (
+        <Fold title="Hidden fields" isOpen={showsLists}>
+          <ListsEditor lists={{ ...delivery, ...typed }} onChange={edit} />
+        </Fold>
+      )}
+      {isView && (
+        <TableChoice
+          {...{ findings, isFixed }}
+          chosen={delivery.as_table}
+          onChoose={(as_table) => edit({ as_table })}
+        />
+      )}
+      <ShownFindings {...{ findings, present }} />
+      {!isFixed && <KeepOffer findings={findings} lists={delivery} onChange={edit} />}
       {lack && <p class="muted">{lack}</p>}
       {check.error && !isInEditor && <Problem error={check.error} retry={check.reload} />}
       {!lack && !check.error && !leavesTenant(findings.error) && (
@@ -215,11 +218,17 @@ export function ReviewDialog(props: ReviewProps): VNode {
         filter={after}
         isCompared
         isView={isView === true}
-        isPrivate={isPrivate}
         preview={check.value && !diff.error ? preview : undefined}
         onPolicy={isFixed ? undefined : (fault_policy) => setAfter({ ...after, fault_policy })}
       />
     </Dialog>
+  );
+}
+
+function withoutBlankPaths(options: DeliveryOptions): DeliveryOptions {
+  const trimmed = (paths: string[]): string[] => paths.map((path) => path.trim()).filter(Boolean);
+  return Object.fromEntries(
+    Object.entries(options).map(([name, value]) => [name, Array.isArray(value) ? trimmed(value) : value]),
   );
 }
 

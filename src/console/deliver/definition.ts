@@ -18,7 +18,7 @@ export type FaultPolicyName = NonNullable<FilterDefinition['fault_policy']>;
 
 export const EVERY_RECORD: FilterDefinition = { dialect: 'cel', filter: 'true' };
 
-const USUAL_OPTION = /^(\w+: undefined|dialect: cel|codec: auto|as_table: none|\w+_policy: (stop|reject))$/;
+const USUAL_OPTION = /^(\w+: (undefined)?|dialect: cel|codec: auto|as_table: none|\w+_policy: (stop|reject))$/;
 
 export function definitionOf(revision: Revision): FilterDefinition {
   return filterOfSaved(revision);

@@ -4,6 +4,7 @@ import { useId, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { FilterDefinition, Warned } from '../../client/client.js';
 import { isGranted } from '../../core/access/grant-pattern.js';
 import { roleFor } from '../../core/access/role.js';
+import type { FieldLists } from '../../core/options/filter-options.js';
 import { currentAddress, hrefOf } from '../parts/address.js';
 import { Offers } from '../parts/controls.js';
 import { Snippet } from '../parts/copy.js';
@@ -17,10 +18,11 @@ import { findSaved, ReviseDialog } from '../saved/saved-filter.js';
 import { BeforeAndAfter } from './before-after.js';
 import { ChangeFilterDialog } from './change-filter.js';
 import { ConsumerLines } from './consumer-lines.js';
-import { EVERY_RECORD } from './definition.js';
-import { type FieldChoice, listsOfChoice, NOTHING_TICKED } from './field-choice.js';
+import { EVERY_RECORD, optionsText } from './definition.js';
+import { KeepOffer } from './field-lists.js';
+import { listsOfChoice, NOTHING_TICKED } from './field-choice.js';
 import { FieldPicker } from './field-picker.js';
-import { afterChecks, ShownFindings, listShownMistakes, useFindings, Warnings } from './findings.js';
+import { afterChecks, type Consent, ShownFindings, listShownMistakes, useFindings, Warnings } from './findings.js';
 import { type DeliveryKind, freeViewName, mayUse, namingGrants, suggestedNames } from './names.js';
 import { MakeAgainDialog, PrivacyChoice, whyNotPrivate } from './privacy.js';
 import { TextChange } from './revisions.js';
@@ -159,13 +161,16 @@ function DeliverDialog({
   const [baseFilter, setBaseFilter] = useState(searched);
   const mustHide = searched.filter === EVERY_RECORD.filter;
   const [choice, setChoice] = useState(mustHide ? NOTHING_TICKED : undefined);
+  const [isPrivate, setPrivate] = useState(false);
+  // The `keep` list that a private view needs. It is for one choice of fields, and so ends with that choice.
+  const [kept, setKept] = useState<{ choice: typeof choice; lists: FieldLists }>();
+  const added = isPrivate && kept?.choice === choice ? kept?.lists : undefined;
   const lists = choice && listsOfChoice(choice);
   const [as_table, setForm] = useState<TableChoiceName>();
   const filter = useMemo(
-    () => ({ ...baseFilter, ...lists, ...(as_table && { as_table }) }),
-    [baseFilter, choice, as_table],
+    () => ({ ...baseFilter, ...lists, ...added, ...(as_table && { as_table }) }),
+    [baseFilter, choice, added, as_table],
   );
-  const [isPrivate, setPrivate] = useState(false);
   const [next, setNext] = useState<VNode>();
   const listId = useId();
   const preview = useLoad(() => readPreview(session, place, baseFilter), [baseFilter]);
@@ -173,13 +178,14 @@ function DeliverDialog({
   const target: DeliveryTarget = kind === 'view' ? { kind, name } : { kind: 'group', stream, topic, group: name };
   const isAllowed = mayUse(me, kind, place, name);
   const checked = kind === 'saved' ? { saved: name } : checkTargetOf(target, topic, isPrivate);
-  const targetExists = async (): Promise<boolean> =>
-    ((await readTargetState(winnow, target))?.state ?? 'deleted') !== 'deleted';
-  const findings = useFindings(
-    isAllowed && name !== '' && !obstacle && !next ? checked : undefined,
-    filter,
-    targetExists,
-  );
+  // Without `filter:read`, the user can't see existing saved filters, and can only save under a new name.
+  const cannotReadSaved = kind === 'saved' && !me.may('filter:read');
+  const targetExists = async (): Promise<boolean> => {
+    if (kind === 'saved') return !cannotReadSaved && (await findSaved(winnow, name)) !== undefined;
+    const present = await readTargetState(winnow, target);
+    return present !== undefined && present.state !== 'deleted';
+  };
+  const findings = useFindings(isAllowed && name !== '' && !obstacle ? checked : undefined, filter, targetExists);
   if (obstacle)
     return (
       <Dialog title={title} onClose={onClose}>
@@ -188,23 +194,6 @@ function DeliverDialog({
     );
   if (next) return next;
 
-  // Without `filter:read`, the user can't see existing saved filters, and can only save under a new name.
-  const cannotReadSaved = kind === 'saved' && !me.may('filter:read');
-  const resetPassPolicy = (): void => {
-    if (baseFilter.fault_policy === 'pass') setBaseFilter({ ...baseFilter, fault_policy: 'stop' });
-  };
-  const choosePrivacy = (isChosen: boolean): void => {
-    setPrivate(isChosen);
-    if (isChosen) resetPassPolicy();
-  };
-  const chooseFields = (chosen: FieldChoice | undefined): void => {
-    setChoice(chosen);
-    if (chosen) resetPassPolicy();
-  };
-  const chooseForm = (form: TableChoiceName): void => {
-    setForm(form);
-    if (form !== 'none') resetPassPolicy();
-  };
   const finish = (href: string, what: string, { warnings = [] }: Warned<object>): void => {
     setNext(
       <Dialog title={`The ${isPrivate ? 'private ' : ''}${what} is ready`} isWide={kind !== 'saved'} onClose={onClose}>
@@ -230,17 +219,21 @@ function DeliverDialog({
   const give = async (): Promise<void> => {
     const done = (reply: Warned<object> = {}): void => finish(targetHref(target), targetText(target), reply);
     const present = await readTargetState(winnow, target);
-    const run = (): Promise<void> =>
-      (kind === 'view'
-        ? winnow.view(name).create(topic, filter, { private: isPrivate, widen: findings.widen })
-        : setFilter(winnow, target, filter, 0)
-      ).then(done);
+    const make = (consent: Consent): Promise<Warned<object>> =>
+      kind === 'view'
+        ? winnow.view(name).create(topic, filter, { private: isPrivate, ...consent })
+        : setFilter(winnow, target, filter, 0, consent);
+    const run = async (): Promise<void> => {
+      const isMade = await findings.send((consent) => make(consent).then(done));
+      // Go back from "Make again?", because only this dialog shows the findings.
+      if (!isMade) setNext(undefined);
+    };
     if (present === undefined) return run();
     if (present.topic !== topic)
       throw new Error(`The name ${name} belongs to a view of ${present.topic}. Choose another.`);
     if (present.state === 'deleted') {
       const onKeepPrivate = (): void => {
-        choosePrivacy(true);
+        setPrivate(true);
         setNext(undefined);
       };
       const again = { name, place, filter, isPrivate, run, onKeepPrivate, onClose };
@@ -281,31 +274,32 @@ function DeliverDialog({
           name === free.value && name.startsWith(topic) && `Consumers of the pattern \`${topic}.*\` would read it too.`,
         ]}
       />
-      {kind === 'view' && <PrivacyChoice place={place} isPrivate={isPrivate} onChoose={choosePrivacy} />}
+      {kind === 'view' && <PrivacyChoice place={place} isPrivate={isPrivate} onChoose={setPrivate} />}
       {kind === 'view' && (
         <label>
           <input
             type="checkbox"
             checked={choice !== undefined}
             disabled={mustHide}
-            onChange={() => chooseFields(choice ? undefined : NOTHING_TICKED)}
+            onChange={() => setChoice(choice ? undefined : NOTHING_TICKED)}
           />{' '}
           Hide fields {mustHide && <span class="muted aside">Without a filter, that is all a view does.</span>}
         </label>
       )}
       {choice && (
         <div class="hiding">
-          <FieldPicker place={place} codec={searched.codec} choice={choice} onChoose={chooseFields} />
+          <FieldPicker place={place} codec={searched.codec} choice={choice} onChoose={setChoice} />
           {lists === undefined && <b>Tick at least one field.</b>}
           {lists && isAllowed && name !== '' && <BeforeAndAfter check={findings} />}
         </div>
       )}
-      {kind === 'view' && <TableChoice findings={findings} chosen={as_table} onChoose={chooseForm} />}
+      {kind === 'view' && <TableChoice findings={findings} chosen={as_table} onChoose={setForm} />}
       <ShownFindings findings={findings} />
+      <KeepOffer findings={findings} lists={filter} onChange={(offered) => setKept({ choice, lists: offered })} />
+      {added && <pre class="muted">{optionsText({ filter: '', ...added })}</pre>}
       <DeliveryPreview
         told={listShownMistakes(findings)}
         isView={kind === 'view'}
-        isPrivate={isPrivate}
         filter={filter}
         preview={preview}
         onPolicy={(fault_policy) => setBaseFilter({ ...baseFilter, fault_policy })}

@@ -1,7 +1,6 @@
 /** Converts the fields that a user ticks for a view into the view's `keep`, `hide` and `hash` lists. */
 import type { FieldsReply } from '../../client/client.js';
-import type { FieldLists, HidingOptions } from '../../core/options/filter-options.js';
-import { shellWord } from '../../core/shell-word.js';
+import type { FieldLists } from '../../core/options/filter-options.js';
 import { fieldsOf, typesOf } from '../cel/fields.js';
 
 export interface FieldChoice {
@@ -58,10 +57,17 @@ function stepsOf(path: string): string[] {
   return /^(payload|headers|record)\b/.test(path) ? steps : ['payload', ...steps];
 }
 
-/** Writes lists as the flags of `winnow view create` and `winnow grep`. */
-export function flagsOf({ hash_context: context, ...lists }: HidingOptions): string {
-  const flags = Object.entries(lists).map(([name, paths]) => `--${name} ${shellWord(paths.join(','))}`);
-  return [...flags, ...(context ? [`--hash-context ${shellWord(context)}`] : [])].join(' ');
+/**
+ * Returns a `keep` list that delivers every field that `lists` doesn't hide, also a future one. `seen` lists today's
+ * fields, if the topic has any. The key and the headers are named only if they are among those.
+ */
+export function withFutureFields(seen: readonly string[] | undefined, { hide = [], hash = [] }: FieldLists): string[] {
+  const parts = ['record.key', 'headers'].flatMap((part) => {
+    if (hide.includes(part)) return [];
+    if ([...hide, ...hash].some((path) => isInside(path, part))) return `${part}.*`;
+    return (seen?.some((path) => path === part || isInside(path, part)) ?? true) ? part : [];
+  });
+  return ['*', ...parts];
 }
 
 /** Turns `items[0].sku` into `items.sku`. Brackets inside a quoted name stay. */

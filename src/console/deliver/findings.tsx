@@ -1,4 +1,8 @@
-/** Runs the service's checks of a filter, and shows their findings in a dialog before the filter is applied. */
+/**
+ * Shows what the service's checks find about a filter, both while the user edits it and when the service refuses it.
+ *
+ * Invariant: a change overrules or widens only for findings that were on the screen when the user ticked the box.
+ */
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import {
@@ -8,6 +12,7 @@ import {
   type ViewFilter,
   type Warning,
 } from '../../client/client.js';
+import { isWaivable, mayOverrule, refusedFindings } from '../../api/findings.js';
 import { newFindings } from '../../api/new-findings.js';
 import { hidesFields } from '../../core/options/filter-options.js';
 import { Fold } from '../parts/controls.js';
@@ -42,8 +47,8 @@ const FOR_CONSUMERS: ReadonlySet<string> = new Set([
 /** Replaces the service's hint for `not_private`, which refers to CLI commands. */
 const NOT_PRIVATE = "The view isn't private, so its consumers can still read the hidden fields in the original topic.";
 
-/** Findings that mean that consumers would get more data than they do now. */
-const WIDENING: ReadonlySet<string> = new Set(['shows_more', 'list_dropped', 'path_dropped']);
+/** These refuse nothing, but the view may have more readers, or hide less, than the user expects. */
+const TO_SEE_FIRST: ReadonlySet<string> = new Set(['wide_acl', 'acls_not_enforced', 'roles_not_checked']);
 
 /** How many matches to request, for showing records before and after fields are hidden. */
 const SAMPLE = { max_records: 5 };
@@ -51,19 +56,33 @@ const SAMPLE = { max_records: 5 };
 /** Debounce delay: longer than the pause between two keystrokes, so that typing sends no requests. */
 export const TYPING_MS = 300;
 
+type Finding = FilterCheck['findings'][number];
+
+/** The options with which a change answers the service's findings. */
+export interface Consent {
+  readonly overrule: readonly string[];
+  readonly widen: boolean;
+}
+
 export interface FindingsState extends Load<FilterCheck> {
   /** Runs the check at once, without the debounce delay. Without a target or a filter, the promise never settles. */
   readonly checkNow: () => Promise<FilterCheck>;
   /** True if the filter hides fields. Only this check finds leaks, so the user is warned if it read too few records. */
   readonly isHiding: boolean;
-  /** True if the user has agreed that consumers get more data. Changing the filter or the target resets it. */
-  readonly widen: boolean;
-  readonly setWiden: (widen: boolean) => void;
+  /** True if `value` has the findings with which the service has refused the change. */
+  readonly isRefused: boolean;
+  /** The mistakes in `value` that the user has accepted. Changing the filter or the target takes that back. */
+  readonly accepted: readonly Finding[];
+  readonly setAccepted: (accepted: readonly Finding[]) => void;
+  /** True while `value` has a mistake that the user hasn't accepted. */
+  readonly isBlocked: boolean;
+  /** Runs a change with the user's consent. Returns false if the service refuses it, and `value` then says why. */
+  readonly send: (change: (consent: Consent) => Promise<unknown>) => Promise<boolean>;
 }
 
 /**
- * Checks again whenever the target or the filter changes. If `isReviewedLater` returns true, WIDENING findings are
- * dropped: the dialog's button only leads to another dialog, which compares the filter with the view's current one.
+ * Checks again whenever the target or the filter changes. If `isReviewedLater` returns true, mistakes are dropped: the
+ * dialog's button only leads to another dialog, which compares the filter with the current one, and shows them.
  */
 export function useFindings(
   target: FindingsTarget | undefined,
@@ -71,79 +90,98 @@ export function useFindings(
   isReviewedLater?: () => Promise<boolean>,
 ): FindingsState {
   const { winnow } = useSession();
-  const checkIdentity = useMemo(() => ({}), [JSON.stringify(target), filter]);
-  const [agreed, setAgreed] = useState<object>();
-  const widen = agreed === checkIdentity;
+  const inputs = useMemo(() => ({}), [JSON.stringify(target), filter]);
+  const [answers, setAnswers] = useState<{
+    inputs: object;
+    accepted: readonly Finding[];
+    refusal: FilterCheck | undefined;
+  }>();
+  const own = answers?.inputs === inputs ? answers : { inputs, accepted: [], refusal: undefined };
   const checkNow = async (): Promise<FilterCheck> => {
     if (!target || !filter) return new Promise<never>(() => {});
-    const asked = { ...target, ...(widen && { widen }) };
-    const check = await winnow.filters.check(asked, filter, hidesFields(filter) ? SAMPLE : undefined);
-    const others = check.findings.filter(({ reason }) => !WIDENING.has(reason));
-    return others.length < check.findings.length && (await isReviewedLater?.())
-      ? { ...check, findings: others }
+    const check = await winnow.filters.check(target, filter, hidesFields(filter) ? SAMPLE : undefined);
+    return listMistakes(check).length > 0 && (await isReviewedLater?.())
+      ? { ...check, findings: check.findings.filter(({ level }) => level !== 'mistake') }
       : check;
   };
   const load = useLoad(
-    async (signal) => {
+    async (signal): Promise<FilterCheck> => {
       await new Promise((resolve) => setTimeout(resolve, TYPING_MS));
       return signal.aborted ? { findings: [] } : checkNow();
     },
-    [checkIdentity, widen],
+    [inputs],
   );
-  const isHiding = filter !== undefined && hidesFields(filter);
+  const value = own.refusal ? { ...load.value, ...own.refusal } : load.value;
+  const accepted = listMistakes(value).filter(({ hint }) => own.accepted.some((seen) => seen.hint === hint));
+  const send: FindingsState['send'] = async (change) => {
+    try {
+      await change({ overrule: reasonsOf(accepted.filter(mayOverrule)), widen: accepted.some(isWaivable) });
+      return true;
+    } catch (thrown) {
+      if (!(thrown instanceof ServiceError) || thrown.findings.length === 0) throw thrown;
+      // With `widen`, the service reports as notes what the user has accepted. The box for those must stay.
+      const widened = accepted.filter(isWaivable);
+      const others = thrown.findings.filter((one) => widened.length === 0 || !isWaivable(one));
+      setAnswers({ ...own, refusal: { findings: [...widened, ...others], is_strict: !!thrown.problem.is_strict } });
+      return false;
+    }
+  };
   return {
     ...load,
+    value,
     checkNow,
-    isHiding,
-    widen,
-    setWiden: (isAgreed) => setAgreed(isAgreed ? checkIdentity : undefined),
+    isHiding: filter !== undefined && hidesFields(filter),
+    isRefused: own.refusal !== undefined,
+    accepted,
+    isBlocked: accepted.length < listMistakes(value).length,
+    setAccepted: (next) => setAnswers({ ...own, accepted: next }),
+    send,
   };
 }
 
 /**
- * Makes a dialog's button depend on the checks. After a likely mistake, it says "anyway", or is disabled if the service
- * would refuse the change. If pressed before the checks are done, it waits for them. It then proceeds only if they find
- * no mistake, and no sign that the view would have more readers, or show more data, than the user may expect.
+ * Makes a dialog's button depend on the checks. It is disabled while a mistake is left that the user hasn't accepted. If
+ * pressed before the checks are done, it waits for them, and goes on only if they find nothing that the user must see.
  */
 export function afterChecks(
   action: DialogAction,
-  { value, error, checkNow, isHiding, widen }: FindingsState,
+  { value, error, checkNow, isHiding, accepted, isBlocked }: FindingsState,
 ): DialogAction {
-  if (leavesTenant(error) || (value !== undefined && isRefused(value))) return { ...action, isDisabled: true };
-  const isRisky = value !== undefined && hasMistake(value);
-  const mustBeSeen = (check: FilterCheck): boolean =>
-    hasMistake(check) ||
-    has(check, 'wide_acl') ||
-    has(check, 'acls_not_enforced') ||
-    has(check, 'roles_not_checked') ||
-    (isHiding && has(check, 'records_not_checked')) ||
-    (has(check, 'shows_more') && !widen);
+  const mustBeSeen = ({ level, reason }: Finding): boolean =>
+    level === 'mistake' || TO_SEE_FIRST.has(reason) || (isHiding && reason === 'records_not_checked');
   const run = async (): Promise<unknown> => {
-    const isStopped = (value ?? error) === undefined && (await checkNow().then(mustBeSeen, () => true));
+    const isUnseen = (value ?? error) === undefined;
+    const isStopped =
+      isUnseen &&
+      (await checkNow().then(
+        ({ findings }) => findings.some(mustBeSeen),
+        () => true,
+      ));
     return isStopped ? undefined : action.run();
   };
-  return { ...action, label: isRisky ? `${action.label} anyway` : action.label, isRisky: isRisky || widen, run };
+  return {
+    label: accepted.some(mayOverrule) ? `${action.label} anyway` : action.label,
+    isDisabled: action.isDisabled || leavesTenant(error) || isBlocked,
+    isRisky: accepted.length > 0,
+    run,
+  };
 }
 
 export function leavesTenant(error: unknown): boolean {
   return error instanceof ServiceError && error.problem.field === '/leave_tenant';
 }
 
-function hasMistake({ findings }: FilterCheck): boolean {
-  return findings.some(({ level }) => level === 'mistake');
+function listMistakes(check: FilterCheck | undefined): Finding[] {
+  return check?.findings.filter(({ level }) => level === 'mistake') ?? [];
 }
 
-function has({ findings }: FilterCheck, reason: string): boolean {
-  return findings.some((finding) => finding.reason === reason);
-}
-
-function isRefused(check: FilterCheck): boolean {
-  return check.is_strict === true && hasMistake(check);
+function reasonsOf(findings: readonly Finding[]): string[] {
+  return [...new Set(findings.map(({ reason }) => reason))];
 }
 
 /** Returns the mistakes that {@link ShownFindings} displays, so that no other part of the dialog repeats them. */
 export function listShownMistakes({ value }: Load<FilterCheck>): string[] {
-  return (value?.findings ?? []).filter(({ level }) => level === 'mistake').map(hintOf);
+  return listMistakes(value).map(hintOf);
 }
 
 /** Shows each text once: a likely mistake in red, a note in grey, and any other warning in amber. */
@@ -162,21 +200,42 @@ interface ShownFindingsProps {
   readonly findings: FindingsState;
   /** The check of the view's current filter. Notes that it has too are not shown for the new filter. */
   readonly present?: Load<FilterCheck> | undefined;
-  /** True if the dialog itself needs the user's consent to show more. */
-  readonly asksToWiden?: boolean;
 }
 
-export function ShownFindings({ findings, present, asksToWiden }: ShownFindingsProps): VNode {
-  const { value: check, error, isHiding, widen, setWiden } = findings;
+export function ShownFindings({ findings, present }: ShownFindingsProps): VNode {
+  const { value: check, error, isHiding, isRefused, accepted, setAccepted } = findings;
   const isNotShownByPreview = (reason: string): boolean =>
-    !SHOWN_BY_PREVIEW.has(reason) || (isHiding && reason === 'records_not_checked');
+    !SHOWN_BY_PREVIEW.has(reason) || ((isHiding || isRefused) && reason === 'records_not_checked');
   const all = check?.findings ?? [];
   // While the current filter's check is still loading, hide all notes: any of them may turn out not to be new.
   const old = present && !present.error ? (present.value?.findings ?? all) : [];
   const notes = newFindings(all, old).filter(({ level, reason }) => level !== 'mistake' && isNotShownByPreview(reason));
   const folded = notes.filter(({ reason }) => FOR_CONSUMERS.has(reason));
+  const mistakes = listMistakes(check);
+  const final = refusedFindings(mistakes, { overrule: reasonsOf(mistakes), isStrict: check?.is_strict });
+  const checkbox = (some: readonly Finding[], label: string, effect: string): VNode | false => {
+    const isTicked = some.every((one) => accepted.includes(one));
+    const others = accepted.filter((one) => !some.includes(one));
+    return (
+      some.length > 0 && (
+        <label>
+          <input
+            type="checkbox"
+            checked={isTicked}
+            onChange={() => setAccepted(isTicked ? others : [...others, ...some])}
+          />{' '}
+          {label} <span class="muted">{effect}</span>
+        </label>
+      )
+    );
+  };
   return (
     <>
+      {isRefused && (
+        <b role="status" ref={scrollIntoView}>
+          The service has refused this, and changed nothing.
+        </b>
+      )}
       {listShownMistakes(findings).map((hint) => (
         <Note text={hint} isMistake />
       ))}
@@ -187,15 +246,19 @@ export function ShownFindings({ findings, present, asksToWiden }: ShownFindingsP
           <Warnings warnings={folded} />
         </Fold>
       )}
-      {(widen || asksToWiden || (check?.is_strict && has(check, 'shows_more'))) && (
-        <label>
-          <input type="checkbox" checked={widen} onChange={() => setWiden(!widen)} /> Let consumers get more.{' '}
-          <span class="muted">What they have read can't be taken back.</span>
-        </label>
+      {checkbox(mistakes.filter(isWaivable), 'Let consumers get more.', "What they have read can't be taken back.")}
+      {checkbox(
+        mistakes.filter((one) => !final.includes(one)),
+        'Overrule the check.',
+        'What it calls a mistake is meant.',
       )}
-      {check && isRefused(check) && (
-        <p class="muted">This service has views.strict, so it refuses the change while a red warning is left.</p>
+      {check?.is_strict && (isRefused || mistakes.some(mayOverrule)) && (
+        <p class="muted">This service has views.strict, so no check can be overruled or left out.</p>
       )}
     </>
   );
+}
+
+function scrollIntoView(element: Element | null): void {
+  element?.scrollIntoView({ block: 'nearest' });
 }

@@ -2,8 +2,6 @@
 import './deliver.css';
 import type { ComponentChildren, VNode } from 'preact';
 import type { FilterDefinition, SavedFilters } from '../../client/client.js';
-import { rewritesRecords } from '../../core/options/filter-options.js';
-import { deliveryIn } from '../../core/options/view-options.js';
 import { Fold, Select } from '../parts/controls.js';
 import { countText, counted, heldBackText, reasonsText, shareText, sumOf, tornText } from '../parts/format.js';
 import { toRequestFields, type TopicLocation } from '../parts/place.js';
@@ -73,7 +71,6 @@ export function listSampleWarnings({ stop, fault, sample, torn_bytes: torn }: Re
 interface DeliveryPreviewProps {
   readonly filter: FilterDefinition;
   readonly isView: boolean;
-  readonly isPrivate: boolean;
   readonly preview: Load<Preview> | undefined;
   /** The hints that the dialog shows elsewhere. */
   readonly told: readonly string[];
@@ -88,12 +85,9 @@ interface DeliveryPreviewProps {
 }
 
 export function DeliveryPreview(props: DeliveryPreviewProps): VNode {
-  const { filter, isView, isPrivate, preview, told, isCompared = false, onPolicy, children } = props;
+  const { filter, isView, preview, told, isCompared = false, onPolicy, children } = props;
   const { value, error } = preview ?? {};
   const policy = policyOf(useSession(), filter);
-  const choices = POLICY_CHOICES.filter(
-    ([name]) => name !== 'pass' || !(isPrivate || rewritesRecords(deliveryIn(filter))),
-  );
   const parsesAll = hasPassPolicy(filter) || (filter.validate ?? (isView ? 'candidates' : 'all')) === 'all';
   return (
     <>
@@ -103,7 +97,7 @@ export function DeliveryPreview(props: DeliveryPreviewProps): VNode {
       {policy && onPolicy && (
         <label class="row">
           If the filter can't evaluate a record
-          <Select value={policy} choices={choices} onChoose={onPolicy} />
+          <Select value={policy} choices={POLICY_CHOICES} onChoose={onPolicy} />
         </label>
       )}
       <Fold title="Details">

@@ -13,7 +13,7 @@ import { hrefOf } from '../parts/address.js';
 import { type TopicLocation, parseTopicLocation } from '../parts/place.js';
 import type { Session } from '../parts/session.js';
 import { listOf } from '../parts/use-load.js';
-import type { FindingsTarget } from './findings.js';
+import type { Consent, FindingsTarget } from './findings.js';
 
 type GroupName = Readonly<Record<'stream' | 'topic' | 'group', string>>;
 
@@ -95,16 +95,16 @@ export async function readTargetState(winnow: Winnow, target: DeliveryTarget): P
   return info && { ...target, revision: bound?.revision, savedAs, changedAt: info.changed_at, isPrivate: false };
 }
 
-/** Fails if the target has changed since `changedAt`; 0 creates a group. `widen` lets a view show more data. */
+/** Fails if the target has changed since `changedAt`; 0 creates a group. */
 export function setFilter(
   winnow: Winnow,
   target: DeliveryTarget,
   to: ViewFilter,
   changedAt: number,
-  widen = false,
+  { overrule, widen }: Consent,
 ): Promise<Warned<object>> {
-  if (target.kind === 'view') return winnow.view(target.name).change(to, { ifChangedAt: changedAt, widen });
-  const options = { ifChangedAt: changedAt, create: changedAt === 0, replace: changedAt !== 0 };
+  if (target.kind === 'view') return winnow.view(target.name).change(to, { ifChangedAt: changedAt, overrule, widen });
+  const options = { ifChangedAt: changedAt, overrule, create: changedAt === 0, replace: changedAt !== 0 };
   const filter = groupOf(winnow, target).filter();
   return 'filter' in to ? filter.configure(to, options) : filter.configureWith(to.filter_id, to.revision, options);
 }

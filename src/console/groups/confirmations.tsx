@@ -5,7 +5,6 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import {
-  faultAdvice,
   faultText,
   type GroupFault,
   type GroupStatus,
@@ -16,16 +15,17 @@ import {
 import { runningFinding } from '../../api/running-groups.js';
 import { definitionOf } from '../deliver/definition.js';
 import { FilterDiff } from '../deliver/filter-diff.js';
+import { ShownFindings, useFindings } from '../deliver/findings.js';
 import { groupOf, tenantText } from '../deliver/target.js';
 import { go } from '../parts/address.js';
 import { type DialogAction, Dialog, type DialogProps } from '../parts/dialog.js';
 import { counted } from '../parts/format.js';
-import { hintOf } from '../parts/own-words.js';
+import { adviceOn, hintOf } from '../parts/own-words.js';
 import { useSession } from '../parts/session.js';
 import { Loaded, Note, Notes } from '../parts/states.js';
 import { listOf, useLoad } from '../parts/use-load.js';
 import { isView, nameOf, type GroupOrViewStatus } from './standing.js';
-import { groupAt, findSourceOfStatus } from './watched.js';
+import { groupAt, findSourceOfStatus, statusOf, targetOf } from './watched.js';
 
 export interface ConfirmationProps<Of extends GroupOrViewStatus = GroupOrViewStatus> {
   readonly status: Of;
@@ -38,7 +38,7 @@ export type StatusActionProps = ConfirmationProps & { readonly ask: (dialog: VNo
 
 type ConfirmProps = ConfirmationProps &
   Pick<DialogProps, 'title' | 'children' | 'isWide'> &
-  DialogAction & { readonly done: string };
+  Omit<DialogAction, 'run'> & { readonly done: string; readonly run: (now: GroupOrViewStatus) => Promise<unknown> };
 
 /** What `run` returns if its dialog has more to show. */
 const STAYS_OPEN = Symbol('stays open');
@@ -47,13 +47,13 @@ const STAYS_OPEN = Symbol('stays open');
  * Skip and pause requests have no `If-Match`, so every action first re-reads the status and fails if it has changed. If
  * `run` returns a string, it replaces the message `done`.
  */
-function Confirm({ status, onEnd, done, title, children, isWide = false, ...action }: ConfirmProps): VNode {
+export function Confirm({ status, onEnd, done, title, children, isWide = false, ...action }: ConfirmProps): VNode {
   const { winnow } = useSession();
   const run = async (): Promise<void> => {
-    const now = await (isView(status) ? winnow.view(status.name).status() : groupAt(winnow, status).info());
+    const now = await (isView(status) ? winnow.view(status.name).status() : statusOf(winnow, targetOf(status)));
     if (now.changed_at !== status.changed_at)
       throw new Error(`Nothing was done, because ${nameOf(status)} has changed meanwhile. Cancel, and look again.`);
-    const said = await action.run();
+    const said = await action.run(now);
     if (said !== STAYS_OPEN) onEnd(typeof said === 'string' ? said : done);
   };
   return (
@@ -95,7 +95,7 @@ export function SkipDialog({ fault, ...asked }: ConfirmationProps & { fault: Gro
         </label>
       )}
       <pre class="muted">{faultText(fault)}</pre>
-      <Notes texts={[!maySkip(fault) && `This ${unit} is probably not broken, and may match. ${faultAdvice(fault)}`]} />
+      <Notes texts={[!maySkip(fault) && `This ${unit} is probably not broken, and may match. ${adviceOn(fault)}`]} />
     </Confirm>
   );
 }
@@ -107,17 +107,32 @@ export function PauseDialog({ isPausing, ...asked }: ConfirmationProps & { isPau
   const view = isView(status) && (isPausing || status.state === 'paused') ? winnow.view(status.name) : undefined;
   const others = useLoad(async () => (view || !status.saved_filter ? [] : listRevisionUsers(winnow, status)), []);
   const { filter_id, revision } = status.binding!;
-  const run = (): Promise<unknown> =>
-    view?.[isPausing ? 'pause' : 'resume']() ?? winnow.filters.setRevisionEnabled(filter_id, revision, !isPausing);
+  // The service refuses to resume a view that may show more than before a restore of the catalog.
+  const findings = useFindings(undefined, undefined);
+  const run = async (): Promise<unknown> => {
+    if (view === undefined) return winnow.filters.setRevisionEnabled(filter_id, revision, !isPausing);
+    if (isPausing) return view.pause();
+    return (await findings.send(({ widen }) => view.resume({ widen }))) || STAYS_OPEN;
+  };
+  const hasLeft = isView(status) && status.pause_reason === 'tenant_removed';
   const label = isPausing ? 'Pause' : 'Resume';
   const title = `${label} ${nameOf(status)}?`;
   return (
-    <Confirm {...asked} title={title} label={label} isDisabled={!others.value} run={run} done={`${label}d.`}>
+    <Confirm
+      {...asked}
+      title={title}
+      label={label}
+      isDisabled={!others.value || findings.isBlocked}
+      run={run}
+      done={`${label}d.`}
+    >
       <p>
         {isPausing
           ? 'Its consumers receive nothing until you resume it. They keep their positions, so they miss no record that the topic still has then.'
           : 'Its consumers go on from their positions, and receive the matches that arrived meanwhile.'}
       </p>
+      <Notes texts={[hasLeft && "The view was paused because its tenant has left the tenants' list."]} />
+      <ShownFindings findings={findings} />
       <Loaded load={others}>
         {(names) =>
           names.length > 0 && (

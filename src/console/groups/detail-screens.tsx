@@ -3,7 +3,6 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import type { GroupStatus, OffsetFall, ViewReader, ViewStatus } from '../../client/client.js';
 import { hidesFields } from '../../core/options/filter-options.js';
-import { ChangeFilterDialog } from '../deliver/change-filter.js';
 import { ConsumerLines } from '../deliver/consumer-lines.js';
 import { definitionOf, hidingOf, optionsText, searchParamsOf, withoutLists } from '../deliver/definition.js';
 import { Revisions } from '../deliver/revisions.js';
@@ -19,6 +18,7 @@ import { useSession } from '../parts/session.js';
 import { Loaded, Message, Note } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
+import { ChangeButton } from './change-button.js';
 import { DeleteDialog, PauseDialog, RateDialog, ReleaseDialog, type StatusActionProps } from './confirmations.js';
 import { Badges, Members, Partitions, Risks, Tiles } from './figures.js';
 import { PreviewDialog } from './preview-dialog.js';
@@ -95,7 +95,6 @@ function Actions({ ask, ...asked }: StatusActionProps): VNode {
   const isPausing = view?.state !== 'paused' && status.revision?.enabled !== false;
   const resumesSaved = view?.state === 'active' && !isPausing && status.saved_filter !== undefined;
   const ids = status.partitions.map(({ partition_id }) => partition_id);
-  const changed = (): void => onEnd('The filter has changed.');
   const place = findSourceOfStatus(status);
   const knowsFilter = may.readFilter || !status.binding;
   const offers: [isOffered: unknown, label: string, dialog: VNode | undefined][] = [
@@ -103,17 +102,6 @@ function Actions({ ask, ...asked }: StatusActionProps): VNode {
       group && knowsFilter && place && me.maySearch(toRequestFields(place)),
       'Preview',
       group && <PreviewDialog status={group} onClose={() => onEnd()} />,
-    ],
-    [
-      may.change && knowsFilter && view?.state !== 'deleted' && !faultsOf(status),
-      'Change filter',
-      <ChangeFilterDialog
-        target={targetOf(status)}
-        place={place}
-        isPrivate={isPrivateView(status)}
-        onChanged={changed}
-        onClose={() => onEnd()}
-      />,
     ],
     [
       status.binding && (resumesSaved ? me.may('filter:admin') : may.pause),
@@ -128,6 +116,7 @@ function Actions({ ask, ...asked }: StatusActionProps): VNode {
   return (
     <div class="row end actions">
       {view?.state === 'active' && <RecordsLink view={view} />}
+      <ChangeButton {...asked} ask={ask} label="Change filter" />
       {offers.map(([isOffered, label, dialog]) =>
         isOffered ? <button onClick={() => ask(dialog!)}>{label}</button> : null,
       )}

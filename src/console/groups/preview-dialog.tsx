@@ -26,14 +26,7 @@ export function PreviewDialog({ status, onClose }: { status: GroupStatus; onClos
       {check.error && !isShownInEditor(check.error, after) && <Problem error={check.error} retry={check.reload} />}
       {!lack && !check.error && <ShownDiff {...{ place, before, after, diff }} showsKept />}
       {check.value && !diff.error && (
-        <DeliveryPreview
-          filter={after}
-          preview={preview}
-          isView={false}
-          isPrivate={false}
-          told={[]}
-          onPolicy={undefined}
-        />
+        <DeliveryPreview filter={after} preview={preview} isView={false} told={[]} onPolicy={undefined} />
       )}
     </Dialog>
   );

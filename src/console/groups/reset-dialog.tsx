@@ -25,16 +25,18 @@ const START_CHOICES = Object.entries(STARTS).map(([kind, [text]]) => [kind, text
 
 type Kind = keyof typeof STARTS;
 
-export function ResetDialog({
-  status,
-  onEnd,
-  group,
-  ids,
-}: ConfirmationProps & { group: string; ids: readonly number[] }): VNode {
+interface ResetProps extends ConfirmationProps {
+  readonly group: string;
+  readonly ids: readonly number[];
+  /** The time that the dialog has filled in, in RFC 3339. */
+  readonly since?: string | undefined;
+}
+
+export function ResetDialog({ status, onEnd, group, ids, since }: ResetProps): VNode {
   const { winnow, me } = useSession();
   const [partition, setPartition] = useState('');
-  const [kind, setKind] = useState<Kind>('earliest');
-  const [text, setText] = useState('');
+  const [kind, setKind] = useState<Kind>(since ? 'time' : 'earliest');
+  const [text, setText] = useState(since ? localMinuteOf(new Date(since)) : '');
   const changedAt = useRef(status.changed_at);
   const to = resetToOf(kind, text);
   const own = isView(status) || status.offsets_in_kafka ? undefined : groupAt(winnow, status);
@@ -89,6 +91,11 @@ export function ResetDialog({
       {!own && to !== undefined && <KafkaCommands commands={[kafkaCommand(address, group, topic, to)]} />}
     </Dialog>
   );
+}
+
+/** As a `datetime-local` input writes it, such as `2026-01-31T09:00`. */
+function localMinuteOf(time: Date): string {
+  return new Date(time.getTime() - time.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
 }
 
 function resetToOf(kind: Kind, text: string): ResetTo | undefined {

@@ -1,18 +1,20 @@
-/** What stops a view or group, with advice: its blocking records, its waits and its problems. */
+/** What stops a view or group, with advice: its blocking records, its drifts, its waits and its problems. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { faultAdvice, faultText, type GroupFault, type ViewStatus } from '../../client/client.js';
-import { isDamage } from '../../core/record/fault-advice.js';
+import { faultText, type GroupFault, maySkip, type ViewStatus } from '../../client/client.js';
+import { isDamage, OVERSIZED_BATCH } from '../../core/record/fault-advice.js';
 import { conditionsOf } from '../../api/view-health.js';
 import { definitionOf, withoutLists } from '../deliver/definition.js';
 import { go, type Params } from '../parts/address.js';
 import { agoText, counted } from '../parts/format.js';
 import { toRequestFields, paramsOf } from '../parts/place.js';
-import { applyConsoleRemedy } from '../parts/own-words.js';
+import { adviceOn, applyConsoleRemedy } from '../parts/own-words.js';
 import { useSession } from '../parts/session.js';
 import { Message, Notes } from '../parts/states.js';
 import { RecordPanel } from '../records/record-panel.js';
+import { ChangeButton } from './change-button.js';
 import { SkipDialog, type StatusActionProps } from './confirmations.js';
+import { Drifts } from './drifts.js';
 import { faultsOf, isView, type GroupOrViewStatus } from './standing.js';
 import { findSourceOfStatus, rightsOn } from './watched.js';
 
@@ -23,6 +25,7 @@ export function Troubles(watched: StatusActionProps): VNode {
       {faults.map((fault, at) => (
         <Stuck key={`${fault.partition_id}:${fault.offset}`} {...watched} fault={fault} isFirst={at === 0} />
       ))}
+      <Drifts {...watched} />
       <Notes texts={notesOf(watched.status)} />
     </>
   );
@@ -42,15 +45,14 @@ function viewNotesOf(view: ViewStatus): string[] {
 
 function notesOf(status: GroupOrViewStatus): string[] {
   const notes = isView(status) ? viewNotesOf(status) : [];
-  const { schema_drift: drift, drift_not_watched: unwatched } = status;
-  if (drift) notes.push([drift.detail, ...drift.steps].join('\n'));
+  const { drift_not_watched: unwatched } = status;
   if (unwatched) notes.push(`It isn't watched for schema drift. ${unwatched}`);
   for (const { partition_id, offset, ...wait } of status.waiting ?? [])
-    notes.push(`Partition ${partition_id} waits at offset ${offset}: ${faultText(wait)}\n${faultAdvice(wait)}`);
+    notes.push(`Partition ${partition_id} waits at offset ${offset}: ${faultText(wait)}\n${adviceOn(wait)}`);
   const share = status.mostly_left_out ? 'Nearly all' : 'Some';
   // A few broken records, such as one that was skipped, are no sign of a wrong codec.
   for (const reason of Object.keys(status.left_out ?? {})) {
-    const advice = reason !== 'malformed' || status.mostly_left_out ? faultAdvice({ reason }) : '';
+    const advice = reason !== 'malformed' || status.mostly_left_out ? adviceOn({ reason }) : '';
     if (advice && !notes.some((note) => note.endsWith(advice)))
       notes.push(`${share} records are left out (${reason}). ${advice}`);
   }
@@ -64,6 +66,7 @@ function Stuck({ ask, fault, isFirst, ...asked }: StatusActionProps & { fault: G
   const place = findSourceOfStatus(status);
   // There is no record to show or skip for damaged bytes, an offset from a replaced log, or a stalled read.
   const isRecord = !isDamage(fault) && reason !== 'stalled';
+  const isBatch = reason === OVERSIZED_BATCH;
   const mayLook = isRecord && place !== undefined && me.maySearch(toRequestFields(place));
   const [offset, setOffset] = useState(isFirst ? fault.offset : undefined);
   const whyHidden = place ? 'You may not search the topic.' : "Its broker or store isn't known.";
@@ -77,11 +80,21 @@ function Stuck({ ask, fault, isFirst, ...asked }: StatusActionProps & { fault: G
         <p>
           Its consumers first stopped here {agoText(fault.at_micros)}.{' '}
           {fault.other_views && `It also stops ${counted(fault.other_views, 'other view')}. `}
-          {isRecord && <Message text={faultAdvice(fault, '"Change filter" can also leave out all such records.')} />}
+          {isRecord && <Message text={adviceOn(fault)} />}{' '}
+          {maySkip(fault) && 'Go past it only if it is broken, and most other records are not.'}
           {isDamage(fault) && 'The log is damaged or was replaced. Reset the offset to go on.'}
         </p>
         {isRecord && !mayLook && <p class="muted">The record is unavailable. {whyHidden}</p>}
         <div class="row">
+          {isRecord && !isBatch && (
+            <ChangeButton
+              {...asked}
+              ask={ask}
+              {...(maySkip(fault)
+                ? { label: 'Leave out all such records', proposed: { fault_policy: 'drop' } }
+                : { label: 'Correct the filter' })}
+            />
+          )}
           {isRecord && rightsOn(me, status).skip && (
             <button onClick={() => ask(<SkipDialog {...asked} fault={fault} />)}>Skip</button>
           )}

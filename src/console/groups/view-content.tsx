@@ -2,11 +2,9 @@
 import type { VNode } from 'preact';
 import type { ViewStatus } from '../../client/client.js';
 import { type HidingOptions, tableFormOf } from '../../core/options/filter-options.js';
-import { flagsOf } from '../deliver/field-choice.js';
 import { LEAVING_ROW, LEAVING_ROW_EFFECTS } from '../deliver/table-choice.js';
 import { tenantText } from '../deliver/target.js';
 import { hrefOf } from '../parts/address.js';
-import { CopyButton } from '../parts/copy.js';
 import { bytesText } from '../parts/format.js';
 import { toRequestFields, searchHref, type TopicLocation } from '../parts/place.js';
 import { useSession } from '../parts/session.js';
@@ -23,18 +21,15 @@ const VERBS: Readonly<Record<string, string>> = {
 export function HiddenFields({ view, hiding }: { view: ViewStatus; hiding: HidingOptions }): VNode {
   return (
     <>
-      <div class="row">
-        <div class="grow">
-          {Object.entries(hiding).map(([option, value]) => (
-            <p>
-              {VERBS[option]}{' '}
-              <code>
-                <Visible text={[value].flat().join(', ')} />
-              </code>
-            </p>
-          ))}
-        </div>
-        <CopyButton label="Copy as flags" text={flagsOf(hiding)} />
+      <div>
+        {Object.entries(hiding).map(([option, value]) => (
+          <p>
+            {VERBS[option]}{' '}
+            <code>
+              <Visible text={[value].flat().join(', ')} />
+            </code>
+          </p>
+        ))}
       </div>
       <Notes
         texts={[!view.private && `The view isn't private, so its consumers can read all fields in ${view.topic}.`]}

@@ -10,6 +10,7 @@ import { Loaded } from '../parts/states.js';
 import { useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
 import type { StatusActionProps } from './confirmations.js';
+import { RewindDialog } from './rewind-dialog.js';
 import { UndoDialog } from './undo-dialog.js';
 import { byteRateText, rightsOn } from './watched.js';
 
@@ -27,6 +28,7 @@ export function History({ status, place, ask, onEnd }: HistoryProps): VNode {
   const load = useLoad(async () => (await winnow.view(name).history()).changes.toReversed(), [name, changed_at]);
   const made = load.value?.filter(({ rewind }) => !rewind).toReversed() ?? [];
   const undoable = rightsOn(me, status).change && status.state !== 'deleted' ? made.slice(0, -1) : [];
+  const mayRewind = rightsOn(me, status).skip && status.groups.length > 0;
   return (
     <Loaded load={load}>
       {(changes) => (
@@ -49,10 +51,15 @@ export function History({ status, place, ask, onEnd }: HistoryProps): VNode {
                   {place && before && after && (
                     <CompareOnRecords title={`What change ${number} did`} {...{ place, before, after }} />
                   )}
+                  {mayRewind && wanted && after && (
+                    <button class="quiet" onClick={() => ask(<RewindDialog {...{ status, onEnd }} to={number} />)}>
+                      Rewind
+                    </button>
+                  )}
                   {wanted && (
                     <button
                       class="quiet"
-                      onClick={() => ask(<UndoDialog {...{ status, wanted, onEnd }} changes={made} />)}
+                      onClick={() => ask(<UndoDialog {...{ status, wanted, ask, onEnd }} changes={made} />)}
                     >
                       Restore
                     </button>

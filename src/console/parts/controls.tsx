@@ -37,9 +37,10 @@ export function Tabs({ label, value, names, onChoose }: ChoosingProps<string> & 
 }
 
 /** A collapsed section for details that few users need. Never put a warning about a leak or lost records in it. */
-export function Fold({ title, children }: { title: string; children: ComponentChildren }): VNode {
+export function Fold(props: { title: string; isOpen?: boolean | undefined; children: ComponentChildren }): VNode {
+  const { title, isOpen, children } = props;
   return (
-    <details class="fold">
+    <details class="fold" open={isOpen}>
       <summary>{title}</summary>
       <div class="stack">{children}</div>
     </details>

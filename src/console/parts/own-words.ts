@@ -5,6 +5,7 @@
  * Invariant: nothing here depends on a message's wording, only on its `remedy` and on the syntax of a command line.
  */
 import { ServiceError, type Warning } from '../../client/client.js';
+import { faultAdvice, type NamedFault } from '../../core/record/fault-advice.js';
 import type { Remedy } from '../../core/remedy.js';
 
 /** A command of Kafka's CLI tools, and the sentence that introduces it. */
@@ -27,10 +28,20 @@ export function hintOf({ hint, remedy }: Warning): string {
   return applyConsoleRemedy(hint, remedy);
 }
 
-/** Applies the error's remedy. A refusal by the setting `views.strict` quotes findings, so theirs are applied too. */
+/** Applies the error's remedy. A refusal by the checks quotes findings, so theirs are applied too. */
 export function messageOf(error: Error): string {
   const parts = error instanceof ServiceError ? [error.problem, ...error.findings] : [];
   return parts.reduce((message, { remedy }) => applyConsoleRemedy(message, remedy), error.message);
+}
+
+/**
+ * The advice on a fault, without the sentences that send the user to a command to look at the record, which the page
+ * shows. A value of `--as-table` is named as the dialog "Change filter" offers it.
+ */
+export function adviceOn(fault: NamedFault): string {
+  return faultAdvice(fault)
+    .replaceAll(/ "winnow [a-z ]+"[^.]*\./g, '')
+    .replaceAll(/--as-table (\w+)/g, '`$1`');
 }
 
 export function withoutFlags(message: string): string {

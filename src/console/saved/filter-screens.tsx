@@ -3,7 +3,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { FilterObject, Revision } from '../../client/client.js';
 import { ChangeFilterDialog } from '../deliver/change-filter.js';
-import { definitionOf, hasPassPolicy, searchParamsOf } from '../deliver/definition.js';
+import { definitionOf, searchParamsOf } from '../deliver/definition.js';
 import { Revisions } from '../deliver/revisions.js';
 import { findSourceTopic, readTargetState, type DeliveryTarget, targetHref, targetText } from '../deliver/target.js';
 import { FilterReport } from '../explain/filter-report.js';
@@ -176,14 +176,9 @@ function User({ target, latest, onMove }: UserProps): VNode {
       <td class="muted">{value?.topic}</td>
       <td title={error?.message}>{error ? UNAVAILABLE : running && `runs revision ${running}`}</td>
       <td class="figure">
-        {onMove &&
-          rights?.change &&
-          running !== latest.revision &&
-          (isPrivate && hasPassPolicy(definitionOf(latest)) ? (
-            <span class="muted">It can't run revision {latest.revision}, which has a "pass" policy.</span>
-          ) : (
-            <button onClick={() => onMove(target, isPrivate)}>Move to revision {latest.revision}</button>
-          ))}
+        {onMove && rights?.change && running !== latest.revision && (
+          <button onClick={() => onMove(target, isPrivate)}>Move to revision {latest.revision}</button>
+        )}
       </td>
     </tr>
   );

@@ -5,7 +5,7 @@ import type { Locator, Page, Route } from 'playwright-core';
 import { beforeAll, expect, it } from 'vitest';
 import { cel, type ConsumerGroup } from '../../../src/client/client.js';
 import { releaseTest } from '../../support/release-test.js';
-import { expectAccessible, expectBrief, expectSoon, pressAdvanced, retype, shoot, Stage } from './stage.js';
+import { expectAccessible, expectBrief, expectSoon, overrule, pressAdvanced, retype, shoot, Stage } from './stage.js';
 
 const stage = new Stage();
 const EU = 'region == "eu"';
@@ -262,6 +262,6 @@ it('shows a misspelt field before a group gets the filter, even if Enter comes f
   await expect(group('hasty').info()).rejects.toMatchObject({ code: 'not_found' });
   await expectAccessible(dialog.page());
   await expectBrief(dialog.page(), 'deliver-mistake');
-  await press(dialog, 'Give the filter anyway');
+  await overrule(dialog, 'Give the filter');
   await dialog.getByText('The group hasty is ready').waitFor();
 });

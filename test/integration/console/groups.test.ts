@@ -35,7 +35,8 @@ async function made(topic: string, name: string, values: readonly string[] = [])
       topic,
       values.map((value) => ({ value })),
     );
-  await groupOn(topic, name).create({ filter: EU });
+  // Some of these topics don't exist, or have records without a region.
+  await groupOn(topic, name).create({ filter: EU, overrule: ['topic_missing', 'no_record_fits'] });
   return groupOn(topic, name);
 }
 
@@ -137,7 +138,9 @@ it('names the groups that a pause also stops, then resumes and releases', async 
   const { id } = await owner().filters.register({ name: 'europe', ...EU });
   await owner().filters.revise(id, 1, cel`region == "uk"`);
   for (const [name, revision] of Object.entries({ first: 1, second: 1, later: 2 }))
-    await groupOn('shared', name).filter().configureWith(id, revision, { create: true });
+    await groupOn('shared', name)
+      .filter()
+      .configureWith(id, revision, { create: true, overrule: ['no_record_fits'] });
   const group = groupOn('shared', 'first');
   const page = await openGroup('shared', 'first');
   await button(page, 'Pause').click();
@@ -157,7 +160,7 @@ it('does not release a filter that the confirmation has not shown', async () => 
   const group = await made('raced', 'mail', ['{}']);
   const page = await openGroup('raced', 'mail');
   await button(page, 'Release').click();
-  await group.filter().configure(cel`region == "asia"`, { replace: true });
+  await group.filter().configure(cel`region == "asia"`, { replace: true, overrule: ['no_record_fits'] });
   await page.getByText('region == "asia"').first().waitFor();
   await button(page.getByRole('dialog'), 'Release').click();
   await page.getByRole('alert').getByText('Nothing was done').waitFor();
@@ -197,7 +200,7 @@ releaseTest("resets to a time in the browser's zone", async () => {
 });
 
 it('offers no search to a key that may not search, and no saved filters to one that may not see them', async () => {
-  stage.write('audited', [{ value: '{}' }]);
+  stage.write('audited', [{ value: '{"region":"eu"}' }]);
   const { id } = await owner().filters.register({ name: 'audited', ...EU });
   await owner().filters.revise(id, 1, cel`region == "uk"`);
   const page = await open('filter', { id: String(id), store: 'shop', stream: 'shop', topic: 'audited' }, 'auditor');

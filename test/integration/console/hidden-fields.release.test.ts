@@ -40,6 +40,8 @@ const savedOf = async (name: string): Promise<object> => (await owner().view(nam
 const button = (within: Page | Locator, name: string): Locator => within.getByRole('button', { name, exact: true });
 const tick = (dialog: Locator, name: string): Promise<void> =>
   dialog.getByRole('checkbox', { name, exact: true }).check();
+const widen = (within: Page | Locator): Promise<void> =>
+  within.getByRole('checkbox', { name: 'Let consumers get more' }).check();
 const afterIn = (dialog: Locator): Locator => dialog.getByRole('region', { name: 'As consumers get it' });
 
 async function begin(name: string, q: string): Promise<Locator> {
@@ -64,7 +66,6 @@ it('offers keep first, and shows a record before and after with the findings', a
   expect(await afterIn(dialog).innerText()).not.toMatch(/ann|region/i);
   expect(await dialog.getByRole('region', { name: 'As it is stored' }).innerText()).toContain(EMAIL);
   expect(await dialog.innerText()).toMatch(/random secret[^]*isn't private[^]*notes? for consumers/);
-  expect(await dialog.getByRole('option', { name: 'Deliver it' }).count()).toBe(0);
   await expectAccessible(dialog.page());
   await expectBrief(dialog.page(), 'hiding-ticks');
   await button(dialog, 'Another record').click();
@@ -100,7 +101,7 @@ it('takes a typed path, and warns until nothing is misspelt or still visible', a
   await dialog.getByLabel('Hide user.emial').uncheck();
   await tick(dialog, 'Hide user');
   await dialog.getByRole('alert').getByText('a string of user, in record.key').waitFor();
-  await button(dialog, 'Make the view anyway').waitFor();
+  await dialog.getByRole('checkbox', { name: 'Overrule the check' }).waitFor();
   await expectBrief(dialog.page(), 'hiding-leak');
   await tick(dialog, 'Hide record.key');
   await make(dialog);
@@ -119,16 +120,14 @@ it('warns in plain sight if the check for leaks read too little, even if it has 
   await dialog.getByText(finding.hint).waitFor();
 });
 
-it("shows and copies a view's lists, and keeps them when its filter changes", async () => {
+it("shows a view's lists, and keeps them when its filter changes", async () => {
   await owner()
     .view('changed')
     .create('orders', { dialect: 'cel', filter: EU, ...LISTS });
-  const page = await stage.open('view', { name: 'changed', secret: 'owner' }, { permissions: ['clipboard-read'] });
+  const page = await stage.open('view', { name: 'changed', secret: 'owner' });
   expect(await page.getByRole('region', { name: 'Hidden fields' }).innerText()).toMatch(
     /Keeps only id, region\s+Hashes user.email/,
   );
-  await button(page, 'Copy as flags').click();
-  await expectSoon(() => page.evaluate('navigator.clipboard.readText()')).toBe("--keep 'id,region' --hash user.email");
   await expectAccessible(page);
   await expectBrief(page, 'hiding-view');
 
@@ -140,12 +139,14 @@ it("shows and copies a view's lists, and keeps them when its filter changes", as
   await expectBrief(page, 'hiding-change');
   await dialog.getByText('A record before and after hiding').click();
   await expectSoon(() => afterIn(dialog).innerText()).toContain('"us"');
+  await widen(dialog);
   await button(dialog, 'Change the filter').click();
   await page.getByText('The filter has changed.').waitFor();
   expect((await owner().view('changed').status()).revision).toMatchObject({ filter_text: 'id == 1', beside: LISTS });
 
   const again = await begin('changed', EU);
   await button(again, 'Make the view').click();
+  await widen(again);
   await button(again, 'Change the filter').click();
   await again.getByRole('heading', { name: 'is ready' }).waitFor();
   expect((await owner().view('changed').status()).revision).toMatchObject({ filter_text: EU, beside: LISTS });
@@ -172,6 +173,7 @@ it("keeps a row's operator while its field is typed, the view's options, and wha
   await owner()
     .view('rows')
     .change({ dialect: 'cel', filter: EU, ...meanwhile });
+  await widen(page);
   await change.click();
   await page.getByText('Someone else has changed').waitFor();
   await page.locator('pre.del').getByText(EU, { exact: true }).waitFor();
@@ -190,6 +192,7 @@ it.each([
   const page = await beginChange(dialect, { dialect, filter, validate: 'all' });
   for (const name of ['iii', 'laser', to]) await button(page, name).click();
   await retype(page.getByRole('textbox', { name: 'New filter' }), text);
+  await widen(page);
   await button(page, 'Change the filter').click();
   await page.getByText('The filter has changed.').waitFor();
   expect(await savedOf(dialect)).toMatchObject({ ...LISTS, codec: 'json', validate: 'all', fault_policy });
@@ -198,7 +201,7 @@ it.each([
 it('opens a private view by its name for a key that has only its grants', async () => {
   await owner()
     .view('analytics')
-    .create('orders', { dialect: 'cel', filter: EU, ...LISTS }, { private: true });
+    .create('orders', { dialect: 'cel', filter: EU, ...LISTS }, { private: true, overrule: ['no_acl', 'open_base'] });
   const page = await stage.open('topics', { secret: 'analyst' });
   await page.getByRole('link', { name: 'analytics' }).click();
   await page.getByText('as its consumers get it').waitFor();
@@ -220,7 +223,7 @@ it('opens a private view by its name for a key that has only its grants', async 
 it('shows whose faults a view has, and its records, and offers no filter for it', async () => {
   await owner()
     .view('broken')
-    .create('orders', { dialect: 'cel', filter: EU, hash: ['id'] });
+    .create('orders', { dialect: 'cel', filter: EU, hash: ['id'] }, { overrule: ['not_rewritable'] });
   await owner().view('dead').create('orders', { faults_of: 'broken' });
   const page = await stage.open('groups', { secret: 'owner' });
   await page.getByRole('row', { name: 'faults of broken' }).getByRole('link', { name: 'dead' }).click();

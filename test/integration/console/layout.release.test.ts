@@ -53,7 +53,7 @@ beforeAll(async () => {
   const { id } = await winnow.filters.register({ name: SAVED, ...FILTER });
   await winnow.filters.revise(id, 1, cel`level == "ERROR" && service == ${LONG}`);
   const group = winnow.stream('shop').topic(ORDERS, { store: 'shop' }).consumerGroup(GROUP);
-  await group.filter().configureWith(id, 1, { create: true });
+  await group.filter().configureWith(id, 1, { create: true, overrule: ['no_record_fits'] });
   await using reader = await group.reader().partition(0).build();
   await expect(reader.nextRecord()).rejects.toThrow(/offset 1/);
 });

@@ -7,10 +7,11 @@ import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { cel, type ViewFilter, type ViewStatus, Winnow } from '../../../src/client/client.js';
 import { KAFKA_ERRORS } from '../../../src/connectors/kafka/protocol/error-codes.js';
 import { AclBroker } from './acl-broker.js';
-import { expectAccessible, expectBrief, expectSoon, shoot, Stage } from './stage.js';
+import { expectAccessible, expectBrief, expectSoon, overrule, shoot, Stage } from './stage.js';
 
 const [EU, US] = ['region == "eu"', 'region == "us"'];
 const POLICY = "If the filter can't evaluate";
+const NO_PASS = /private view.*pass|pass.*private view/;
 const MANAGING = 'filter:read:*/*/* filter:write:*/*/* filter:admin:*/*/* filter:delete:*/*/* offset:store:*/*/*';
 /** Each key is its name. */
 const GRANTS = {
@@ -47,7 +48,6 @@ const clientOf = (token: Key = 'owner'): Winnow => new Winnow({ address: stage.a
 const statusOf = (name: string): Promise<ViewStatus> => clientOf().view(name).status();
 const openView = (name: string, secret: Key = 'owner'): Promise<Page> => stage.open('view', { name, secret });
 const privacyIn = (dialog: Locator): Locator => dialog.getByRole('checkbox', { name: 'Private' });
-const policiesIn = (dialog: Locator): Promise<string[]> => dialog.getByLabel(POLICY).locator('option').allInnerTexts();
 
 function press(within: Page | Locator, name: string): Promise<void> {
   return within.getByRole('button', { name, exact: true }).click();
@@ -92,11 +92,12 @@ it('makes a private view without a pass policy, and ends with its commands and a
   const page = dialog.page();
   await dialog.getByLabel(POLICY).selectOption('pass');
   await privacyIn(dialog).check();
+  await dialog.getByText(NO_PASS).waitFor();
+  await dialog.getByLabel(POLICY).selectOption('stop');
   await dialog.getByRole('alert').getByText('No ACL matches eu.').waitFor();
-  expect(await policiesIn(dialog)).toEqual(['Stop its partition until someone skips it', 'Leave it out, and count it']);
   await expectAccessible(page);
   await expectBrief(page, 'private-make');
-  await press(dialog, 'Make the private view anyway');
+  await overrule(dialog, 'Make the private view');
   await dialog.getByRole('region', { name: 'Who may read it' }).getByRole('button', { name: 'Copy' }).nth(1).click();
   const status = await statusOf('eu');
   expect(status).toMatchObject({ private: true, revision: { filter_text: EU } });
@@ -172,7 +173,7 @@ it("doesn't change an ordinary view for someone who wants a private one", async 
   expect((await statusOf('open')).revision!.filter_text).toBe(US);
 });
 
-it('changes a private view only once Private is ticked, and offers no pass policy for it', async () => {
+it('changes a private view only once Private is ticked', async () => {
   await create('closed', true);
   const dialog = await begin('closed');
   await press(dialog, 'Make the view');
@@ -180,7 +181,7 @@ it('changes a private view only once Private is ticked, and offers no pass polic
   await privacyIn(dialog).check();
   await press(dialog, 'Make the private view');
   await dialog.getByRole('heading', { name: '1 record would come' }).waitFor();
-  expect(await policiesIn(dialog)).toHaveLength(2);
+  await dialog.getByRole('checkbox', { name: 'Let consumers get more' }).check();
   await expectBrief(dialog.page(), 'private-change');
   await press(dialog, 'Change the filter');
   await dialog.getByRole('table', { name: 'ACLs' }).waitFor();
@@ -203,8 +204,9 @@ it('warns before a deleted private view comes back as an ordinary one, and can k
   await create('again', true);
   await clientOf().view('again').delete();
   const dialog = await begin('again');
-  const widening = dialog.getByText('may show more than before it was deleted');
-  await widening.waitFor();
+  await dialog.getByText('may show more than before it was deleted').waitFor();
+  const widening = dialog.getByRole('checkbox', { name: 'Let consumers get more' });
+  await widening.check();
   await press(dialog, 'Make the view');
   await dialog.getByText("That view was private, and this one isn't.").waitFor();
   await dialog.getByRole('button', { name: 'Make an ordinary view' }).waitFor();
@@ -212,7 +214,7 @@ it('warns before a deleted private view comes back as an ordinary one, and can k
   await expectBrief(dialog.page(), 'private-again');
   await press(dialog, 'Keep it private');
   expect(await privacyIn(dialog).isChecked()).toBe(true);
-  await widening.waitFor();
+  await widening.check();
   await press(dialog, 'Make the private view');
   await dialog.getByText('A deleted view had this name.').waitFor();
   await press(dialog, 'Make the private view');
@@ -250,27 +252,32 @@ it("says that consumers wait while the login can't fetch, and not that they fetc
   expect(await page.getByText('separately').count()).toBe(0);
 });
 
-it('offers no pass policy while a private view is stuck', async () => {
+it('advises no pass policy while a private view is stuck', async () => {
   await create('stuck', true);
-  const fault = { partition_id: 0, offset: 1, reason: 'malformed', detail: 'it is compressed with xz', at_micros: 1 };
+  const fault = {
+    partition_id: 0,
+    offset: 1,
+    reason: 'malformed',
+    cause: 'compressed',
+    detail: 'it is compressed with xz',
+    at_micros: 1,
+  };
   const partitions = [{ partition_id: 0, stuck: true, last_fault: fault }];
   const page = await openViewWith('stuck', { stuck: true, partitions, left_out: { packed: 1 } });
   await page.getByText('Test only the key or the headers of such records').waitFor();
   expect(await page.locator('body').innerText()).not.toMatch(/\bpass\b(?!, except in a view that is private)/);
-  await press(page, 'Change filter');
-  await expectSoon(() => policiesIn(page.getByRole('dialog'))).toHaveLength(2);
 });
 
-it("doesn't offer to move a private view to a saved revision with a pass policy", async () => {
+it("says why a private view can't move to a saved revision with a pass policy", async () => {
   const { filters } = clientOf();
   const { id } = await filters.register({ ...cel`region == "us"`, name: 'shared' });
   await create('saved-closed', true, { filter_id: id, revision: 1 });
-  await create('saved-open', false, { filter_id: id, revision: 1 });
   await filters.revise(id, 1, { ...cel`region == "us"`, fault_policy: 'pass' });
   const page = await stage.open('filter', { id: String(id), secret: 'owner' });
-  await page.getByRole('row', { name: 'saved-open' }).getByRole('button', { name: 'Move to revision 2' }).waitFor();
-  await page.getByRole('row', { name: 'saved-closed' }).getByText("It can't run revision 2").waitFor();
-  expect(await page.getByRole('button', { name: 'Move to revision 2' }).count()).toBe(1);
+  await press(page, 'Move to revision 2');
+  await press(page.getByRole('dialog'), 'Change the filter');
+  await page.getByRole('alert').getByText(NO_PASS).waitFor();
+  expect((await statusOf('saved-closed')).revision!.revision).toBe(1);
 });
 
 it("offers the choice of a private view's filter only to a key that may search its base", async () => {

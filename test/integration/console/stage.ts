@@ -25,7 +25,7 @@ const PATIENCE_MS = 30_000;
 
 const SHOTS = process.env['CONSOLE_SHOTS'];
 
-const MAIN = join(import.meta.dirname, '../../../dist/src/cli/main.js');
+export const MAIN = join(import.meta.dirname, '../../../dist/src/cli/main.js');
 
 /** Registers hooks that start the browser, and close its pages after each test. */
 export class Tabs {
@@ -171,6 +171,12 @@ export async function expectBrief(page: Page, name: string): Promise<void> {
   expect.soft(await page.evaluate(wordiness), name).toEqual([]);
   await resize(page, before);
   await shoot(page, name);
+}
+
+/** Overrules the mistakes that a dialog shows, and presses its button, which says `label` until then. */
+export async function overrule(dialog: Locator, label: string): Promise<void> {
+  await dialog.getByRole('checkbox', { name: 'Overrule the check' }).check();
+  await dialog.getByRole('button', { name: `${label} anyway`, exact: true }).click();
 }
 
 /** Presses a button of a search that only shows after "Advanced". */

@@ -42,13 +42,14 @@ it('widens a filter only after a tick, which the next edit takes back', async ()
   const dialog = page.getByRole('dialog');
   const filter = dialog.getByRole('textbox', { name: 'New filter' });
   await retype(filter, 'region in ["eu", "us"]');
-  await dialog.getByText('views.strict, so it refuses').waitFor();
+  await widenBox(dialog).waitFor();
   expect(await button(dialog, 'Change the filter').isDisabled()).toBe(true);
   await expectAccessible(page);
   await expectBrief(page, 'strict-shows-more');
   await widenBox(dialog).check();
   await retype(filter, 'id >= 0');
-  await dialog.getByText('views.strict, so it refuses').waitFor();
+  await dialog.locator('ins').getByText('id >= 0').waitFor();
+  await widenBox(dialog).waitFor();
   expect(await widenBox(dialog).isChecked()).toBe(false);
   await widenBox(dialog).check();
   await button(dialog, 'Change the filter').click();
@@ -84,9 +85,11 @@ it('has no way past a misspelt path', async () => {
   await dialog.getByRole('radio', { name: 'Hide the ticked fields' }).check();
   await dialog.getByLabel('Another path').fill('emial');
   await dialog.getByLabel('Another path').press('Enter');
-  await expectSoon(() => dialog.innerText()).toMatch(/Did you mean email\?[^]*views.strict, so it refuses/);
+  await expectSoon(() => dialog.innerText()).toMatch(
+    /Did you mean email\?[^]*views.strict, so no check can be overruled/,
+  );
   expect(await button(dialog, 'Make the view').isDisabled()).toBe(true);
-  expect(await widenBox(dialog).count()).toBe(0);
+  expect(await dialog.getByRole('checkbox', { name: /Overrule|Let consumers/ }).count()).toBe(0);
 });
 
 it("names a view's tenant, and offers no way to leave it", async () => {

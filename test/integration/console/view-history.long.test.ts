@@ -62,21 +62,29 @@ async function beginUndo(name: string, number: number): Promise<[Page, Locator]>
   return [page, page.getByRole('dialog')];
 }
 
-it('undoes a filter and a byte rate, and gives the command for what the groups have missed', async () => {
+it('undoes a filter and a byte rate, and then rewinds the groups to get what they have missed', async () => {
   const view = stage.winnow.view('wrong');
   await view.create('orders', cel`total > 50`);
   await view.change(cel`total > 500`, { byteRate: 5000 });
   broker.commits.set('audit', 'wrong');
   broker.offsets.set('audit', [2]);
   const [page, dialog] = await beginUndo('wrong', 1);
-  await dialog.getByText('winnow view rewind wrong --group=audit --to-change 2').waitFor();
+  await dialog.getByText('what they have missed since change 2').waitFor();
   await expectBrief(page, 'undo');
   await expectTidy(page, 'undo');
   await undoButton(dialog).click();
   await page.getByText('The view has the definition of change 1 again.').waitFor();
   const { revision, byte_rate } = await view.status();
   expect([revision!.filter_text, byte_rate]).toEqual(['total > 50', undefined]);
+  await dialog.getByRole('heading', { name: 'Rewind to change 2' }).waitFor();
+  await dialog.getByRole('button', { name: 'Cancel' }).click();
   await page.getByRole('listitem', { name: 'Change 3' }).waitFor();
+  await page.getByRole('listitem', { name: 'Change 2' }).getByRole('button', { name: 'Rewind' }).click();
+  await dialog.getByText(/audit would get .*1 missed/).waitFor();
+  await dialog.getByRole('button', { name: 'Rewind' }).click();
+  await dialog.getByText('audit has gone back.').waitFor();
+  expect(broker.offsets.get('audit')).toEqual([0]);
+  await dialog.getByRole('button', { name: 'Close' }).click();
   await expectTidy(page, 'history');
 });
 
@@ -115,6 +123,7 @@ it('marks a table in the list, and tells only the notes that a change brings', a
   await page.getByRole('button', { name: 'Change filter' }).click();
   const dialog = page.getByRole('dialog');
   await retype(dialog.getByRole('textbox', { name: 'New filter' }), String(inRegion('us').filter));
+  await dialog.getByRole('checkbox', { name: 'Overrule the check' }).check();
   await expectSoon(() => dialog.getByRole('button', { name: 'Change the filter' }).isEnabled()).toBe(true);
   expect(await dialog.innerText()).toContain('{"schema":…,"payload":{"before":null');
   expect(await dialog.innerText()).not.toContain('whole old rows');

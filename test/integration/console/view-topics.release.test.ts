@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { cel, type ViewFetching } from '../../../src/client/client.js';
 import { AdminBroker } from '../../support/kafka/admin-broker.js';
-import { expectAccessible, expectBrief, expectSoon, shoot, Stage } from './stage.js';
+import { expectAccessible, expectBrief, expectSoon, overrule, shoot, Stage } from './stage.js';
 
 let broker: AdminBroker;
 beforeAll(async () => {
@@ -14,7 +14,7 @@ const stage = new Stage(() => broker.env);
 
 async function takeOver(name: string, offsets: number[]): Promise<void> {
   broker.add(name, { limit: '5000' });
-  await stage.winnow.view(name).create('orders', cel`region == "eu"`);
+  await stage.winnow.view(name).create('orders', cel`region == "eu"`, { overrule: ['topic_exists'] });
   broker.commits.set('billing', name);
   broker.offsets.set('billing', offsets);
 }
@@ -144,7 +144,7 @@ it("suggests no name of another Winnow's view, lists that as one, and warns befo
   await expectSoon(() => name.inputValue()).toBe('emea-2-orders');
   await name.fill('emea-orders');
   await page.getByRole('alert').getByText('is the view of another Winnow').waitFor();
-  await page.getByRole('button', { name: 'Make the view anyway' }).click();
+  await overrule(page.getByRole('dialog'), 'Make the view');
   await page.getByRole('link', { name: 'Open the view' }).click();
 
   await page.getByRole('button', { name: 'Delete' }).click();

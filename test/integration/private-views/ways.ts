@@ -125,7 +125,9 @@ async function inConsole(tabs: Tabs, { address, name, topic, written, widen }: A
   const onward = dialog.getByRole('button', { name: /^(Make|Change) / });
   await eventually(async () => {
     if (await isReady()) return;
-    const isRefused = await dialog.getByText('views.strict').first().isVisible();
+    const isRefused =
+      (await dialog.getByRole('alert').first().isVisible()) &&
+      (await onward.and(dialog.locator(':disabled')).isVisible());
     const mayConsent = widen && (await consent.isVisible());
     if (isRefused && !mayConsent) return;
     // Playwright's own click would wait for a button that the check has just disabled.

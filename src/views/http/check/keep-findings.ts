@@ -50,7 +50,8 @@ function missingKeep(advice: string): Finding {
     'A private view that hides or hashes fields needs `keep`. Without it, readers get a hidden field as soon as the ' +
     'producer renames it.';
   const future = "To deliver all future fields too, give --keep '*', with record.key and headers if readers need them.";
-  return mistake('keep_missing', `${fact} ${advice} ${future}`);
+  // The console has a button for that.
+  return { ...mistake('keep_missing', `${fact} ${advice} ${future}`), remedy: { cli: ` ${future}`, console: '' } };
 }
 
 function keptWhole(objects: readonly string[], advice: string): Finding {
