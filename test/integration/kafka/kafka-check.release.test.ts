@@ -68,15 +68,15 @@ async function check(keys: object = {}, ...more: string[]): Promise<CheckReport 
 }
 
 /** Returns the id of the group's filter. */
-async function createGroup(stream: string, topic: string, name: string): Promise<number> {
+async function createGroup(stream: string, topic: string, name: string, overrule: string[] = []): Promise<number> {
   const group = client.stream(stream).topic(topic).consumerGroup(name);
   onTestFinished(async () => void (await group.delete()));
-  return (await group.create({ filter: SAFE })).binding!.filter_id;
+  return (await group.create({ filter: SAFE, overrule })).binding!.filter_id;
 }
 
 /** Returns the offsets that arrive. */
-async function consume(address: string, groupId: string, topic = 'changes'): Promise<string[]> {
-  const consumer = new Kafka({ brokers: [address], logLevel: logLevel.NOTHING }).consumer({
+async function consume(address: string, groupId: string, topic = 'changes', clientId = 'kafkajs'): Promise<string[]> {
+  const consumer = new Kafka({ brokers: [address], clientId, logLevel: logLevel.NOTHING }).consumer({
     groupId,
     maxWaitTimeInMs: 200,
   });
@@ -132,8 +132,8 @@ it('says whether the listener is down, or the broker too', async () => {
 });
 
 it('warns of a misspelt topic, a filter in another stream and a shared client id', async () => {
-  await createGroup('kafka', 'chnages', 'one');
-  await createGroup('main', 'changes', 'two');
+  await createGroup('kafka', 'chnages', 'one', ['topic_missing']);
+  await createGroup('main', 'changes', 'two', ['stream_missing']);
   await Promise.all([consume(broker.address, 'one'), consume(broker.address, 'two')]);
   const { code, warnings, readers } = await check();
   expect(code).toBe(0);
@@ -178,7 +178,7 @@ it('gives the command that resumes a paused filter', async () => {
 
 it('gives the command that moves a stuck group on', async () => {
   await createGroup('kafka', 'changes', 'stuck');
-  const offsets = await consume(listen, 'stuck');
+  const offsets = await consume(listen, 'stuck', 'changes', 'stuck');
   await follow(await vi.waitUntil(async () => (await check()).problems[0], 30_000));
   await vi.waitFor(() => expect(offsets).toEqual(['1']), 30_000);
   expect((await check()).problems).toEqual([]);
