@@ -40,9 +40,9 @@ import { OffsetWatch } from './positions/watch.js';
 import { FilterProblems } from './topics/filter-problems.js';
 import { KnownAccess } from './topics/known-access.js';
 import { PrivateProblems } from './topics/private-problems.js';
-import { logProxyRights } from './topics/proxy-rights.js';
 import { TopicAdmin } from './topics/topic-admin.js';
 import { ViewReconciler } from './topics/view-reconciler.js';
+import type { RefusedClient } from '../api/capabilities.js';
 import type { LoadReport } from '../api/kafka-load.js';
 import { runFetchPass, runFetchPasses } from './tasks/run-tasks.js';
 
@@ -56,6 +56,7 @@ declare module '../server/http/app-options.js' {
     readonly ages: OffsetAges;
     readonly watch: OffsetWatch;
     load(): LoadReport;
+    refusedClients(): RefusedClient[];
     readonly matchLag: MatchLag;
     readonly drift: DriftWatch;
     /** True if this is a trial run, so that a service with another catalog is likely to take these views over. */
@@ -168,6 +169,7 @@ export class KafkaService implements KafkaSide {
   // These are arrow functions, so that a route can destructure them.
   readonly address = (): string => this.#opened().address;
   readonly load = (): LoadReport => this.#opened().usage.load.report();
+  readonly refusedClients = (): RefusedClient[] => this.#opened().usage.guard.listRefused();
   readonly topics = (): Promise<KafkaTopics> => this.#parts.policies.kafkaTopics(this.settings.stream);
   readonly lastTopics = (): KafkaTopics | undefined => this.#parts.policies.lastKafkaTopics(this.settings.stream);
   readonly isPrivateBase = (topic: string): boolean => this.privateProblems.whyUnlisted(topic) === undefined;
@@ -285,7 +287,6 @@ async function openListener(
     warn: (fields: object, message: string) => log.warn(fields, message),
     onFault: (fault: unknown) => log.error({ fault: stackWithoutMessage(fault) }, 'Kafka listener fault'),
   };
-  logProxyRights(settings, broker, log).catch(shared.onFault);
   const onWithheld = (clientId: string, view: string): void => {
     metrics.fetches.recordWithheld('view_lost');
     proxyState.lostViewReaders.note(clientId, view);

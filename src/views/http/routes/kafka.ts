@@ -1,16 +1,9 @@
 /** The route that tells `winnow kafka check` about the listener (docs/guides/kafka-listener.md). */
 import { asRefusal, Refusal, refuse } from '../../../core/error-codes.js';
-import type { KafkaListener } from '../../proxy/kafka-listener.js';
 import type { TopicAdmin } from '../../topics/topic-admin.js';
 import { type KafkaSummary, KafkaSummarySchema } from '../../../api/capabilities.js';
 import { route } from '../../../server/http/route.js';
 import { flagOf } from '../../../server/http/routes/catalog-request.js';
-
-declare module '../../../server/http/app-options.js' {
-  interface KafkaSide {
-    readonly listener: KafkaListener | undefined;
-  }
-}
 
 /**
  * The most source topics listed as fetched with clients' own logins. Enough to show where broker load could be saved.
@@ -63,7 +56,7 @@ export const KAFKA_ROUTE = route({
       fetch_once,
       is_strict: config.views.strict,
       has_private_bases: private_bases.length > 0,
-      refused_clients: kafka.listener?.usage.guard.listRefused() ?? [],
+      refused_clients: kafka.refusedClients(),
       bytes_spared: bases.reduce((sum, { bytesSpared }) => sum + bytesSpared, 0),
       client_reads: bases
         .flatMap(({ topic, clientReaders }) => (clientReaders.length > 0 ? { topic, readers: [...clientReaders] } : []))
