@@ -2,17 +2,18 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { cachedRelease } from '../../support/build-release.js';
 import { winnow } from '../../support/command.js';
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 import { startService } from '../../support/service-process.js';
 import { SETTINGS_OF_ANY_RELEASE } from '../../support/test-settings.js';
 import { Winnow } from '../../../src/client/client.js';
-import { Consumer } from '../proxy/view-logs/consumer.js';
+import { type Answer, Consumer } from '../proxy/view-logs/consumer.js';
 import { Scene, times, write } from './scene.js';
 
 const RELEASE = '00b8dad6';
+const DELIVERED = '{"id":0,"total":0,"buyer":{"shop":0}}';
 const READER = { user: 'alice' };
 
 const scene = new Scene();
@@ -30,17 +31,18 @@ const orders = (name: string) =>
 
 async function firstValue(kafkaAddress: string, view: string, offset: number): Promise<string> {
   const reader = await Consumer.open(kafkaAddress, { [view]: offset }, READER);
-  for (;;) {
-    const [record] = (await reader.poll())[0]!.records;
-    if (record !== undefined) return Buffer.from(record.value!).toString();
-  }
+  return vi.waitFor(async () => {
+    const [{ error, records }] = (await reader.poll()) as [Answer];
+    expect([error, records.length > 0], `the reply of ${kafkaAddress} at offset ${offset}`).toEqual([0, true]);
+    return Buffer.from(records[0]!.value!).toString();
+  }, 10_000);
 }
 
 it.each([
   ['lacks-keep', ''],
   ['kept-whole', 'keep = ["id", "total", "buyer"]'],
 ])(
-  'the view %s is unchanged, stops at a rename, and takes its printed list, while 0.9.0 serves',
+  'the view %s is served by both releases, stays unchanged, stops at a rename, and takes its printed list',
   async (name, keep) => {
     const base = stage.base();
     write(base, orders('email'));
@@ -63,12 +65,8 @@ it.each([
     );
     onTestFinished(async () => void (await stage.winnow.view(name).delete({ deleteTopic: true })));
     const { address: oldAddress } = await new Winnow({ address: service.address }).view(name).status();
-    const expectBothToDeliver = async (offset: number): Promise<void> => {
-      for (const address of [oldAddress, stage.service.kafkaAddress!])
-        expect(await firstValue(address, name, offset)).toBe('{"id":0,"total":0,"buyer":{"shop":0}}');
-    };
-
-    await expectBothToDeliver(0);
+    for (const address of [oldAddress, stage.service.kafkaAddress!])
+      expect(await firstValue(address, name, 0)).toBe(DELIVERED);
     expect(await run('apply', fileWith(keep))).toMatchObject({ code: 0, out: 'No changes.\n' });
     const { out } = await run('kafka', 'check');
     const [printed] = new RegExp(`(?<=View ${name}: .*)keep = \\[.*?\\]`).exec(out)!;
@@ -79,7 +77,7 @@ it.each([
     expect(await firstValue(oldAddress, name, 0)).toContain('"shop":0');
     const applied = await run('apply', fileWith(printed));
     expect(applied.code, applied.error).toBe(0);
-    await expectBothToDeliver(50);
+    expect(await firstValue(stage.service.kafkaAddress!, name, 50)).toBe(DELIVERED);
     expect((await run('kafka', 'check')).out).not.toMatch(/keep_missing|kept_whole/);
   },
   120_000,

@@ -170,7 +170,9 @@ describe('while a reader that is behind waits for its pass', () => {
     const before = base.bytesSent();
     goOn();
     await until(() => expect(base.bytesSent()).toBeGreaterThan(before));
-    await until(async () => expect(await stage.metric('bytes_fetched_total')).toBe(base.bytesSent() - before + unsampled));
+    await until(async () =>
+      expect(await stage.metric('bytes_fetched_total')).toBe(base.bytesSent() - before + unsampled),
+    );
     release();
     expect(await answers).toMatchObject([{ error: 0, highWatermark: 3 }]);
     base.write('b');
