@@ -39,6 +39,7 @@ const AGAINST_LOSS = [
   'engine/rewrite/tables.long',
   'engine/rewrite/altered-tables.long',
   'views/topics/properties.long',
+  'views/topics/stated-tables.long',
   'views/proxy/floors/mirrored.long',
   'views/proxy/floors/reset-mark.long',
   // The listener, with real brokers and clients

@@ -237,6 +237,11 @@ export const ViewObjectSchema = Type.Object({
   base_id: Type.String({ description: "Kafka's id of the base, in 32 hex digits." }),
   topic_id: Type.String({ description: "Kafka's id of the empty topic that has the view's name." }),
   state: words(['active', 'paused', 'deleted'], 'The consumers of a paused or deleted view wait.'),
+  states_as_table: Type.Optional(
+    Type.Literal(true, {
+      description: "A request has given the view's `as_table`, so later changes needn't repeat `none`.",
+    }),
+  ),
   pause_reason: Type.Optional(
     words(
       PAUSE_REASONS,

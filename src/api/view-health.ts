@@ -74,7 +74,6 @@ export interface ConditionRow {
 const stopping = (meaning: string) => ({ severity: 'problem', stops: true, meaning }) as const;
 const problem = (meaning: string) => ({ severity: 'problem', meaning }) as const;
 /** Only a warning, so that `kafka check` passes: the view may still be right, e.g. if its topic has other tables. */
-const drifted = (meaning: string) => ({ severity: 'warning', state: 'drifted', meaning }) as const;
 
 /** Declares a condition that holds when the status has a warning with this code. */
 function warned(code: keyof typeof REASON_CODES, severity: Severity, label: string) {
@@ -113,10 +112,10 @@ export const CONDITIONS = {
     label: 'leaves out nearly all records',
     find: ({ mostly_left_out }) => mostly_left_out === true,
   },
-  column_changed: drifted('A table has left out rows that lack a tested column, or have another type.'),
-  old_row_unsure: drifted("It has left out updates of SQL Server that it can't judge."),
   schema_drift: {
-    ...drifted('The newest records have changed in a tested or hidden field.'),
+    severity: 'warning',
+    state: 'drifted',
+    meaning: 'The newest records have changed in a tested or hidden field.',
     label: 'schema drift',
     find: ({ schema_drift: drift }) => (drift ? [{ detail: drift.detail }] : []),
   },

@@ -76,9 +76,11 @@ export const REASON_CODES = {
   history_incomplete: orNote(unchecked('Whether `view undo` takes back the latest change, which may be unrecorded')),
   option_reset: note("The change leaves out the view's policy, codec or schema, so the default applies instead."),
   same_filter: note('Another private view has the same source topic and filter, so both deliver the same records.'),
-  before_shows_rejected: note('When an update moves a row into the view, readers also see the old, rejected row.'),
-  after_shows_rejected: note('When an update moves a row out of the view, readers also see the new, rejected row.'),
-  key_headers: note("When a row's key changes, Debezium puts the other key in a header. It may be another tenant's."),
+  before_shows_rejected: mistake('When an update moves a row into the view, readers also see the old, rejected row.'),
+  after_shows_rejected: mistake('When an update moves a row out of the view, readers also see the new, rejected row.'),
+  key_headers: orNote(
+    mistake("When a row's key changes, Debezium puts the other key in a header. It may be another tenant's."),
+  ),
   statement_visible: note('The records contain SQL statements, which can show readers hidden columns and other rows.'),
   null_passes: note('A test such as `region != "us"` also passes the records in which the field is null.'),
 
@@ -117,18 +119,23 @@ export const REASON_CODES = {
   many_versions: note('The schema has too many versions for the check to find every earlier name of a listed field.'),
 
   // Change feeds and tables
+  as_table_missing: required(
+    'The topic holds a table, so the view must [state `as_table`](../contract/views.md#views-of-tables).',
+  ),
   no_old_row: mistake(
     'A sampled event lacks its old row, which is a [fault](../guides/copy-part-of-a-table.md#faults).',
   ),
   not_change_event: mistake('A sampled record has no change event where the filter expects one.'),
   unavailable_value: mistake("A sampled event has Debezium's placeholder in a column that the filter tests."),
-  column_changed: orNote(mistake('The newest rows lack a column that the filter tests, or its type has changed.')),
+  column_changed: mistake('Recent rows lack a column that the filter tests, or its type has changed.'),
   older_rows: orNote(mistake('Older rows lack a tested column or its type. Rebuilding a table needs a new snapshot.')),
   old_row_unsure: mistake('In SQL Server\'s old row, NULL can also mean "unchanged", so some updates are ambiguous.'),
   truncates_lost: mistake('The sample has a truncate event. `upsert` leaves it out, so readers keep all their rows.'),
   deletes_kept: orNote(mistake("This feed's deletes contain their rows, so `upsert` delivers them as values.")),
   table_changed: orNote(mistake('Readers must rebuild their tables. Where `views.strict` applies, this is a note.')),
-  stale_rows: note("Readers' tables can keep outdated rows, because the view lacks `as_table` or drops faults."),
+  stale_rows: orNote(
+    mistake("Readers' tables can keep outdated rows, because a group has no `as_table` or a view drops faults."),
+  ),
   unmarked_rows: note("Records aren't marked as database rows, so `upsert` makes a tombstone if a field is missing."),
   infinite_date: note("The filter compares a date as a number, so Debezium's `infinity` comes before every date."),
   replica_identity: note("The database must log each change's whole old row, and a sample can't prove that it does."),

@@ -25,7 +25,6 @@ import {
 } from '../core/limits/status-limits.js';
 import { viewKey } from '../core/view-key.js';
 import { type GaugeSeries, GroupFigures, type KnownView } from '../server/metrics/group-figures.js';
-import { unjudgedRowProblems } from '../views/status/unjudged-rows.js';
 import { KafkaGroupLag } from '../views/status/kafka-group-lag.js';
 import type { FilteredTopic } from '../views/status/match-lag.js';
 import { STOPPED } from '../server/status/reader-waits.js';
@@ -219,9 +218,8 @@ export class GroupGauges implements GaugeRounds {
         const { stream, name, topic } = view;
         const key = viewKey(stream, name);
         const status = withResetsToZero(await lags.ofView(ofView, view), view, known, kafka!.address());
-        const problems = [...(shown.problems ?? []), ...unjudgedRowProblems(ofView)];
         const absences = this.#running.absences(name, status.groups, await kafkaLag!.runningOn(stream, name));
-        figures.addView({ ...shown, problems }, status, absences);
+        figures.addView(shown, status, absences);
         if (kafka!.matchLag.whyOff(view) === undefined) {
           const unread = await kafkaLag!.unreadOf(stream, topic, status.groups, name);
           filtered.push({ key, view, generation: '', topic, hasFaults: ofView?.faults.size !== 0, unread });

@@ -113,9 +113,7 @@ const CASES: readonly (readonly [string, object, string, string, string, string]
   ['tenant_left', warned('tenant_left'), 'lost its tenant', 'warning', 'warn lost its tenant', 'ok'],
   ['not_measured', { groups_problem: DOWN }, 'not measured', 'warning', 'warn not measured', 'unmeasured'],
   ['not_measured', reader({ problem: DOWN }), 'not measured', 'warning', 'warn not measured', 'unmeasured'],
-  ['column_changed', problem('column_changed'), 'column_changed', 'warning', 'warn column changed', 'drifted'],
-  ['old_row_unsure', problem('old_row_unsure'), 'old_row_unsure', 'warning', 'warn old row unsure', 'drifted'],
-  ...PROBLEM_CODES.filter((code) => !['unknown', 'column_changed', 'old_row_unsure'].includes(code)).map(
+  ...PROBLEM_CODES.filter((code) => code !== 'unknown').map(
     (code) => [code, problem(code), code, 'problem', `bad ${code.replaceAll('_', ' ')}`, 'broken'] as const,
   ),
 ];

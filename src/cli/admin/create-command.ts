@@ -1,7 +1,7 @@
 /** Builds the `winnow view create` command line that recreates an existing view, quoted for a POSIX shell. */
 import { writtenProperties } from '../../server/catalog/views/definition.js';
 import { savedOptionsOf } from '../../core/options/saved-filter.js';
-import { FILTER_OPTION_LIST } from '../../core/options/filter-options.js';
+import { FILTER_OPTION_LIST, tableFormOf } from '../../core/options/filter-options.js';
 import { commandText, shellWord } from '../../core/shell-word.js';
 import type { Revision } from '../../client/change.js';
 import type { ViewStatus } from '../../api/views.js';
@@ -15,8 +15,9 @@ export function createCommand(view: ViewStatus, revision: Revision): string {
   const ofProperties = writtenProperties(view).map(
     ([key, value]) => `--${key.replaceAll('_', '-')}${value === true ? '' : ` ${shellWord(String(value))}`}`,
   );
+  const ofNoTable = view.states_as_table && !tableFormOf(revision.beside) ? ['--as-table none'] : [];
   const create = (names: readonly string[], ...flags: string[]): string =>
-    commandText('winnow view create', names, `--topic ${shellWord(topic)}`, ...ofProperties, ...flags);
+    commandText('winnow view create', names, `--topic ${shellWord(topic)}`, ...ofProperties, ...flags, ...ofNoTable);
   if (faults_of !== undefined) return create([name], ...flagsOf({ faults_of }));
   if (saved_filter !== undefined)
     return create([name], `--saved ${revision.filter_id} --revision ${revision.revision}`);

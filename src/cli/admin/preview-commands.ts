@@ -23,6 +23,7 @@ import { rewritesRecords, tableFormOf } from '../../core/options/filter-options.
 import { groupAdvice } from '../../core/record/fault-advice.js';
 import { checkSegmentFormat, recogniseFormat } from '../../engine/segment/formats.js';
 import type { CheckSample } from '../../api/filter-request.js';
+import { hasCode } from '../../api/findings.js';
 import { deliveryOf, previewFaults, printDelivery } from '../check/delivered-records.js';
 import { type CommandOutput, countOf, EXIT_TROUBLE, readWhole } from '../command-output.js';
 import { CHANGE_TITLES, printDiff, runDiff } from '../explain/diff.js';
@@ -37,9 +38,10 @@ import { headOfFile, wrappingOf } from '../input/segment-format.js';
 import { optionFlags } from '../option-flags.js';
 import { registryOptionsOf } from '../schemas-option.js';
 import { shown } from '../terminal-text.js';
+import { printWarnings } from '../warnings.js';
 import { changedFilter, type ChoiceArguments, withoutHidingFlags } from './chosen-filter.js';
 import { sentSchemasOf } from './saved-filter.js';
-import type { ServiceAccess, ServiceArguments } from './service-command.js';
+import { type ServiceAccess, type ServiceArguments, unless } from './service-command.js';
 
 /** Largest file that fits in a request. Base64 adds a third, and 4 KiB are kept for the other members. */
 const SENT_BYTES_MAX = Math.floor((JSON_BODY_BYTES_MAX * 3) / 4) - 4096;
@@ -133,7 +135,11 @@ export async function previewView(
     'funnel' in reply
       ? print({ reply: { ...reply, ...delivery } }, options, output, advise)
       : printDiff({ reply: { ...reply, ...delivery } }, options, output, () => advise, CHANGE_TITLES);
-  if (delivery === undefined) return code;
+  if (delivery === undefined) {
+    const check = await unless(winnow.filters.check({ view: view.name }, next));
+    printWarnings(output, check?.findings.filter(isAboutTable) ?? []);
+    return code;
+  }
   if (tableFormOf(next) !== undefined && options.json !== true)
     output.out("These counts are the filter's alone. With as_table, readers also get deletes.");
   const told = 'funnel' in reply ? reply.warnings : reply.warnings?.b;
@@ -141,6 +147,9 @@ export async function previewView(
   const fails = delivery.findings.some(({ level, reason }) => level === 'mistake' && reason === 'not_rewritable');
   return fails ? EXIT_TROUBLE : code;
 }
+
+/** A preview can't show these mistakes, and a topic may have become a table since the view was checked. */
+const isAboutTable = hasCode('as_table_missing', 'before_shows_rejected', 'after_shows_rejected', 'key_headers');
 
 function checkShowsNoStored(names: readonly string[], options: PreviewArguments): void {
   if (options.explain) {

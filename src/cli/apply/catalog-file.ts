@@ -220,14 +220,25 @@ export function inOrder<One extends ApplyEntry>(entries: ReadonlyMap<string, One
   return [...entries].sort(([, a], [, b]) => compareByCodePoint(keyOf(a), keyOf(b)));
 }
 
-/** For an export: omits the filter text of a group or view if it equals that of the saved filter that it names. */
-export function exported(entry: ApplyEntry, entries: ReadonlyMap<string, ApplyEntry>): ApplyEntry {
-  const latest = entry.saved === undefined ? undefined : entries.get(headingOf('filters', entry.saved))?.definition;
-  return isSame(entry.definition, latest) ? { ...entry, definition: undefined } : entry;
+type WrittenEntry = ApplyEntry & { readonly as_table?: 'none' };
+
+/**
+ * For an export: omits the filter text of a group or view if it equals that of the saved filter that it names. A view
+ * that is no table says so, because a new catalog refuses a view of a table that doesn't state `as_table`.
+ */
+export function exported(entry: ApplyEntry, entries: ReadonlyMap<string, ApplyEntry>): WrittenEntry {
+  const { section, saved, definition } = entry;
+  const latest = saved === undefined ? undefined : entries.get(headingOf('filters', saved))?.definition;
+  const isNoTable = section === 'views' && (definition?.as_table ?? definition?.faults_of) === undefined;
+  return {
+    ...entry,
+    ...(isSame(definition, latest) && { definition: undefined }),
+    ...(isNoTable && { as_table: 'none' }),
+  };
 }
 
 /** Returns the keys of an entry's table, without those that have their default. */
-export function tableOf(entry: ApplyEntry): object {
+export function tableOf(entry: WrittenEntry): object {
   const { topic, private: isPrivate, generation, description, archived, saved, definition } = entry;
   const defaults: Record<string, unknown> = {
     ...(definition && definitionOf(definition.dialect, '', {})),
@@ -246,12 +257,13 @@ export function tableOf(entry: ApplyEntry): object {
     archived,
     saved,
     ...definition,
+    ...(entry.as_table && { as_table: entry.as_table }),
     tenant_condition: entry.tenantCondition,
     byte_rate: entry.byteRate,
   });
   return Object.fromEntries(members.filter(([key, value]) => value !== undefined && value !== defaults[key]));
 }
 
-export function linesOf(entry: ApplyEntry | undefined): string[] {
+export function linesOf(entry: WrittenEntry | undefined): string[] {
   return Object.entries(entry ? tableOf(entry) : {}).map(([key, value]) => `${key} = ${tomlValue(value)}`);
 }

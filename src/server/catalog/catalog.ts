@@ -360,15 +360,14 @@ export interface NotedReader {
 }
 
 /**
- * What a read found out about a group: where it reads (`place`), a fault, that it has `passed` a faulty record in the
- * Kafka proxy, or a reason for `ViewProgress.unjudged`.
+ * What a read found out about a group: where it reads (`place`), a fault, or that it has `passed` a faulty record in
+ * the Kafka proxy.
  */
 export type ReadNote = NotedReader &
   (
     | { readonly place: LogSource | 'listener' }
     | { readonly fault: ObservedFault }
     | { readonly passed: PartitionOffset }
-    | { readonly unjudged: string }
   );
 
 export interface FaultState {
@@ -393,8 +392,6 @@ export interface Progress {
 export interface ViewProgress extends Pick<Progress, 'group' | 'revision' | 'faults'> {
   /** The name of its filter, unless the view owns that. */
   readonly savedFilter: string | undefined;
-  /** Why the current filter has left out change events of a table, unevaluated (`status/unjudged-rows.ts`). */
-  readonly unjudged: readonly string[];
 }
 
 export interface GroupProgress {

@@ -186,7 +186,7 @@ export class GroupFigures {
     this.#views.set(key, healthStateOf([{ state: this.#views.get(key) ?? 'ok' }, ...conditions]));
     for (const { code, state } of conditions) {
       this.#conditions.set(key + code, code);
-      if (state === 'drifted') this.#addDrift(names, code, code === 'schema_drift' ? drift : undefined);
+      if (state === 'drifted') this.#addDrift(names, code, drift);
     }
   }
 

@@ -99,13 +99,10 @@ const READER_METRICS = {
   group_lag: gauge('Retained offsets that a group has not acknowledged', PARTITION_LABELS),
   group_match_lag: gauge('Lag of a Kafka group, counted from its first waiting match; 0 if none waits', GROUP_LABELS),
   group_partitions_at_risk: gauge('Partitions in which a restart can make a Kafka group skip matches', GROUP_LABELS),
-  group_drifted: gauge(
-    'Number of fields with schema drift, or 1 if the `code` is not about fields; absent without drift',
-    {
-      ...GROUP_LABELS,
-      code: [],
-    },
-  ),
+  group_drifted: gauge('Number of fields with schema drift; absent without drift', {
+    ...GROUP_LABELS,
+    code: [],
+  }),
   group_stuck_offset: gauge('The offset at which reading is stuck', { ...PARTITION_LABELS, reason: [] }),
   group_waiting_offset: gauge('The offset at which reading waits in the Kafka proxy', {
     ...PARTITION_LABELS,

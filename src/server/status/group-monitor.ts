@@ -147,11 +147,6 @@ export class GroupMonitor {
     this.#enqueueNote(keyOfReader(reader), SOURCE_NOTE_REPEAT_MS, { place: 'listener', ...reader });
   }
 
-  /** Notes that a table view has left out rows that its filter couldn't evaluate. `unjudged` is the reason. */
-  noteUnevaluatedRows(reader: NotedReader, unjudged: string): void {
-    this.#enqueueNote(keyOfReader(reader) + unjudged, SOURCE_NOTE_REPEAT_MS, { ...reader, unjudged });
-  }
-
   /** Takes note that a group has met a fault, or has passed one. */
   reportFault(note: ReadNote): void {
     if ('fault' in note) this.tallies.noteFault(note.group, note.fault);

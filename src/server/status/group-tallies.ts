@@ -16,13 +16,7 @@ import {
 } from '../../core/limits/status-limits.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import { RecentlyUsed } from '../../core/recently-used.js';
-import {
-  brokenOf,
-  groupAdvice,
-  leftOutText,
-  type NamedFault,
-  UNJUDGED_REASONS,
-} from '../../core/record/fault-advice.js';
+import { brokenOf, groupAdvice, leftOutText, type NamedFault } from '../../core/record/fault-advice.js';
 import { kindOf, namesOf } from '../../core/view-key.js';
 import type { GroupFault, GroupStatus, ViewFigures } from '../../api/group-status.js';
 import type { LeftOut } from '../../api/page.js';
@@ -36,12 +30,6 @@ export interface ReadCounts {
   readonly unvalidated?: number;
   readonly leftOut?: Readonly<LeftOut> | undefined;
 }
-
-/**
- * Reasons for which a table view can't evaluate a row. They don't count toward the share of records left out: the view
- * may be right, as when most records are rows of another table, and its status has a separate warning for them.
- */
-const TABLE_REASONS: ReadonlySet<string> = new Set([...UNJUDGED_REASONS, 'older_row']);
 
 class Tally {
   examined = 0;
@@ -61,14 +49,15 @@ class Tally {
 
   /** Returns the number of records that were left out. */
   add({ examined, unvalidated = 0, leftOut = {} }: ReadCounts): number {
-    let [added, ofTables] = [0, 0];
+    let added = 0;
     for (const [reason, count] of Object.entries(leftOut)) {
       if (this.leftOut[reason] === undefined) this.logDueAtMs = -Infinity;
       this.leftOut[reason] = (this.leftOut[reason] ?? 0) + count;
       added += count;
-      if (TABLE_REASONS.has(reason)) ofTables += count;
     }
-    this.#leftOutShare = recentShare(this.#leftOutShare, this.examined, added - ofTables, examined);
+    // A table is right to leave out its `older_row`s, even if a reader that starts at the beginning meets nothing else.
+    const unexpected = added - (leftOut['older_row'] ?? 0);
+    this.#leftOutShare = recentShare(this.#leftOutShare, this.examined, unexpected, examined);
     const validated = this.examined - this.unvalidated;
     this.#brokenShare = recentShare(this.#brokenShare, validated, brokenOf(leftOut), examined - unvalidated);
     this.examined += examined;

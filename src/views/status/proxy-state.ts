@@ -2,7 +2,6 @@
  * What this replica's Kafka proxy has learned while it served Fetch requests. The Fetch path writes this state, and the
  * status routes and the gauges read it. The state is in memory only, except what it passes on to the `GroupMonitor`.
  */
-import { UNJUDGED_REASONS } from '../../core/record/fault-advice.js';
 import type { NotedReader } from '../../server/catalog/catalog.js';
 import type { GroupMonitor } from '../../server/status/group-monitor.js';
 import type { ReadCounts } from '../../server/status/group-tallies.js';
@@ -32,12 +31,8 @@ export class ProxyState {
     this.lostViewReaders = new WaitingClients(options.clock);
   }
 
-  /**
-   * Counts what the proxy has served to a group or a view, and reports the rows that a table's filter couldn't judge.
-   */
+  /** Counts what the proxy has served to a group or a view. */
   countServed(reader: NotedReader, counts: ReadCounts): void {
     this.#groupMonitor.tallies.count(reader, counts);
-    for (const reason of UNJUDGED_REASONS)
-      if (counts.leftOut?.[reason]) this.#groupMonitor.noteUnevaluatedRows(reader, reason);
   }
 }

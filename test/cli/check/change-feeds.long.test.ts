@@ -71,68 +71,136 @@ async function expectFindings(
   const texts = findings
     .filter(({ reason }) => reason !== 'not_private')
     .map((one) => `${one.level} ${one.reason} ${one.hint}`);
-  expect(texts).toEqual(expected.map((pattern) => expect.stringMatching(pattern)));
+  expect(texts, texts.join('\n')).toEqual(expected.map((pattern) => expect.stringMatching(pattern)));
 }
 
-describe('a view without as_table', () => {
-  const STALE = /^note stale_rows/;
+describe('a view that does not state as_table', () => {
+  const UNSTATED = /^mistake as_table_missing .*--as-table none/;
 
   it('is offered debezium, and upsert once an update has no old row', async () => {
     write(HISTORY);
-    await expectFindings({}, /^note stale_rows .*--as-table debezium/);
+    await expectFindings({}, /^mistake as_table_missing .*--as-table debezium/);
     write([event('u', null, ACME)]);
-    await expectFindings({}, /^note stale_rows .*--as-table upsert.*REPLICA IDENTITY FULL/);
+    await expectFindings({}, /^mistake as_table_missing .*--as-table upsert.*REPLICA IDENTITY FULL/);
   });
 
   it.each([
-    ['a tombstone', () => write([null])],
+    ['a tombstone', () => write([null, ...Array.from({ length: 500 }, () => ACME)])],
     ["Debezium's headers", () => write([ACME], [['__debezium.context.taskId', '0']])],
   ])('is offered upsert for rows with %s', async (_, add) => {
     write([ACME]);
     await expectFindings({ filter: 'org == "acme"' });
     add();
-    await expectFindings({ filter: 'org == "acme"' }, /^note stale_rows .*--as-table upsert/);
+    await expectFindings({ filter: 'org == "acme"' }, /^mistake as_table_missing .*--as-table upsert/);
   });
 
-  it.each(['true', 'record.key.id == 1', 'record.key != null', 'op == "d"', 'source.table == "orders"'])(
-    'is offered nothing for %s',
+  it.each(['true', 'record.key.id == 1', 'record.key != null'])('may have the filter %s', async (filter) => {
+    write(HISTORY);
+    await expectFindings({ filter });
+  });
+
+  it.each(['op != "d"', 'source.table == "orders"'])('must state it for %s', async (filter) => {
+    write(HISTORY);
+    await expectFindings({ filter }, UNSTATED);
+    await expectFindings({ filter, as_table: 'none' });
+  });
+
+  it.each([FILTER, `payload.payload.${FILTER}`])(
+    'must state it for %s on a topic that is still empty',
     async (filter) => {
-      write(HISTORY);
-      await expectFindings({ filter });
+      const EMPTY = /^note no_records/;
+      await expectFindings({ filter }, UNSTATED, EMPTY);
+      await expectFindings(
+        { filter, private: true, as_table: 'none' },
+        /^mistake before_shows/,
+        /^mistake key_headers/,
+        EMPTY,
+      );
     },
   );
 
+  it('need not state it if the records show that its `after` is no row', async () => {
+    write([{ after: ACME }]);
+    await expectFindings({});
+  });
+
+  it('differs from a group, which is sent to a view', async () => {
+    write(HISTORY);
+    const group = { view: undefined, stream: 'kafka', group: 'billing' };
+    await expectFindings(group, /^mistake stale_rows .*a view with as_table/);
+    await expectFindings({ ...group, filter: 'record.key.id == 1' });
+  });
+});
+
+describe('a view with as_table = "none"', () => {
+  const as_table = 'none';
+
   it("may test for tombstones beside Connect's envelope", async () => {
     write(HISTORY.map((payload) => payload && { schema: null, payload }));
-    await expectFindings({ filter: 'payload.payload.op == "d" || payload == null' });
+    await expectFindings({ as_table, filter: 'payload.payload.op == "d" || payload == null' });
   });
 
   it('is told to hide the old row and the key headers, with or without a key change in the sample', async () => {
-    write(HISTORY);
-    await expectFindings({ private: true }, /^note before_shows_rejected .*`before\.\*`/, STALE, /^note key_headers/);
-    await expectFindings({ private: true, hide: ['before.*', ...KEY_HEADERS] }, STALE);
+    write(HISTORY, [['trace', '1']]);
+    await expectFindings(
+      { as_table, private: true },
+      /^mistake before_shows_rejected .*`before\.\*`/,
+      /^mistake key_headers/,
+    );
+    const view = {
+      as_table,
+      private: true,
+      keep: ['*', 'record.key', 'headers.*'],
+      hide: ['before.*', ...KEY_HEADERS],
+    };
+    await expectFindings(view);
     write([event('c', null, ACME)], [['__debezium.oldkey', '{"org":"acme","id":2}']]);
-    await expectFindings({ private: true, hide: ['before.*', ...KEY_HEADERS] }, STALE);
+    await expectFindings(view);
+  });
+
+  it.each([
+    ['true', []],
+    ['source.table == "orders"', []],
+    [`op == "r" && ${FILTER}`, []],
+    [`op == "u" && before.org == "acme" && ${FILTER}`, []],
+    [`op == "c" && ${FILTER}`, ['key_headers']],
+    ['record.key.id == 1', ['key_headers']],
+    [`op == "u" && ${FILTER}`, ['before_shows_rejected']],
+    ['op == "u" && before.org == "acme"', ['after_shows_rejected']],
+  ])('shows a rejected row with %s only as %j', async (filter_text, reasons) => {
+    write([...HISTORY, event('r', null, ACME), event('u', ACME, ACME)]);
+    const { findings } = await check({ as_table, private: true, filter_text });
+    expect(findings.filter(({ level }) => level === 'mistake').map(({ reason }) => reason)).toEqual(reasons);
+  });
+
+  it('shows no other key of a table without keys', async () => {
+    broker.log(topic, 0).append([JSON.stringify(HISTORY[0])]);
+    await expectFindings({ as_table, private: true, filter: `op == "c" && ${FILTER}` }, /^note key_headers/);
   });
 
   it('is still told of a column that is hidden in one row only', async () => {
     write(HISTORY);
-    await expectFindings({ hide: ['before.*', 'before.email'] }, /^mistake still_visible .*after.email/, STALE);
+    await expectFindings({ as_table, hide: ['before.*', 'before.email'] }, /^mistake still_visible .*after.email/);
   });
 
   it('is told what sinks need', async () => {
     write(HISTORY);
-    await expectFindings({ hide: ['before'] }, STALE, /^note event_incomplete .*take `before` out of `hide`/);
+    await expectFindings({ as_table, hide: ['before'] }, /^note event_incomplete .*take `before` out of `hide`/);
     const keep = ['after', 'record.key'];
-    await expectFindings({ keep }, STALE, /add `op` to `keep`/, /add `before` to `keep`/);
-    await expectFindings({ keep: [...keep, 'op', 'before'], hide: ['before.*'] }, STALE);
+    await expectFindings({ as_table, keep }, /add `op` to `keep`/, /add `before` to `keep`/);
+    await expectFindings({ as_table, keep: [...keep, 'op', 'before'], hide: ['before.*'] });
   });
 
   it("is told that a leaving row shows its new owner's values", async () => {
-    write(HISTORY);
-    const view = { private: true, hide: ['before.*', ...KEY_HEADERS] };
-    await expectFindings({ ...view, filter: `${FILTER} || before.org == "acme"` }, /^note after_shows_rejected/, STALE);
-    await expectFindings({ ...view, filter: `${FILTER} || (op == "d" && before.org == "acme")` }, STALE);
+    write(HISTORY, [['trace', '1']]);
+    const view = {
+      as_table,
+      private: true,
+      keep: ['*', 'record.key', 'headers.*'],
+      hide: ['before.*', ...KEY_HEADERS],
+    };
+    await expectFindings({ ...view, filter: `${FILTER} || before.org == "acme"` }, /^mistake after_shows_rejected/);
+    await expectFindings({ ...view, filter: `${FILTER} || (op == "d" && before.org == "acme")` });
   });
 
   it('is told how many strings ** empties', async () => {
@@ -151,8 +219,14 @@ describe('a view with as_table', () => {
   it('has no mistake if it is right', async () => {
     write(HISTORY);
     await expectFindings({ private: true, as_table: 'debezium' }, FULL);
-    await expectFindings({ private: true, as_table: 'upsert', filter: SCOPED }, /^note before_shows_rejected/);
-    await expectFindings({ private: true, as_table: 'upsert', filter: SCOPED, hide: ['before.*'] });
+    await expectFindings({ private: true, as_table: 'upsert', filter: SCOPED }, /^mistake before_shows_rejected/);
+    await expectFindings({
+      private: true,
+      as_table: 'upsert',
+      filter: SCOPED,
+      keep: ['*', 'record.key'],
+      hide: ['before.*'],
+    });
   });
 
   it.each([

@@ -260,23 +260,33 @@ it.each([
 });
 
 describe('a compacted topic', () => {
+  const UNSTATED = { code: 2, error: expect.stringMatching(/as_table_missing.*compacted.*--as-table upsert/) };
+
+  async function expectUnstated(line: string): Promise<void> {
+    const position = await catalog.position();
+    expect(await run(line, '--yes')).toMatchObject(UNSTATED);
+    expect(await catalog.position()).toBe(position);
+    await expectPass(line, '--as-table', 'none');
+  }
+
   it.each(['tier=="gold"', 'record.key=="a"&&tier=="gold"', 'headers.tier=="gold"'])('is found for %s', async (cel) => {
-    await expectFinding(/topic_compacted/, `view create ${name} --topic table --where ${cel}`);
+    await expectUnstated(`view create ${name} --topic table --where ${cel}`);
     await expectFinding(/topic_compacted/, `group create kafka table ${name} --where ${cel}`);
     await expectFinding(/topic_compacted/, `filter register ${name} --topic table --where ${cel}`);
   });
 
   it('is offered upsert, which ends the finding', async () => {
     const line = (view: string): string => `view create ${name}${view} --topic table --where after.tier=="gold"`;
-    await expectFinding(/topic_compacted.*--as-table upsert/, line('a'));
+    await expectUnstated(line('a'));
     await expectFinding(/topic_compacted.*min\.compaction\.lag\.ms/, `${line('b')} --as-table debezium`);
     await expectPass(`${line('c')} --as-table upsert`);
   });
 
   it('may be filtered by its key', async () => {
     await expectPass(`view create ${name} --topic table --where record.key.startsWith("a")`);
-    await expectFinding(/topic_compacted/, `view change ${name} --where tier=="gold"`);
-    await expectFinding(/topic_compacted/, 'apply', file(`[views.${name}]\ntopic = "table"\nfilter = "tier == 1"`));
+    await expectUnstated(`view change ${name} --where tier=="gold"`);
+    const entry = file(`[views.${name}-b]\ntopic = "table"\nfilter = "tier == 1"`);
+    expect(await run('apply', entry, '--yes')).toMatchObject(UNSTATED);
   });
 });
 

@@ -106,6 +106,9 @@ afterAll(async () => {
   broker.stop();
 });
 
+/** The mistakes of any private view of a feed that has only a filter and `hide`. Tests ask for them by their reasons. */
+const OF_EVERY_PLAIN_VIEW = ['as_table_missing', 'before_shows_rejected', 'key_headers', 'keep_missing'];
+
 /** Returns the finding with this reason, for a view of these records. `more` is added to the request. */
 async function findingOf(
   reason: string,
@@ -125,7 +128,9 @@ async function findingOf(
   const { detail, findings } = (await reply.json()) as { detail?: string; findings: Finding[] };
   expect(reply.status, detail).toBe(200);
   expect(findings.filter(({ level }) => level === 'unchecked')).toEqual([]);
-  return findings.find((one) => (reason === 'any mistake' ? one.level === 'mistake' : one.reason === reason));
+  const isOtherMistake = (one: Finding): boolean =>
+    one.level === 'mistake' && !OF_EVERY_PLAIN_VIEW.includes(one.reason);
+  return findings.find((one) => (reason === 'any mistake' ? isOtherMistake(one) : one.reason === reason));
 }
 
 function delivered(view: TestView, value: object): string {
@@ -184,8 +189,8 @@ describe.each(Object.entries(FEEDS))('on %s', (name, { change, where, isDelete, 
     });
 
     it('a view without as_table is offered only a form that works', async () => {
-      const finding = (await findingOf('stale_rows', inserts, { where }, {}))!;
-      if (name === 'Canal') return expect(finding.hint).toContain('No form of as_table');
+      const finding = (await findingOf('as_table_missing', inserts, { where }, {}))!;
+      if (name === 'Canal') return expect(finding.hint).toContain('No form helps');
       expect(finding.hint).toContain('--as-table upsert');
       const advised = withCondition({ where, as_table: 'upsert' }, finding);
       expect(delivered(advised, change('delete', ACME))).toBe('tombstone');
@@ -215,7 +220,9 @@ describe.each(Object.entries(FEEDS))('on %s', (name, { change, where, isDelete, 
     it("a row that changes hands doesn't show its last owner, once the old row is hidden", async () => {
       const moved = change('update', ACME, BIRCH);
       expect(delivered({ where }, moved)).toContain('birch');
-      const advised = withHidden({ where }, (await findingOf('before_shows_rejected', inserts, { where }))!);
+      const finding = await findingOf('before_shows_rejected', inserts, { where });
+      expect(finding).toHaveProperty('level', 'mistake');
+      const advised = withHidden({ where }, finding!);
       expect(await findingOf('before_shows_rejected', inserts, advised)).toBeUndefined();
       expect(await findingOf('any mistake', [...inserts, moved], advised)).toBeUndefined();
       expect(delivered(advised, moved)).not.toContain('birch');
@@ -273,14 +280,16 @@ describe('what only looks like a feed', () => {
   });
 
   it('a filter of the whole payload is offered no form that would refuse it', async () => {
-    const finding = await findingOf('stale_rows', [ACME, null], { where: 'search("acme")' }, {});
-    expect(finding!.hint).not.toContain('--as-table');
+    const finding = await findingOf('as_table_missing', [ACME, null], { where: 'search("acme")' }, {});
+    expect(finding!.hint).not.toMatch(/--as-table (upsert|debezium)/);
   });
 
   it("nor is one whose hint says to read the JSON in an outbox's text", async () => {
     const sample = [JSON.stringify(ACME), null];
     expect((await findingOf('no_record_fits', sample, { where: 'org == "acme"' }))!.hint).toContain('json(payload)');
-    expect((await findingOf('stale_rows', sample, { where: 'org == "acme"' }))!.hint).not.toContain('--as-table');
+    expect((await findingOf('as_table_missing', sample, { where: 'org == "acme"' }))!.hint).not.toMatch(
+      /--as-table (upsert|debezium)/,
+    );
   });
 });
 

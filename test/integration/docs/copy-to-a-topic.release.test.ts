@@ -110,7 +110,7 @@ it('committed matches arrive once with their stored bytes, also in a chosen topi
     address,
   ]);
   // The base has a tombstone, which only matters to a reader that keeps a table.
-  expect(made).toMatchObject({ code: 0, error: expect.stringMatching(/^note +stale_rows\. .*\n$/) });
+  expect(made).toMatchObject({ code: 0, error: '' });
   const listener = (JSON.parse(made.out) as { address: string }).address;
 
   const [worker, copy, rename] = texts

@@ -339,14 +339,4 @@ describe.each(['0.8.0', '0.9.0'])('under release %s', (release) => {
     const stored = { offset: BigInt(offset), metadata };
     expect([isReset(stored), commitOf(stored), floorOf(stored), metadataOf(stored)]).toEqual([true, 0, undefined, '']);
   });
-
-  it('a table that left out a row keeps the reason', async () => {
-    const place = inFile();
-    copyFileSync(join(folder, 'catalog.db'), place.file);
-    const catalog = (await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!;
-    const progress = await catalog.progress.ofViews('kafka', ['table-renamed', 'table-debezium']);
-    await catalog.close();
-    expect(progress.get('table-renamed')?.unjudged).toEqual(['column_changed']);
-    expect(progress.get('table-debezium')?.unjudged).toEqual([]);
-  });
 });

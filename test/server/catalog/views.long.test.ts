@@ -169,20 +169,6 @@ describe.each(testDatabases())('views in %s', (_, { createPlace }) => {
   const HIDING = { ...PUT, use: withOption('hide', ['card']), names_list: true } as const;
   const FAULTS = { ...PUT, name: 'broken', topic_id: NEW_ID, use: withOption('faults_of', VIEW.name) };
 
-  it('remember rows that they could not judge, until they have another revision', async () => {
-    const scene = new CatalogScene((await openCatalog({ ...createPlace(), ...DEFAULT_SETTINGS }))!);
-    onTestFinished(() => scene.catalog.close());
-    const { progress } = scene.catalog;
-    const unjudged = async () => (await progress.ofViews('shop', [VIEW.name])).get(VIEW.name)!.unjudged;
-    const note = { group: KEY, generation: '', policy: undefined, unjudged: 'column_changed' };
-    await scene.done(PUT);
-    await progress.note([note, note]);
-    await scene.done({ kind: 'set_view_rate', ...VIEW, byte_rate: 2048 });
-    expect(await unjudged()).toEqual(['column_changed']);
-    await scene.done(CHANGE);
-    expect(await unjudged()).toEqual([]);
-  });
-
   it('keep their lists and what they follow, also in a restored catalog', async () => {
     const [place, copy, backup] = [createPlace(), createPlace(), newFile()];
     const scene = new CatalogScene((await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!);

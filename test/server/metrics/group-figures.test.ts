@@ -170,13 +170,12 @@ it('gives a series to every view and group with schema drift, however many there
   const figures = new GroupFigures();
   const schema_drift = { detail: 'renamed', fields: ['region', 'total'] };
   const views = Array.from({ length: PARTITION_LABELS_MAX + 10 }, (_, at) => ({ name: `v${at}`, schema_drift }));
-  for (const view of [...views, { name: 'sound' }, { name: 'table', problems: [{ code: 'column_changed' }] }])
+  for (const view of [...views, { name: 'sound' }])
     figures.addView({ stream: 's', ...view }, { partitions: [], groups: [] });
   figures.add({ stream: 's', topic: 't', group: 'sound', partitions: [] });
   figures.add({ stream: 's', topic: 't', group: 'stuck', partitions: [], stuck: true, schema_drift });
   const expected = [
     ...views.map(({ name }) => [{ stream: 's', view: name, code: 'schema_drift' }, 2]),
-    [{ stream: 's', view: 'table', code: 'column_changed' }, 1],
     [{ stream: 's', topic: 't', group: 'stuck', code: 'schema_drift' }, 2],
   ];
   expect(figures.copy().series().group_drifted).toEqual(expected);

@@ -8,9 +8,8 @@ import type { GroupStatus } from '../../../src/api/group-status.js';
 const GROUP = { stream: 'kafka', topic: 'shop', group: 'eu-shops' };
 
 it.each([
-  ['column_changed', undefined],
   ['older_row', undefined],
-  ['old_row_unsure', undefined],
+  ['old_row_unsure', true],
   ['type_mismatch', true],
 ])('counts and logs %s, and gives mostly_left_out as %s', (reason, expected) => {
   const messages: string[] = [];

@@ -87,19 +87,6 @@ describe('a stored drift', () => {
     expect(await scene.driftOf(name)).toMatchObject({ fields: ['at'], offset: 40 });
   });
 
-  it('names the column for which a table leaves out rows', async () => {
-    const created = (row: typeof order | typeof renamed) => (id: number) => ({ op: 'c', before: null, after: row(id) });
-    const filter = where('after.region == "eu"', { as_table: 'debezium' });
-    const { base, name, view } = await drifted(filter, created(renamed), created(order));
-    // Rows that are older than the filter have another reason.
-    write(base, [{ value: JSON.stringify(created(renamed)(0)), timestamp: Date.now() + 1000 }]);
-    const consumer = await stage.open({ [name]: 0 });
-    while (consumer.place.offset < base.log().end) await consumer.poll();
-    expect((await view.status()).problems).toEqual([
-      { code: 'column_changed', detail: expect.stringContaining('Changed: after.region') },
-    ]);
-  });
-
   it('goes with its view', async () => {
     const { base, view, name } = await drifted(EU, renamed);
     const { length } = await storedRows();

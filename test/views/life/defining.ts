@@ -40,10 +40,10 @@ async function savedFlags(life: Life, definition: Definition): Promise<string[]>
   return ['--saved', name];
 }
 
-/** The name may have had a narrower view, so a command has `--widen`. */
+/** The name may have had a narrower view, so a command has `--widen`. A view of change events must state `as_table`. */
 export async function create(life: Life, definition: Definition, by: 'request' | 'command'): Promise<void> {
-  if (definition.tenant) return void (await life.must('apply', fileOf(life, definition), '--widen'));
-  if (by === 'request' && !definition.saved) return put(life, '', definition, [], true);
+  if (definition.tenant) return void (await life.must('apply', fileOf(life, definition, ['as_table']), '--widen'));
+  if (by === 'request' && !definition.saved) return put(life, '', definition, ['as_table'], true);
   const names = unusualIn(definition).filter((name) => !definition.saved || OF_THE_VIEW.includes(name));
   const saved = definition.saved ? await savedFlags(life, definition) : [];
   await life.must(
@@ -52,7 +52,7 @@ export async function create(life: Life, definition: Definition, by: 'request' |
     life.view,
     '--topic',
     life.base,
-    ...flagsOf(definition, names),
+    ...flagsOf(definition, [...new Set([...names, 'as_table' as const])]),
     ...saved,
     '--widen',
   );

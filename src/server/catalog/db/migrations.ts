@@ -199,6 +199,9 @@ const CEL_VERSIONS: readonly string[] = [
 /** Why Winnow itself paused a view. An earlier release leaves the column as it is, so it counts only while paused. */
 const PAUSE_REASONS: readonly string[] = ['ALTER TABLE views ADD COLUMN pause_reason TEXT'];
 
+/** 1 once a request has given the view's `as_table`. A revision doesn't show that, because it omits the value `none`. */
+const STATED_TABLES: readonly string[] = ['ALTER TABLE views ADD COLUMN states_as_table SMALLINT'];
+
 export interface Migration {
   /** They must work in both databases. */
   readonly statements: readonly string[];
@@ -220,7 +223,7 @@ export const MIGRATIONS: readonly Migration[] = [
   { statements: VIEW_INDEXES, oldest: 5 },
   { statements: REVISION_AUTHORS, oldest: 5 },
   { statements: [...START_FACTS, ...VIEW_TENANTS, ...VIEW_RATES, ...VIEW_HISTORIES], oldest: 5 },
-  { statements: [...CEL_VERSIONS, ...PAUSE_REASONS], oldest: 5 },
+  { statements: [...CEL_VERSIONS, ...PAUSE_REASONS, ...STATED_TABLES], oldest: 5 },
 ];
 
 /** The first schema that has epochs. */

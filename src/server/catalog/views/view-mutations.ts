@@ -50,12 +50,12 @@ type SavedView = Omit<StoredView, 'policy_generation' | 'changed_at' | 'byte_rat
   Pick<ViewUse, 'byte_rate'> & { readonly pause_reason?: StoredView['pause_reason'] };
 
 const SAVE_VIEW = `INSERT INTO views
-  (stream, name, base, base_id, topic_id, state, pause_reason, private_seal, tenant, byte_rate)
-  VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
+  (stream, name, base, base_id, topic_id, state, pause_reason, private_seal, tenant, byte_rate, states_as_table)
+  VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
   ON CONFLICT (stream, name) DO UPDATE
   SET base = excluded.base, base_id = excluded.base_id, topic_id = excluded.topic_id, state = excluded.state,
     pause_reason = excluded.pause_reason, private_seal = excluded.private_seal, tenant = excluded.tenant,
-    byte_rate = excluded.byte_rate`;
+    byte_rate = excluded.byte_rate, states_as_table = excluded.states_as_table`;
 
 export async function putView(
   change: Change,
@@ -81,7 +81,13 @@ export async function putView(
   const deleted = living ? undefined : (await readLastDelivery(sql, asked)).delivery?.definition;
   const chosen = await chooseFilter(change, key, kept, asked, deleted);
   const { byte_rate = living?.byte_rate ?? null } = asked;
-  const view = { ...asked, byte_rate, state: living?.state ?? 'active', pause_reason: living?.pause_reason };
+  const view = {
+    ...asked,
+    byte_rate,
+    state: living?.state ?? 'active',
+    pause_reason: living?.pause_reason,
+    ...((asked.names_table ?? living?.states_as_table) && { states_as_table: true as const }),
+  };
   if (chosen === undefined) return setProperties(change, living!, view, snapshot);
   const row = kept ?? (await beginIdentity(change, key, '', current));
   const bound = await setBinding(change, row, chosen);
@@ -99,7 +105,8 @@ async function setProperties(
   snapshot: OffsetSnapshot | undefined,
 ): Promise<StoredView> {
   const { byte_rate, ...others } = wanted;
-  if (haveSameProperties(before, { ...others, ...(byte_rate && { byte_rate }) })) return before;
+  if (haveSameProperties(before, { ...others, ...(byte_rate && { byte_rate }) }))
+    return before.states_as_table === wanted.states_as_table ? before : saveView(change, wanted);
   const row = await groupRow(change.sql, viewKey(before.stream, before.name));
   const saved = await saveView(change, wanted);
   await noteChange(change, { row, view: before }, { group: row.group, view: saved }, snapshot);
@@ -199,6 +206,7 @@ async function saveView(change: Change, view: SavedView): Promise<StoredView> {
     seal,
     view.tenant ? JSON.stringify(view.tenant) : null,
     view.byte_rate ?? null,
+    view.states_as_table ? 1 : null,
   );
   return readView(change.sql, view);
 }

@@ -27,6 +27,8 @@ export interface StoredView extends ViewName, ViewTopics, ViewProperties {
   readonly state: (typeof VIEW_STATES)[number];
   /** Present only if a restore or `winnow apply` has paused the view. */
   readonly pause_reason?: (typeof PAUSE_REASONS)[number];
+  /** True once a request has given `as_table`. If the revision has no `as_table`, the owner has chosen `none`. */
+  readonly states_as_table?: true;
   /** The view whose faults (records that its filter can't evaluate) this view delivers. Stored in the revision. */
   readonly faults_of?: string;
   /** The filter and revision that the view uses. Missing only for a deleted view. */

@@ -27,7 +27,7 @@ export interface KafkaTopics {
  * with `faults_of`, because for other views it can hold long field lists.
  */
 const SELECT_VIEWS = `SELECT ${GROUP_COLUMNS}, v.base, v.base_id, v.topic_id, v.state, v.private_seal, v.tenant,
-  v.byte_rate, v.pause_reason, r.beside FROM views v
+  v.byte_rate, v.pause_reason, v.states_as_table, r.beside FROM views v
   LEFT JOIN group_identities g ON g.stream = v.stream AND g.topic = v.name AND g.group_name = '' AND g.is_current = 1
   LEFT JOIN filter_revisions r ON r.filter_id = g.filter_id AND r.revision = g.revision AND r.beside LIKE '%"faults_of":%'
   WHERE v.stream = ?`;
@@ -98,6 +98,7 @@ function viewOf(row: SqlRow): StoredView {
     topic_id: textOf(row, 'topic_id'),
     state: VIEW_STATES.find((known) => known === row['state']) ?? refuseDamage('state'),
     ...(pause_reason && { pause_reason }),
+    ...(binding && row['states_as_table'] === 1 && { states_as_table: true }),
     ...(row['private_seal'] === sealOf(groupRow) && { private: true }),
     ...(tenant && { tenant: { name: textOf(tenant, 'name'), condition: textOf(tenant, 'condition') } }),
     ...(binding && row['byte_rate'] !== null && { byte_rate: integerOf(row, 'byte_rate') }),

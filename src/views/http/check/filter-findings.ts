@@ -7,7 +7,7 @@ import type { LogSource } from '../../../server/catalog/catalog.js';
 import { withoutLists } from '../../../server/catalog/views/hiding.js';
 import { askForAction } from '../../../core/access/advice.js';
 import { asRefusal } from '../../../core/error-codes.js';
-import { type GivenOptions, tableFormOf } from '../../../core/options/filter-options.js';
+import type { GivenOptions } from '../../../core/options/filter-options.js';
 import type { CheckSample, FilterCheck, Finding, ValidateReply, ValidateRequest } from '../../../api/filter-request.js';
 import { hasCode, unchecked, withoutGuesses } from '../../../api/findings.js';
 import type { RouteCall } from '../../../server/http/route.js';
@@ -17,7 +17,8 @@ import { runValidation } from '../../../server/http/routes/warnings.js';
 import { checkRecords } from './record-findings.js';
 import { checkAsTenant } from './tenant-findings.js';
 import { type CheckedTopic, findLog } from '../../../server/http/routes/find-log.js';
-import { compactionFindings, viewFinding } from './topic-findings.js';
+import { withTableFindings } from './table-findings.js';
+import { viewFinding } from './topic-findings.js';
 
 /**
  * The warnings of `validate` that mean a condition can't do what its author wants.
@@ -50,7 +51,9 @@ export async function checkFilter(
   wanted: WantedFilter | undefined,
   readings: readonly Reading[],
 ): Promise<FilterCheck> {
-  const filter = wanted && (await visibleEntry(call, wanted));
+  const entry = wanted && (await visibleEntry(call, wanted));
+  // A saved filter has no `as_table`, so a view that uses one states `none` beside the filter's id.
+  const filter = entry && { ...(wanted.as_table && { as_table: wanted.as_table }), ...entry };
   const checks: FilterCheck[] = [];
   if (wanted !== undefined && filter === undefined)
     checks.push({
@@ -91,18 +94,18 @@ async function checkOn(
   const request = { ...withoutLists(filter), ...('level' in found ? {} : found) };
   const summary = await runValidation(call, request, { ...source, ...(group !== undefined && { group }) });
   if ('level' in log) return { findings: [...findingsIn(summary), log] };
-  const tableForm = tableFormOf(filter);
-  const mayMissDeletes = tableForm ? tableForm === 'debezium' : summary.reads_payload || summary.reads_headers;
-  const ofTopic = mayMissDeletes ? await compactionFindings(call, log, view && { ...view, tableForm }) : [];
   const check = (tried: ValidateRequest): Promise<FilterCheck> => checkRecords(call, tried, summary, log, sample, view);
   const ofRecords = await (view && !sample ? checkAsTenant(call, filter, log, view.isPrivate, check) : check(filter));
-  // `stale_rows` suggests `as_table = "debezium"`. Drop it if the topic is compacted, where `upsert` is advised
-  // instead.
-  const advisesUpsert = tableForm === undefined && ofTopic.some(({ reason }) => reason === 'topic_compacted');
-  const others = ofRecords.findings.filter(({ reason }) => !(advisesUpsert && reason === 'stale_rows'));
+  const readsMoreThanKey = summary.reads_payload || summary.reads_headers;
+  const others = await withTableFindings(
+    call,
+    log,
+    { view, asTable: filter.as_table, readsMoreThanKey },
+    ofRecords.findings,
+  );
   const hasSample = !others.some(hasCode('no_records', 'records_not_checked'));
   const ofText = hasSample ? withoutGuesses(findingsIn(summary)) : findingsIn(summary);
-  return { ...ofRecords, findings: [...ofText, ...ofTopic, ...others] };
+  return { ...ofRecords, findings: [...ofText, ...others] };
 }
 
 function findingsIn({ warnings }: ValidateReply): Finding[] {

@@ -27,6 +27,7 @@ import { runSample } from '../../../server/http/routes/filters.js';
 import { PartitionCounts } from './idle-partitions.js';
 import { whySampleIncomplete, RECORDS_MIN, whyTrialIncomplete } from './sample-gap.js';
 import type { FoundLog } from '../../../server/http/routes/find-log.js';
+import { clusterOf } from './table-findings.js';
 import { planTrial } from '../../tasks/plan-trial.js';
 
 /** The most fields that a preview's hints track. */
@@ -72,9 +73,8 @@ export async function checkRecords(
     const first = await preview(hasPolicy ? { ...filter, fault_policy: 'stop' } : filter);
     const whole = first.fault && hasPolicy ? await preview({ ...filter, fault_policy: 'drop' }) : first;
     const trial = hidesFields(filter) || sample || tableForm ? await tryOn(sample) : undefined;
-    // A trial's `ofReaders` findings depend only on the filter and the kind of topic, so a short trial will do.
-    const short =
-      view && !trial ? await tryOn({ max_records: 0, max_examined: RECORDS_MIN }).catch(asRefusal) : undefined;
+    // Without lists or a form, a trial serves only to find out whether the topic holds a table, and what that shows.
+    const ofTopic = !trial && clusterOf(call, log) ? await tryOn({ max_records: 0 }).catch(asRefusal) : undefined;
     const older = tableForm && sample?.from_offset === undefined ? await oldestRowNotes(trial!, tryOn) : [];
     const presence = filter.dialect === 'cel' ? undefined : presenceTest(filter, paths);
     const {
@@ -94,10 +94,8 @@ export async function checkRecords(
       ...(view && tableForm !== 'upsert' ? whole.counts.idleFindings() : []),
       // If the sample is incomplete, drop the trial's `path_not_found` notes: the paths may well be right.
       ...(trial?.findings ?? []).filter((one) => whyIncomplete === undefined || !isDoubtAboutPath(one)),
-      ...(short instanceof Refusal ? [] : ((trial ?? short)?.ofReaders ?? [])),
+      ...(ofTopic instanceof Refusal ? [notChecked(ofTopic.problem.detail)] : ((trial ?? ofTopic)?.ofReaders ?? [])),
       ...older,
-      // Only a private view reports a failed short trial. For any other view, that trial yields only notes.
-      ...(short instanceof Refusal && isPrivate ? [notChecked(short.problem.detail)] : []),
     ];
     if (whole.examined === 0 && whole.fault === undefined && whyIncomplete === undefined) {
       const hint = `The topic ${log.source.topic} has no records yet, so the filter wasn't tried on any.`;

@@ -19,6 +19,6 @@ export function tableChangeFindings({ last, definition, isStrict }: ViewChange):
   if (old === undefined || isSameFilter)
     return [note('table_changed', `Rows that have left the view earlier may still be in readers' tables. ${REBUILD}`)];
   // Only a note under `views.strict`: that setting is about leaks, and would refuse a mistake with no way to override.
-  const hint = `Readers' tables keep the rows that only the old filter selects, and lack those that only the new one does. ${REBUILD}`;
+  const hint = `Readers' tables keep the rows that only the old filter selects, and lack those that only the new one does. If the new filter only covers both forms of a changed column, there are no such rows, and nothing needs a rebuild. ${REBUILD}`;
   return [(isStrict ? note : mistake)('table_changed', hint)];
 }

@@ -43,18 +43,21 @@ export function withText(wanted: WantedFilter, isReplacing: boolean): WantedFilt
 }
 
 /**
- * A new filter text inherits `as_table` from the view that it replaces. A saved revision has its own, which the catalog
- * checks.
+ * A new filter inherits `as_table` from the view that it replaces, also a stated `none`. A saved revision has its own
+ * form, which the catalog checks.
  */
 export async function withTableForm(
   call: RouteCall,
   wanted: WantedFilter,
   replaced: StoredView | undefined,
 ): Promise<WantedFilter> {
-  const binding = replaced?.binding;
-  if (binding === undefined || (wanted.as_table ?? wanted.filter_id ?? wanted.faults_of) !== undefined) return wanted;
-  const revision = await unlessNotFound(() => call.catalog().revision(binding.filter_id, binding.revision));
-  const as_table = revision && tableFormOf(revision.beside);
+  if (replaced?.binding === undefined || (wanted.as_table ?? wanted.faults_of) !== undefined) return wanted;
+  const { filter_id, revision } = replaced.binding;
+  const present =
+    wanted.filter_id === undefined
+      ? await unlessNotFound(() => call.catalog().revision(filter_id, revision))
+      : undefined;
+  const as_table = tableFormOf(present?.beside ?? {}) ?? (replaced.states_as_table && 'none');
   return as_table === undefined ? wanted : { ...wanted, as_table };
 }
 

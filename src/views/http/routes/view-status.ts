@@ -9,7 +9,6 @@ import { STATUS_LIST_MS } from '../../../core/limits/status-limits.js';
 import { hidesFields } from '../../../core/options/filter-options.js';
 import { viewKey } from '../../../core/view-key.js';
 import { KafkaGroupLag, type KafkaLagOptions } from '../../status/kafka-group-lag.js';
-import { unjudgedRowProblems } from '../../status/unjudged-rows.js';
 import type { BaseAclCache } from '../../topics/acls.js';
 import { fallOf } from '../../positions/falls.js';
 import { deletionWarning } from '../../topics/other-winnow.js';
@@ -100,9 +99,9 @@ export async function statusesOf(
     const statuses = [];
     for (const [at, view] of views.entries())
       statuses.push(await measured(view, byName.get(view.name), histories[at]!));
-    return [known, statuses, byName] as const;
+    return [known, statuses] as const;
   };
-  const [problems, login, accesses, [known, statuses, byName]] = await Promise.all([
+  const [problems, login, accesses, [known, statuses]] = await Promise.all([
     reconciler.problemsOf(views),
     loginFactsOf(admin, settings.fetch_once ? views.map(({ topic }) => topic) : []),
     Promise.all(views.map(accessIfShown)),
@@ -123,7 +122,7 @@ export async function statusesOf(
     const drift = status.faults_of === undefined ? driftMembers(call, viewKey(stream, status.name), status) : {};
     return {
       ...withResetsToZero(status, status, byGroup, address()),
-      problems: [...problems[at]!, ...unjudgedRowProblems(byName.get(status.name), drift.schema_drift?.fields)],
+      problems: problems[at]!,
       ...(warnings.length > 0 && { warnings }),
       ...(state !== 'deleted' && { fetching }),
       ...(access && { access }),

@@ -3,16 +3,16 @@
  * (docs/guides/copy-part-of-a-table.md). For example, a plain filter drops the update that makes a row stop matching,
  * so the consumer keeps a stale row.
  *
- * Invariant: a view without `as_table` gets only notes here, never mistakes, because its readers may keep no table.
+ * A view without a form gets `as_table_missing` whatever its filter reads. `http/check/table-findings.ts` decides
+ * whether that finding applies.
  */
-import type { TableForm } from '../../../core/options/filter-options.js';
 import { type Connector, CONNECTORS, DEBEZIUM } from '../../../core/record/change-feeds.js';
 import { faultAdvice } from '../../../core/record/fault-advice.js';
 import { KEY_HEADERS } from '../../../core/record/key-headers.js';
-import { RECORD_KEY_HEADER } from '../../../core/record/record-marks.js';
 import { EXPRESSIONS } from '../../../engine/filter/dialect/dialects.js';
 import { type LoweredFilter, type Predicate, sourcesOf } from '../../../engine/filter/ir.js';
 import { readsWholePayload } from '../../../engine/filter/table/conditions.js';
+import { payloadReadsOf } from '../../../engine/filter/term-reads.js';
 import type { FieldRule, RecordRules } from '../../../engine/rewrite/field-rule.js';
 import type { Finding } from '../../../api/filter-request.js';
 import { findingAt, mistake, note } from '../../../api/findings.js';
@@ -20,7 +20,8 @@ import { REWRITTEN_CODECS } from '../../../engine/scan/compile/hiding.js';
 import { listedText } from '../../../engine/scan/plan/field-lists.js';
 import type { FeedSample } from './feed-sample.js';
 import { tellsKind } from './passing-deletes.js';
-import { ruleBelow, testsOf } from './private-notes.js';
+import { mayMatchOperation, ruleBelow, testsOf } from './private-notes.js';
+import { offerOfForm, offerOfUpsert, unstatedTableFinding } from './table-offer.js';
 
 export interface FeedView {
   readonly filter: LoweredFilter;
@@ -50,8 +51,14 @@ export function feedFindings(feed: FeedSample, view: FeedView): Finding[] {
     ...statementNotes(feed, view),
     ...(feed.isUnverified && (isPrivate || filter.asTable) ? [note('unverified_feed', UNVERIFIED)] : []),
   ];
-  if (filter.asTable === undefined)
-    return [...staleRowNotes(feed, view), ...ofEvents, ...(isPrivate ? keyHeaderNotes(feed, rules.headers) : [])];
+  if (filter.asTable === undefined) {
+    const expected = withExpectedEvents(feed, filter.root);
+    return [
+      ...unstatedTableFindings(expected, view),
+      ...ofEvents,
+      ...(isPrivate ? keyHeaderFindings(expected, view) : []),
+    ];
+  }
   return [
     ...(filter.asTable === 'debezium' ? [oldRowNote(feed)] : upsertFindings(feed, view)),
     ...placeholderNotes(feed),
@@ -72,28 +79,39 @@ function settingsOf(connector: Connector | undefined): string {
   return meant.flatMap(({ name, oldRows: { setting } }) => (setting ? `${name} needs ${setting}.` : [])).join(' ');
 }
 
-function staleRowNotes(feed: FeedSample, view: FeedView): Finding[] {
+/** On a topic that is still empty, a filter such as `after.region == "eu"` shows that change events will come. */
+function withExpectedEvents(feed: FeedSample, root: Predicate): FeedSample {
+  if (feed.knowsPayload) return feed;
+  const paths = payloadReadsOf(root).map(({ path }) => path);
+  const event = [[], ['payload']].find((start) =>
+    paths.some((path) => {
+      const [row, column] = path.slice(start.length);
+      const isInRow = (row === DEBEZIUM.row || row === DEBEZIUM.oldRow) && column !== undefined;
+      return isInRow && start.every((step, at) => path[at] === step);
+    }),
+  );
+  return event === undefined ? feed : { ...feed, kind: DEBEZIUM, isDebezium: true, event };
+}
+
+function unstatedTableFindings(feed: FeedSample, view: FeedView): Finding[] {
   const name = feed.isDebezium ? DEBEZIUM.name : feed.kind?.name;
-  if ((name === undefined && feed.tombstones === 0) || !choosesRows(view.filter.root, feed)) return [];
-  const fact =
-    `The topic has ${name ? `${name}'s changes` : 'tombstones'}, and the filter chooses rows by more than ` +
-    'their key. A reader that keeps a table can be left with rows that were deleted or no longer match.';
-  return [note('stale_rows', `${fact} ${offerFor(feed, view)}`)];
+  if (name === undefined && feed.tombstones === 0) return [];
+  const fact = name
+    ? `The topic ${feed.knowsPayload ? 'has' : 'seems to be for'} ${name}'s changes`
+    : 'The topic has tombstones';
+  return [unstatedTableFinding(fact, offerFor(feed, view))];
 }
 
 function offerFor(feed: FeedSample, { filter, isPrivate, mayMatchDelete, needsWholePayload }: FeedView): string {
-  if (feed.kind?.hasRowLists) return 'No form of as_table helps, because a record can have several rows.';
+  if (feed.kind?.hasRowLists) return 'No form helps, because a record can have several rows.';
   if (REWRITTEN_CODECS.includes(filter.codec) && (needsWholePayload || readsWholePayload(filter.root)))
-    return 'as_table helps only with a filter that names fields, and this one needs the whole payload.';
-  const offer = (form: TableForm): string => `For such readers, add as_table = "${form}" (--as-table ${form})`;
-  const deletes = mayMatchDelete ? ` Then also ${noDeletes(feed)}.` : '';
-  const scope = isPrivate ? ' Its tombstones show keys, so the filter must also test record.key.' : '';
-  const upsert = `${offer('upsert')}, if they delete a row at a tombstone.${deletes}${scope}`;
+    return 'A form helps only with a filter that names fields, and this one needs the whole payload.';
+  const upsert = offerOfUpsert(isPrivate, mayMatchDelete ? `Then also ${noDeletes(feed)}.` : '');
   const event = envelopeOf(feed);
   if (event === undefined) return upsert;
   if (feed.withoutOldRow > 0)
     return `${upsert} The form \`debezium\` needs old rows. ${settingsOf(feed.connector)}`.trimEnd();
-  return `${offer('debezium')}, and test only \`${listedText('payload', [...event, DEBEZIUM.row])}\` and the key.`;
+  return `${offerOfForm('debezium')}, and test only \`${listedText('payload', [...event, DEBEZIUM.row])}\` and the key.`;
 }
 
 /** Returns the event's path in the payload, or undefined if `as_table = "debezium"` can't handle these events. */
@@ -105,17 +123,13 @@ function noDeletes({ deleteMarks: [mark] }: FeedSample): string {
   return `add \`&& ${EXPRESSIONS.writing!.fieldText(mark!.path)} != ${JSON.stringify(mark!.value)}\` to the whole filter`;
 }
 
-/**
- * True if the filter tests something that an update of a row can change. A row's key, partition and table never change,
- * and a test such as `op == "d"` selects events, not rows.
- */
+/** True if the filter can tell one row of a table from another. `op == "d"` and `source.table == "orders"` can't. */
 function choosesRows(root: Predicate, { kind, event = [], deleteMarks }: FeedSample): boolean {
   const isBesideRows = (name: unknown): boolean =>
     kind?.row !== undefined && name !== undefined && name !== kind.row && name !== kind.oldRow;
   return testsOf(root).some(({ leaf }) =>
     sourcesOf(leaf).some((source) => {
-      if (leaf.node === 'constant' || source.from === 'key' || source.from === 'record') return false;
-      if (source.from === 'header' && source.key === RECORD_KEY_HEADER) return false;
+      if (leaf.node === 'constant') return false;
       if (source.from === 'payload' && isBesideRows(source.path[event.length])) return false;
       return !tellsKind(source, leaf, deleteMarks);
     }),
@@ -150,14 +164,20 @@ function incompleteEventNotes(feed: FeedSample, rule: FieldRule): Finding[] {
   });
 }
 
-/** Warns even if no sampled record changes a row's key, because such changes are rare. */
-function keyHeaderNotes({ isDebezium }: FeedSample, headers: FieldRule): Finding[] {
-  if (!isDebezium || KEY_HEADERS.every((name) => ruleBelow(headers, name).action === 'hide')) return [];
+/**
+ * Warns even if no sampled record changes a row's key, because such changes are rare. Debezium writes that change as a
+ * delete and a create. The finding is only a note if the other key can't be that of a rejected row.
+ */
+function keyHeaderFindings(feed: FeedSample, { filter: { root }, rules }: FeedView): Finding[] {
+  if (!feed.isDebezium || KEY_HEADERS.every((name) => ruleBelow(rules.headers, name).action === 'hide')) return [];
+  const mayChangeKeys = !feed.connector?.hasDocuments && (feed.hasKeys === true || feed.keyless === 0);
+  const mayShowRejected =
+    mayChangeKeys && choosesRows(root, feed) && ['c', 'd'].some((op) => mayMatchOperation(root, feed.event ?? [], op));
   const paths = KEY_HEADERS.map((name) => `\`${listedText('headers', [name])}\``).join(' and ');
   const hint =
     "When a row's key changes, Debezium puts its other key in a header, and that key may be another tenant's. If " +
     `readers must not see it, list ${paths} in \`hide\`. A view with as_table removes both.`;
-  return [note('key_headers', hint)];
+  return [findingAt(mayShowRejected ? 'mistake' : 'note', 'key_headers', hint)];
 }
 
 function faultFindings({ faults }: FeedSample): Finding[] {

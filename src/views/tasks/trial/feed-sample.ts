@@ -38,6 +38,8 @@ export interface FeedSample {
   event?: readonly string[];
   /** The delete marks seen. Only for formats whose deletes carry the row where other events do. */
   deleteMarks: readonly LocatedMark[];
+  /** True once a record or a schema has shown what the payloads hold. */
+  knowsPayload?: boolean;
   /** Also true for flattened rows, which keep Debezium's headers. */
   isDebezium: boolean;
   connector?: Connector | undefined;
@@ -94,6 +96,7 @@ export function noteFeed(feed: FeedSample, fields: readonly Field[], isMatch = f
   const at = (path: readonly string[]): Field | undefined => path.reduce(member, event);
   const has = ({ path, values }: Mark): boolean => values.includes(textIn(at(path)));
 
+  feed.knowsPayload ||= payload !== undefined;
   feed.isDebezium ||= kind === DEBEZIUM || kind === FLATTENED;
   feed.isDebezium ||= fields.some(({ part, steps }) => part === 'headers' && steps[0]?.startsWith('__debezium.'));
   feed.hasPlaceholder ||= fields.some((field) => PLACEHOLDER_FORMS.includes(textIn(field)) && !isOfOldRow(field));

@@ -1,7 +1,7 @@
 /**
  * Finds ways in which a private view's filter lets more through than it seems to
  * (docs/contract/filter-check.md "Private views"). For example, `region != "us"` also passes a null `region`. That may
- * be intended, so the findings are notes and not mistakes.
+ * be intended, so it is only a note. Showing a row that the filter rejects is a mistake.
  *
  * The checks fix the results of some leaves (single conditions), and ask whether the filter can still match. Each leaf
  * states its own result for null and for a missing field, so this works for every filter language.
@@ -14,7 +14,7 @@ import { type Leaf, type Predicate, sourcesOf } from '../../../engine/filter/ir.
 import type { ExpressionLeaf, Term } from '../../../engine/filter/term.js';
 import type { FieldRule } from '../../../engine/rewrite/field-rule.js';
 import type { Finding } from '../../../api/filter-request.js';
-import { note } from '../../../api/findings.js';
+import { mistake, note } from '../../../api/findings.js';
 import { listedText, type RecordPath } from '../../../engine/scan/plan/field-lists.js';
 import { type Field, hidesEveryMember, isAt } from './field-tree.js';
 
@@ -108,14 +108,14 @@ export function rejectedRowNotes(
     const hint =
       `${fact} out of the view, that shows the row as its new owner has it. If they must not see it, test only ` +
       `\`${row}\`${feed === DEBEZIUM ? form : ''}.`;
-    return [note('after_shows_rejected', hint)];
+    return [mistake('after_shows_rejected', hint)];
   }
   const isHashed = ({ list, part, steps }: RecordPath): boolean =>
     list === 'hash' && isAt({ part, steps: steps.slice(0, shown.length) }, { part: 'payload', steps: shown }, false);
   const hint =
     `${fact} into the view, that shows the row as the filter rejected it. If they must not see it, list ` +
     `\`${row}.*\` in \`hide\`${paths.some(isHashed) ? ', and none of its fields in `hash`' : ''}.`;
-  return [note('before_shows_rejected', `${hint} ${feed.oldRows?.risk ?? ''}`.trimEnd())];
+  return [mistake('before_shows_rejected', `${hint} ${feed.oldRows?.risk ?? ''}`.trimEnd())];
 }
 
 /**
@@ -124,19 +124,31 @@ export function rejectedRowNotes(
  */
 function inAnUpdateOf({ updateMark }: ChangeFeed, path: Path, tested: string, other: string): (test: Test) => boolean {
   const event = eventOf(path, tested);
-  const [image, operation] = [pathKey([...event, other]), pathKey([...event, ...updateMark.path])];
+  const image = pathKey([...event, other]);
   const twin = pathKey(path.with(event.length, other));
   return ({ leaf, wanted }) => {
+    const known =
+      truthIfAmong(leaf, [...event, ...updateMark.path], updateMark.values) ??
+      truthIfAmong(leaf, [...event, other], []);
+    if (known !== undefined) return known === wanted;
     const read = pathsIn(leaf).map(pathKey);
-    if (leaf.node === 'compare' && ['eq', 'ne', 'in'].includes(leaf.op) && [image, operation].includes(read[0]!)) {
-      const isEqual = leaf.literals.some(
-        (one) => read[0] === operation && one.kind === 'string' && updateMark.values.includes(one.value),
-      );
-      return truthOf(isEqual !== (leaf.op === 'ne')) === wanted;
-    }
     if (leaf.node === 'presence' && read[0] === image) return truthOf(leaf.wanted) === wanted;
     return !read.includes(twin) || read.includes(pathKey(path));
   };
+}
+
+/** True if the filter may match one of Debezium's events with this `op`. `event` is the event's path in the payload. */
+export function mayMatchOperation(root: Predicate, event: Path, op: string): boolean {
+  const path = [...event, ...DEBEZIUM.updateMark.path];
+  return mayMatch(root, ({ leaf, wanted }) => (truthIfAmong(leaf, path, [op]) ?? wanted) === wanted);
+}
+
+/** Returns the truth of an `==`, `!=` or `in` on the field at `path`, if that field equals just these `values`. */
+function truthIfAmong(leaf: Leaf, path: Path, values: readonly unknown[]): Truth | undefined {
+  if (leaf.node !== 'compare' || !['eq', 'ne', 'in'].includes(leaf.op)) return undefined;
+  if (!pathsIn(leaf).some((read) => pathKey(read) === pathKey(path))) return undefined;
+  const isEqual = leaf.literals.some((one) => one.kind === 'string' && values.includes(one.value));
+  return truthOf(isEqual !== (leaf.op === 'ne'));
 }
 
 function eventOf(path: Path, image: string): Path {
