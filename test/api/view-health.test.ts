@@ -122,8 +122,18 @@ it.each(CASES)('all four show %s (%#)', (code, status, list, severity, badge, st
   expect(presented(status)).toEqual({ list, check: [`${severity} ${code}`], console: [badge], gauges: [state, code] });
 });
 
+it('a view that a drift has stopped is broken, and keeps its warning of the drift', () => {
+  const stopped = { schema_drift: { detail: 'No.', stops_delivery: true } };
+  expect(presented(stopped)).toMatchObject({
+    list: 'schema drift, stopped',
+    check: ['warning schema_drift', 'problem hidden_field_moved'],
+    gauges: ['broken', 'schema_drift', 'hidden_field_moved'],
+  });
+  expect(isServed({ ...SOUND, ...stopped } as never)).toBe(false);
+});
+
 it('has a case for each condition', () => {
-  expect(new Set(CASES.map(([code]) => code))).toEqual(new Set(Object.keys(CONDITIONS)));
+  expect(new Set([...CASES.map(([code]) => code), 'hidden_field_moved'])).toEqual(new Set(Object.keys(CONDITIONS)));
 });
 
 it.each([

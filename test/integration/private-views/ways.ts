@@ -139,7 +139,8 @@ async function inConsole(tabs: Tabs, { address, name, topic, written, widen }: A
   return refusal;
 }
 
-async function tickFields(dialog: Locator, { keep, hide, hash = [] }: Written): Promise<void> {
+async function tickFields(dialog: Locator, { keep: listed, hide, hash = [] }: Written): Promise<void> {
+  const keep = listed?.includes('*') ? undefined : listed;
   const paths = [...(keep ?? hide ?? []), ...hash];
   if (paths.length === 0) return;
   await dialog.getByRole('checkbox', { name: 'Hide fields' }).check();
@@ -149,4 +150,5 @@ async function tickFields(dialog: Locator, { keep, hide, hash = [] }: Written): 
     await dialog.getByLabel('Another path').press('Enter');
   }
   for (const path of hash) await dialog.getByRole('checkbox', { name: `Hash ${path}`, exact: true }).check();
+  if (keep !== listed) await dialog.getByRole('button', { name: 'Deliver every future field too' }).click();
 }
