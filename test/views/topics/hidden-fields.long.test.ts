@@ -24,6 +24,8 @@ const WINNOW_AUTH_KEYS = Object.entries(KEYS)
   .join(',');
 
 const env = () => ({ WINNOW_AUTH_KEYS, WINNOW_VIEWS_HASH_SECRET: 's'.repeat(32) });
+/** Each test makes its view under the name of the last one, which may have hidden more. */
+const WIDEN = { widen: true };
 const stage = new Stage({ kafka: { private_bases: 'topic*' }, env });
 let base = '';
 
@@ -55,7 +57,7 @@ afterEach(async () => {
 });
 
 describe('the lists of a view', () => {
-  beforeEach(async () => void (await team().create(base, { ...EU, ...LISTS })));
+  beforeEach(async () => void (await team().create(base, { ...EU, ...LISTS }, WIDEN)));
 
   it('are in beside and options, so a change of them alone is a new revision', async () => {
     expect((await team().status()).revision).toMatchObject({ beside: LISTS, options: expect.stringContaining('card') });
@@ -70,18 +72,19 @@ describe('the lists of a view', () => {
     const revised = { filter_id, revision: (await filters.revise(filter_id, 1, EU)).revision };
     const saved = { filter_id: (await filters.register({ ...EU, name: base })).id, revision: 1 };
     for (const filter of [EU, UK, revised, saved]) {
-      expect(await codeOf(team().change(filter))).toBe('conflict');
+      expect(await codeOf(team().change(filter, WIDEN))).toBe('conflict');
       expect(await codeOf(team().create(base, { ...filter, hide: [] }))).toBe('conflict');
     }
     expect(await codeOf(team().change({ ...saved, ...LISTS }))).toBe('invalid_request');
     expect(await savedLists()).toEqual(LISTS);
-    await team().change({ ...saved, hide: [] });
+    await team().change({ ...saved, hide: [] }, WIDEN);
     expect(await savedLists()).toEqual({});
   });
 
-  it('go with a warning if a replacement names only another', async () => {
-    const { warnings } = await team().change({ ...EU, hide: ['card'] });
-    expect(warnings!.map(({ reason }) => reason)).toEqual(['shows_more', 'list_dropped', 'not_private']);
+  it('go only with widen if a replacement names only another', async () => {
+    expect(await codeOf(team().change({ ...EU, hide: ['card'] }))).toBe('conflict');
+    const { warnings } = await team().change({ ...EU, hide: ['card'] }, WIDEN);
+    expect(warnings!.map(({ reason }) => reason)).toEqual(['no_records', 'shows_more', 'list_dropped', 'not_private']);
   });
 
   it('replace no filter by "every record"', async () => {
@@ -104,10 +107,13 @@ describe('the lists of a view', () => {
     expect(await run('view change team --fault-policy pass')).toMatchObject(refusedWith('pass'));
   });
 
-  it.each([' --where paid', ' --fault-policy drop', ' --reset-options', ''])('outlast view change%s', async (more) => {
-    expect(await run(`view change team${more}`)).toMatchObject({ code: 0 });
-    expect(await savedLists()).toEqual(LISTS);
-  });
+  it.each([' --where paid --widen', ' --fault-policy drop', ' --reset-options', ''])(
+    'outlast view change%s',
+    async (more) => {
+      expect(await run(`view change team${more}`)).toMatchObject({ code: 0 });
+      expect(await savedLists()).toEqual(LISTS);
+    },
+  );
 
   it("outlast view change by a key that can't read them", async () => {
     vi.stubEnv('WINNOW_TOKEN', 'no-read');
@@ -140,7 +146,7 @@ describe('the lists of a view', () => {
   });
 
   it('lose a path with ** that may lead into a kept field', async () => {
-    await run('view change team --hide **.card');
+    await run('view change team --hide **.card --widen');
     expect((await run('view preview team --hide iban --keep user')).error).toMatch(/path_dropped.*lacks \*\*\.card/);
   });
 
@@ -165,9 +171,9 @@ describe('the lists of a view', () => {
   it('are emptied one by one, also for a saved filter', async () => {
     await clientOf().filters.register({ ...EU, name: base });
     expect(await run(`view change team --saved ${base} --hide=`)).toMatchObject(refusedWith("--hash ''"));
-    await run('view change team --hide=');
+    await run('view change team --hide= --widen');
     expect(await savedLists()).toEqual({ hash: LISTS.hash });
-    expect(await run(`view change team --saved ${base} --hash= --strict`)).toMatchObject({ code: 0 });
+    expect(await run(`view change team --saved ${base} --hash= --strict --widen`)).toMatchObject({ code: 0 });
     expect(await savedLists()).toEqual({});
   });
 
@@ -180,14 +186,19 @@ describe('the lists of a view', () => {
 
 describe('view create', () => {
   it('with only lists has every record, and warns once that it is not private', async () => {
-    const { code, out, error } = await run(`view create team --topic ${base} --keep id,total --keep record.key`);
+    const { code, out, error } = await run(
+      `view create team --topic ${base} --keep id,total --keep record.key --widen`,
+    );
     expect([code, (out + error).match(/not_private/g)]).toEqual([0, ['not_private']]);
     const revision = { filter_text: 'true', beside: { keep: ['id', 'total', 'record.key'] } };
     expect(await team().status()).toMatchObject({ revision });
   });
 
   it("doesn't say that of a private view", async () => {
-    const replies = [await team().create(base, { ...LISTS, keep: ['*'] }, { private: true }), await team().status()];
+    const replies = [
+      await team().create(base, { ...LISTS, keep: ['*'] }, { ...WIDEN, private: true, overrule: ['no_acl'] }),
+      await team().status(),
+    ];
     expect(JSON.stringify(replies)).not.toContain('not_private');
   });
 
@@ -199,7 +210,7 @@ describe('view create', () => {
 
 describe('a view of faults', () => {
   const FAULTS = { faults_of: 'team' };
-  beforeEach(async () => void (await team().create(base, { ...EU, ...LISTS })));
+  beforeEach(async () => void (await team().create(base, { ...EU, ...LISTS }, WIDEN)));
 
   it("has the other view's base, and shows no filter", async () => {
     const { code, out, error } = await run('view create broken --faults-of team');
@@ -250,7 +261,7 @@ describe('apply', () => {
   const FAULTS = '[views.broken]\nfaults_of = "team"\n';
   const fileWith = (lines: string) => `${FAULTS}[views.team]\ntopic = "${base}"\n${lines}\n`;
   beforeEach(async () => {
-    expect(await run('apply -', fileWith('hide = ["card"]\nhash = ["email"]'))).toMatchObject({ code: 0 });
+    expect(await run('apply - --widen', fileWith('hide = ["card"]\nhash = ["email"]'))).toMatchObject({ code: 0 });
   });
 
   it('makes a view before its view of faults, and export reads both back', async () => {
@@ -265,14 +276,16 @@ describe('apply', () => {
   it('refuses a file that has lost the lists, until it has an empty one', async () => {
     expect(await run('apply - --dry-run --prune', fileWith('filter = "true"'))).toMatchObject(refusedWith('hide = []'));
     const file = fileWith('filter = "true"\nhide = []');
-    expect((await run('apply -', file)).out).toMatch(/- hide = [^]*! Without hide.* Without hash/);
+    expect((await run('apply - --widen', file)).out).toMatch(/- hide = [^]*! Without hide.* Without hash/);
     expect(await savedLists()).toEqual({});
     expect((await run('apply -', file)).out).toContain('No changes.');
   });
 
-  it('with --strict refuses a list that has lost a path, and takes empty lists', async () => {
-    const apply = (lines: string) => run('apply - --strict', fileWith(`filter = "true"\n${lines}`));
-    expect(await apply('hide = ["iban"]\nhash = ["email"]')).toMatchObject(refusedWith('hide = ["card","iban"]'));
+  it('refuses a list that has lost a path, and takes empty lists with --widen', async () => {
+    const apply = (lines: string, flag = '--widen') => run(`apply - ${flag}`, fileWith(`filter = "true"\n${lines}`));
+    expect(await apply('hide = ["iban"]\nhash = ["email"]', '--yes')).toMatchObject(
+      refusedWith('hide = ["card","iban"]'),
+    );
     expect(await apply('hide = []\nhash = ["email"]')).toMatchObject({ code: 0 });
     expect(await apply('hash = []')).toMatchObject({ code: 0 });
   });

@@ -31,6 +31,7 @@ const WINNOW_AUTH_KEYS = Object.entries(KEYS)
   .map(([key, grants]) => `${key} sha256:${createHash('sha256').update(key).digest('hex')} ${grants}`)
   .join(',');
 
+const WITHOUT_ACL = { ...PRIVATE, overrule: ['no_acl'] };
 const stage = new Stage({ kafka: { private_bases: 'topic*' }, env: () => ({ WINNOW_AUTH_KEYS }) });
 let [base, name] = ['', ''];
 
@@ -73,7 +74,7 @@ describe('a broker whose newest Fetch is 12', () => {
   it('gets no private view, and no topic for it', async () => {
     stage.broker.newest.set('Fetch', 12);
     await expect(viewFor().check(base, PRIVATE)).rejects.toThrow(TOO_OLD);
-    await expect(viewFor().create(base, EU, PRIVATE)).rejects.toThrow(TOO_OLD);
+    await expect(viewFor().create(base, EU, WITHOUT_ACL)).rejects.toThrow(TOO_OLD);
     expect(stage.broker.topics.has(name)).toBe(false);
   });
 
@@ -82,12 +83,12 @@ describe('a broker whose newest Fetch is 12', () => {
     await viewFor().create(base, EU);
     const fetching = { mode: 'fallback', detail: expect.stringContaining('up to version 12') };
     expect(await viewFor().status()).toMatchObject({ problems: [], fetching });
-    await expect(viewFor().create(base, EU, PRIVATE)).rejects.toThrow(TOO_OLD);
+    await expect(viewFor().create(base, EU, WITHOUT_ACL)).rejects.toThrow(TOO_OLD);
     expect((await run(`view change ${name} --private`)).error).toMatch(TOO_OLD);
   });
 
   it('is a problem of a private view that exists already', async () => {
-    await viewFor().create(base, EU, PRIVATE);
+    await viewFor().create(base, EU, WITHOUT_ACL);
     stage.broker.newest.set('Fetch', 12);
     expect((await viewFor().status()).problems).toMatchObject([{ code: 'broker_too_old' }]);
     stage.broker.newest.set('Fetch', 13);
@@ -99,7 +100,7 @@ describe('a private view', () => {
   it('is made and changed only by those who may read its base, as the client foretells', async () => {
     for (const key of Object.keys(KEYS)) {
       const isAllowed = key === 'all' || key === 'publisher';
-      const codes = [await codeOf(viewFor(key).create(base, EU, PRIVATE)), await codeOf(viewFor(key).change(EU))];
+      const codes = [await codeOf(viewFor(key).create(base, EU, WITHOUT_ACL)), await codeOf(viewFor(key).change(EU))];
       expect(codes, key).toEqual(isAllowed ? ['ok', 'ok'] : ['forbidden', 'forbidden']);
       expect((await clientOf(key).me()).onView(name, base, PRIVATE).change, key).toBe(isAllowed);
     }
@@ -107,8 +108,12 @@ describe('a private view', () => {
 
   it('stays private through changes, and switches only when it is created again', async () => {
     const view = viewFor();
-    expect(await view.create(base, EU, PRIVATE)).toMatchObject(PRIVATE);
-    expect([await view.change(UK), await view.pause(), await view.status()]).toMatchObject([PRIVATE, PRIVATE, PRIVATE]);
+    expect(await view.create(base, EU, WITHOUT_ACL)).toMatchObject(PRIVATE);
+    expect([await view.change(UK, { widen: true }), await view.pause(), await view.status()]).toMatchObject([
+      PRIVATE,
+      PRIVATE,
+      PRIVATE,
+    ]);
     expect(await codeOf(view.create(base, UK))).toBe('conflict');
     await view.delete();
     expect(await view.create(base, UK)).not.toHaveProperty('private');
@@ -120,7 +125,7 @@ describe('a private view', () => {
     const saved = { filter_id: (await clientOf().filters.register({ ...sent, name: policy })).id, revision: 1 };
     for (const filter of [sent, saved]) await expect(viewFor().create(base, filter, PRIVATE)).rejects.toThrow(policy);
     expect(stage.broker.topics.has(name)).toBe(false);
-    await viewFor().create(base, EU, PRIVATE);
+    await viewFor().create(base, EU, WITHOUT_ACL);
     for (const filter of [sent, saved]) await expect(viewFor().change(filter)).rejects.toThrow(policy);
     for (const filter of [sent, saved])
       await expect(clientOf().filters.check({ view: name }, filter)).rejects.toThrow(policy);
@@ -129,7 +134,7 @@ describe('a private view', () => {
   it('needs its base in kafka.private_bases', async () => {
     stage.broker.add('salaries');
     const refusal = { code: 'forbidden', message: expect.stringContaining('kafka.private_bases') };
-    await expect(viewFor().create('salaries', EU, PRIVATE)).rejects.toMatchObject(refusal);
+    await expect(viewFor().create('salaries', EU, WITHOUT_ACL)).rejects.toMatchObject(refusal);
     await expect(clientOf().filters.check({ view: name, topic: 'salaries', ...PRIVATE })).rejects.toMatchObject(
       refusal,
     );
@@ -141,17 +146,17 @@ describe('a private view', () => {
     ['base_forbidden', 'no operations are told', () => stage.broker.untold.add(base)],
     ['no_authorizer', 'security is off', () => (stage.broker.aclReply = { error: KAFKA_ERRORS.securityDisabled })],
   ])('has the problem %s if %s, and no other is made', async (code, _, spoil) => {
-    await viewFor().create(base, EU, PRIVATE);
+    await viewFor().create(base, EU, WITHOUT_ACL);
     spoil();
     const { problems } = await viewFor().status();
     expect(problems).toMatchObject([{ code }]);
-    await expect(clientOf().view('another').create(base, EU, PRIVATE)).rejects.toThrow(code);
+    await expect(clientOf().view('another').create(base, EU, WITHOUT_ACL)).rejects.toThrow(code);
     expect(stage.broker.topics.has('another')).toBe(false);
     expect(await run('kafka check')).toMatchObject({ code: 1, out: expect.stringContaining(problems[0]!.detail) });
   });
 
   it("doesn't tell its base to a key that may only read it", async () => {
-    await viewFor().create(base, EU, PRIVATE);
+    await viewFor().create(base, EU, WITHOUT_ACL);
     expect(await codeOf(viewFor('reader').status())).toBe('forbidden');
     expect(await clientOf('reader').views().next()).toMatchObject({ done: true });
     expect(await viewFor('no-admin').status()).not.toHaveProperty('access');
@@ -171,7 +176,8 @@ describe("the ACLs of a private view's base", () => {
     stage.broker.aclReply = { resources: [{ name, patternType: 3, acls: [deleting] }] };
     const refused = await run(`view create ${name} --topic ${base} --where true --private --strict`);
     expect(refused).toMatchObject({ code: 2, error: expect.stringContaining('open_base') });
-    expect(await viewFor().create(base, EU, PRIVATE)).toMatchObject({ warnings: [open] });
+    const { warnings } = await viewFor().create(base, EU, { ...PRIVATE, overrule: ['open_base'] });
+    expect(warnings!.filter(({ level }) => level !== 'note')).toMatchObject([open]);
     expect(await ofBase()).toMatchObject([open]);
     expect(await run('kafka check')).toMatchObject({ code: 1, out: expect.stringContaining('open_base') });
   });
@@ -190,7 +196,7 @@ describe("the ACLs of a private view's base", () => {
       return [(await run('view list')).out, findings.filter(({ view }) => view === name)];
     };
     stage.broker.aclReply = aclsOn(name, base);
-    await viewFor().create(base, EU, PRIVATE);
+    await viewFor().create(base, EU, WITHOUT_ACL);
     await until(async () => expect(await scrape()).toEqual(['views{state="ok"} 1']));
 
     stage.broker.withoutAcl.add(base);
@@ -222,16 +228,12 @@ describe("the ACLs of a private view's base", () => {
   });
 });
 
-it('kafka check advises views.strict beside private bases, and still succeeds', async () => {
-  expect(await run('kafka check')).toMatchObject({ code: 0, out: expect.stringContaining('views.strict is off') });
-});
-
 describe('the commands', () => {
   const create = (more = '') => run(`view create ${name} --topic ${base} --where true --private${more}`);
 
-  it('warn of a view without an ACL, and print the commands that give it some', async () => {
-    expect(await create(' --strict')).toMatchObject({ code: 2, error: expect.stringContaining('no_acl') });
-    const { code, out, error } = await create();
+  it('refuse a view without an ACL, and print the commands that give it some', async () => {
+    expect(await create()).toMatchObject({ code: 2, error: expect.stringContaining('no_acl') });
+    const { code, out, error } = await create(' --yes');
     expect([code, error.match(/no_acl/g)]).toEqual([0, ['no_acl']]);
     const start = `kafka-acls --bootstrap-server ${stage.broker.address} --topic ${name} --add --allow-principal`;
     expect(out).toContain(`${start} User:${LOGIN} --operation Describe`);

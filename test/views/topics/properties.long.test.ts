@@ -83,8 +83,10 @@ const run = (...words: string[]) => runHere([...words, '--address', service.addr
 const fileOf = (text: string): string => writeUnder(newFolder(), 'views.toml', text);
 const create = (...flags: string[]) => must('view', 'create', NAME, '--topic', 'orders', '--where', FILTER, ...flags);
 
+/** Overrules the checks, since these tests are about what a change keeps. */
 async function must(...words: string[]): Promise<string> {
-  const { code, out, error } = await run(...words);
+  const isChecked = words[0] === 'apply' || ['create', 'change', 'undo'].includes(words[1]!);
+  const { code, out, error } = await run(...words, ...(isChecked ? ['--yes', '--widen'] : []));
   expect(code, error).toBe(0);
   return out;
 }
@@ -187,7 +189,7 @@ it('a deletion says that a pause ends with it, and the history then says what be
 it("a client's change names a `validate` that it leaves out", async () => {
   await create('--validate', 'all');
   const { warnings } = await view().change({ dialect: 'cel', filter: OTHER });
-  expect(warnings).toMatchObject([{ reason: 'option_reset', hint: expect.stringContaining('validate = "all"') }]);
+  expect(warnings!.find(({ reason }) => reason === 'option_reset')?.hint).toContain('validate = "all"');
 });
 
 it('a view that keeps nothing from its readers is made again with its byte rate and policies', async () => {

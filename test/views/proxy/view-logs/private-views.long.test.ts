@@ -26,7 +26,7 @@ describe.each(['true', 'false'])('a private view, with kafka.fetch_once = %s', (
   async function published(): Promise<{ base: Base; view: string; ann: Consumer }> {
     const base = stage.base();
     const view = `for-${base.name}`;
-    await stage.winnow.view(view).create(base.name, only('a'), { private: true });
+    await stage.winnow.view(view).create(base.name, only('a'), { private: true, overrule: ['no_acl'] });
     // The view's history has asked for the base's offsets.
     stage.broker.offsetsAsked.length = 0;
     base.write('aba');
@@ -81,7 +81,7 @@ describe.each(['true', 'false'])('a private view, with kafka.fetch_once = %s', (
   it('opens neither its base nor another view of it in the same Fetch', async () => {
     const { base, view } = await published();
     const [ordinary, other] = [await base.view('b'), `other-${view}`];
-    await stage.winnow.view(other).create(base.name, only('b'), { private: true });
+    await stage.winnow.view(other).create(base.name, only('b'), { private: true, overrule: ['no_acl'] });
     const places = { [view]: 0, [ordinary]: 0, [other]: 0, [base.name]: 0 };
     await (await stage.open(places, { user: 'root' })).read(7);
     stage.broker.unreadable.add(`bob ${base.name}`).add(`bob ${other}`);
