@@ -103,20 +103,16 @@ it.each([
     { keep: ['a'], hash: ['email'] },
   ],
 ])('goes back to %j from %j only with --widen', async (earlier, later) => {
-  for (const lists of [earlier, later]) await view.change({ ...cel`a == 1`, ...lists });
+  for (const lists of [earlier, later]) await view.change({ ...cel`a == 1`, ...lists }, { widen: true });
   expect(await undo()).toMatchObject(refusal(/may show more.*phone[^]*--widen/));
   await undo('--widen');
   expect((await running()).beside).toMatchObject(earlier);
 });
 
-it('selects more records without --widen, and takes only the same lists if the check fails', async () => {
-  for (const filter of [cel`a > 1`, cel`a > 5`]) await view.change({ ...filter, hide: ['card'] });
-  expect(await undo()).toMatchObject({ code: 0 });
-  const findings = [{ level: 'unchecked', pointer: '', reason: 'filter_not_checked', hint: 'It is busy.' } as const];
-  const spy = vi.spyOn(SavedFilters.prototype, 'check').mockResolvedValue({ findings });
-  onTestFinished(() => spy.mockRestore());
-  expect(await undo('--to', '1')).toMatchObject(refusal('--widen'));
-  expect(await undo('--to', '3')).toMatchObject({ code: 0 });
+it('selects more records of a view that hides fields only with --widen, which --yes does not replace', async () => {
+  for (const filter of [cel`a > 1`, cel`a > 5`]) await view.change({ ...filter, hide: ['card'] }, { widen: true });
+  expect(await undo('--yes')).toMatchObject(refusal(/may select records[^]*--widen/));
+  expect(await undo('--widen')).toMatchObject({ code: 0 });
 });
 
 it("keeps a tenant's view to its tenant", async () => {

@@ -345,7 +345,7 @@ it('takes an empty keep and a forgotten list for mistakes', async () => {
     ],
   });
   expect(await clientOf().filters.check({ view }, { ...filter, hide: [] })).toMatchObject({
-    findings: [{ level: 'note', reason: 'shows_more' }],
+    findings: [{ level: 'mistake', reason: 'shows_more' }],
   });
 });
 
@@ -392,7 +392,7 @@ describe('view preview', () => {
     });
     expect((await preview('--records 0')).out).not.toContain('consumers get');
     expect((await preview('--explain --records 1')).code).toBe(2);
-    expect((await run(`view change ${view} --where int(user.email)>1`)).code).toBe(0);
+    expect((await run(`view change ${view} --where int(user.email)>1 --yes --widen`)).code).toBe(0);
     expect(await preview('--json')).toMatchObject({ code: 1, error: expect.stringContaining('no_record_fits') });
     const file = writeUnder(newFolder(), 'orders.ndjson', `${JSON.stringify(ORDER)}\n`);
     expect((await preview(file)).out).toContain('examined 1');

@@ -17,6 +17,7 @@ export async function saveWhatExamplesSpeakOf(service: { readonly port: number }
   for (const key of [GROUP_EXAMPLE, FREE_GROUP_EXAMPLE, PAST_GROUP_EXAMPLE]) {
     const path = `/v1/groups/${[key.stream, key.topic, key.group].map(encodeURIComponent).join('/')}`;
     await save('PUT', path, {});
-    if (key !== PAST_GROUP_EXAMPLE) await save('PUT', `${path}/filter`, SATELLITES);
+    if (key !== PAST_GROUP_EXAMPLE)
+      await save('PUT', `${path}/filter`, { ...SATELLITES, overrule: ['stream_missing'] });
   }
 }

@@ -68,7 +68,7 @@ describe("the match lag in a view's status", () => {
     const service = await replica(env);
     const client = new Winnow({ address: service.address });
     const [secret, plain] = [`of-${guarded.name}`, await open.view('a')];
-    await client.view(secret).create(guarded.name, cel`false`, { private: true });
+    await client.view(secret).create(guarded.name, cel`false`, { private: true, overrule: ['no_acl'] });
     onTestFinished(async () => void (await client.view(secret).delete({ deleteTopic: true })));
     for (const base of [guarded, open]) base.write('....');
     commit('g', secret, 1);

@@ -22,6 +22,7 @@ let broker: AdminBroker;
 let catalog: Catalog;
 let service: TestService;
 let name: string;
+const ADOPT = { overrule: ['topic_exists', 'other_winnow'] };
 let view: View;
 let tests = 0;
 
@@ -48,7 +49,7 @@ afterEach(() => {
 
 async function takeOver(limit: string | null = '5000'): Promise<void> {
   broker.add(name, { limit });
-  await view.create('orders', EU);
+  await view.create('orders', EU, ADOPT);
 }
 
 function commit(group: string, ...offsets: number[]): void {
@@ -81,7 +82,7 @@ describe('a topic on which no group has offsets', () => {
     expect(await reasonsOf()).toEqual(['topic_given_back']);
     expect(await standing()).toEqual([limit, 'forgotten']);
     broker.alter(name, { limit: '7000' });
-    await view.create('orders', EU);
+    await view.create('orders', EU, ADOPT);
     await view.delete();
     expect(await standing()).toEqual(['7000', 'forgotten']);
   });
@@ -96,7 +97,7 @@ describe('a topic on which no group has offsets', () => {
 
   it.each([undefined, '1'])('stays locked if it was made for the view (by hand with the limit: %s)', async (limit) => {
     if (limit !== undefined) broker.add(name, { limit });
-    await view.create('orders', EU);
+    await view.create('orders', EU, ADOPT);
     expect(await reasonsOf()).toBeUndefined();
     expect(await standing()).toEqual(['1', 'deleted']);
   });
@@ -108,10 +109,10 @@ describe('a topic on which no group has offsets', () => {
       broker.denied.add('IncrementalAlterConfigs');
       return Promise.reject(down);
     });
-    await expect(view.create('orders', EU)).rejects.toThrow('Down.');
+    await expect(view.create('orders', EU, ADOPT)).rejects.toThrow('Down.');
     expect(await standing()).toEqual(['1', 'forgotten']);
     broker.denied.clear();
-    await view.create('orders', EU);
+    await view.create('orders', EU, ADOPT);
     await view.delete();
     expect(await standing()).toEqual(['5000', 'forgotten']);
   });
@@ -165,7 +166,7 @@ describe('a topic on which groups have offsets', () => {
 
   it('keeps its former limit in mind while the view is deleted and created again', async () => {
     await view.delete();
-    await view.create('orders', EU);
+    await view.create('orders', EU, ADOPT);
     broker.commits.clear();
     await view.delete();
     expect(await standing()).toEqual(['5000', 'forgotten']);
@@ -229,7 +230,7 @@ describe('after a failure', () => {
   it('a retry says again that the topic is given back, and leaves a view that was created since', async () => {
     const retry = () => reasonsOf({ giveBack: true, operationId: '81' });
     expect([await retry(), await retry()]).toEqual([['topic_given_back'], ['topic_given_back']]);
-    await view.create('orders', EU);
+    await view.create('orders', EU, ADOPT);
     commit('billing', 5);
     await view.delete();
     await retry();

@@ -84,7 +84,12 @@ describe('the lists of a view', () => {
   it('go only with widen if a replacement names only another', async () => {
     expect(await codeOf(team().change({ ...EU, hide: ['card'] }))).toBe('conflict');
     const { warnings } = await team().change({ ...EU, hide: ['card'] }, WIDEN);
-    expect(warnings!.map(({ reason }) => reason)).toEqual(['no_records', 'shows_more', 'list_dropped', 'not_private']);
+    expect(warnings!.map(({ reason }) => reason)).toEqual([
+      'path_not_found',
+      'shows_more',
+      'list_dropped',
+      'not_private',
+    ]);
   });
 
   it('replace no filter by "every record"', async () => {
@@ -117,7 +122,9 @@ describe('the lists of a view', () => {
 
   it("outlast view change by a key that can't read them", async () => {
     vi.stubEnv('WINNOW_TOKEN', 'no-read');
-    expect(await run('view change team --where paid --reset-options')).toMatchObject(refusedWith('hides fields'));
+    expect(await run('view change team --where paid --reset-options --widen')).toMatchObject(
+      refusedWith('hides fields'),
+    );
   });
 
   it('lose no path in silence if view change seems meant to add one', async () => {
@@ -276,7 +283,9 @@ describe('apply', () => {
   it('refuses a file that has lost the lists, until it has an empty one', async () => {
     expect(await run('apply - --dry-run --prune', fileWith('filter = "true"'))).toMatchObject(refusedWith('hide = []'));
     const file = fileWith('filter = "true"\nhide = []');
-    expect((await run('apply - --widen', file)).out).toMatch(/- hide = [^]*! Without hide.* Without hash/);
+    expect((await run('apply - --widen', file)).out).toMatch(
+      /- hide = [^]*! .*fields that were hidden: card.*in place of hashes: email/,
+    );
     expect(await savedLists()).toEqual({});
     expect((await run('apply -', file)).out).toContain('No changes.');
   });

@@ -310,7 +310,10 @@ describe('the commands', () => {
 
   it('apply and export it, and refuse a file that has lost the line', async () => {
     const file = `[views.${name}]\ntopic = "${base}"\nprivate = true\nfilter = "true"\n`;
-    expect(await run('apply -', file)).toMatchObject({ code: 0, error: expect.stringContaining('no_acl') });
+    expect(await run('apply - --overrule no_acl', file)).toMatchObject({
+      code: 0,
+      error: expect.stringContaining('no_acl'),
+    });
     const { out } = await run('export');
     expect(out).toContain('private = true');
     expect((await run('apply -', out)).out).toContain('No changes.');

@@ -10,6 +10,7 @@ import { testDatabases } from '../../support/catalog/databases.js';
 import { ask, serviceWith, stopServices, type TestService } from '../../support/http-service.js';
 import { AdminBroker } from '../../support/kafka/admin-broker.js';
 import { stickView } from '../../support/kafka/example-views.js';
+import { ANY_MISTAKE } from '../../support/overrule.js';
 
 const EU = cel`region == "eu"`;
 const UK = cel`region == "uk"`;
@@ -141,7 +142,9 @@ describe('creating a view', () => {
 
   it('names a saved filter, and returns the warnings about a filter', async () => {
     const { id } = await winnow.filters.register({ name, ...cel`level > 5 && level < 3` });
-    expect((await view.create(base, { filter_id: id, revision: 1 })).warnings).not.toHaveLength(0);
+    expect(
+      (await view.create(base, { filter_id: id, revision: 1 }, { overrule: ['never_true'] })).warnings,
+    ).not.toHaveLength(0);
     expect(await view.status()).toMatchObject({ saved_filter: name });
   });
 
@@ -192,7 +195,7 @@ describe('creating a view', () => {
     if (found !== undefined) broker.add(name, found);
     const { id } = await winnow.filters.register({ name, ...EU });
     await winnow.filters.archive(id);
-    expect(await refusal(() => view.create(base, { filter_id: id, revision: 1 }))).toEqual(
+    expect(await refusal(() => view.create(base, { filter_id: id, revision: 1 }, ANY_MISTAKE))).toEqual(
       saying('conflict', 'archived'),
     );
   });
@@ -217,9 +220,9 @@ it('refuses a view, and deletes its new topic, if the broker ignores the lock', 
 describe('a topic that has the name already', () => {
   it('is closed and grown, with a warning, if a consumer has created it', async () => {
     broker.add(name, { partitions: 1 });
-    const { warnings } = await view.create(base, cel`level > 5 && level < 3`);
+    const { warnings } = await view.create(base, cel`level > 5 && level < 3`, ANY_MISTAKE);
     expect(broker.topics.get(name)).toMatchObject({ partitions: 3, limit: '1' });
-    expect(warnings!.map(({ reason }) => reason === 'topic_closed')).toEqual([true, false]);
+    expect(warnings!.map(({ reason }) => reason)).toEqual(['topic_closed', 'topic_exists', 'never_true']);
   });
 
   it.each([
@@ -234,13 +237,13 @@ describe('a topic that has the name already', () => {
     const warnings = [isTakenOver ? warning : expect.objectContaining({ reason: 'other_winnow' })];
     expect(await view.check(base)).toEqual({ stream: 'kafka', warnings });
     expect(broker.topics.get(name)).toMatchObject({ limit });
-    await view.create(base, EU);
+    await view.create(base, EU, ANY_MISTAKE);
     expect(broker.topics.get(name)).toMatchObject({ limit: isTakenOver ? '1' : limit });
   });
 
   it("is no reason for a check to warn if it is missing or the view's own", async () => {
     expect(await view.check(base)).toEqual({ stream: 'kafka' });
-    await view.create(base, EU);
+    await view.create(base, EU, ANY_MISTAKE);
     broker.denied.add('DescribeConfigs');
     expect(await view.check(base)).toEqual({ stream: 'kafka' });
   });
@@ -248,20 +251,20 @@ describe('a topic that has the name already', () => {
   it('is left alone if it has held a record', async () => {
     broker.add(name, { end: 1 });
     broker.asked.length = 0;
-    expect(await refusal(() => view.create(base, EU))).toEqual(saying('conflict', 'has held records'));
+    expect(await refusal(() => view.create(base, EU, ANY_MISTAKE))).toEqual(saying('conflict', 'has held records'));
     expect(broker.asked).not.toContain('IncrementalAlterConfigs');
   });
 
   it('is opened again if a record arrives just before it is closed', async () => {
     broker.add(name);
     broker.onRequest = (request) => void (request === 'IncrementalAlterConfigs' && broker.alter(name, { end: 1 }));
-    await expect(view.create(base, EU)).rejects.toThrow('has held records');
+    await expect(view.create(base, EU, ANY_MISTAKE)).rejects.toThrow('has held records');
     expect(broker.topics.get(name)).toMatchObject({ limit: null });
   });
 
   it('is refused if it has more partitions than the base', async () => {
     broker.add(name, { partitions: 4 });
-    for (const call of [() => view.check(base), () => view.create(base, EU)])
+    for (const call of [() => view.check(base), () => view.create(base, EU, ANY_MISTAKE)])
       expect(await refusal(call)).toEqual(saying('conflict', command('topics', '--delete')));
   });
 
@@ -273,7 +276,7 @@ describe('a topic that has the name already', () => {
   ] as const)('is refused with advice if the login is denied %s', async (request, found, advice) => {
     broker.add(name, found);
     broker.denied.add(request);
-    expect(await refusal(() => view.create(base, EU))).toEqual(saying('conflict', advice()));
+    expect(await refusal(() => view.create(base, EU, ANY_MISTAKE))).toEqual(saying('conflict', advice()));
   });
 });
 

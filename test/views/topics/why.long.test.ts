@@ -6,6 +6,7 @@ import { cel, Winnow } from '../../../src/client/client.js';
 import { AuditStage, keyOf, PERIOD_MS, reading } from '../../server/audit/stage.js';
 import { runHere } from '../../cli/run-here.js';
 import type { ModelLog } from '../../support/kafka/model-log.js';
+import { ANY_MISTAKE } from '../../support/overrule.js';
 
 const [EU, US] = ['{"id":1,"region":"eu"}', '{"id":2,"region":"us"}'];
 const IN_EU = cel`id > 0 && region == "eu"`;
@@ -132,7 +133,7 @@ it.each([
 
 it('takes no row of a table for a delete because its time is infinite', async () => {
   log.append(['{"until":"infinity"}', '{"until":"-infinity"}'], { each: { key: 'k' } });
-  await view().create(base, { ...cel`timestamp(until) > timestamp(0)`, as_table: 'upsert' });
+  await view().create(base, { ...cel`timestamp(until) > timestamp(0)`, as_table: 'upsert' }, ANY_MISTAKE);
   expect((await why(0)).now!.detail).toBe('Change 1 lets it through.');
   expect((await why(1)).now).toMatchObject({ verdict: 'selected', as_delete: true });
 });
@@ -177,7 +178,7 @@ it.each([
 ])('gives the failing condition of %s, with its values', async (filter, needs) => {
   const more = { note: null, tags: ['a', 'b'], items: [{ n: 1 }], long: 'é'.repeat(500) };
   log.append([JSON.stringify({ id: 2, region: 'us', ...more })], { each: { key: 'k' } });
-  await view().create(base, { dialect: 'cel', filter });
+  await view().create(base, { dialect: 'cel', filter }, ANY_MISTAKE);
   expect((await why(0)).now!.detail).toBe(`Change 1 needs ${needs}.`);
 });
 
@@ -258,7 +259,7 @@ it.each(['partner', 'operator', 'searcher'])(
   'the %s gets one refusal for any record of a private view',
   async (caller) => {
     log.append([EU, US]);
-    await view().create(base, IN_EU, { private: true });
+    await view().create(base, IN_EU, { ...ANY_MISTAKE, private: true });
     commit(2);
     const refusals = new Set<string>();
     for (const asked of [{}, { offset: 1 }, { offset: 99 }, { partition_id: 7 }, { group: 'nobody' }]) {

@@ -12,7 +12,7 @@ import { checkPrivateFilter } from '../../../server/catalog/views/privacy.js';
 import { refuse } from '../../../core/error-codes.js';
 import { differInCelVersion, withKeptCelVersion } from '../../../core/options/cel-version.js';
 import type { Finding } from '../../../api/filter-request.js';
-import { type Consent, hasCode, isWaivable, mayOverrule, refusedFindings, withLevel } from '../../../api/findings.js';
+import { type Consent, isWaivable, mayOverrule, refusedFindings, withLevel } from '../../../api/findings.js';
 import type { GroupCall, RouteCall } from '../../../server/http/route.js';
 import { authorFields, unlessNotFound } from '../../../server/http/routes/catalog-change.js';
 import { definitionIn } from '../../../server/http/routes/groups.js';
@@ -49,8 +49,7 @@ export async function clearView(
   const { warnings = [], notes = [] } = isExistingView ? {} : await checkNewView(call, view.topic, view.private);
   const findings = [...[...warnings, ...notes].map(withLevel), ...(await checkViewChange(call, change)).findings];
   const consent = { overrule, isStrict: isStrict || change.isStrict, isExistingView: isExistingView && !isStrict };
-  refuseMistakes(call, findings, consent, change.isStrict);
-  return { warnings: findings, mark: last.mark };
+  return { warnings: warningsOrRefusal(call, findings, consent, change.isStrict), mark: last.mark };
 }
 
 /** True if the catalog will refuse the request anyway, and say that the view has another filter. */
@@ -84,23 +83,27 @@ export async function clearGroup(
   if (present && (!isReplacing || selectsSame(present, withKeptCelVersion(definition, present)))) return [];
   const { readings } = await consumersOfGroup(call, { stream, topic }, group);
   const { findings } = await checkFilterUnlessBusy(call, wanted, readings);
-  refuseMistakes(call, findings, consent, false);
-  // A group's records are often not there yet, or come with its requests.
-  return findings.filter((finding) => !hasCode('no_records')(finding));
+  return warningsOrRefusal(call, findings, consent, false);
 }
 
 function selectsSame(a: Definition, b: Definition): boolean {
   return selectionOf(a) === selectionOf(b) && !differInCelVersion(a, b);
 }
 
-/** The message repeats the findings' hints, for clients that don't read the member `findings`. */
-function refuseMistakes(call: RouteCall, findings: Finding[], consent: Consent, isStrictService: boolean): void {
+/** A refusal's message repeats the findings' hints, for clients that don't read the member `findings`. */
+function warningsOrRefusal(
+  call: RouteCall,
+  findings: Finding[],
+  consent: Consent,
+  isStrictService: boolean,
+): Finding[] {
   const mistakes = findings.filter(({ level }) => level === 'mistake');
   const reasons = [...new Set(mistakes.map(({ reason }) => reason))];
   const refused = refusedFindings(findings, consent);
   if (refused.length === 0) {
     if (reasons.length > 0) call.log.info({ ...authorFields(call), reasons }, 'findings overruled');
-    return;
+    // A topic is often still empty, so that is worth a note only to a caller who insists on the check.
+    return consent.isStrict ? findings : findings.filter(({ reason }) => reason !== 'no_records');
   }
   const isOverrulable = !consent.isStrict && mistakes.every(mayOverrule);
   const cause = refused.some(({ level }) => level === 'mistake') ? 'found a likely mistake' : "couldn't be made";

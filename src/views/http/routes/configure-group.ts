@@ -30,8 +30,8 @@ export const CONFIGURE_GROUP_ROUTE = route({
   },
   body: ConfigureGroupRequestSchema,
   examples: [
-    { ...SATELLITES, operation_id: '1009' },
-    { filter_id: 1, revision: 1, operation_id: '1010' },
+    { ...SATELLITES, operation_id: '1009', overrule: ['stream_missing'] },
+    { filter_id: 1, revision: 1, operation_id: '1010', overrule: ['stream_missing'] },
   ],
   ...describeChangeRoute('1009', 3, BOUND_GROUP),
   handle: ({ body, query, ...call }) => configureGroup(call, body, query),

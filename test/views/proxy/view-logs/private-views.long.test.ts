@@ -220,7 +220,7 @@ describe.each(['true', 'false'])('a private view, with kafka.fetch_once = %s', (
   describe('that is created again as an ordinary view of everything', () => {
     async function widen(base: Base, view: string): Promise<void> {
       await stage.winnow.view(view).delete();
-      await stage.winnow.view(view).create(base.name, cel`true`);
+      await stage.winnow.view(view).create(base.name, cel`true`, { widen: true });
     }
 
     it('gives nothing to a Fetch that was waiting', async () => {

@@ -199,8 +199,9 @@ describe.each([
 
   it(`a base is fetched and counted with login="${login}"`, async () => {
     const base = stage.base();
+    const view = await base.view('a');
     base.write('aba');
-    await (await stage.open({ [await base.view('a')]: 0 })).read(2);
+    await (await stage.open({ [view]: 0 })).read(2);
     expect(base.bytesSent(login)).toBe(base.bytesSent());
     await until(async () => expect(await stage.metric('bytes_fetched_total', { login })).toBe(base.bytesSent()));
     expect(await stage.metric('bytes_fetched_total')).toBe(base.bytesSent());
