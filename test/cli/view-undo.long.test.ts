@@ -4,7 +4,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { cel, Winnow } from '../../src/client/client.js';
-import { SavedFilters } from '../../src/client/filters.js';
 import { View } from '../../src/client/view.js';
 import { TENANT_HEADER } from '../../src/api/tenant-sample.js';
 import { serviceWith, stopServices, type TestService } from '../support/http-service.js';

@@ -12,6 +12,7 @@ import { LIST_GROUPS, OFFSET_FETCH_FULL } from '../../../src/connectors/kafka/pr
 import { runHere } from '../../cli/run-here.js';
 import { until } from '../proxy/relay/stage.js';
 import { type Base, only, Stage } from '../proxy/view-logs/stage.js';
+import { ANY_MISTAKE } from '../../support/overrule.js';
 
 const stage = new Stage();
 /** By group, topic and partition. */
@@ -171,7 +172,7 @@ it('a rewind to 0 is no fall, and nothing restores the commit before it', async 
 });
 
 it("a rewind says that it doesn't repair a table", async () => {
-  await stage.winnow.view(view).change({ ...cel`after.kind == "a"`, as_table: 'debezium' });
+  await stage.winnow.view(view).change({ ...cel`after.kind == "a"`, as_table: 'debezium' }, ANY_MISTAKE);
   commit(8);
   const { warnings } = await json('view', 'rewind', view, '--group', 'g', '--to-change', '1', '--dry-run');
   expect(warnings).toContainEqual(expect.objectContaining({ reason: 'table_changed' }));

@@ -14,6 +14,7 @@ import { serviceWith, stopServices } from '../../support/http-service.js';
 import { AdminBroker } from '../../support/kafka/admin-broker.js';
 import { newFolder, removeFolders } from '../../support/scan/column-store.js';
 
+const ADOPT = { overrule: ['other_winnow'] };
 const EU = cel`region == "eu"`;
 
 interface Side {
@@ -105,11 +106,12 @@ describe("the name of another Winnow's view", () => {
     await expect(trial.view().check('narrow')).rejects.toThrow(/view of another Winnow(?!.*--delete)/);
   });
 
-  it('can be used by a program, with warnings, as for a lost view', async () => {
-    expect(reasonsOf(await trial.view().create('orders', EU))).toEqual(['other_winnow']);
+  it('can be used by a program that overrules the finding, as for a lost view', async () => {
+    expect(reasonsOf(await trial.view().create('orders', EU, ADOPT))).toEqual(['other_winnow']);
     expect(await trial.view().status()).toMatchObject({ problems: [], groups: [{ group: 'billing' }] });
     const error = expect.stringContaining('other_winnow');
-    expect(await trial.run(`view delete ${name} --delete-topic`)).toMatchObject({ code: 0, error });
+    expect(await trial.run(`view delete ${name} --delete-topic`)).toMatchObject({ code: 2, error });
+    expect(await trial.run(`view delete ${name} --delete-topic --yes`)).toMatchObject({ code: 0, error });
     expect(broker.topics.has(name)).toBe(false);
   });
 });
@@ -118,7 +120,7 @@ describe('a trial that has taken the view over', () => {
   it.each(['--delete-topic', '--give-back'])(
     'is refused %s with --strict, also once its view is deleted',
     async (option) => {
-      await trial.view().create('orders', EU);
+      await trial.view().create('orders', EU, ADOPT);
       expect(await trial.run(`view delete ${name} ${option} --strict`)).toMatchObject(refusedFor('other_winnow'));
       expect(await trial.run(`view delete ${name} --strict`)).toMatchObject({
         code: 0,
@@ -134,7 +136,7 @@ describe('a trial that has taken the view over', () => {
 
   it('leaves the topic alone in apply --prune, even if it had once tried to lock that topic itself', async () => {
     await trial.catalog.topicNotes.noteTakeOver(broker.topics.get(name)!.id, { formerLimit: null });
-    await trial.view().create('orders', EU);
+    await trial.view().create('orders', EU, ADOPT);
     broker.commits.clear();
     expect(await trial.run('apply --prune', file('[filters.kept]\nfilter = "a == 1"'))).toMatchObject({ code: 0 });
     expect(await trial.view().status()).toMatchObject({ state: 'deleted' });
@@ -143,7 +145,7 @@ describe('a trial that has taken the view over', () => {
 
   it('is found if an earlier release did that, which left no note', async () => {
     vi.spyOn(trial.catalog.topicNotes, 'noteOrigin').mockResolvedValueOnce();
-    await trial.view().create('orders', EU);
+    await trial.view().create('orders', EU, ADOPT);
     expect(await trial.run(`view delete ${name} --delete-topic --strict`)).toMatchObject(refusedFor('owner_unknown'));
     await expectUntouched();
   });
@@ -163,7 +165,7 @@ it('a trial that came first is refused the topic with --strict, once groups have
   name = `${name}-tried`;
   await ui.view().create('orders', EU);
   expect((await ui.view().status()).topic_warning).toBeUndefined();
-  await live.view().create('orders', EU);
+  await live.view().create('orders', EU, ADOPT);
   broker.commits.set('billing', name);
   expect(await ui.run(`view delete ${name} --delete-topic --strict`)).toMatchObject(refusedFor('owner_unknown'));
   await expectUntouched();

@@ -94,7 +94,7 @@ const problems = async (): Promise<string[]> => (await view.status()).problems.m
 
 describe('creating a view', () => {
   it("makes a topic with the base's partitions and replicas that refuses writes", async () => {
-    const created = await view.create(base, EU);
+    const { warnings: _, ...created } = await view.create(base, EU);
     const { id, ...topic } = broker.topics.get(name)!;
     expect(topic).toEqual({ partitions: 3, replicas: 2, limit: '1', end: 0 });
     expect(created).toMatchObject({
@@ -113,7 +113,7 @@ describe('creating a view', () => {
   });
 
   it('accepts the same definition again, but no other filter or base', async () => {
-    const created = await view.create(base, EU);
+    const { warnings: _, ...created } = await view.create(base, EU);
     expect(await view.create(base, EU)).toEqual(created);
     broker.add(`${base}-b`);
     expect(await refusal(() => view.create(base, UK))).toMatchObject({ code: 'conflict' });
@@ -149,7 +149,7 @@ describe('creating a view', () => {
   });
 
   it('answers a retry with the first outcome, even after the view is gone', async () => {
-    const created = await view.create(base, EU, { operationId: '77' });
+    const { warnings: _, ...created } = await view.create(base, EU, { operationId: '77' });
     await view.delete({ deleteTopic: true });
     expect(await view.create(base, EU, { operationId: '77' })).toEqual(created);
     expect(broker.topics.has(name)).toBe(false);
@@ -222,7 +222,12 @@ describe('a topic that has the name already', () => {
     broker.add(name, { partitions: 1 });
     const { warnings } = await view.create(base, cel`level > 5 && level < 3`, ANY_MISTAKE);
     expect(broker.topics.get(name)).toMatchObject({ partitions: 3, limit: '1' });
-    expect(warnings!.map(({ reason }) => reason)).toEqual(['topic_closed', 'topic_exists', 'never_true']);
+    expect(warnings!.map(({ reason }) => reason)).toEqual([
+      'topic_closed',
+      'topic_exists',
+      'never_true',
+      'records_not_checked',
+    ]);
   });
 
   it.each([
@@ -394,7 +399,7 @@ describe("a view's problems", () => {
       expect(await refusal(() => view.create(base, EU))).toEqual(saying('conflict', advice));
       await view.delete({ deleteTopic });
       if (!broker.topics.has(base)) broker.add(base);
-      await view.create(base, EU);
+      await view.create(base, EU, { overrule: ['topic_exists'] });
       expect(await problems()).toEqual([]);
     },
   );

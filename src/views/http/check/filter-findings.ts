@@ -23,7 +23,7 @@ import { viewFinding } from './topic-findings.js';
 /**
  * The warnings of `validate` that mean a condition can't do what its author wants.
  */
-const MISTAKES: ReadonlySet<string> = new Set([
+export const MISTAKES: ReadonlySet<string> = new Set([
   'path_not_in_schema',
   'path_never_there',
   'type_never_compares',

@@ -37,8 +37,9 @@ beforeAll(async () => {
     };
     groupIds.set(topic, /"group_id":(\d+)/.exec((await ask(stage.service, asked)).text)![1]!);
   }
-  for (const topic of TOPICS) await winnow.view(`${topic}-eu`).create(topic, FILTER, { private: true });
-  await winnow.view('shared').create('payroll', FILTER, { private: true });
+  for (const topic of TOPICS)
+    await winnow.view(`${topic}-eu`).create(topic, FILTER, { private: true, overrule: ['no_acl'] });
+  await winnow.view('shared').create('payroll', FILTER, { private: true, overrule: ['no_acl'] });
 });
 afterAll(removeFolders);
 
@@ -193,7 +194,7 @@ it("a private view's searcher gets its records, and no route tells it the base",
 it('an owner takes a private view through its whole life', async () => {
   give('owner:kafka/orders*');
   const view = clientOf('tested').view('orders-new');
-  await view.create('orders', FILTER, { private: true });
+  await view.create('orders', FILTER, { private: true, overrule: ['no_acl'] });
   await view.change(cel`region == "eu" && total > 1`);
   await view.pause();
   await view.resume();
