@@ -41,7 +41,8 @@ const on = (field: string): string =>
 /** What a command prints, which has to end well. */
 async function done(parts: readonly string[], input = ''): Promise<string> {
   const clientWarning = vi.spyOn(console, 'warn');
-  const ended = await run(parts, input);
+  const isChecked = parts[0] === 'group' && ['create', 'configure'].includes(parts[1]!);
+  const ended = await run([...parts, ...(isChecked ? ['--yes'] : [])], input);
   expect(clientWarning.mock.calls).toEqual([]);
   clientWarning.mockRestore();
   // These filters and names are made up, so the checks before a change warn. `check/` tests those.
@@ -144,7 +145,7 @@ describe('winnow group', () => {
     expect(await done(['group', 'create', ...life])).toMatch(/^runs +nothing: it reads unfiltered$/m);
     const [made] = await objects(['group', 'create', ...life, '-'], on('mode'));
     expect(made).toMatchObject({ group: 'life', binding: { revision: 1 } });
-    expect(await objects(['group', 'show', ...life])).toEqual([made]);
+    expect(await objects(['group', 'show', ...life])).toEqual([{ ...made, warnings: undefined }]);
     expect(await done(['group', 'release', ...life])).toMatch(/^runs +nothing/m);
     await done(['group', 'configure', ...life, '-'], on('mode'));
     expect(await done(['group', 'delete', ...life, '--only-filter'])).toMatch(/^runs +nothing/m);

@@ -32,13 +32,14 @@ beforeEach(() => void (name = `view-${(tests += 1)}`));
 const run = (...words: string[]): Promise<Ended> => runHere([...words, '--address', address]);
 const view = (verb: string, ...words: string[]): Promise<Ended> => run('view', verb, name, ...words);
 const create = (...words: string[]): Promise<Ended> => view('create', '--topic', 'rows', '--where', EU, ...words);
+const HIDING = ['--hide', 'payload.payload.after.email', '--as-table', 'none'];
 const createTable = (): Promise<Ended> => create('--as-table', 'debezium');
 
 it('tells a note when a view gets it, and not at a later change, undo or preview', async () => {
   expect((await createTable()).error).toContain('replica_identity');
   const onlyWarns = { code: 0, error: expect.stringMatching(/^warning +table_changed.*\n$/) };
-  expect(await view('change', '--where', US)).toMatchObject(onlyWarns);
-  expect(await view('undo')).toMatchObject(onlyWarns);
+  expect(await view('change', '--where', US, '--yes')).toMatchObject(onlyWarns);
+  expect(await view('undo', '--yes')).toMatchObject(onlyWarns);
   expect(await view('preview')).toMatchObject({ code: 0, error: '' });
   const { error } = await view('change', '--hide', 'payload.payload.after.email');
   expect(error).toContain('not_private');
@@ -46,13 +47,13 @@ it('tells a note when a view gets it, and not at a later change, undo or preview
 });
 
 it('tells replica_identity when a view is about to become a table', async () => {
-  await create();
+  await create('--as-table', 'none');
   expect((await view('preview', '--as-table', 'debezium')).error).toContain('replica_identity');
   expect((await view('change', '--as-table', 'debezium')).error).toContain('replica_identity');
 });
 
 it('repeats a mistake that the view has already, and with --json every note', async () => {
-  await view('create', '--topic', 'rows', '--where', 'regoin == "eu"', '--hide', 'payload.payload.after.email');
+  await view('create', '--topic', 'rows', '--where', 'regoin == "eu"', ...HIDING, '--yes');
   const { error } = await view('change', '--fault-policy', 'drop');
   expect(error).toMatch(/^warning +no_record_fits/m);
   expect(error).not.toContain('not_private');
@@ -60,7 +61,7 @@ it('repeats a mistake that the view has already, and with --json every note', as
 });
 
 it('shows only the start of a long note, and all of it with --json', async () => {
-  await create('--hide', 'payload.payload.after.email');
+  await create(...HIDING, '--yes');
   expect((await view('show')).out).toMatch(
     /^note +not_private.* can read those fields there\. For the rest, add --json\.$/m,
   );

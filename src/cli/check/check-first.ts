@@ -85,7 +85,7 @@ export async function sendChecked<Reply extends Warned>(
     // Don't check the present definition if this check couldn't read records: the second would hit the same timeout.
     const isCompared =
       present && !options.json && shown.some(({ level }) => level === 'note') && !shown.some(isCutShort);
-    const old = isCompared ? await unless(winnow.filters.check(target, present)) : undefined;
+    const old = isCompared ? await unless(winnow.filters.check(target, { as_table: 'none', ...present })) : undefined;
     printWarnings(output, newFindings(shown, old?.findings), textOf(filter));
   };
   for (let { overrule } = options; ;) {

@@ -9,6 +9,7 @@ import { LogBroker } from '../../support/kafka/log-broker.js';
 import { MockRegistry } from '../../support/mock-registry.js';
 import { hex } from '../../support/rewrite/binary-rewriting.js';
 import { HASH_SECRET, hashOfText } from '../../support/rewrite/obvious-rewriter.js';
+import { ANY_MISTAKE } from '../../support/overrule.js';
 
 /** The hash of `ann` in the context `team-a`, as `openssl kdf` and `openssl mac` make it. */
 const IN_TEAM_A = 'd9a17da5-22cd-872c-8974-eab29f2411fa';
@@ -78,7 +79,7 @@ const one = (pattern: RegExp): unknown[] => [expect.stringMatching(pattern)];
 
 describe('a context', () => {
   const put = async (name: string, options: object): Promise<string> => {
-    const body = JSON.stringify({ topic, hash: ['user'], ...options });
+    const body = JSON.stringify({ topic, hash: ['user'], ...ANY_MISTAKE, widen: true, ...options });
     return (await ask(service, { method: 'PUT', path: `/v1/views/${name}`, body })).text;
   };
 

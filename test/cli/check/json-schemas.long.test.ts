@@ -56,7 +56,7 @@ afterAll(async () => {
 it.each([
   ['POST /v1/filters', { name: 'sent' }],
   ['POST /v1/filters/1/revisions', { expected_revision: 1 }],
-  ['PUT /v1/groups/shop/orders/sent/filter?create=true', {}],
+  ['PUT /v1/groups/shop/orders/sent/filter?create=true', { overrule: ['no_record_fits'] }],
   ['POST /v1/groups/shop/orders/old/filter/revise', { expected_revision: 1 }],
   ['PUT /v1/views/sent', { topic: 'orders' }],
   ['PUT /v1/views/old?replace=true', {}],

@@ -48,8 +48,8 @@ it.each([
   const scan = { v: 1, partition_id: 0, deadline_ms: 60_000, filters: [{ id: 'f', ...LARGE }] };
   const search = { ...LARGE, deadline_ms: 60_000 };
 
-  // The owner changes things, and reads only invoices.
-  await stage.send('owner', '/v1/views/large', { topic: 'orders', private: true, ...LARGE, operation_id: '1' }, 'PUT');
+  // The owner searches only invoices, but the check of its view samples orders.
+  await stage.send('owner', '/v1/views/large', { topic: 'orders', private: true, ...LARGE, overrule: ['no_acl'] }, 'PUT');
   await stage.send('owner', '/v1/search', { ...search, ...onBroker('invoices') });
   for (let hour = 0; hour < 24; hour += 4) {
     await stage.send('analyst', '/v1/search', {
@@ -86,7 +86,7 @@ it.each([
   expect({ code, error }).toEqual({ code: 0, error: '' });
   const callers = Array.from(out.matchAll(/^\d+\t(.*)$/gm), ([, caller]) => caller!);
   const shownForger = expect.stringMatching(/^a"}\\n.*"intruder"}\\u001b\[2J\\u2028$/);
-  expect(callers.toSorted()).toEqual([shownForger, 'analyst', 'archivist', 'partner']);
+  expect(callers.toSorted()).toEqual([shownForger, 'analyst', 'archivist', 'owner', 'partner']);
 
   const text = readFileSync(path, 'utf8');
   const reads = text

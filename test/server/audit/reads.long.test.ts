@@ -99,7 +99,7 @@ describe('each route that reads', () => {
       { view: 'next', topic: 'orders', ...LARGE, sample: { max_records: 2 } },
       { broker: 'kafka', records: 2 },
     ],
-    configureGroup: [`${GROUP}-2/filter?create=true`, { ...LARGE, operation_id: '5' }, { records: 0 }, 'PUT'],
+    configureGroup: [`${GROUP}-2/filter?create=true`, LARGE, { records: 0 }, 'PUT'],
     putView: ['/v1/views/big', { topic: 'orders', private: true, ...LARGE, operation_id: '4' }, { records: 0 }, 'PUT'],
     rewindViewGroups: ['/v1/views/large/rewind', { groups: ['billing'], to_change: 1, dry_run: true }, { counted: 1 }],
     skipRecord: [`${GROUP}/offsets/skip`, { store: 'shop', partition_id: 0, offset: 6 }, { records: 0, counted: 1 }],

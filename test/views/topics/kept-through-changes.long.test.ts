@@ -102,7 +102,7 @@ describe("a tenant's view", () => {
     await apply({ keep: ['*'], hide: ['before.*', 'after.margin'] });
     await expect(view.change(where(ACME, { keep: ['*'], hide: [] }), { widen: true })).rejects.toThrow(LEAVES);
     await view.change(where(ACME, { keep: ['*'], hide: ['before.*'] }), { widen: true });
-    await view.change(where(ACME, { keep: ['*'], hide: [], as_table: 'debezium' }));
+    await view.change(where(ACME, { keep: ['*'], hide: [], as_table: 'debezium' }), { widen: true });
   });
 
   it('takes another field, or the end of as_table, only from its file', async () => {
@@ -117,13 +117,13 @@ describe("a tenant's view", () => {
 describe('as_table', () => {
   it('stays through changes that omit it, which say how to rebuild the table', async () => {
     await run('view', 'create', name, '--topic', base, '--where', ACME, '--as-table', 'debezium');
-    const change = () => view.change(where('after.total > 1'), { operationId: '7' });
+    const change = () => view.change(where('after.total > 1'), { operationId: '7', overrule: ['table_changed'] });
     const { warnings, binding } = await change();
     expect(warnings).toContainEqual(expect.objectContaining({ reason: 'table_changed', level: 'mistake' }));
     expect((await change()).binding).toEqual(binding);
-    expect((await run('view', 'change', name, '--where', ACME, '--reset-options')).error).toContain('empty the table');
+    expect((await run('view', 'change', name, '--where', ACME, '--reset-options', '--yes')).error).toContain('empty the table');
     const saved = await winnow.filters.register({ name: 'acme', ...where(ACME) });
-    await expect(view.change({ filter_id: saved.id, revision: 1 })).rejects.toThrow('--as-table none');
+    await expect(view.change({ filter_id: saved.id, revision: 1 }, { overrule: ['table_changed'] })).rejects.toThrow('--as-table none');
     expect(await form()).toBe('debezium');
     expect((await run('apply', writeUnder(files, 'all.toml', (await run('export')).out))).out).toBe('No changes.\n');
     await run('view', 'change', name, '--saved', 'acme', '--as-table', 'none');
@@ -133,7 +133,7 @@ describe('as_table', () => {
   it('needs a scope for upsert in a private view, and shows more with a wider one', async () => {
     await view.create(base, where('paid && record.key.org == "acme"', { as_table: 'upsert' }), { private: true });
     await expect(view.change(where('paid'))).rejects.toThrow('would learn every key');
-    const { warnings } = await view.change(where('paid && record.key != null'));
+    const { warnings } = await view.change(where('paid && record.key != null'), { widen: true, overrule: ['table_changed'] });
     expect(warnings?.find(({ reason }) => reason === 'shows_more')?.hint).toContain('more keys');
   });
 
@@ -185,7 +185,7 @@ describe('apply warns', () => {
     registry.add(2, 'syntax = "proto3"; message Order { optional int32 id = 1; int32 total = 2; }', [], 'PROTOBUF');
     broker.log(base).append([Buffer.of(0, 0, 0, 0, 2, 0, 8, 1), Buffer.of(0, 0, 0, 0, 2, 0, 16, 5)]);
     const withZero = { tenant_field: 'id', tenants: [1, 0] };
-    expect(await apply(withZero)).toMatchObject({ code: 2, error: expect.stringContaining("others' records") });
+    expect(await apply(withZero)).toMatchObject({ code: 2, error: expect.stringContaining('tenant_type') });
     await expect(winnow.view(`${base}-1`).status()).rejects.toMatchObject({ code: 'not_found' });
     expect(await apply({ ...withZero, tenants: [1] })).toMatchObject({ code: 0 });
     expect(await apply(withZero, '--yes')).toMatchObject({ code: 0 });

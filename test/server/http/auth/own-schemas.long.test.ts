@@ -94,7 +94,7 @@ function stageWith(env: () => Record<string, string>): Stage {
     stage.broker.add('orders', { partitions: 1 });
     stage.broker.log('orders').append([payloadOf(OTHER_FILE)]);
     const owner = new Winnow({ address: stage.service.address, token: 'owner' });
-    await owner.view('shared').create('orders', cel`true`, { private: true });
+    await owner.view('shared').create('orders', cel`true`, { private: true, overrule: ['no_acl'] });
   });
   return stage;
 }

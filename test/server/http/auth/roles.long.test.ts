@@ -195,7 +195,7 @@ it('an owner takes a private view through its whole life', async () => {
   give('owner:kafka/orders*');
   const view = clientOf('tested').view('orders-new');
   await view.create('orders', FILTER, { private: true, overrule: ['no_acl'] });
-  await view.change(cel`region == "eu" && total > 1`);
+  await view.change(cel`region == "eu" && has(region)`);
   await view.pause();
   await view.resume();
   expect(await view.status()).toMatchObject({ topic: 'orders', private: true });
