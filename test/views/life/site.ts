@@ -53,7 +53,7 @@ export class Site {
       WINNOW_KAFKA_FETCH_ONCE: String(this.fetchesOnce),
       WINNOW_KAFKA_SETTLE_TIME: '0ms',
       WINNOW_KAFKA_DRIFT_INTERVAL: '1h',
-      ...(this.cluster.isMock && { WINNOW_KAFKA_PRIVATE_BASES: 'life-*' }),
+      ...(this.cluster.url.includes('sasl=') && { WINNOW_KAFKA_PRIVATE_BASES: 'life-*' }),
       WINNOW_VIEWS_HASH_SECRET: 'a-made-up-secret-of-more-than-32-bytes',
     });
   }
