@@ -16,6 +16,7 @@ import {
   readsWholePayload,
 } from '../../filter/table/conditions.js';
 import type { FieldRule } from '../../rewrite/field-rule.js';
+import { EVERY_KEY } from '../../rewrite/listed-path.js';
 import { listedText } from '../plan/field-lists.js';
 import type { FilterTextSpec } from '../plan/spec.js';
 import { type ParsedLists, passProblem, REWRITTEN_CODECS } from './hiding.js';
@@ -43,7 +44,14 @@ function keyProblem({ paths, rules: { key } }: ParsedLists): string | undefined 
   const hidden = paths.find(({ list, part }) => list === 'hide' && part === 'key');
   if (hidden !== undefined)
     return `${need} Remove \`${hidden.text}\` from \`hide\`. A string can go in \`hash\` instead.`;
-  return key.action === 'hash' || key.keepsUnlisted ? undefined : `${need} Add record.key to \`keep\`.`;
+  if (key.action === 'hash' || key.keepsUnlisted) return undefined;
+  const ofKey = paths.filter(({ part }) => part === 'key');
+  if (!ofKey.some(({ list }) => list === 'hash')) return `${need} Add record.key to \`keep\`.`;
+  // A key with a hashed field is an object, which a private view may not keep whole.
+  const keepsEveryField = ofKey.some(
+    ({ list, steps }) => list === 'keep' && steps.length === 1 && steps[0] === EVERY_KEY,
+  );
+  return keepsEveryField ? undefined : `${need} Add record.key.* to \`keep\`.`;
 }
 
 /** With "upsert", a non-matching record deletes its row. Refuses filters that treat missing data as a non-match. */
