@@ -32,6 +32,7 @@ const AGAINST_LOSS = [
   'views/positions/rewind-plan',
   'views/positions/one-answer.long',
   'views/life/lives.long',
+  'views/life/mistakes.long',
   'views/life/situations.long',
   'engine/filter/dialect/cel/protobuf-presence.plain',
   'engine/filter/dialect/cel/map-keys',
@@ -60,6 +61,7 @@ const AGAINST_LOSS = [
   'integration/listener/tenant-groups.long',
   'integration/listener/why.long',
   'integration/life/lives',
+  'integration/life/mistakes.long',
   'integration/progress/differential.long',
   'integration/progress/distant-differential.long',
   'integration/progress/return-together.long',
@@ -170,6 +172,7 @@ const AGAINST_LEAKS = [
   'views/proxy/logins/logins.long',
   // Hidden fields, and changes that would show more
   'cli/apply.long',
+  'cli/restore.long',
   'cli/check/every-feed.long',
   'cli/check/passing-deletes.long',
   'integration/console/deliver',

@@ -278,6 +278,15 @@ describe('the sample of all tenants', () => {
     },
   );
 
+  it("doesn't ask for the base's settings for each tenant, although the plan and each change are checked", async () => {
+    await applied(table({ tenants: MANY }));
+    let lookups = 0;
+    broker.onRequest = (api) => void (lookups += Number(api === 'DescribeConfigs'));
+    await applied(table({ tenants: MANY, filter: 'total > 5' }));
+    broker.onRequest = () => {};
+    expect(lookups).toBeLessThan(MANY.length);
+  });
+
   it.each([
     [{ tenant_field: 'org.idd' }, /no_record_fits.*org\.id`/g],
     [{ filter: 'totl > 5' }, /no_record_fits.*`total`/g],

@@ -68,7 +68,7 @@ const MISTAKES: Readonly<Record<string, Mistake>> = {
     isNew: true,
     widen: true,
     overrule: ['as_table_missing'],
-    refusal: /as_table/,
+    refusal: /as_table_missing|shows_rejected/,
   },
   'as_table is turned off': { written: { ...OPEN, as_table: 'none' }, widen: true, refusal: /shows_rejected/ },
 };
@@ -206,12 +206,14 @@ export function testMistakes(startCluster: () => Promise<Cluster>): void {
     const correct = goesBack ? STATING_WAYS.command : way;
 
     it.each(Object.entries(MISTAKES))('nothing leaks if %s', async (_, mistake) => {
-      const { sound = OPEN, written, overrule, refusal, renames } = mistake;
+      const { sound = OPEN, written, refusal, renames } = mistake;
       const copy = await newCopy(mistake.hasAddressInKey);
       const isNew = mistake.isNew && !goesBack;
       if (!isNew) await define(correct, copy, sound, true);
       // A view may have back the lists that an earlier release gave it, and a restore checks nothing but `widen`.
       const isAllowedByWiden = way === restore || (way === undo && renames !== undefined);
+      // Going back states `as_table = "none"`, whose leak an owner may overrule.
+      const overrule = mistake.isNew && goesBack ? undefined : mistake.overrule;
       const widen = mistake.widen && !isAllowedByWiden;
       const said = await way({ site, base: copy.base, name: copy.name, written, isNew, widen, overrule });
       expect(said ?? 'It was accepted.').toMatch(isAllowedByWiden ? /--widen/ : refusal);

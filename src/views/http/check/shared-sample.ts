@@ -13,8 +13,8 @@ import type { RouteCall } from '../../../server/http/route.js';
 /** Time enough to check and create a few thousand views. It bounds the age of the records that clear a change. */
 const SAMPLE_MS_MAX = 10 * 60_000;
 
-/** Checking one definition caches up to four results, so eight definitions fit. A result takes at most 0.5 MB. */
-const RESULTS_MAX = 32;
+/** Checking one definition caches up to six results, so eight definitions fit. A result takes at most 0.5 MB. */
+const RESULTS_MAX = 48;
 
 interface Kept {
   readonly result: unknown;

@@ -14,6 +14,7 @@ import { hasCode, mistake, unchecked } from '../../../api/findings.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import type { FoundLog } from '../../../server/http/routes/find-log.js';
 import { offerOfUpsert, unstatedTableFinding } from '../../tasks/trial/table-offer.js';
+import { oncePerSample } from './shared-sample.js';
 
 export interface TableReader {
   /** Undefined for a group, which has no `as_table`. */
@@ -48,7 +49,11 @@ export async function withTableFindings(
   if (reader.asTable === undefined ? !reader.readsMoreThanKey : reader.asTable !== 'debezium') return others;
   const { topic } = log.source;
   const cluster = clusterOf(call, log);
-  const answer = cluster && (await isCompacted(cluster, topic, call.trace.disconnected).catch(asRefusal));
+  const answer =
+    cluster &&
+    (await oncePerSample(call, ['compacted', log], () => isCompacted(cluster, topic, call.trace.disconnected)).catch(
+      asRefusal,
+    ));
   if (answer === true) return [compactionFinding(topic, reader), ...others];
   const findings =
     answer instanceof Refusal
