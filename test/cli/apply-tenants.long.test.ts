@@ -114,8 +114,8 @@ describe('apply', () => {
   });
 
   it("refuses a tenant in Canal's list of rows, until all must agree", async () => {
-    const keys = { tenant_field: 'data[0].org' };
-    write('acme', { data: [{ org: 'acme' }, { org: 'acme' }] });
+    const keys = { tenant_field: 'data[0].org', as_table: 'none', hide: ['old.*'] };
+    write('acme', { data: [{ org: 'acme' }, { org: 'acme' }], old: [{ paid: false }] });
     expect((await applied(table(keys), '--dry-run')).error).toMatch(/note +other_elements/);
     write('acme', { isDdl: false, table: 'users', type: 'INSERT', data: [{ org: 'birch' }, { org: 'acme' }] });
     const [, filter] = /add `&& (.*?)`/.exec(await refused(table(keys)))!;
@@ -124,7 +124,7 @@ describe('apply', () => {
 
   it("finds a hidden column in Maxwell's old rows, and keeps a tenant from showing those again", async () => {
     write('acme', { database: 'shop', table: 'users', type: 'insert', ts: 5, data: { org: 'acme', pin: 'a' } });
-    const keys = { tenant_field: 'data.org', hide: ['data.pin'] };
+    const keys = { tenant_field: 'data.org', as_table: 'none', hide: ['data.pin'] };
     expect(await refused(table(keys))).toMatch(/still_visible.*`old\.pin`/);
     await applied(table({ ...keys, hide: ['data.pin', 'old.*'] }));
     const flags = ['--address', strict.address, '--token', 'owner', '--hide', 'data.pin,old.pin', '--widen'];

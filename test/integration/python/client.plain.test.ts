@@ -60,6 +60,9 @@ beforeAll(async () => {
       { key: 'a', value: null },
     ];
     await kafka.produce({ topic: 'python-users', records });
+    // A view of a topic with tombstones would have to state `as_table`.
+    await kafka.createTopic('python-signups');
+    await kafka.produce({ topic: 'python-signups', records: records.filter(({ value }) => value !== null) });
     await kafka.createTopic('python-values', {}, 2);
     await kafka.produce({ topic: 'python-values', records: VALUES.slice(0, 10) });
     await kafka.produce({ topic: 'python-values', partition: 1, records: VALUES.slice(10) });

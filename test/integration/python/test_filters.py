@@ -115,7 +115,7 @@ def test_a_group_gets_another_filter_only_by_change(group):
 
 def test_a_view_is_created_tried_changed_and_deleted(winnow, name):
     view = winnow.view(name)
-    view.create("python-users", cel("region == $r", r="eu"))
+    view.create("python-signups", cel("region == $r", r="eu"))
     assert verdict(view.test({"region": "us"})) == "rejected"
     view.change(cel("region == $r", r="us").with_options(hide=["email"]), widen=True)
     assert verdict(view.test({"region": "us"})) == "selected"
@@ -135,8 +135,8 @@ def test_a_view_is_created_tried_changed_and_deleted(winnow, name):
 
 @pytest.mark.parametrize("kind", ["view", "group"])
 def test_a_mistake_is_refused_until_it_is_overruled(winnow, name, kind):
-    owner = winnow.view(name) if kind == "view" else winnow.topic("kafka", "python-users", broker="kafka").group(name)
-    create = partial(owner.create, "python-users") if kind == "view" else owner.create
+    owner = winnow.view(name) if kind == "view" else winnow.topic("kafka", "python-signups", broker="kafka").group(name)
+    create = partial(owner.create, "python-signups") if kind == "view" else owner.create
     for give, misspelt in [(create, cel("regoin == 'eu'")), (owner.change, cel("regoin == 'us'"))]:
         with pytest.raises(ServiceError) as refused:
             give(misspelt)
@@ -151,7 +151,7 @@ def test_a_mistake_is_refused_until_it_is_overruled(winnow, name, kind):
 def test_a_view_is_tried_with_its_cel_version(winnow, name):
     view = winnow.view(name)
     whole_seconds = cel("duration(took).getMilliseconds() > 1000")
-    view.create("python-users", whole_seconds.with_options(cel_version=1), overrule=["no_record_fits"])
+    view.create("python-signups", whole_seconds.with_options(cel_version=1), overrule=["no_record_fits"])
     assert verdict(view.test({"took": "2.1s"})) == "rejected"
     view.change(whole_seconds.with_options(cel_version=2), overrule=["no_record_fits"])
     assert verdict(view.test({"took": "2.1s"})) == "selected"
@@ -160,7 +160,7 @@ def test_a_view_is_tried_with_its_cel_version(winnow, name):
 
 def test_a_byte_rate_is_set_and_removed(winnow, name):
     view = winnow.view(name)
-    assert view.create("python-users", cel("region == 'eu'"), byte_rate=2048)["byte_rate"] == 2048
+    assert view.create("python-signups", cel("region == 'eu'"), byte_rate=2048)["byte_rate"] == 2048
     assert "byte_rate" not in view.set_byte_rate(None)
     view.delete(delete_topic=True)
 
@@ -168,11 +168,11 @@ def test_a_byte_rate_is_set_and_removed(winnow, name):
 def test_a_views_changes_take_an_operation_id(winnow, name):
     view = winnow.view(name)
     created, changed, deleted = uuid4(), uuid4(), uuid4()
-    first = view.create("python-users", cel("region == 'eu'"), operation_id=created)
+    first = view.create("python-signups", cel("region == 'eu'"), operation_id=created)
     view.change(cel("region == 'us'"), operation_id=changed)
     view.change(cel("region == 'asia'"))
     view.change(cel("region == 'us'"), operation_id=changed)
-    again = view.create("python-users", cel("region == 'eu'"), operation_id=created)
+    again = view.create("python-signups", cel("region == 'eu'"), operation_id=created)
     assert again["catalog_position"] == first["catalog_position"]
     assert verdict(view.test({"region": "asia"})) == "selected"
     with pytest.raises(ServiceError) as refused:
@@ -184,7 +184,7 @@ def test_a_views_changes_take_an_operation_id(winnow, name):
 def test_a_change_keeps_a_hash_context_unless_it_is_emptied(winnow, name):
     view = winnow.view(name)
     hashed = cel("true").with_options(hash=["email"])
-    view.create("python-users", hashed.with_options(hash_context="billing"))
+    view.create("python-signups", hashed.with_options(hash_context="billing"))
     assert view.preview()["matched"] > 0
     with pytest.raises(ServiceError, match="hash_context"):
         view.change(hashed, widen=True)

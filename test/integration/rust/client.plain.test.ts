@@ -40,6 +40,8 @@ const TOPICS = {
     { key: 'b', value: '{"region":"us","email":"b@example.com"}' },
     { key: 'a', value: null },
   ],
+  // A view of a topic with tombstones would have to state `as_table`.
+  'rust-signups': ['eu', 'us'].map((region) => ({ value: JSON.stringify({ region, email: 'a@example.com' }) })),
   'rust-kinds': [null, 'null', '{}', '', 'plain words', '\0\0\0\0\u0007\u0006abc'].map((value) => ({ value })),
 };
 

@@ -57,7 +57,7 @@ async fn a_change_that_is_repeated_with_its_operation_id_is_not_applied_again() 
     assert_eq!(group.with_operation_id(0).delete().await.unwrap_err().code(), ErrorCode::InvalidRequest);
 
     let view = winnow().view("rust-once").with_operation_id(1);
-    assert_eq!(view.create("rust-users", &Filter::cel("true")).await.unwrap().group_id, None);
+    assert_eq!(view.create("rust-signups", &Filter::cel("true")).await.unwrap().group_id, None);
     assert_eq!(view.delete().await.unwrap_err().code(), ErrorCode::Conflict);
 }
 
@@ -147,7 +147,7 @@ async fn a_view_hides_a_field_until_a_change_says_otherwise() {
     let view = winnow().view("rust-eu");
     let eu = || Filter::cel("region == 'eu'");
     let delivered = async || all(on_kafka("rust-eu").search(&Filter::cel("true"))).await[0].json::<Value>().unwrap();
-    view.create("rust-users", &eu().option("hide", ["email"])).await.unwrap();
+    view.create("rust-signups", &eu().option("hide", ["email"])).await.unwrap();
     assert_eq!(delivered().await, json!({ "region": "eu" }));
 
     let preview = view.preview().max_records(5).await.unwrap();
@@ -166,12 +166,12 @@ async fn a_view_hides_a_field_until_a_change_says_otherwise() {
 
 #[tokio::test]
 async fn a_mistake_is_refused_until_it_is_overruled() {
-    let (view, group) = (winnow().view("rust-misspelt"), on_kafka("rust-users").group("misspelt"));
+    let (view, group) = (winnow().view("rust-misspelt"), on_kafka("rust-signups").group("misspelt"));
     let (misspelt, other) = (Filter::cel("regoin == 'eu'"), Filter::cel("regoin == 'us'"));
-    let reasons = problem_of(view.create("rust-users", &misspelt).await).overrule;
+    let reasons = problem_of(view.create("rust-signups", &misspelt).await).overrule;
     assert_eq!(reasons, ["no_record_fits"]);
-    problem_of(view.create("rust-users", &misspelt).overrule(&reasons).strict().await);
-    view.create("rust-users", &misspelt).overrule(&reasons).await.unwrap();
+    problem_of(view.create("rust-signups", &misspelt).overrule(&reasons).strict().await);
+    view.create("rust-signups", &misspelt).overrule(&reasons).await.unwrap();
     view.delete_with_topic().await.unwrap();
 
     assert_eq!(problem_of(group.create(&misspelt).await).overrule, reasons);
@@ -192,7 +192,7 @@ fn problem_of<Done: std::fmt::Debug>(outcome: winnow_client::Result<Done>) -> wi
 async fn a_change_of_a_view_must_name_its_hash_context() {
     let view = winnow().view("rust-hashed");
     let hashed = || Filter::cel("true").option("hash", ["email"]);
-    view.create("rust-users", &hashed().option("hash_context", "one")).await.unwrap();
+    view.create("rust-signups", &hashed().option("hash_context", "one")).await.unwrap();
     assert!(view.change(&hashed()).widen().await.unwrap_err().to_string().contains("hash_context"));
     view.change(&hashed().option("hash_context", "")).widen().await.unwrap();
     view.delete().await.unwrap();
@@ -201,7 +201,7 @@ async fn a_change_of_a_view_must_name_its_hash_context() {
 #[tokio::test]
 async fn a_byte_rate_is_set_and_removed() {
     let view = winnow().view("rust-rate");
-    view.create("rust-users", &Filter::cel("true")).byte_rate(2048).await.unwrap();
+    view.create("rust-signups", &Filter::cel("true")).byte_rate(2048).await.unwrap();
     assert_eq!(view.status().await.unwrap().byte_rate, Some(2048));
     view.set_byte_rate(None).await.unwrap();
     assert_eq!(view.status().await.unwrap().byte_rate, None);
