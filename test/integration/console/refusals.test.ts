@@ -229,3 +229,19 @@ it('offers the fields of an object that a private view would keep whole', async 
   await page.getByText('The filter has changed.').waitFor();
   expect(await besideOf('whole')).toMatchObject({ keep: ['id', 'buyer.name'], hide: ['buyer.card'] });
 });
+
+it.each([
+  ['none', undefined],
+  ['upsert', 'upsert'],
+])('makes a view of a compacted topic only once the user has chosen how it treats rows: %s', async (form, stored) => {
+  const dialog = await beginView(`rows-${form}`, EU, { topic: 'latest' });
+  const choice = dialog.getByLabel('A row that stops matching');
+  expect(await choice.inputValue()).toBe('');
+  expect(await button(dialog, 'Make the view').isDisabled()).toBe(true);
+  expect(await box(dialog, 'Overrule').count()).toBe(0);
+  await expectBrief(dialog.page(), 'table-unstated');
+  await choice.selectOption(form);
+  await button(dialog, 'Make the view').click();
+  await dialog.getByRole('heading', { name: 'is ready' }).waitFor();
+  expect((await besideOf(`rows-${form}`))['as_table']).toBe(stored);
+});
