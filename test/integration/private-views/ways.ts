@@ -123,8 +123,11 @@ async function inConsole(tabs: Tabs, { address, name, topic, written, widen }: A
   const isReady = (): Promise<boolean> => dialog.getByRole('heading', { name: 'is ready' }).isVisible();
   const consent = dialog.getByRole('checkbox', { name: 'Let consumers get more', checked: false });
   const onward = dialog.getByRole('button', { name: /^(Make|Change) / });
+  // The dialog doesn't offer this for an existing view, which keeps its list.
+  const future = dialog.getByRole('button', { name: 'Deliver every future field too' });
   await eventually(async () => {
     if (await isReady()) return;
+    if (written.keep?.includes('*') && (await future.isVisible())) await future.click();
     const isRefused =
       (await dialog.getByRole('alert').first().isVisible()) &&
       (await onward.and(dialog.locator(':disabled')).isVisible());
@@ -150,5 +153,4 @@ async function tickFields(dialog: Locator, { keep: listed, hide, hash = [] }: Wr
     await dialog.getByLabel('Another path').press('Enter');
   }
   for (const path of hash) await dialog.getByRole('checkbox', { name: `Hash ${path}`, exact: true }).check();
-  if (keep !== listed) await dialog.getByRole('button', { name: 'Deliver every future field too' }).click();
 }
