@@ -459,7 +459,7 @@ describe('the notes of a private view', () => {
     ),
   )('say whether before can show a rejected row: %j', async (lists, isNoted) => {
     write([{ before: null, after: ROW, op: 'c', page: { after: { id: 1 } } }]);
-    const notes = isNoted ? [expect.stringMatching(/^note .* list `before\.\*` in `hide`/)] : [];
+    const notes = isNoted ? [expect.stringMatching(/^mistake .* list `before\.\*` in `hide`/)] : [];
     expect(await notesOf(lists, 'before_shows_rejected')).toEqual(notes);
   });
 

@@ -163,7 +163,7 @@ describe('a change of the producer', () => {
       (id) => ({ op: 'd', before: order(id) }),
     ],
   ])('%s is no drift', async (_, filter, before, after) => {
-    expect((await drifted(where(filter), before, after)).drift).toBeUndefined();
+    expect((await drifted(where(filter, { as_table: 'none' }), before, after)).drift).toBeUndefined();
   });
 
   it.each([
@@ -300,7 +300,7 @@ describe('a hidden field that vanishes', () => {
     const created = (name: string) =>
       changed((id) => ({ op: 'c', before: null, after: { id, [name]: `u${id}@example.test` } }));
     const { drift } = await drifted(
-      { ...EU, keep: ['*'], hide: ['before.email', 'after.email'] },
+      { ...EU, as_table: 'none', keep: ['*'], hide: ['before.email', 'after.email'] },
       created('email'),
       created('contact'),
       true,

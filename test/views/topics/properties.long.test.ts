@@ -81,7 +81,8 @@ afterAll(async () => {
 const view = (): View => new Winnow({ address: service.address, onWarning() {} }).view(NAME);
 const run = (...words: string[]) => runHere([...words, '--address', service.address]);
 const fileOf = (text: string): string => writeUnder(newFolder(), 'views.toml', text);
-const create = (...flags: string[]) => must('view', 'create', NAME, '--topic', 'orders', '--where', FILTER, ...flags);
+const create = (...flags: string[]) =>
+  must('view', 'create', NAME, '--topic', 'orders', '--where', FILTER, '--as-table', 'none', ...flags);
 
 /** Overrules the checks, since these tests are about what a change keeps. */
 async function must(...words: string[]): Promise<string> {
