@@ -6,6 +6,7 @@
 import type { Definition } from '../catalog/catalog.js';
 import { validationOf } from '../catalog/selection.js';
 import { savedOptionsOf } from '../../core/options/saved-filter.js';
+import { withoutCelVersion } from '../../core/options/cel-version.js';
 import { writtenOptions, type DefineRequest } from '../../engine/scan/plan/plan-filter.js';
 import { planSavedFilter } from '../../engine/scan/plan/plan-resolved.js';
 import type { DefinedFilter, DefineTask } from '../../engine/scan/task.js';
@@ -35,7 +36,7 @@ export type DefineContext = RegistryChoice & Pick<DefineTask, 'isPrivate'>;
 export function definitionOf({ filter }: DefineTask, compiled: DefinedFilter, cel_version?: number): Definition {
   const { canonical, ...identity } = compiled;
   const beside = {
-    ...writtenOptions(filter),
+    ...withoutCelVersion(writtenOptions(filter)),
     ...(filter.validate && { validate: validationOf(compiled.options, filter.validate) }),
   };
   return {

@@ -77,7 +77,8 @@ it.each([
     expect(await firstValue(oldAddress, name, 0)).toContain('"shop":0');
     const applied = await run('apply', fileWith(printed));
     expect(applied.code, applied.error).toBe(0);
-    expect(await firstValue(stage.service.kafkaAddress!, name, 50)).toBe(DELIVERED);
+    for (const address of [oldAddress, stage.service.kafkaAddress!])
+      expect(await firstValue(address, name, 50)).toBe(DELIVERED);
     expect((await run('kafka', 'check')).out).not.toMatch(/keep_missing|kept_whole/);
   },
   120_000,

@@ -296,3 +296,10 @@ describe('a hash context', () => {
     expect(await firm.change({ ...EU, keep: ['*'], hide: ['card', 'email', 'id'], hash: [] })).toMatchObject(APPLIED);
   });
 });
+
+it('a named cel_version stays out of beside, where a replica of 0.9.0 would refuse it', async () => {
+  await lax.create({ ...EU, cel_version: 1 });
+  const revision = await lax.revision();
+  expect(revision).toMatchObject({ cel_version: 1 });
+  expect(revision.beside).not.toHaveProperty('cel_version');
+});
