@@ -28,7 +28,10 @@ beforeAll(async () => {
   stage.write('shop-payments', 4, { n: 4 });
   stage.write('shop-secret', 5, { n: 5, kind: 'secret' });
   const view = { topic: 'shop-secret', dialect: 'cel', filter_text: 'kind == "a"' };
-  for (const [name, more] of Object.entries({ private: { private: true, keep: ['*'], hide: ['card'], overrule: ['no_acl'] }, plain: {} }))
+  for (const [name, more] of Object.entries({
+    private: { private: true, keep: ['*'], hide: ['card'], overrule: ['no_acl'] },
+    plain: {},
+  }))
     expect(await stage.send('owner', 'PUT', `/v1/views/view-${name}`, { ...view, ...more })).toContain('"applied"');
 });
 

@@ -49,7 +49,12 @@ it.each([
   const search = { ...LARGE, deadline_ms: 60_000 };
 
   // The owner searches only invoices, but the check of its view samples orders.
-  await stage.send('owner', '/v1/views/large', { topic: 'orders', private: true, ...LARGE, overrule: ['no_acl'] }, 'PUT');
+  await stage.send(
+    'owner',
+    '/v1/views/large',
+    { topic: 'orders', private: true, ...LARGE, overrule: ['no_acl'] },
+    'PUT',
+  );
   await stage.send('owner', '/v1/search', { ...search, ...onBroker('invoices') });
   for (let hour = 0; hour < 24; hour += 4) {
     await stage.send('analyst', '/v1/search', {

@@ -121,9 +121,13 @@ describe('as_table', () => {
     const { warnings, binding } = await change();
     expect(warnings).toContainEqual(expect.objectContaining({ reason: 'table_changed', level: 'mistake' }));
     expect((await change()).binding).toEqual(binding);
-    expect((await run('view', 'change', name, '--where', ACME, '--reset-options', '--yes')).error).toContain('empty the table');
+    expect((await run('view', 'change', name, '--where', ACME, '--reset-options', '--yes')).error).toContain(
+      'empty the table',
+    );
     const saved = await winnow.filters.register({ name: 'acme', ...where(ACME) });
-    await expect(view.change({ filter_id: saved.id, revision: 1 }, { overrule: ['table_changed'] })).rejects.toThrow('--as-table none');
+    await expect(view.change({ filter_id: saved.id, revision: 1 }, { overrule: ['table_changed'] })).rejects.toThrow(
+      '--as-table none',
+    );
     expect(await form()).toBe('debezium');
     expect((await run('apply', writeUnder(files, 'all.toml', (await run('export')).out))).out).toBe('No changes.\n');
     await run('view', 'change', name, '--saved', 'acme', '--as-table', 'none');
@@ -133,7 +137,10 @@ describe('as_table', () => {
   it('needs a scope for upsert in a private view, and shows more with a wider one', async () => {
     await view.create(base, where('paid && record.key.org == "acme"', { as_table: 'upsert' }), { private: true });
     await expect(view.change(where('paid'))).rejects.toThrow('would learn every key');
-    const { warnings } = await view.change(where('paid && record.key != null'), { widen: true, overrule: ['table_changed'] });
+    const { warnings } = await view.change(where('paid && record.key != null'), {
+      widen: true,
+      overrule: ['table_changed'],
+    });
     expect(warnings?.find(({ reason }) => reason === 'shows_more')?.hint).toContain('more keys');
   });
 

@@ -18,7 +18,16 @@ import { ANY_DEPTH, EVERY_KEY, type Step } from '../../../engine/rewrite/listed-
 import { listedText, pathsOf, type RecordPath } from '../../../engine/scan/plan/field-lists.js';
 import { findKeptWhole, findMasksInside, lacksKeep } from '../../../engine/scan/plan/unlisted-fields.js';
 import { type Field, FIELDS_MAX, isAt } from './field-tree.js';
-import type { TrialFound } from './trial-task.js';
+import type { Effects } from './effects.js';
+import type { Versions } from './former-names.js';
+
+/** What the list needs of a trial's results. */
+interface TrialFound extends Readonly<Record<'ofSchema' | 'ofMatches' | 'ofRejected', Effects>> {
+  readonly seen: SeenFields | undefined;
+  readonly versions: Versions;
+  readonly knowsPayload: boolean;
+  readonly isCut: boolean;
+}
 
 /** A field that the view delivers. */
 interface SeenField {
