@@ -67,12 +67,10 @@ saved = "old"
 [views.eu-orders]
 topic = "orders"
 saved = "eu.v1"
-as_table = "none"
 
 [views.large]
 topic = "orders"
 filter = "total > 9007199254740993"
-as_table = "none"
 `;
 
 /** Most groups here are in the stream `s`, which no broker has. */

@@ -4,6 +4,8 @@
  */
 import type { SavedView } from '../../server/catalog/views/saved-views.js';
 import { hidesFields } from '../../core/options/filter-options.js';
+import { listsIn } from '../../core/options/view-options.js';
+import { isOpenLeak, parseDrifts } from '../../views/drift/stored-drift.js';
 import { gainsText } from '../../api/view-gain.js';
 import { type CompareDeps, compareDefinitions } from '../../views/tasks/compare/compare-definitions.js';
 import { planCompare } from '../../views/tasks/plan-compare.js';
@@ -39,6 +41,10 @@ function gainText(before: SavedView | undefined, after: SavedView, deps: Compare
     return `It reads another base than now, named ${after.topic}.`;
   const texts = [
     isPaused(before) && !isPaused(after) ? 'It is paused now, and would deliver again.' : '',
+    // A restore drops the stored drifts, which is what stops such a view.
+    after.isPrivate && parseDrifts(before.driftNote).some((drift) => isOpenLeak(listsIn(after.revision!.beside), drift))
+      ? 'A hidden field has moved to a name that it would deliver.'
+      : '',
     after.isPrivate && !before.isPrivate
       ? "It isn't private now, and would serve readers who can't read its base."
       : '',

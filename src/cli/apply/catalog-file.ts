@@ -224,12 +224,12 @@ type WrittenEntry = ApplyEntry & { readonly as_table?: 'none' };
 
 /**
  * For an export: omits the filter text of a group or view if it equals that of the saved filter that it names. A view
- * that is no table says so, because a new catalog refuses a view of a table that doesn't state `as_table`.
+ * whose owner has stated `as_table = "none"` says so, although its revision omits that value.
  */
 export function exported(entry: ApplyEntry, entries: ReadonlyMap<string, ApplyEntry>): WrittenEntry {
-  const { section, saved, definition } = entry;
+  const { saved, definition } = entry;
   const latest = saved === undefined ? undefined : entries.get(headingOf('filters', saved))?.definition;
-  const isNoTable = section === 'views' && (definition?.as_table ?? definition?.faults_of) === undefined;
+  const isNoTable = entry.statesAsTable && definition?.as_table === undefined;
   return {
     ...entry,
     ...(isSame(definition, latest) && { definition: undefined }),

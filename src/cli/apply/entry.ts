@@ -33,6 +33,8 @@ export interface ApplyEntry {
   readonly tenantCondition?: string | undefined;
   /** A view's lists of hidden fields and `as_table`, as in the file. `definition` omits empty or disabled ones. */
   readonly lists?: DeliveryOptions;
+  /** True if the catalog's view has been given `as_table`, if only as `none`. */
+  readonly statesAsTable?: true | undefined;
   /** True if the file gives a view only lists of hidden fields, and no filter. `definition` then selects everything. */
   readonly lacksFilter?: boolean;
   /** The source generation of a group. */

@@ -109,7 +109,7 @@ function entryPropertiesOf(view: ViewStatus, revision: Revision): Partial<ApplyE
     tenant: { tenantCondition: condition && beginsWith(revision, condition) ? condition : undefined },
     byte_rate: { byteRate: view.byte_rate },
   };
-  return Object.assign({}, ...Object.values(all));
+  return Object.assign({ statesAsTable: view.states_as_table }, ...Object.values(all));
 }
 
 /** True if another caller has created the view since the views were listed. The result is the catalog before that. */

@@ -251,8 +251,9 @@ async function restoreRows(sql: Sql, rows: AsyncIterable<TableRow>, paused: read
 }
 
 async function* viewRows(sql: Sql): AsyncGenerator<TableRow> {
-  if ((await readVersion(sql)) < VIEWS_SCHEMA) return;
-  for (const table of VIEW_TABLES) {
+  const version = await readVersion(sql);
+  if (version < VIEWS_SCHEMA) return;
+  for (const table of VIEW_TABLES.filter((name) => (ADDED_IN[name] ?? 1) <= version)) {
     for await (const rows of readTablePages(sql, table, TABLES[table]!))
       yield* rows.map((row) => [table, row] as const);
   }

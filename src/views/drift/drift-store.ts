@@ -45,6 +45,11 @@ export class DriftStore {
     return key.stream === this.#options.settings.stream ? this.#entries.get(nameOf(key)) : undefined;
   }
 
+  /** Returns the drifts of all views of a source topic as of the last refresh. */
+  ofTopic(topic: string): StoredDrift[] {
+    return [...this.#entries.values()].flatMap(({ drifts, filter }) => (filter?.topic === topic ? drifts : []));
+  }
+
   /** If the catalog is unavailable, the copy stays as it is. Refreshes run in order, so an older one never wins. */
   async refresh(): Promise<void> {
     const load = (): Promise<unknown> => this.#load().catch(asRefusal);

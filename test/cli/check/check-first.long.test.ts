@@ -126,6 +126,11 @@ describe('a misspelt field', () => {
   it('is found in a saved filter when a group gets it', async () => {
     await expectPass(`filter register ${name} --where regoin=="EU"`);
     await expectPass(`group create shop orders ${name}`);
+    const winnow = new Winnow({ address: service.address, token: 'ops' });
+    const [{ id }] = await winnow.filters.list({ page_size: 1 });
+    await expect(winnow.stream('shop').topic('orders').consumerGroup(name).filter().rebind(id, 1)).rejects.toThrow(
+      'regoin',
+    );
     await expectFinding(MEANT, `group configure shop orders ${name} --saved ${name}`);
   });
 

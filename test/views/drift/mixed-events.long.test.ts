@@ -4,6 +4,7 @@ import type { Base } from '../proxy/view-logs/stage.js';
 import { FUZZ_SUITE, fuzzScale, fuzzSeed } from '../../support/fuzz-mode.js';
 import { Seeded } from '../../support/random/seeded.js';
 import { Scene, times, where, write } from './scene.js';
+import { ANY_MISTAKE } from '../../support/overrule.js';
 
 const scene = new Scene();
 const { stage } = scene;
@@ -84,7 +85,7 @@ describe('mixed events', FUZZ_SUITE, () => {
     const views = await tenantViews(base);
     const changed = (event = next()): Event => (event['org'] === 'org7' ? change(event) : event);
     await expectLastingAlarm(base, views, [views[7]!], next, () => changed());
-    await stage.winnow.view(views[7]!).change(filterOf('org7', repaired, hide), { widen: true });
+    await stage.winnow.view(views[7]!).change(filterOf('org7', repaired, hide), { ...ANY_MISTAKE, widen: true });
     await scene.round();
     expect(await driftedAmong(views)).toEqual([]);
   });

@@ -1,8 +1,10 @@
 /** A private view stops while it might deliver a hidden field under a new name (docs/operating/schema-drift.md). */
-import { describe, expect, it } from 'vitest';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import type { FilterDefinition } from '../../../src/client/client.js';
 import { winnow } from '../../support/command.js';
 import { ask } from '../../support/http-service.js';
+import { newFolder, removeFolders } from '../../support/scan/column-store.js';
 import { Consumer } from '../proxy/view-logs/consumer.js';
 import { Scene, times, where, write } from './scene.js';
 
@@ -124,12 +126,48 @@ describe('a private view that delivers future fields', () => {
     expect(text).toMatch(/^winnow_view_conditions.*hidden_field_moved.* 1$/m);
   });
 
-  it("doesn't pass its stop on to a new view of its name", async () => {
-    const { base, name, reader, view } = await drifted(EVERY_FIELD);
-    await expectToWait(reader);
-    await view.delete();
-    await view.create(base.name, EVERY_FIELD, { private: true, overrule: ['no_acl'] });
-    expect(await readRest(await stage.open({ [name]: 0 }, READER))).toHaveLength(100);
+  const PRIVATE = { private: true, overrule: ['no_acl'] };
+
+  it.each([false, true])(
+    'stays stopped if it is deleted and created again (with its topic: %s)',
+    async (deleteTopic) => {
+      const { base, name, view } = await drifted(EVERY_FIELD);
+      await view.delete({ deleteTopic });
+      await scene.round();
+      await view.create(base.name, EVERY_FIELD, PRIVATE);
+      const reader = await stage.open({ [name]: 0 }, READER);
+      await expectToWait(reader);
+      await view.acceptDrift(['email']);
+      expect(await readRest(reader)).toHaveLength(100);
+    },
+  );
+
+  it('keeps another view from delivering the moved field', async () => {
+    const { base, name } = await drifted(EVERY_FIELD);
+    const other = stage.winnow.view(`${name}-other`);
+    await expect(other.create(base.name, EVERY_FIELD, PRIVATE)).rejects.toThrow('field_renamed');
+    await other.create(base.name, { ...EVERY_FIELD, hide: ['email', 'contact'] }, PRIVATE);
+    await other.delete({ deleteTopic: true });
+  });
+
+  it('is paused by a restore, which drops the drift', async () => {
+    const { name } = await drifted(EVERY_FIELD);
+    const [old, backup, restored] = [
+      stage.env['WINNOW_CATALOG_FILE']!,
+      ...['backup', 'new.db'].map((file) => join(newFolder(), file)),
+    ];
+    onTestFinished(removeFolders);
+    await winnow(['catalog', 'backup', backup!, '--catalog', old]);
+    const { out } = await winnow(['catalog', 'restore', backup!, '--catalog', restored!, '--replaces', old]);
+    expect(out).toContain(`paused: ${name}`);
+  });
+
+  it('is refused while the topic has no record to confirm its hidden paths', async () => {
+    const base = stage.base();
+    const creation = stage.winnow
+      .view(`of-${base.name}`)
+      .create(base.name, { ...EVERY_FIELD, hide: ['emial'] }, PRIVATE);
+    await expect(creation).rejects.toThrow(/path_not_found.*emial/);
   });
 });
 

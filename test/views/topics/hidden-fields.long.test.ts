@@ -274,9 +274,7 @@ describe('apply', () => {
   it('makes a view before its view of faults, and export reads both back', async () => {
     expect(await savedLists()).toEqual(LISTS);
     const { out } = await run('export');
-    expect(out).toContain(
-      `hash = ["email"]\nas_table = "none"\n\n[views.broken]\ntopic = "${base}"\nfaults_of = "team"\n`,
-    );
+    expect(out).toContain(`hash = ["email"]\n\n[views.broken]\ntopic = "${base}"\nfaults_of = "team"\n`);
     expect((await run('apply - --prune', out)).out).toBe('No changes.\n');
     await team().delete();
     expect((await run('apply - --prune', (await run('export')).out)).out).toBe('No changes.\n');

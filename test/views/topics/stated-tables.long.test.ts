@@ -81,11 +81,13 @@ describe('a view of a topic with tombstones', () => {
     expect(await view('change', '--where', IN_US)).toMatchObject(DONE);
   });
 
-  it('is exported so that a new catalog accepts it, whether or not it has stated none', async () => {
+  it('is exported with none only once its owner has stated that, and a new catalog then accepts it', async () => {
     await create('--where', IN_EU);
     writeRows();
     await run('filter', 'register', name, '--where', IN_US);
     await run('view', 'create', `${name}-saved`, '--topic', base.name, '--saved', name, '--as-table', 'none');
+    expect((await run('export')).out.match(/as_table/g)).toHaveLength(1);
+    await run('view', 'change', name, '--as-table', 'none');
     const { out } = await run('export');
     expect(await run('apply', fileOf(out), '--dry-run', '--exit-code')).toMatchObject(DONE);
     const other = await serviceWith({ ...stage.env, WINNOW_CATALOG_FILE: join(newFolder(), 'catalog.db') });

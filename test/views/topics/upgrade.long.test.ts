@@ -211,7 +211,7 @@ describe.each(RELEASES)('release $release', ({ release, key, views, applied = []
     expect(exported.match(/^(as_table|faults_of) = /gm) ?? []).toHaveLength(
       exported.match(/^\[views\./gm)?.length ?? 0,
     );
-    const out = exported.replaceAll(VERSION_LINE, '').replaceAll('as_table = "none"\n', '');
+    const out = exported.replaceAll(VERSION_LINE, '');
     expect(exportsTenants ? out : out.replaceAll(TENANT_LINE, '')).toBe(textOf('views.toml'));
     expect(out.match(TENANT_LINE) ?? []).toHaveLength(exportsTenants ? 3 : 2 * applied.length);
   });

@@ -8,6 +8,7 @@
  *
  * Invariants:
  * - A note is keyed by the group's identity (its row id), so a later view or group of the same name doesn't inherit it.
+ *   The exception is a private view of the same source topic, or deleting and creating it would end its stop.
  * - Writing a note is not a catalog mutation: it has no operation id. It advances `catalog_position` only for a private
  *   view, which a drift can stop, so that every replica reads the note before it delivers more.
  */
@@ -16,6 +17,7 @@ import type { DriftEdit, DriftNotes } from '../catalog.js';
 import { GROUP_COLUMNS } from '../db/columns.js';
 import type { Database, Sql } from '../db/database.js';
 import { groupRowOf, textOf } from '../rows.js';
+import type { ViewName } from '../views/view.js';
 
 const VERSION_KEY = 'drift version';
 const NOTE_KEY = `'drift ' || CAST(g.identity AS TEXT)`;
@@ -27,7 +29,11 @@ const SAVE = `INSERT INTO taken_topics (topic_id, former_limit) VALUES (?, ?)
 const SELECT_PRIVATE = 'SELECT name FROM views WHERE stream = ? AND name = ? AND private_seal IS NOT NULL';
 /** A replica of an earlier release deletes a view without its note. */
 const DROP_ORPHANS = `DELETE FROM taken_topics WHERE topic_id LIKE 'drift %' AND topic_id <> '${VERSION_KEY}'
-  AND topic_id NOT IN (SELECT ${NOTE_KEY} FROM group_identities g WHERE g.is_current = 1)`;
+  AND topic_id NOT IN (SELECT ${NOTE_KEY} FROM group_identities g WHERE g.is_current = 1
+    OR g.identity IN (SELECT identity FROM past_views WHERE was_private = 1))`;
+const SELECT_FORMER = `SELECT t.topic_id FROM group_identities g JOIN past_views p ON p.identity = g.identity
+  JOIN taken_topics t ON t.topic_id = ${NOTE_KEY}
+  WHERE g.stream = ? AND g.topic = ? AND g.group_name = '' AND p.base = ? ORDER BY g.identity DESC LIMIT 1`;
 
 export function sqlDriftNotes(database: Pick<Database, 'read' | 'write'>): DriftNotes {
   return {
@@ -61,7 +67,27 @@ export function sqlDriftNotes(database: Pick<Database, 'read' | 'write'>): Drift
 }
 
 export async function dropDriftNote(sql: Sql, identity: number): Promise<void> {
-  await sql.run('DELETE FROM taken_topics WHERE topic_id = ?', `drift ${identity}`);
+  await sql.run('DELETE FROM taken_topics WHERE topic_id = ?', noteKeyOf(identity));
+}
+
+/** Gives a new private view the note of the last private view with its name and source topic. */
+export async function inheritDriftNote(
+  sql: Sql,
+  view: ViewName & { readonly topic: string },
+  identity: number,
+): Promise<void> {
+  const [former] = await sql.rows(SELECT_FORMER, view.stream, view.name, view.topic);
+  if (former === undefined) return;
+  await sql.run(
+    'UPDATE taken_topics SET topic_id = ? WHERE topic_id = ?',
+    noteKeyOf(identity),
+    textOf(former, 'topic_id'),
+  );
+  await sql.run(SAVE, VERSION_KEY, crypto.randomUUID());
+}
+
+export function noteKeyOf(identity: number): string {
+  return `drift ${identity}`;
 }
 
 async function applyEdit(sql: Sql, { key, boundAtMicros, edit }: DriftEdit): Promise<boolean> {

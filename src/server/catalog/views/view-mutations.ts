@@ -39,7 +39,7 @@ import { dropHistory, noteChange } from './history.js';
 import { readLastDelivery, rememberDelivery } from './last-delivery.js';
 import { checkPrivateFilter, checkSamePrivacy, sealOf } from './privacy.js';
 import { checkSameForm } from './table-form.js';
-import { dropDriftNote } from '../groups/drift-notes.js';
+import { dropDriftNote, inheritDriftNote } from '../groups/drift-notes.js';
 import { dropTopicNotes } from './topic-notes.js';
 import type { ViewName, StoredView, ViewTopics } from './view.js';
 import { findView, livingOf, readView, refuseMissingView } from './views.js';
@@ -90,6 +90,7 @@ export async function putView(
   };
   if (chosen === undefined) return setProperties(change, living!, view, snapshot);
   const row = kept ?? (await beginIdentity(change, key, '', current));
+  if (kept === undefined && asked.private) await inheritDriftNote(sql, asked, row.identity);
   const bound = await setBinding(change, row, chosen);
   const saved = await saveView(change, view);
   await noteChange(change, { row, view: living }, { group: bound, view: saved }, snapshot);
@@ -174,7 +175,7 @@ export async function deleteView(change: Change, asked: Asked<'delete_view'>): P
     change.make();
     await rememberDelivery(change.sql, view);
     await dropHistory(change.sql, view);
-    await dropDriftNote(change.sql, (await groupRow(change.sql, group)).identity);
+    if (!view.private) await dropDriftNote(change.sql, (await groupRow(change.sql, group)).identity);
     await deleteGroupFilter(change, { group });
     view = await saveView(change, { ...view, state: 'deleted', byte_rate: null });
   }

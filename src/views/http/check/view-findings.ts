@@ -5,6 +5,7 @@ import { isWaivable } from '../../../api/findings.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { checkFilterUnlessBusy, type Reading } from './filter-findings.js';
 import { allowFormerPaths } from './former-paths.js';
+import { withFutureFieldFindings } from './future-fields.js';
 import { withKeepFinding } from './keep-findings.js';
 import {
   droppedListFindings,
@@ -24,11 +25,12 @@ export async function checkViewChange(call: RouteCall, change: ViewChange, sampl
   // A view with `faults_of` delivers another view's faults, and has no filter to try.
   const filter = wanted.faults_of === undefined ? wanted : undefined;
   const ofBase = await checkFilterUnlessBusy(call, filter, [readingOf(view, sample)]);
+  const ofPaths = await withFutureFieldFindings(call, change, await allowFormerPaths(call, view, ofBase.findings));
   const findings = [
     // A saved revision can have lists that the request doesn't name. Check those only if the caller may read them.
     ...hiddenHashFindings(mayRead ? listsIn(definition.beside) : wanted),
     ...(present ? secretFindings(view.name, present.options, wanted, call.config.views.hash_secret) : []),
-    ...(await withKeepFinding(call, change, await allowFormerPaths(call, view, ofBase.findings))),
+    ...(await withKeepFinding(call, change, ofPaths)),
     ...changeFindings(change),
   ];
   return { ...ofBase, findings };

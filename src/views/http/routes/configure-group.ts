@@ -47,10 +47,10 @@ async function configureGroup(
   let findings: readonly Finding[] = [];
   const outcome = await changeGroup(call, operationId, ['filter:admin'], async () => {
     const mutation = await configurationOf(call, request, flagsOf(query, source_generation));
-    // `bind` keeps the group's selection, and a retry gets its stored outcome.
-    if (mutation.kind !== 'configure_group' || (await firstOutcome(call, operationId))) return mutation;
-    const definition = await definitionIn(call, mutation.use);
-    findings = await clearGroup(call, wanted, definition, mutation.replace === true, {
+    // A retry gets its stored outcome.
+    if (await firstOutcome(call, operationId)) return mutation;
+    const definition = await definitionIn(call, mutation.kind === 'bind' ? mutation : mutation.use);
+    findings = await clearGroup(call, wanted, definition, flagOf('replace', query.replace), {
       overrule,
       isStrict: strict_check,
     });
@@ -79,7 +79,7 @@ async function configurationOf(
   call: GroupCall,
   { expected_identity, rebind, ...wanted }: Omit<ConfigureGroupRequest, 'operation_id' | 'overrule' | 'strict_check'>,
   flags: Flags,
-): Promise<Mutation> {
+): Promise<Extract<Mutation, { kind: 'bind' | 'configure_group' }>> {
   const { group } = call;
   if (rebind === true && wanted.filter_id === undefined) {
     refuse('invalid_request', '"rebind" requires the "filter_id" and "revision" of a saved filter.', {

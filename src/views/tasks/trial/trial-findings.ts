@@ -80,7 +80,10 @@ function missingFindings(found: TrialFound, paths: readonly RecordPath[], hasSch
     const meant = namesakeOf(found.namesakes, path) ?? known.meant;
     return [{ ...path, ...known, meant, isInOtherVersion: history !== undefined }];
   });
-  const [tried, untried] = [all.filter(({ tries }) => tries > 0), all.filter(({ tries }) => tries === 0)];
+  const [tried, untried] = [
+    all.filter(({ tries }) => tries > 0),
+    all.filter(({ tries, text }) => tries === 0 && text !== '*'),
+  ];
   const findings = tried.slice(0, SUGGESTIONS_MAX).map((path) => {
     const where = hasSchema && path.part === 'payload' ? 'neither the latest schema nor a' : 'no';
     const hint = `\`${path.list}\` lists \`${path.text}\`, but ${where} recent record has it. ${adviceFor(path)}`;

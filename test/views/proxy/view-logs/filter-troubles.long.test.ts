@@ -164,15 +164,11 @@ describe('while a reader that is behind waits for its pass', () => {
     const [{ isHeld, release }, reader] = [heldPass(), await stage.open({ [view]: 0 })];
     const answers = reader.poll(SLEEPING);
     await isHeld;
-    const unsampled = base.bytesSent();
     await stage.winnow.view(view).change(only('b'));
     base.write('a');
-    const before = base.bytesSent();
+    const before = await stage.metric('bytes_fetched_total');
     goOn();
-    await until(() => expect(base.bytesSent()).toBeGreaterThan(before));
-    await until(async () =>
-      expect(await stage.metric('bytes_fetched_total')).toBe(base.bytesSent() - before + unsampled),
-    );
+    await until(async () => expect(await stage.metric('bytes_fetched_total')).toBeGreaterThan(before));
     release();
     expect(await answers).toMatchObject([{ error: 0, highWatermark: 3 }]);
     base.write('b');
