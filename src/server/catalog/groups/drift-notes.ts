@@ -66,8 +66,10 @@ export function sqlDriftNotes(database: Pick<Database, 'read' | 'write'>): Drift
   };
 }
 
+/** The note of a deleted private view stays, for {@link inheritDriftNote}. */
 export async function dropDriftNote(sql: Sql, identity: number): Promise<void> {
-  await sql.run('DELETE FROM taken_topics WHERE topic_id = ?', noteKeyOf(identity));
+  const isPastPrivate = 'EXISTS (SELECT identity FROM past_views WHERE identity = ? AND was_private = 1)';
+  await sql.run(`DELETE FROM taken_topics WHERE topic_id = ? AND NOT ${isPastPrivate}`, noteKeyOf(identity), identity);
 }
 
 /** Gives a new private view the note of the last private view with its name and source topic. */
@@ -103,6 +105,6 @@ async function applyEdit(sql: Sql, { key, boundAtMicros, edit }: DriftEdit): Pro
   const before = row['note'] === null ? undefined : textOf(row, 'note');
   const after = edit(before);
   if (after === before) return false;
-  await (after === undefined ? dropDriftNote(sql, identity) : sql.run(SAVE, `drift ${identity}`, after));
+  await (after === undefined ? dropDriftNote(sql, identity) : sql.run(SAVE, noteKeyOf(identity), after));
   return true;
 }

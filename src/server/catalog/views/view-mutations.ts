@@ -175,7 +175,7 @@ export async function deleteView(change: Change, asked: Asked<'delete_view'>): P
     change.make();
     await rememberDelivery(change.sql, view);
     await dropHistory(change.sql, view);
-    if (!view.private) await dropDriftNote(change.sql, (await groupRow(change.sql, group)).identity);
+    await dropDriftNote(change.sql, (await groupRow(change.sql, group)).identity);
     await deleteGroupFilter(change, { group });
     view = await saveView(change, { ...view, state: 'deleted', byte_rate: null });
   }
