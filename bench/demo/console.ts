@@ -125,7 +125,7 @@ interface Reader {
 }
 
 async function readView(winnow: Winnow, { topic, view, group, filter }: Reader): Promise<Stop> {
-  await winnow.view(view).create(topic, { ...filter, fault_policy: 'stop' });
+  await winnow.view(view).create(topic, { ...filter, fault_policy: 'stop', as_table: 'none' });
   const { address } = await winnow.view(view).status();
   const consumer = kafkaClient(address).consumer({ groupId: group, maxWaitTimeInMs: 500, retry: { retries: 10 } });
   await consumer.subscribe({ topic: view, fromBeginning: true });
@@ -137,7 +137,8 @@ async function readAsGroup(winnow: Winnow, { topic, group, filter }: Reader): Pr
   const [source] = await winnow.sources();
   const { value } = await winnow.topics(source!, { topic }).next();
   const reading = winnow.stream(value.stream).topic(topic, { store: source!.name }).consumerGroup(group);
-  await reading.create({ filter: { ...filter, fault_policy: 'stop' } });
+  // The records are change events, but these consumers keep no table.
+  await reading.create({ filter: { ...filter, fault_policy: 'stop' }, overrule: ['stale_rows'] });
   const consumer = reading.consumer({ onPartitionError: () => undefined });
   void (async () => {
     for await (const record of consumer) void record;

@@ -29,7 +29,7 @@ export async function showListener(count: number): Promise<void> {
     await stage.fill('orbit', 'none');
     const filter = await stage.view('orbit', VIEW, PERCENT);
     console.log(
-      `A view gives a filter a topic's name:\n\n   winnow view create ${VIEW} --topic orbit --where '${filter}'\n`,
+      `A view gives a filter a topic's name:\n\n   winnow view create ${VIEW} --topic orbit --where '${filter}' --as-table none\n`,
     );
     console.log("Kafka's Java consumer reads both. Only the address and the topic's name change.\n");
     const before = await stage.consume(stage.broker, 'orbit', 'alerts');

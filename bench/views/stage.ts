@@ -105,7 +105,7 @@ export async function onStage<Result>(records: number, work: (stage: Stage) => P
       },
       async view(topic, name, percent) {
         const filter = filterOf(percent);
-        await winnow.view(name).create(topic, filter);
+        await winnow.view(name).create(topic, { ...filter, as_table: 'none' });
         return filter.filter;
       },
       async consume(address, topic, group, percent) {

@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { figure } from '../../../src/cli/terminal-text.js';
+import type { WinnowError } from '../../../src/client/errors.js';
 import { startDistantPostgres } from '../../../test/support/catalog/distant-postgres.js';
 import { startDelayingRelay } from '../../../test/support/delaying-relay.js';
 import { makeIdentity } from '../../../test/support/certificates.js';
@@ -225,7 +226,10 @@ async function fill(producer: Producer, dataFolder: string, records: number, bat
   execFileSync('sync', ['--file-system', dataFolder]);
 }
 
-/** The views' empty topics stay on the broker, and the catalogs of the other sides adopt them. */
+/**
+ * The views' empty topics stay on the broker, and the catalogs of the other sides adopt them. The check calls that a
+ * mistake, as it does a private view that shows old rows, so its findings are overruled.
+ */
 async function createViews({ winnow }: Listener, side: Side, wishes: readonly Wish[], bases: number): Promise<void> {
   for (const [view, { name, cel }] of wishes.entries()) {
     const filter = {
@@ -233,9 +237,14 @@ async function createViews({ winnow }: Listener, side: Side, wishes: readonly Wi
       filter: cel,
       ...(side.hides && { hide: HIDDEN_FIELDS }),
       ...(side.hides && side.isPrivate && { keep: ['*', 'headers'] }),
-      ...(side.isTable && { as_table: 'debezium' as const }),
+      as_table: side.isTable ? 'debezium' : 'none',
     } as const;
-    await winnow.view(name).create(topicOf(view % bases), filter, { private: side.isPrivate });
+    const create = (options = {}) =>
+      winnow.view(name).create(topicOf(view % bases), filter, { private: side.isPrivate, ...options });
+    // The client of an older build has no option `overrule`, so only a refusal tells whether to give it.
+    await create().catch((error: WinnowError) =>
+      error.overrule === undefined ? Promise.reject(error) : create({ overrule: error.overrule }),
+    );
   }
 }
 

@@ -40,9 +40,6 @@ it('the first replay is paced so that the broker throttles nobody', { timeout: 1
   const official = KafkaClient.start(address);
   onTestFinished(() => official.stop());
   await official.createTopic(topic, {}, 1);
-  // This is twice the burst that the broker allows.
-  const records = Array.from({ length: 400 }, (_, n) => ({ value: JSON.stringify({ n, text: 'x'.repeat(25_000) }) }));
-  for (const record of records) await official.produce({ topic, partition: 0, records: [record] });
   await limit(address, { 'client-id': 'paced' }, 500_000);
   const folder = mkdtempSync(join(tmpdir(), 'winnow-quota-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -54,7 +51,11 @@ it('the first replay is paced so that the broker throttles nobody', { timeout: 1
     WINNOW_KAFKA_PORTS: `1=${brokerPort}`,
   });
   onTestFinished(() => service.close());
+  // The view comes first, because its check would read the records, and only views' fetches are paced.
   await new Winnow({ address: service.address }).view(view).create(topic, cel`n >= 0`);
+  // This is twice the burst that the broker allows.
+  const records = Array.from({ length: 400 }, (_, n) => ({ value: JSON.stringify({ n, text: 'x'.repeat(25_000) }) }));
+  for (const record of records) await official.produce({ topic, partition: 0, records: [record] });
   const live = await Consumer.open(service.kafkaAddress!, { [view]: 400 }, {});
   const replay = await Consumer.open(service.kafkaAddress!, { [view]: 0 }, {});
   while (replay.got.length < 50) await replay.poll();

@@ -17,6 +17,7 @@ import { type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-br
 import { releaseTest } from '../../support/release-test.js';
 
 const { AclOperationTypes, AclPermissionTypes, AclResourceTypes, Kafka, Partitioners, ResourcePatternTypes } = kafkajs;
+const TAKE_OVER = { overrule: ['topic_exists'] };
 const EU = cel`region == "eu"`;
 const PATIENT = { timeout: 60_000, interval: 100 };
 
@@ -166,13 +167,13 @@ it('a name that Kafka confuses with another is refused', async () => {
 
 it('an ordinary empty topic is closed and grown, but is open again if the catalog refuses', async () => {
   for (const topic of ['free-auto', 'free-refused']) await createTopic(topic, 1);
-  expect(await one.view('free-auto').create('orders', EU)).toMatchObject({ warnings: [{ reason: 'topic_closed' }] });
+  expect(await one.view('free-auto').create('orders', EU, TAKE_OVER)).toMatchObject({ warnings: [{ reason: 'topic_exists' }, { reason: 'topic_closed' }] });
   expect(await partitionsOf('free-auto')).toBe(3);
   await expect(write('free-auto')).rejects.toMatchObject({ type: 'MESSAGE_TOO_LARGE' });
 
   const { id } = await one.filters.register({ name: 'archived', ...EU });
   await one.filters.archive(id);
-  await expect(one.view('free-refused').create('orders', { filter_id: id, revision: 1 })).rejects.toThrow('archived');
+  await expect(one.view('free-refused').create('orders', { filter_id: id, revision: 1 }, TAKE_OVER)).rejects.toThrow('archived');
   await write('free-refused');
   expect(await partitionsOf('free-refused')).toBe(1);
 });
@@ -181,7 +182,7 @@ releaseTest('a topic is given back only with its groups at 0, and the login move
   const topic = 'free-retry';
   await createTopic(topic, 1, { configEntries: [{ name: 'max.message.bytes', value: '5000' }] });
   const view = one.view(topic);
-  await view.create('orders', EU);
+  await view.create('orders', EU, TAKE_OVER);
   const commit = (groupId: string, offset: string) =>
     admin.setOffsets({ groupId, topic, partitions: [{ partition: 1, offset }] });
   for (const group of ['free-billing', 'audit']) await commit(group, '500');
@@ -273,7 +274,7 @@ releaseTest('apply carries exported views to an empty catalog, and checks their 
     .join('\n');
   const emptyService = async () => (await serviceWith({ ...env, WINNOW_CATALOG_URL: databases.create() })).address;
   const [first, second] = [await emptyService(), await emptyService()];
-  const apply = (address: string, text: string) => winnow(['apply', '-', '--address', address], text);
+  const apply = (address: string, text: string, ...more: string[]) => winnow(['apply', '-', '--address', address, ...more], text);
   const exported = async (address: string) => (await winnow(['export', '--address', address])).out;
 
   const misspelt = await apply(first, `${file}[views.free-c]\ntopic = "ordres"\nfilter = "a == 1"`);
@@ -281,7 +282,7 @@ releaseTest('apply carries exported views to an empty catalog, and checks their 
   expect([await partitionsOf('free-a'), await partitionsOf('ordres')]).toEqual([0, 0]);
   expect(await apply(first, file)).toMatchObject({ code: 0, error: '' });
   const error = expect.stringMatching(/^(\[views\.free-[ab]\] warning +other_winnow\..*\n){2}$/);
-  expect(await apply(second, await exported(first))).toMatchObject({ code: 0, error });
+  expect(await apply(second, await exported(first), '--overrule', 'other_winnow')).toMatchObject({ code: 0, error });
   expect([await exported(second), (await apply(second, file)).out]).toEqual([file, 'No changes.\n']);
 });
 

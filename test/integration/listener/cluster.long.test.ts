@@ -144,7 +144,7 @@ function lasting(records: readonly ConsumedRecord[]): ConsumedRecord[] {
 it('a view loses and adds nothing while the cluster and its filter change', { timeout: TIMEOUT_MS }, async () => {
   const compacted = { 'cleanup.policy': 'compact', 'segment.ms': 3000, 'min.cleanable.dirty.ratio': 0.1 };
   const base = await scene.topic(3, { ...compacted, 'min.insync.replicas': 2 });
-  const view = await scene.view(base, cel`kind in ["old", "both"]`);
+  const view = await scene.view(base, { ...cel`kind in ["old", "both"]`, as_table: 'none' });
   const names = testSize === 'quick' ? ['java', 'librdkafka'] : Object.keys(READERS);
   const members = (names as Reader[]).map((reader) => open(reader, view));
   const producer = startProducer();

@@ -37,8 +37,8 @@ describe.each(testedKafkaVersions)('Kafka %s', (version) => {
   }
 
   /** Lets a new group read the whole topic. `catchUp` checks again after more was written. */
-  async function readAll(library: Library, topic: Topic, reading: Reading = {}) {
-    const group = await scene.group(topic, library);
+  async function readAll(library: Library, topic: Topic, reading: Reading = {}, overrule: string[] = []) {
+    const group = await scene.group(topic, library, FILTER, overrule);
     const consumer = scene.open(library, topic, { group, ...reading });
     const isCommitted = reading.isolation === 'read_committed';
     const catchUp = async () => scene.expectRead(group, [consumer], await scene.log(topic, isCommitted));
@@ -210,7 +210,8 @@ describe.each(testedKafkaVersions)('Kafka %s', (version) => {
     await eventually(async () =>
       expect((await scene.log(topic)).records.map(({ key }) => key).join('')).toBe('bcefagdyz'),
     );
-    expect((await readAll(library, topic)).consumer.records.map(({ offset }) => offset)).toEqual([4, 6, 9, 12]);
+    const { consumer } = await readAll(library, topic, {}, ['topic_compacted']);
+    expect(consumer.records.map(({ offset }) => offset)).toEqual([4, 6, 9, 12]);
   });
 
   each('a seek into a batch gives the matches from there on', async (library) => {

@@ -207,7 +207,8 @@ describe('with allow.everyone.if.no.acl.found', () => {
 
   it('a view without an ACL is open and is reported, until the printed command has run', async () => {
     expect(await create('bare', '--strict')).toEqual(said(2, 'No ACL matches bare'));
-    expect(await create('bare')).toEqual(said(0, 'No ACL matches bare'));
+    expect(await create('bare')).toEqual(said(2, 'No ACL matches bare'));
+    expect(await create('bare', '--overrule', 'no_acl')).toEqual(said(0, 'No ACL matches bare'));
     await expectClosed('stranger', BASE);
     await expectOpen('stranger', 'bare');
     const checked = await check();
@@ -224,7 +225,7 @@ describe('with allow.everyone.if.no.acl.found', () => {
   });
 
   it('the printed commands keep a view closed after its last reader is removed, and delete its topic', async () => {
-    const { text } = await create('shared');
+    const { text } = await create('shared', '--overrule', 'no_acl');
     await follow(text);
     await expectOpen('reader', 'shared');
     await follow(/.*User:READER.*/.exec(text)![0].replace('--add', '--remove --force'));
