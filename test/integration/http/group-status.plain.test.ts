@@ -52,12 +52,12 @@ function write(partition: string, first: number, letters: string): void {
   appendFileSync(fileOf(partition, first), encodeIggySegment(records));
 }
 
-async function create(topic: string, name = 'g') {
+async function create(topic: string, name = 'g', overrule: string[] = []) {
   const group = new Winnow({ address: serving.address })
     .stream('s')
     .topic(topic, { store: 'data' })
     .consumerGroup(name);
-  await group.create({ filter: { filter: laser.laserText({ codec: 'json', expr: laser.present('n') }) } });
+  await group.create({ filter: { filter: laser.laserText({ codec: 'json', expr: laser.present('n') }) }, overrule });
   return group;
 }
 
@@ -161,7 +161,7 @@ it('damage stops a group too, and lag counts the segments behind it', async () =
   write('damaged/0', 0, 'mm');
   appendFileSync(fileOf('damaged/0', 0), Buffer.alloc(100, 0xff));
   write('damaged/0', 5, 'm');
-  await create('damaged');
+  await create('damaged', 'g', ['records_unreadable']);
   await read('damaged');
   expect(await statusOf('damaged')).toMatchObject({ stuck: true, last_fault: { offset: 2 }, lag: 6 });
 });

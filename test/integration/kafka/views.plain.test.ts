@@ -167,7 +167,7 @@ it('a name that Kafka confuses with another is refused', async () => {
 
 it('an ordinary empty topic is closed and grown, but is open again if the catalog refuses', async () => {
   for (const topic of ['free-auto', 'free-refused']) await createTopic(topic, 1);
-  expect(await one.view('free-auto').create('orders', EU, TAKE_OVER)).toMatchObject({ warnings: [{ reason: 'topic_exists' }, { reason: 'topic_closed' }] });
+  expect(await one.view('free-auto').create('orders', EU, TAKE_OVER)).toMatchObject({ warnings: [{ reason: 'topic_closed' }, { reason: 'topic_exists' }] });
   expect(await partitionsOf('free-auto')).toBe(3);
   await expect(write('free-auto')).rejects.toMatchObject({ type: 'MESSAGE_TOO_LARGE' });
 
@@ -270,7 +270,7 @@ it('the empty topic grows with its base without any request, and a new base take
 
 releaseTest('apply carries exported views to an empty catalog, and checks their topics first', async () => {
   const file = ['free-a', 'free-b']
-    .map((name) => `[views.${name}]\ntopic = "orders"\nfilter = 'to == "${name}"'\n`)
+    .map((name) => `[views.${name}]\ntopic = "orders"\nfilter = 'to == "${name}"'\nas_table = "none"\n`)
     .join('\n');
   const emptyService = async () => (await serviceWith({ ...env, WINNOW_CATALOG_URL: databases.create() })).address;
   const [first, second] = [await emptyService(), await emptyService()];
