@@ -167,13 +167,17 @@ it('a name that Kafka confuses with another is refused', async () => {
 
 it('an ordinary empty topic is closed and grown, but is open again if the catalog refuses', async () => {
   for (const topic of ['free-auto', 'free-refused']) await createTopic(topic, 1);
-  expect(await one.view('free-auto').create('orders', EU, TAKE_OVER)).toMatchObject({ warnings: [{ reason: 'topic_closed' }, { reason: 'topic_exists' }] });
+  expect(await one.view('free-auto').create('orders', EU, TAKE_OVER)).toMatchObject({
+    warnings: [{ reason: 'topic_closed' }, { reason: 'topic_exists' }],
+  });
   expect(await partitionsOf('free-auto')).toBe(3);
   await expect(write('free-auto')).rejects.toMatchObject({ type: 'MESSAGE_TOO_LARGE' });
 
   const { id } = await one.filters.register({ name: 'archived', ...EU });
   await one.filters.archive(id);
-  await expect(one.view('free-refused').create('orders', { filter_id: id, revision: 1 }, TAKE_OVER)).rejects.toThrow('archived');
+  await expect(one.view('free-refused').create('orders', { filter_id: id, revision: 1 }, TAKE_OVER)).rejects.toThrow(
+    'archived',
+  );
   await write('free-refused');
   expect(await partitionsOf('free-refused')).toBe(1);
 });
@@ -274,7 +278,8 @@ releaseTest('apply carries exported views to an empty catalog, and checks their 
     .join('\n');
   const emptyService = async () => (await serviceWith({ ...env, WINNOW_CATALOG_URL: databases.create() })).address;
   const [first, second] = [await emptyService(), await emptyService()];
-  const apply = (address: string, text: string, ...more: string[]) => winnow(['apply', '-', '--address', address, ...more], text);
+  const apply = (address: string, text: string, ...more: string[]) =>
+    winnow(['apply', '-', '--address', address, ...more], text);
   const exported = async (address: string) => (await winnow(['export', '--address', address])).out;
 
   const misspelt = await apply(first, `${file}[views.free-c]\ntopic = "ordres"\nfilter = "a == 1"`);

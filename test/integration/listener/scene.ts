@@ -162,7 +162,12 @@ export class Scene {
   }
 
   /** Creates a group in the catalog and returns its name. `overrule` names the mistakes that the test means to make. */
-  async group(topic: Topic, label: string, filter: FilterDefinition = FILTER, overrule: string[] = []): Promise<string> {
+  async group(
+    topic: Topic,
+    label: string,
+    filter: FilterDefinition = FILTER,
+    overrule: string[] = [],
+  ): Promise<string> {
     const name = `${label}-${++this.#names}`;
     await this.winnow.stream('kafka').topic(topic.name).consumerGroup(name).create({ filter, overrule });
     return name;
