@@ -49,7 +49,7 @@ describe.each(testDatabases())('%s', (_name, databases) => {
       rows: async (statement, ...values) => {
         const rows = await sql.rows(statement, ...values);
         // The service's own check of views reads these two lists, at any moment.
-        if (!/FROM views|SELECT DISTINCT topic/.test(statement)) rowsRead += rows.length;
+        if (!/FROM views|SELECT topic, group_name FROM/.test(statement)) rowsRead += rows.length;
         return rows;
       },
     });

@@ -19,10 +19,11 @@ import type { StoredView } from './view.js';
 import { findView, inNameOrder, readViews } from './views.js';
 
 /** `group_identities` keeps the rows of removed views, so this also finds a view that is gone from `views`. */
-const SELECT_CHANGED = 'SELECT stream, topic, group_name FROM group_identities WHERE changed_at > ?';
+const SELECT_CHANGED =
+  'SELECT stream, topic, group_name, is_current, filter_id FROM group_identities WHERE changed_at > ?';
 
 /** Needed because pausing a filter revision updates `changed_at` only in `filters`, not in `group_identities`. */
-const SELECT_WITH_CHANGED_FILTER = `SELECT stream, topic, group_name FROM group_identities
+const SELECT_WITH_CHANGED_FILTER = `SELECT stream, topic, group_name, is_current, filter_id FROM group_identities
   WHERE filter_id IN (SELECT id FROM filters WHERE state IN ('active', 'archived') AND changed_at > ?)`;
 
 const SELECT_FILTERED = `SELECT topic, group_name FROM group_identities
@@ -37,14 +38,14 @@ export async function readStreamTopics(sql: Sql, stream: string, known?: StreamT
   const groups = changed.filter((row) => !isOfView(row));
   // Read everything in a new epoch, because `changed_at` doesn't show which changes the catalog has lost.
   if (known?.epoch !== epoch) {
-    const filtered = await readFiltered(sql, stream, known?.filtered, groups);
+    const filtered = renewFiltered(known?.filtered, groups, await sql.rows(SELECT_FILTERED, stream));
     return { position, epoch, views: await readViews(sql, stream), filtered };
   }
   return {
     position,
     epoch,
     views: await renewViews(sql, stream, known.views, topicsOf(changed.filter(isOfView))),
-    filtered: groups.length === 0 ? known.filtered : await readFiltered(sql, stream, known.filtered, groups),
+    filtered: groups.length === 0 ? known.filtered : renewFiltered(known.filtered, groups, groups.filter(hasFilter)),
   };
 }
 
@@ -64,19 +65,22 @@ async function renewViews(
 }
 
 /** Returns the groups that have a filter now, and those of `known` that haven't `changed` since. */
-async function readFiltered(
-  sql: Sql,
-  stream: string,
+function renewFiltered(
   known: StreamTopics['filtered'] | undefined,
   changed: readonly SqlRow[],
-): Promise<StreamTopics['filtered']> {
+  withFilter: readonly SqlRow[],
+): StreamTopics['filtered'] {
   const filtered = new Map(Array.from(known ?? [], ([topic, groups]) => [topic, new Set(groups)]));
   for (const row of changed) filtered.get(textOf(row, 'topic'))?.delete(textOf(row, 'group_name'));
-  for (const row of await sql.rows(SELECT_FILTERED, stream)) {
+  for (const row of withFilter) {
     const topic = textOf(row, 'topic');
     filtered.set(topic, (filtered.get(topic) ?? new Set<string>()).add(textOf(row, 'group_name')));
   }
   return new Map([...filtered].filter(([, groups]) => groups.size > 0));
+}
+
+function hasFilter(row: SqlRow): boolean {
+  return row['is_current'] === 1 && row['filter_id'] !== null;
 }
 
 function isOfView(row: SqlRow): boolean {
