@@ -41,6 +41,7 @@ export const FULL_AT_RELEASE: readonly string[] = [
   // Other clusters, protocols, versions of requests and commands
   'integration/docs/commands.long',
   'integration/kafka/dead-leader.long',
+  'integration/life/mistakes.long',
   'integration/private-views/logins.long',
   'integration/private-views/requests.long',
   'integration/private-views/slips.long',

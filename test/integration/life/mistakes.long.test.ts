@@ -2,6 +2,7 @@
 import kafkajs from 'kafkajs';
 import { describe } from 'vitest';
 import { freePorts } from '../../support/free-ports.js';
+import { testSize } from '../../support/fuzz-mode.js';
 import { brokerUrl, grantRights, guardedBroker, reading, USERS } from '../../support/kafka/guarded-broker.js';
 import { startKafkaBroker } from '../../support/kafka/kafka-broker.js';
 import type { Cluster } from '../../views/life/cluster.js';
@@ -32,4 +33,4 @@ async function clusterWithAcls(): Promise<Cluster> {
   };
 }
 
-describe('a private view on a real broker that is changed', () => testMistakes(clusterWithAcls));
+describe('a private view on a real broker that is changed', () => testMistakes(clusterWithAcls, testSize === 'quick'));

@@ -84,6 +84,8 @@ const RENAMES: Readonly<Record<string, { field: RenamedField; written: Written; 
   'a tested column is renamed': { field: 'region', written: OPEN, repaired: { ...OPEN, filter: 'after.area == "eu"' } },
 };
 
+const WAYS = Object.entries({ ...STATING_WAYS, undo, restore });
+
 /** A source table, the topic of its change events, and the copy that a reader of the view keeps. */
 class Copy {
   readonly site: Site;
@@ -170,7 +172,8 @@ function addressOf(id: number): string {
   return `user${id}@example.com`;
 }
 
-export function testMistakes(startCluster: () => Promise<Cluster>): void {
+/** With `takesTurns`, each mistake is made in only one way. */
+export function testMistakes(startCluster: () => Promise<Cluster>, takesTurns = false): void {
   let site: Site;
   beforeAll(async () => {
     site = new Site(await startCluster());
@@ -201,11 +204,12 @@ export function testMistakes(startCluster: () => Promise<Cluster>): void {
   /** So the next test's restore and watch have only one view. */
   const remove = (copy: Copy): Promise<unknown> => viewOf(copy).delete();
 
-  describe.each(Object.entries({ ...STATING_WAYS, undo, restore }))('by %s', { timeout: TEST_MS_MAX }, (_, way) => {
+  describe.each(WAYS)('by %s', { timeout: TEST_MS_MAX }, (_, way) => {
     const goesBack = way === undo || way === restore;
     const correct = goesBack ? STATING_WAYS.command : way;
+    const isItsTurn = (_: unknown, at: number): boolean => !takesTurns || WAYS[at % WAYS.length]![1] === way;
 
-    it.each(Object.entries(MISTAKES))('nothing leaks if %s', async (_, mistake) => {
+    it.each(Object.entries(MISTAKES).filter(isItsTurn))('nothing leaks if %s', async (_, mistake) => {
       const { sound = OPEN, written, refusal, renames } = mistake;
       const copy = await newCopy(mistake.hasAddressInKey);
       const isNew = mistake.isNew && !goesBack;
@@ -230,22 +234,25 @@ export function testMistakes(startCluster: () => Promise<Cluster>): void {
       await remove(copy);
     });
 
-    it.each(Object.entries(RENAMES))('nothing leaks or goes stale if %s', async (_, { field, written, repaired }) => {
-      const copy = await newCopy();
-      await define(correct, copy, { ...written, filter: `${FILTER} && after.total > 5` }, true);
-      await define(way, copy, written);
-      await copy.expectEqualTables();
-      await site.lookForDrift();
-      copy.renamed = field;
-      await copy.write(BURST_RECORDS);
-      if (repaired !== undefined) {
-        // Only the watch can stop a view whose owner has asked for all future fields.
-        if (field === 'email') await site.lookForDrift();
-        await copy.expectToWait();
-        await define(correct, copy, repaired);
-      }
-      await copy.expectEqualTables();
-      await remove(copy);
-    });
+    it.each(Object.entries(RENAMES).filter(isItsTurn))(
+      'nothing leaks or goes stale if %s',
+      async (_, { field, written, repaired }) => {
+        const copy = await newCopy();
+        await define(correct, copy, { ...written, filter: `${FILTER} && after.total > 5` }, true);
+        await define(way, copy, written);
+        await copy.expectEqualTables();
+        await site.lookForDrift();
+        copy.renamed = field;
+        await copy.write(BURST_RECORDS);
+        if (repaired !== undefined) {
+          // Only the watch can stop a view whose owner has asked for all future fields.
+          if (field === 'email') await site.lookForDrift();
+          await copy.expectToWait();
+          await define(correct, copy, repaired);
+        }
+        await copy.expectEqualTables();
+        await remove(copy);
+      },
+    );
   });
 }
