@@ -20,6 +20,7 @@ const OPERATION = 'Operations use it, but it is no part of a definition.';
 const MEMBERS: Exemptions = {
   [ALWAYS]: ['topic', 'dialect'],
   [OPERATION]: ['paused'],
+  'Only the removal of a tenant sends it, and a life keeps its one tenant.': ['pause_reason'],
   [OTHER_LANGUAGE]: ['strict', 'net_compat', 'document', 'portable', 'input_schema', 'output_schema'],
   [SCHEMAS]: ['schema_refs', 'reader_schema', 'schemas', 'registry'],
   [VERSIONS]: ['cel_version'],

@@ -204,7 +204,7 @@ export function testMistakes(startCluster: () => Promise<Cluster>, takesTurns = 
   /** So the next test's restore and watch have only one view. */
   const remove = (copy: Copy): Promise<unknown> => viewOf(copy).delete();
 
-  describe.each(WAYS)('by %s', { timeout: TEST_MS_MAX }, (_, way) => {
+  describe.each(WAYS)('by %s', { timeout: TEST_MS_MAX }, (_name, way) => {
     const goesBack = way === undo || way === restore;
     const correct = goesBack ? STATING_WAYS.command : way;
     const isItsTurn = (_: unknown, at: number): boolean => !takesTurns || WAYS[at % WAYS.length]![1] === way;
