@@ -70,7 +70,7 @@ it("previews a group on its own topic, and doesn't take a sample without a match
 });
 
 it("doesn't say that nothing matches if it has examined no record", async () => {
-  await run('group', 'create', 'data', 'torn', 'g', '--where', 'n < 2');
+  await run('group', 'create', 'data', 'torn', 'g', '--where', 'n < 2', '--yes');
   const { code, out } = await run('group', 'preview', 'data', 'torn', 'g');
   expect([code, out]).toEqual([2, expect.stringMatching(/^examined 0 [^]*No record was examined/)]);
   expect(out).not.toContain('Nothing');

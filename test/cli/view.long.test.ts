@@ -80,7 +80,8 @@ it('create prints warnings, and leaves no topic if it fails', async () => {
     error: expect.stringMatching(/^winnow view create: /),
   });
   expect(broker.topics.has(name)).toBe(false);
-  expect(await tried('a > 1 && a < 0')).toMatchObject({ code: 0, error: expect.stringContaining('never_true') });
+  expect(await tried('a > 1 && a < 0')).toMatchObject({ code: 2, error: expect.stringContaining('never_true') });
+  expect(broker.topics.has(name)).toBe(false);
 });
 
 it.each(['view delete ..', 'view show .', 'group release s t .', 'group show s .. g'])(

@@ -26,7 +26,7 @@ function groupOf(winnow: Winnow, name: string, generation = '') {
 describe('a group', () => {
   it('is made once, told about and deleted', async () => {
     const group = groupOf(client(), 'Früh/spät 100%');
-    const made = await group.create({ filter: on('mode') });
+    const { warnings: _, ...made } = await group.create({ filter: on('mode') });
     expect(made).toMatchObject({ group: 'Früh/spät 100%', binding: { revision: 1 } });
     expect(await group.create({ filter: on('mode') })).toEqual(made);
     expect(await group.info()).toEqual(made);
@@ -82,7 +82,10 @@ describe('a group', () => {
   });
 
   it('is created with its filter in one change, for its generation', async () => {
-    const created = await groupOf(client(), 'whole', 'g7').create({ filter: on('mode'), operationId: '801' });
+    const { warnings: _, ...created } = await groupOf(client(), 'whole', 'g7').create({
+      filter: on('mode'),
+      operationId: '801',
+    });
     expect(created).toMatchObject({ identity: { source_generation: 'g7' }, binding: { revision: 1 } });
     expect(await groupOf(client(), 'whole', 'g7').create({ filter: on('mode'), operationId: '801' })).toEqual(created);
   });

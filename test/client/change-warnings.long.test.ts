@@ -26,11 +26,14 @@ beforeAll(async () => {
 
 afterAll(() => stopServices().finally(() => rmSync(folder, { recursive: true })));
 
-it('prints that the topic of a new group is misspelt, and creates the group', async () => {
+it('prints that the topic of a new group is misspelt, if the caller overrules that', async () => {
   const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
   const group = new Winnow({ address }).stream('shop').topic('ordrs').consumerGroup('printed');
-  expect(await group.create({ filter })).toMatchObject({ binding: {}, warnings: [{ reason: 'topic_missing' }] });
+  expect(await group.create({ filter, overrule: ['topic_missing'] })).toMatchObject({
+    binding: {},
+    warnings: [{ reason: 'topic_missing' }],
+  });
   expect(warn.mock.calls).toEqual([[expect.stringMatching(/^winnow: topic_missing: .* Did you mean orders\?/)]]);
 });
 
@@ -41,7 +44,7 @@ it.each([
 ])('gives onWarning the mistakes in %s/%s, with a filter and without', async (stream, name, reasons) => {
   const heard: string[] = [];
   const topic = new Winnow({ address, onWarning: ({ reason }) => heard.push(reason) }).stream(stream).topic(name);
-  await topic.consumerGroup('filtered').create({ filter });
+  await topic.consumerGroup('filtered').create({ filter, overrule: reasons });
   await topic.consumerGroup('unfiltered').create();
   expect(heard).toEqual([...reasons, ...reasons]);
 });
@@ -55,5 +58,5 @@ it('creates a group, and claims no mistake, while its broker is silent', async (
     WINNOW_CATALOG_FILE: join(folder, 'silent.db'),
   });
   const group = new Winnow({ address: service.address }).stream('shop').topic('orders').consumerGroup('g');
-  expect(await group.create({ filter })).not.toHaveProperty('warnings');
+  expect((await group.create({ filter })).warnings).toMatchObject([{ level: 'unchecked' }]);
 });

@@ -5,6 +5,7 @@ import { type GuardOptions, openLocalGuard } from '../../src/guard/guard.js';
 import { type FleetService, fleetService } from '../support/client/fleet-service.js';
 import { winnow as command } from '../support/command.js';
 import { MockRegistry } from '../support/mock-registry.js';
+import { ANY_MISTAKE } from '../support/overrule.js';
 
 const REGEX = new URL('../../dist/workers/regex-module.js', import.meta.url);
 const KERNEL = new URL('../../dist/workers/kernel-module.js', import.meta.url);
@@ -43,7 +44,7 @@ const groupCommand = (verb: string, name: string, ...more: string[]) =>
 /** Consumes until an error ends the run. */
 async function consume(name: string, guard?: GuardOptions): Promise<{ offsets: number[]; error: unknown }> {
   const group = groupNamed(name);
-  await group.create({ filter: BIG });
+  await group.create({ filter: BIG, ...ANY_MISTAKE });
   const offsets: number[] = [];
   const guarded = guard && { localGuard: await openLocalGuard(guard, REGEX, KERNEL) };
   const consumer = group.consumer({ partitions: [0], ...guarded });
@@ -53,7 +54,7 @@ async function consume(name: string, guard?: GuardOptions): Promise<{ offsets: n
 }
 
 it('a consumer waits for a failing registry, hears what was left out, and is not told to skip an unknown schema', async () => {
-  await groupNamed('all').create({ filter: BIG });
+  await groupNamed('all').create({ filter: BIG, ...ANY_MISTAKE });
   registry.mishaps.push((reply) => reply.writeHead(401).end());
   const { offsets, error } = await consume('all');
   expect(offsets).toEqual([0, 2, 3]);
@@ -80,7 +81,7 @@ it('the guard checks records with the schemas that it has, and names one that it
 it('the guard takes a filter without a codec for a group that was saved with json', async () => {
   const filter = { ...BIG, fault_policy: 'pass' as const };
   const group = groupNamed('released');
-  await group.create({ filter: { ...filter, codec: 'json' } });
+  await group.create({ filter: { ...filter, codec: 'json' }, ...ANY_MISTAKE });
   const guard = await openLocalGuard({ filter }, REGEX, KERNEL);
   const reader = group.reader().partition(0).localGuard(guard).build();
   expect(await reader.nextPage()).toMatchObject({ offsets: [0, 2, 3, 4], leftOut: { type_mismatch: 1 } });
@@ -90,7 +91,7 @@ it('the guard takes a filter without a codec for a group that was saved with jso
 it("a filter comes back with its warnings, checked against the topic's schema", async () => {
   const warnings = [{ reason: 'path_not_in_schema' }];
   const typo = cel`qyt > 5`;
-  expect(await groupNamed('typo').create({ filter: typo })).toMatchObject({ warnings });
+  expect((await groupNamed('typo').create({ filter: typo, ...ANY_MISTAKE })).warnings![0]).toMatchObject(warnings[0]!);
   expect(await winnow.filters.validate(typo, { topic: 'telemetry' })).toMatchObject({ warnings });
   expect(await groupCommand('configure', 'typo', '--where', typo.filter)).toMatchObject({
     code: 0,
@@ -99,8 +100,8 @@ it("a filter comes back with its warnings, checked against the topic's schema", 
 });
 
 it('group configure takes the same filter without its list of ids', async () => {
-  await groupNamed('listed').create({ filter: { ...BIG, codec: 'avro', schema_refs: [1] } });
-  const { code, error } = await groupCommand('configure', 'listed', '--where', BIG.filter);
+  await groupNamed('listed').create({ filter: { ...BIG, codec: 'avro', schema_refs: [1] }, ...ANY_MISTAKE });
+  const { code, error } = await groupCommand('configure', 'listed', '--where', BIG.filter, '--yes');
   expect(code).toBe(0);
   // Both findings are true: the group leaves out the number that is text, and stops at the record of schema 9.
   expect(error.trim().split('\n')).toEqual([

@@ -93,7 +93,7 @@ it.each([
 it('a saved filter keeps its reader schema, and the guard uses it', async () => {
   const topic = new Winnow({ address: fleet.service.address }).stream('fleet').topic('telemetry', { store: 'data' });
   const group = topic.consumerGroup('north');
-  await group.create({ filter: { filter: TEXT, ...BESIDE } });
+  await group.create({ filter: { filter: TEXT, ...BESIDE }, overrule: ['records_unreadable'] });
   const localGuard = await openLocalGuard({ schemas: SCHEMAS }, REGEX, new URL('kernel-module.js', REGEX));
   const consumer = group.consumer({ partitions: [0], localGuard });
   const offsets: number[] = [];

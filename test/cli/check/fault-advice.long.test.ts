@@ -7,6 +7,7 @@ import { serviceWith, stopServices, type TestService } from '../../support/http-
 import { newFolder, removeFolders, writeUnder } from '../../support/scan/column-store.js';
 import { encodeIggySegment } from '../../support/segment/iggy-frames.js';
 import { runHere } from '../run-here.js';
+import { ANY_MISTAKE } from '../../support/overrule.js';
 
 const LOSES_RECORDS = /skip|drop/i;
 
@@ -40,7 +41,7 @@ async function adviceOn(payload: Buffer, filter: FilterDefinition): Promise<stri
   const topic = `t${(topics += 1)}`;
   writeUnder(store, `s/${topic}/0/${'0'.repeat(20)}.log`, encodeIggySegment([{ offset: 0, timestamp: 1n, payload }]));
   const group = new Winnow({ address: service.address }).stream('s').topic(topic, { store: 'data' }).consumerGroup('g');
-  await group.create({ filter });
+  await group.create({ filter, ...ANY_MISTAKE });
   const reading = group.consumer({ partitions: [0] }).run(() => undefined);
   const thrown = await reading.catch((fault: unknown) => fault);
   expect(thrown).toBeInstanceOf(FilterFaultError);

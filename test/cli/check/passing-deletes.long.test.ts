@@ -105,7 +105,7 @@ it.each([
 ])("the advised %s gets no warning, and only its tenant's %i records", async (filter, count, topics) => {
   for (const topic of topics)
     expect(
-      (await check(topic, filter)).findings.filter(({ level }) => level !== 'note'),
+      (await check(topic, filter, { as_table: 'none' })).findings.filter(({ level }) => level !== 'note'),
       topic,
     ).toEqual([]);
   const { records } = await check('changes', filter, { sample: { max_records: 6 } });

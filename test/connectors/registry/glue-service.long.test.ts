@@ -45,7 +45,7 @@ beforeAll(async () => {
   stage.broker.add('orders', { partitions: 1 });
   await owner()
     .view('shared')
-    .create('orders', cel`true`, { private: true });
+    .create('orders', cel`true`, { private: true, overrule: ['no_acl'] });
 });
 
 /** Returns the reply without what differs between any two requests. */

@@ -17,7 +17,12 @@ beforeAll(async () => {
   copyFileSync(RELEASED, file);
   const stage = new AuditStage({ partner: reading('large') });
   await stage.start(openLog('error'), file);
-  await stage.send('owner', '/v1/views/large', { topic: 'orders', private: true, ...LARGE, operation_id: '1' }, 'PUT');
+  await stage.send(
+    'owner',
+    '/v1/views/large',
+    { topic: 'orders', private: true, overrule: ['no_acl'], ...LARGE, operation_id: '1' },
+    'PUT',
+  );
   await stage.send('owner', '/v1/search', { ...LARGE, ...inStore('orders') }, 'POST', {
     'x-forwarded-for': '192.0.2.7',
   });

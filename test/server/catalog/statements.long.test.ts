@@ -73,7 +73,7 @@ it('every statement finds its rows by an index', async () => {
       continue;
     }
     // An index that only narrows the rows to a stream is a walk too, which only the read of a whole snapshot may take.
-    const isOfSnapshot = /^SELECT DISTINCT topic|WHERE v.stream = \?$/.test(statement);
+    const isOfSnapshot = /^SELECT topic, group_name FROM|WHERE v.stream = \?$/.test(statement);
     const walks = plan.filter(
       ({ detail }) => WALK.test(String(detail)) || (!isOfSnapshot && String(detail).endsWith('(stream=?)')),
     );

@@ -74,7 +74,7 @@ describe('with a limit of 2', () => {
     const view = `${base.name}-a`;
     await clientOf('owner')
       .view(view)
-      .create(base.name, cel`kind == "a"`, { private: true });
+      .create(base.name, cel`kind == "a"`, { private: true, overrule: ['no_acl'] });
     const statuses: number[] = [];
     for (let at = 0; at < 16; at++) statuses.push(await liveSearch(view, as('reader')));
     expect(statuses).toEqual([200, 200, ...Array<number>(14).fill(429)]);

@@ -45,6 +45,7 @@ async function watchAll(base: Base, paths: string[]): Promise<void> {
           .splice(0, 16)
           .map((path) => `${path} > record.offset`)
           .join(' || '),
+        { as_table: 'none' },
       ),
     );
 }

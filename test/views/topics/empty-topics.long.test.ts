@@ -124,7 +124,9 @@ describe('any other topic', () => {
   it('is recognised as soon as a view has taken it over', async () => {
     broker.add('retry');
     await scanned('retry');
-    await new Winnow({ address: service.address, token: 'operator' }).view('retry').create('orders', cel`qty > 5`);
+    await new Winnow({ address: service.address, token: 'operator' })
+      .view('retry')
+      .create('orders', cel`qty > 5`, { overrule: ['topic_exists'] });
     expect(await answer('operator', 'retry', '/v1/scan', scanOf({}))).toMatchObject(refused('is a view'));
   });
 });

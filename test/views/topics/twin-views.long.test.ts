@@ -33,15 +33,15 @@ async function checked(filter: object, target: object = {}, token?: string): Pro
 beforeEach(async () => {
   topic = stage.base().name;
   [acme, birch] = [`acme-${topic}`, `birch-${topic}`];
-  await clientOf().view(acme).create(topic, ACME, PRIVATE);
+  await clientOf().view(acme).create(topic, ACME, WITHOUT_ACL);
 });
 
 it('the check, a creation and a change name the twin, whatever the spacing and the lists', async () => {
   const view = clientOf().view(birch);
   expect(await checked({ ...cel`(tenant=='acme')`, hide: ['card'] })).toMatchObject(noteWith(acme));
-  expect(twinsIn((await view.create(topic, ACME, PRIVATE)).warnings)).toMatchObject(noteWith(acme));
-  expect(twinsIn((await view.change(BIRCH)).warnings)).toEqual([]);
-  expect(twinsIn((await view.change(ACME)).warnings)).toMatchObject(noteWith(acme));
+  expect(twinsIn((await view.create(topic, ACME, WITHOUT_ACL)).warnings)).toMatchObject(noteWith(acme));
+  expect(twinsIn((await view.change(BIRCH, WIDEN)).warnings)).toEqual([]);
+  expect(twinsIn((await view.change(ACME, WIDEN)).warnings)).toMatchObject(noteWith(acme));
 });
 
 it('only another living private view of the same base is a twin', async () => {
@@ -57,12 +57,12 @@ it('only another living private view of the same base is a twin', async () => {
 it('views that only hide fields are no twins', async () => {
   await clientOf()
     .view(`all-${topic}`)
-    .create(topic, { keep: ['*'], hide: ['card'] }, PRIVATE);
+    .create(topic, { keep: ['*'], hide: ['card'] }, WITHOUT_ACL);
   expect(await checked({ keep: ['*'], hide: ['email'] })).toEqual([]);
 });
 
 it("a caller who may not read the twin's filter doesn't learn its name, and a tenant learns nothing", async () => {
-  await clientOf().view(birch).create(topic, BIRCH, PRIVATE);
+  await clientOf().view(birch).create(topic, BIRCH, WITHOUT_ACL);
   expect(await checked(ACME, {}, 'publisher')).toMatchObject(noteWith('as another private view,'));
   expect(await checked(ACME, { topic: undefined, private: undefined }, 'tenant')).toEqual([]);
 });

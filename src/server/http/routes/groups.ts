@@ -65,7 +65,7 @@ interface GroupFilter {
 
 const { BINDING, FREE_GROUP_EXAMPLE, GROUP_EXAMPLE, groupExample, PAST_GROUP_EXAMPLE } = example;
 export const BOUND_GROUP = { ...groupExample(GROUP_EXAMPLE, 1, 2, 3), binding: BINDING };
-const STREAM_MISSING = warning(
+export const STREAM_MISSING = warning(
   'stream_missing',
   'No broker or store of the service has the stream orbit. The stream of the Kafka listener is kafka.',
 );

@@ -21,7 +21,7 @@ import { consumersOfGroup } from './consumers.js';
 import { checkFilterUnlessBusy } from './filter-findings.js';
 import { listFindings } from './list-findings.js';
 import { checkNewView } from './name-findings.js';
-import { compareChange, type ViewChange, type ViewRequest } from './view-change.js';
+import { compareChange, type ViewRequest } from './view-change.js';
 import { changeFindings, checkViewChange } from './view-findings.js';
 
 export interface Clearance {
@@ -44,7 +44,9 @@ export async function clearView(
   if (use.private) checkPrivateFilter(definition);
   const change = await compareChange(call, request, definition);
   const { view, last } = change;
-  if (change.isUnchanged || lacksReplace(change)) return { warnings: changeFindings(change), mark: last.mark };
+  const present = last.state === 'living' ? last.delivery?.definition : undefined;
+  if (change.isUnchanged || (present && !request.isReplacing && needsReplace(present, change.definition)))
+    return { warnings: changeFindings(change), mark: last.mark };
   const isExistingView = last.state === 'living';
   const { warnings = [], notes = [] } = isExistingView ? {} : await checkNewView(call, view.topic, view.private);
   const findings = [...[...warnings, ...notes].map(withLevel), ...(await checkViewChange(call, change)).findings];
@@ -52,11 +54,9 @@ export async function clearView(
   return { warnings: warningsOrRefusal(call, findings, consent, change.isStrict), mark: last.mark };
 }
 
-/** True if the catalog will refuse the request anyway, and say that the view has another filter. */
-function lacksReplace({ isReplacing, last, definition }: ViewChange): boolean {
-  const present = last.state === 'living' ? last.delivery?.definition : undefined;
-  if (isReplacing || present === undefined) return false;
-  return selectionOf(present) !== selectionOf(definition) && !allowsMoreSchemas(present, definition);
+/** True if, without `replace`, the catalog refuses `next` anyway, and says that there is another filter. */
+function needsReplace(present: Definition, next: Definition): boolean {
+  return selectionOf(present) !== selectionOf(next) && !allowsMoreSchemas(present, next);
 }
 
 /**
@@ -79,8 +79,9 @@ export async function clearGroup(
   const { stream, topic, group } = call.group;
   const binding = (await unlessNotFound(() => call.catalog().group(call.group)))?.binding;
   const present = binding && (await unlessNotFound(() => call.catalog().revision(binding.filter_id, binding.revision)));
-  // Programs send their filter at each start. Without `replace`, the catalog refuses a filter that selects other records.
-  if (present && (!isReplacing || selectsSame(present, withKeptCelVersion(definition, present)))) return [];
+  const next = withKeptCelVersion(definition, present);
+  // Programs send their filter at each start.
+  if (present && (selectsSame(present, next) || (!isReplacing && needsReplace(present, next)))) return [];
   const { readings } = await consumersOfGroup(call, { stream, topic }, group);
   const { findings } = await checkFilterUnlessBusy(call, wanted, readings);
   return warningsOrRefusal(call, findings, consent, false);

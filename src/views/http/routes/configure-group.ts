@@ -2,12 +2,14 @@
 import type { Mutation, OperationOutcome } from '../../../server/catalog/catalog.js';
 import { refuse } from '../../../core/error-codes.js';
 import type { Finding } from '../../../api/filter-request.js';
+import { withLevel } from '../../../api/findings.js';
 import { type ConfigureGroupRequest, ConfigureGroupRequestSchema } from '../../../api/groups.js';
 import { type GroupCall, type Query, route } from '../../../server/http/route.js';
 import { describeChangeRoute, firstOutcome, unlessNotFound } from '../../../server/http/routes/catalog-change.js';
 import { flagOf, GROUP, operationIdOf } from '../../../server/http/routes/catalog-request.js';
 import {
   BOUND_GROUP,
+  STREAM_MISSING,
   changeGroup,
   definitionIn,
   resolveFilterUse,
@@ -33,7 +35,7 @@ export const CONFIGURE_GROUP_ROUTE = route({
     { ...SATELLITES, operation_id: '1009', overrule: ['stream_missing'] },
     { filter_id: 1, revision: 1, operation_id: '1010', overrule: ['stream_missing'] },
   ],
-  ...describeChangeRoute('1009', 3, BOUND_GROUP),
+  ...describeChangeRoute('1009', 3, BOUND_GROUP, [withLevel(STREAM_MISSING)]),
   handle: ({ body, query, ...call }) => configureGroup(call, body, query),
 });
 

@@ -14,6 +14,7 @@ import {
   segmentsOf,
 } from '../../../support/scan/registry-stage.js';
 import { encodeIggySegment } from '../../../support/segment/iggy-frames.js';
+import { ANY_MISTAKE } from '../../../support/overrule.js';
 
 let stage: RegistryStage;
 let root: string;
@@ -153,10 +154,10 @@ describe('while the registry is down', () => {
 
   it('a record whose schema is awaited is not skipped', async () => {
     const records = [Buffer.from('{"qty":1}'), order(newId(), 9)].map((payload, offset) => ({ offset, payload }));
-    writeUnder(root, `shop/orders/0/${'0'.repeat(20)}.log`, encodeIggySegment(records));
     const path = '/v1/groups/shop/orders/skipping';
     await stage.send('PUT', path, {});
-    await stage.send('PUT', `${path}/filter`, BIG);
+    await stage.send('PUT', `${path}/filter`, { ...BIG, ...ANY_MISTAKE });
+    writeUnder(root, `shop/orders/0/${'0'.repeat(20)}.log`, encodeIggySegment(records));
     stage.failOnce();
     stage.failOnce();
     const skip = { partition_id: 0, offset: 1, store: 'data' };
@@ -282,7 +283,7 @@ describe('a group', () => {
   async function groupWith(group: string, filter: object) {
     const path = `/v1/groups/shop/orders/${group}`;
     await stage.send('PUT', path, {});
-    const configure = (wanted: object) => stage.send('PUT', `${path}/filter`, wanted);
+    const configure = (wanted: object) => stage.send('PUT', `${path}/filter`, { ...wanted, ...ANY_MISTAKE });
     await configure(filter);
     const read = (records: Buffer[]) => stage.page(records, { start: 'next', filters: [{ id: 'f', group }] });
     return { path, configure, read };
