@@ -9,6 +9,7 @@ import type { Catalog } from '../../../../src/server/catalog/catalog.js';
 import { ACTIONS, type Action } from '../../../../src/core/access/permission.js';
 import { newCatalog } from '../../../support/catalog/catalog.js';
 import { ask, serviceWith, stopServices, type Reply, type TestService } from '../../../support/http-service.js';
+import { ANY_MISTAKE } from '../../../support/overrule.js';
 
 const filter = { v: 1, evaluator_version: 1, expr: { present: 'a' }, codec: 'json' };
 const segments = [{ format: 'ndjson', bytes: Buffer.from('{"a":1}\n').toString('base64') }];
@@ -30,7 +31,7 @@ const TABLE: readonly (readonly [method: string, path: string, body: object | un
   ['PUT', GROUP, { group_id: 1 }, ['broker']],
   ['DELETE', GROUP, { expected_identity: { source_generation: '?', group_id: 0 } }, ['filter:admin', 'broker']],
   ['GET', `${GROUP}/filter`, undefined, ['filter:read']],
-  ['PUT', `${GROUP}/filter`, { filter }, ['filter:admin']],
+  ['PUT', `${GROUP}/filter`, { filter, ...ANY_MISTAKE }, ['filter:admin']],
   ['DELETE', `${GROUP}/filter?release=true`, { expected_digest: '0'.repeat(64) }, ['filter:admin']],
   ['DELETE', '/v1/groups/s/t/h/filter', undefined, ['filter:delete']],
   ['POST', `${GROUP}/filter/revise`, { expected_revision: 9, filter }, ['filter:write']],
@@ -72,7 +73,7 @@ beforeAll(async () => {
   service = await serviceWith({ WINNOW_AUTH_KEYS: keys.join(','), WINNOW_STORES_DATA: tmpdir() }, { catalog });
   for (const group of ['g', 'h']) {
     await as('everything', 'PUT', `/v1/groups/s/t/${group}`);
-    await as('everything', 'PUT', `/v1/groups/s/t/${group}/filter`, { filter });
+    await as('everything', 'PUT', `/v1/groups/s/t/${group}/filter`, { filter, ...ANY_MISTAKE });
   }
 });
 afterAll(async () => {
