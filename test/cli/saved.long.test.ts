@@ -11,6 +11,7 @@ import { ConsumerGroup, GroupFilter, type GroupStatus, type ResetGroup, Winnow }
 import { type Ended, winnow } from '../support/command.js';
 import { type FleetService, fleetService } from '../support/client/fleet-service.js';
 import { runHere } from './run-here.js';
+import { ANY_MISTAKE } from '../support/overrule.js';
 
 let fleet: FleetService;
 let folder: string;
@@ -236,7 +237,9 @@ describe('winnow group', () => {
       await done(['group', 'create', ...names('race'), '--where', 'a > 1']);
       const read = await groupOf('race').filter().get();
       vi.spyOn(GroupFilter.prototype, 'get').mockImplementationOnce(async () => {
-        await groupOf('race').filter().configure({ dialect: 'cel', filter: 'a > 9' }, { replace: true });
+        await groupOf('race')
+          .filter()
+          .configure({ dialect: 'cel', filter: 'a > 9' }, { replace: true, ...ANY_MISTAKE });
         return read;
       });
       await refused(replace('race', '--fault-policy', 'drop'));

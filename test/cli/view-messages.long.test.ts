@@ -85,7 +85,7 @@ it("previews a table's keys and payloads with their schemas folded, and whole wi
 });
 
 it("folds the schema in an ordinary view's preview too", async () => {
-  await create();
+  await create('--as-table', 'none');
   const { out } = await view('preview', '--records', '1');
   expect(out).toContain('{"schema":…,"payload":{"before":null');
   expect(out).toContain(FOLDED);

@@ -1,4 +1,5 @@
 /** A group on a topic behind a schema registry, through the client, the guard and `winnow group`. */
+import type { ServerResponse } from 'node:http';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { cel, FilterFaultError, type LeftOutRecords, Winnow } from '../../src/client/client.js';
 import { type GuardOptions, openLocalGuard } from '../../src/guard/guard.js';
@@ -54,8 +55,10 @@ async function consume(name: string, guard?: GuardOptions): Promise<{ offsets: n
 }
 
 it('a consumer waits for a failing registry, hears what was left out, and is not told to skip an unknown schema', async () => {
+  // The registry fails for the group's check too, which would otherwise leave the schemas in the cache.
+  registry.mishaps.push(...Array(50).fill((reply: ServerResponse) => reply.writeHead(401).end()));
   await groupNamed('all').create({ filter: BIG, ...ANY_MISTAKE });
-  registry.mishaps.push((reply) => reply.writeHead(401).end());
+  registry.mishaps.length = 1;
   const { offsets, error } = await consume('all');
   expect(offsets).toEqual([0, 2, 3]);
   expect(retries).toContainEqual(expect.stringContaining('schema registry'));

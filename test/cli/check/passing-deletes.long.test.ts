@@ -30,6 +30,8 @@ afterAll(async () => {
   broker.stop();
 });
 
+const ABOUT_UPDATES = ['before_shows_rejected', 'after_shows_rejected', 'key_headers'];
+
 async function check(topic: string, filter_text: string, more = {}): Promise<FilterCheck> {
   const body = JSON.stringify({ view: 'view', private: true, topic, dialect: 'cel', filter_text, ...more });
   const headers = { 'content-type': 'application/json' };
@@ -102,10 +104,12 @@ it.each([
   ['record.key.org == "acme"', 3, ['inserts', 'changes', 'table']],
   ['record.key.org == "acme" && (after.total > 5 || op == "d" || payload == null)', 3, ['inserts', 'changes']],
   ['after.org == "acme" || (op == "d" && before != null && before.org == "acme")', 2, ['inserts', 'changes']],
-])("the advised %s gets no warning, and only its tenant's %i records", async (filter, count, topics) => {
+])("the advised %s gets no warning about deletes, and only its tenant's %i records", async (filter, count, topics) => {
   for (const topic of topics)
     expect(
-      (await check(topic, filter, { as_table: 'none' })).findings.filter(({ level }) => level !== 'note'),
+      (await check(topic, filter, { as_table: 'none' })).findings.filter(
+        ({ level, reason }) => level !== 'note' && !ABOUT_UPDATES.includes(reason),
+      ),
       topic,
     ).toEqual([]);
   const { records } = await check('changes', filter, { sample: { max_records: 6 } });

@@ -29,7 +29,7 @@ beforeAll(async () => {
   stage.write('shop-secret', 5, { n: 5, kind: 'secret' });
   const view = { topic: 'shop-secret', dialect: 'cel', filter_text: 'kind == "a"' };
   for (const [name, more] of Object.entries({
-    private: { private: true, keep: ['*'], hide: ['card'], overrule: ['no_acl'] },
+    private: { private: true, keep: ['*', 'record.key'], hide: ['card'], overrule: ['no_acl'] },
     plain: {},
   }))
     expect(await stage.send('owner', 'PUT', `/v1/views/view-${name}`, { ...view, ...more })).toContain('"applied"');

@@ -144,7 +144,7 @@ it('a hint about a view rests only on what the view shows', async () => {
   const rows = Array.from({ length: 60 }, (_, at) => JSON.stringify(at % 2 === 0 ? shown : { qty: 1, rebate: 'x' }));
   stage.broker.log('mixed').append(rows);
   const view = { topic: 'mixed', dialect: 'cel', filter_text: 'qty > 6', hide: ['card'], operation_id: '5' };
-  await done('/v1/views/part', { ...view, private: true }, 'PUT');
+  await done('/v1/views/part', { ...view, keep: ['*'], private: true }, 'PUT');
   const replyTo = async (filter_text: string): Promise<string> =>
     (await stage.send('owner', '/v1/search', { ...SEARCH, ...onBroker('part'), filter_text })).text;
   expect(await replyTo('ntoe == "shown"')).toContain('did you mean `note`');

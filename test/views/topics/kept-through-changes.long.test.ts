@@ -68,7 +68,7 @@ function apply(keys: object = {}, ...flags: string[]): Promise<Ended> {
 describe("a tenant's view", () => {
   it('refuses every filter, revision and option that gets around its tenant, also with widen', async () => {
     const { filter_id, revision } = (await view.create(base, where('true'))).binding!;
-    await apply();
+    await apply({ as_table: 'none' });
     const saved = await winnow.filters.register({ name: 'large', ...where('after.total > 100') });
     const escapes = [
       where('after.total > 100'),
@@ -88,18 +88,18 @@ describe("a tenant's view", () => {
   });
 
   it('keeps its tenant through a pause and a deletion, until a command leaves it', async () => {
-    await apply();
+    await apply({ as_table: 'none' });
     await view.pause();
     await view.delete();
     await expect(view.create(base, where('true'))).rejects.toThrow(LEAVES);
-    await view.create(base, where(ACME));
+    await view.create(base, where(ACME, { as_table: 'none' }));
     expect((await run('view', 'show', name)).out).toMatch(/tenant +acme: if the view is in a file/);
     expect(await run('view', 'change', name, '--leave-tenant')).toMatchObject({ code: 0 });
     expect((await view.change(where('true'))).tenant).toBeUndefined();
   });
 
   it('goes on hiding old rows, unless as_table takes over', async () => {
-    await apply({ keep: ['*'], hide: ['before.*', 'after.margin'] });
+    await apply({ keep: ['*'], hide: ['before.*', 'after.margin'], as_table: 'none' });
     await expect(view.change(where(ACME, { keep: ['*'], hide: [] }), { widen: true })).rejects.toThrow(LEAVES);
     await view.change(where(ACME, { keep: ['*'], hide: ['before.*'] }), { widen: true });
     await view.change(where(ACME, { keep: ['*'], hide: [], as_table: 'debezium' }), { widen: true });
@@ -152,7 +152,7 @@ describe('as_table', () => {
 });
 
 it('apply reads the catalog again if a filter was deleted meanwhile', async () => {
-  await view.create(base, where(ACME));
+  await view.create(base, where(ACME, { as_table: 'none' }));
   // The first list of filters lacks the one that the view was just seen to run.
   const list = vi.spyOn(SavedFilters.prototype, 'list').mockResolvedValueOnce([]);
   onTestFinished(() => list.mockRestore());

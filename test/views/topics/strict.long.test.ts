@@ -303,3 +303,9 @@ it('a named cel_version stays out of beside, where a replica of 0.9.0 would refu
   expect(revision).toMatchObject({ cel_version: 1 });
   expect(revision.beside).not.toHaveProperty('cel_version');
 });
+
+it('prints no keep list while a hidden path is misspelt, since the list would have the field that is meant', async () => {
+  const finding = findingOf(await lax.create({ ...EU, hide: ['emial'] }), 'keep_missing')!;
+  expect([finding.keep, finding.hint]).toEqual([undefined, expect.not.stringContaining('email')]);
+  expect(findingOf(await lax.create({ ...EU, hide: ['email'] }), 'keep_missing')!.keep).toContain('card');
+});

@@ -19,6 +19,8 @@ const WINNOW_AUTH_KEYS = Object.entries(KEYS)
   .map(([key, grants]) => `${key} sha256:${createHash('sha256').update(key).digest('hex')} ${grants}`)
   .join(',');
 
+const WITHOUT_ACL = { private: true, overrule: ['no_acl'] };
+const WIDEN = { widen: true };
 const stage = new Stage({ kafka: { private_bases: 'topic*' }, env: () => ({ WINNOW_AUTH_KEYS }) });
 const clientOf = (token = 'all') => new Winnow({ address: stage.service.address, token });
 const twinsIn = (all: readonly Warning[] = []) => all.filter(({ reason }) => reason === 'same_filter');

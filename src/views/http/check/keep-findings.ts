@@ -18,6 +18,7 @@ const NO_LIST = {
   empty:
     'The topic has no record or schema to take a list from. List the fields that readers may get, as in --keep id,total, ' +
     'or try again once the topic has records.',
+  misspelt: "Correct the path that wasn't found, and try again to get a list of today's fields.",
   unknown: "The topic's fields couldn't be listed. List those that readers may get, as in --keep id,total.",
 };
 
@@ -31,12 +32,16 @@ export async function withKeepFinding(
   const places = openPlacesIn(paths);
   const others = findings.filter((finding) => !hasCode('keep_missing')(finding));
   if (places.length === 0) return others;
-  const listed = findings.find(hasCode('keep_missing'));
-  const advice = listed?.hint ?? (findings.some(hasCode('no_records')) ? NO_LIST.empty : NO_LIST.unknown);
+  const level = (await hasHadPlaces(call, change, places)) ? 'note' : 'mistake';
+  // With a misspelt hidden path, the list would name the very field that is meant to be hidden.
+  const isMisspelt =
+    level === 'mistake' && others.some((one) => one.level === 'mistake' && hasCode('path_not_found')(one));
+  const listed = isMisspelt ? undefined : findings.find(hasCode('keep_missing'));
+  const advice =
+    listed?.hint ?? NO_LIST[isMisspelt ? 'misspelt' : findings.some(hasCode('no_records')) ? 'empty' : 'unknown'];
   // A saved revision can have lists that the request doesn't name.
   const mayName = change.mayRead || change.wanted.keep !== undefined;
   const finding = lacksKeep(paths) ? missingKeep(advice) : keptWhole(mayName ? places : ['OBJECT'], advice);
-  const level = (await hasHadPlaces(call, change, places)) ? 'note' : 'mistake';
   return [{ ...finding, level, ...(listed?.keep && { keep: listed.keep }) }, ...others];
 }
 

@@ -110,7 +110,7 @@ it('every route answers its first example request with its example reply', async
   await check('heartbeat', 'leaveGroup', 'skipRecord', 'acceptGroupDrift');
   await check('reviseGroupFilter', 'changeFilter', 'reviseFilter', 'dropFilter');
   await send('PUT', '/v1/groups/orbit/changes/archive', {});
-  await send('PUT', '/v1/groups/orbit/changes/archive/filter', SATELLITES);
+  await send('PUT', '/v1/groups/orbit/changes/archive/filter', { ...SATELLITES, overrule: ['stream_missing'] });
   await check('removeGroupFilter', 'resetOffset');
   await send('PUT', '/v1/groups/orbit/changes/old%20dashboard', {});
   await check('deleteGroup', 'checkFilter');
