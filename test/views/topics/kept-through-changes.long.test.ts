@@ -102,7 +102,7 @@ describe("a tenant's view", () => {
     await apply({ keep: ['*'], hide: ['before.*', 'after.margin'], as_table: 'none' });
     await expect(view.change(where(ACME, { keep: ['*'], hide: [] }), { widen: true })).rejects.toThrow(LEAVES);
     await view.change(where(ACME, { keep: ['*'], hide: ['before.*'] }), { widen: true });
-    await view.change(where(ACME, { keep: ['*'], hide: [], as_table: 'debezium' }), { widen: true });
+    await view.change(where(ACME, { keep: ['*', 'record.key'], hide: [], as_table: 'debezium' }), { widen: true });
   });
 
   it('takes another field, or the end of as_table, only from its file', async () => {

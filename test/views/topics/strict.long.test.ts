@@ -198,7 +198,7 @@ describe('a strict service', () => {
   it.each([
     ['path_not_found', { ...EU, keep: ['*'], hide: ['emial'] }],
     ['no_record_fits', where('regoin == "eu"')],
-    ['nothing_hidden', { keep: [], hash: ['id'] }],
+    ['nothing_hidden', { keep: [], hash: ['id'], private: false }],
   ])('refuses a new view with %s, even with widen, and makes no topic', async (reason, body) => {
     const reply = await firm.create({ ...body, widen: true });
     expect([reply.code, mistakesOf(reply)]).toEqual(['conflict', [reason]]);
@@ -281,7 +281,7 @@ describe('an empty keep beside another list', () => {
     });
     await lax.create({ ...body, keep: ['total'] });
     const removal = await lax.check({ ...body, widen: true });
-    expect([mistakesOf(removal), findingOf(removal)?.level]).toEqual([[], 'note']);
+    expect([mistakesOf(removal), findingOf(removal)?.level]).toEqual([['keep_missing'], 'note']);
   });
 });
 

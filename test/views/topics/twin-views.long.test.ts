@@ -59,7 +59,7 @@ it('only another living private view of the same base is a twin', async () => {
 it('views that only hide fields are no twins', async () => {
   await clientOf()
     .view(`all-${topic}`)
-    .create(topic, { keep: ['*'], hide: ['card'] }, WITHOUT_ACL);
+    .create(topic, { keep: ['*'], hide: ['card'] }, { ...PRIVATE, overrule: ['no_acl', 'path_not_found'] });
   expect(await checked({ keep: ['*'], hide: ['email'] })).toEqual([]);
 });
 
