@@ -61,7 +61,7 @@ afterAll(async () => {
 it('the command takes a token from a variable or a file, and says what is wrong with one', async () => {
   const token = await provider.ciToken();
   const apply = ['apply', join(folder, 'filters.toml')];
-  writeFileSync(apply[1]!, '[groups.shop.orders.alerts]\nfilter = "n > 1"\n');
+  writeFileSync(apply[1]!, '[groups.shop.orders.alerts]\nfilter = "has(text)"\n');
   await run(process.execPath, [MAIN, ...apply], { env: { WINNOW_ADDRESS: address, WINNOW_TOKEN: token } });
   const withFile = (...more: string[]) => winnow([...apply, '--address', address, '--token-file', tokenFile, ...more]);
   expect(await withFile()).toMatchObject({ code: 2, error: expect.stringContaining("can't be read (ENOENT)") });

@@ -35,10 +35,10 @@ async function runOld({ address }: Replica, ...words: string[]): Promise<string>
   return (await promisify(execFile)(process.execPath, [oldMain, ...words, '--address', address], { env: {} })).stdout;
 }
 
-function applyOld(replica: Replica, text: string): Promise<string> {
+function applyOld(replica: Replica, text: string, ...more: string[]): Promise<string> {
   const file = join(newFolder(), 'filters.toml');
   writeFileSync(file, text);
-  return runOld(replica, 'apply', file, '--yes');
+  return runOld(replica, 'apply', file, '--yes', ...more);
 }
 
 function importOld<Module>(name: string): Promise<Module> {
@@ -81,7 +81,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
     await old.saveAll();
     await next.expectVersion(1);
     for (const { name, text } of FILTERS) {
-      await next.winnow.view(name).change(where(text, { cel_version: 2 }));
+      await next.winnow.view(name).change(where(text, { cel_version: 2 }), { widen: true });
       await next
         .group(name)
         .filter()
@@ -192,8 +192,10 @@ describe.each(testDatabases())('on %s', (_, databases) => {
       await view.create('orders', where(text), { private: true });
       expect([await group.filter().get(), await view.status()], text).toMatchObject([kept, kept]);
     }
-    // `apply` sends the text as the service has expanded it.
-    await applyOld(next, `[views.v0]\ntopic = "orders"\nprivate = true\nfilter = '${texts[0]}'`);
+    // `apply` sends the text as the service has expanded it, and nothing proves that this text shows no more.
+    const file = `[views.v0]\ntopic = "orders"\nprivate = true\nfilter = '${texts[0]}'`;
+    await expect(applyOld(next, file)).rejects.toThrow('shows_more');
+    await applyOld(next, file, '--widen');
     expect(await next.offsetsOfView('v0')).toEqual([0]);
   }, 120_000);
 });
