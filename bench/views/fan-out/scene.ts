@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { figure } from '../../../src/cli/terminal-text.js';
 import type { WinnowError } from '../../../src/client/errors.js';
+import type { CreateViewOptions } from '../../../src/client/view.js';
 import { startDistantPostgres } from '../../../test/support/catalog/distant-postgres.js';
 import { startDelayingRelay } from '../../../test/support/delaying-relay.js';
 import { makeIdentity } from '../../../test/support/certificates.js';
@@ -231,6 +232,7 @@ async function fill(producer: Producer, dataFolder: string, records: number, bat
  * mistake, as it does a private view that shows old rows, so its findings are overruled.
  */
 async function createViews({ winnow }: Listener, side: Side, wishes: readonly Wish[], bases: number): Promise<void> {
+  let options: CreateViewOptions = { private: side.isPrivate };
   for (const [view, { name, cel }] of wishes.entries()) {
     const filter = {
       dialect: 'cel',
@@ -239,12 +241,13 @@ async function createViews({ winnow }: Listener, side: Side, wishes: readonly Wi
       ...(side.hides && side.isPrivate && { keep: ['*', 'headers'] }),
       as_table: side.isTable ? 'debezium' : 'none',
     } as const;
-    const create = (options = {}) =>
-      winnow.view(name).create(topicOf(view % bases), filter, { private: side.isPrivate, ...options });
+    const create = () => winnow.view(name).create(topicOf(view % bases), filter, options);
     // The client of an older build has no option `overrule`, so only a refusal tells whether to give it.
-    await create().catch((error: WinnowError) =>
-      error.overrule === undefined ? Promise.reject(error) : create({ overrule: error.overrule }),
-    );
+    await create().catch((error: WinnowError) => {
+      if (error.overrule === undefined) throw error;
+      options = { ...options, overrule: error.overrule };
+      return create();
+    });
   }
 }
 

@@ -196,8 +196,9 @@ describe('with the key of a private view that hides a field', () => {
     const { address } = stage.service;
     addTopic('planted-base', [{ kind: 'a', card: 'planted' }, { kind: 'planted' }]);
     const owner = new Winnow({ address, token: 'planted-owner' });
-    await owner.view('shared').create('planted-base', { ...only('a'), keep: ['*'], hide: ['card'] }, { private: true });
-    await owner.view('planted-view').create('planted-base', only('a'), { private: true });
+    const options = { private: true, overrule: ['no_acl'] };
+    await owner.view('shared').create('planted-base', { ...only('a'), keep: ['*'], hide: ['card'] }, options);
+    await owner.view('planted-view').create('planted-base', only('a'), options);
     host = await Host.start(['--address', address], { env: { WINNOW_TOKEN: 'planted-reader' }, secrets });
   });
   afterAll(() => host.close());
