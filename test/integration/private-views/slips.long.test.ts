@@ -73,7 +73,7 @@ const SLIPS: Readonly<Record<string, Slip>> = {
     was: { filter: EU, keep: ['id'], hash: ['customer'] },
     written: { filter: `${EU} && has(card)`, hash: ['customer'] },
     fate: { refuses: 'keep_missing' },
-    except: { command: KEEPS_LISTS, console: KEEPS_LISTS, python: { refuses: 'conflict' } },
+    except: { command: KEEPS_LISTS, console: KEEPS_LISTS },
   },
   'hide is shorter': {
     records: WITH_EMAIL,

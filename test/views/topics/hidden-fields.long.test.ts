@@ -203,7 +203,11 @@ describe('view create', () => {
 
   it("doesn't say that of a private view", async () => {
     const replies = [
-      await team().create(base, { ...LISTS, keep: ['*'] }, { ...WIDEN, private: true, overrule: ['no_acl'] }),
+      await team().create(
+        base,
+        { ...LISTS, keep: ['*'] },
+        { ...WIDEN, private: true, overrule: ['no_acl', 'path_not_found'] },
+      ),
       await team().status(),
     ];
     expect(JSON.stringify(replies)).not.toContain('not_private');

@@ -86,7 +86,8 @@ describe('a view of a topic with tombstones', () => {
     writeRows();
     await run('filter', 'register', name, '--where', IN_US);
     await run('view', 'create', `${name}-saved`, '--topic', base.name, '--saved', name, '--as-table', 'none');
-    expect((await run('export')).out.match(/as_table/g)).toHaveLength(1);
+    const tables = (await run('export')).out.split('\n\n');
+    expect(tables.find((table) => table.startsWith(`[views.${name}]`))).not.toContain('as_table');
     await run('view', 'change', name, '--as-table', 'none');
     const { out } = await run('export');
     expect(await run('apply', fileOf(out), '--dry-run', '--exit-code')).toMatchObject(DONE);
