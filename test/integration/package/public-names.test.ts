@@ -24,6 +24,9 @@ const NEVER_TAKEN = /^flag (filter|group|index|view) \w+ --schema-(registry|id-b
 /** An optional member that said whose rights clients with certificates share. The proxy now refuses such clients. */
 const NEVER_SENT = /^schema KafkaSummary (certificate_rights|shared|detail)$/;
 
+/** A restore asks no question any more. It still accepts the flag, but no help lists it. */
+const HIDDEN = /^flag catalog restore (--yes|-y)$/;
+
 let today: Set<string>;
 
 beforeAll(async () => {
@@ -38,7 +41,8 @@ it.each(['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0']
     expect(wanted.length).toBeGreaterThan(1000);
     expect(
       wanted.filter(
-        (name) => !today.has(CHANGED.get(name) ?? name) && !NEVER_TAKEN.test(name) && !NEVER_SENT.test(name),
+        (name) =>
+          !today.has(CHANGED.get(name) ?? name) && ![NEVER_TAKEN, NEVER_SENT, HIDDEN].some((known) => known.test(name)),
       ),
     ).toEqual([]);
   },
