@@ -147,22 +147,6 @@ groups:
           summary: Most scans of the shard {{ $labels.shard }} are invalid, or some of its filters keep being refused
           description: Their readers get no records. The log's lines of this shard with a status of 400 name the "field". A sparse scan logs "refused_filters", and tells its caller in "refused". With over 64 regex patterns, the caller should keep the refused filters in a list of their own, so that each is refused only once.
 
-      # A new group has no commits yet. The wait gives it time for its floors, or without them for its first matches.
-      - alert: WinnowGroupMayMissMatches
-        expr: max without (instance, pod) (winnow_view_partitions_at_risk or winnow_group_partitions_at_risk) > 0
-        for: 15m
-        labels: { severity: warning }
-        annotations:
-          summary: The group {{ $labels.group }} may miss matches of {{ or $labels.view $labels.topic }} at its next restart or rebalance
-          description: Before you restart it, run "winnow group find {{ $labels.group }}", which says what to do. A group with auto.offset.reset=earliest skips nothing this way, but repeats matches if its offsets expire.
-
-      - alert: WinnowPlaceLost
-        expr: sum without (instance, pod) (increase(winnow_kafka_place_lost_total[15m])) > 0
-        labels: { severity: warning }
-        annotations:
-          summary: The Kafka listener couldn't keep a group's place ({{ $labels.reason }})
-          description: Unless it has auto.offset.reset=earliest, the group may have skipped matches, or may at its next restart. Look for "a group may skip matches" in the log. This ends 15 minutes after the last case.
-
       # Lag counts rejected records too, so it grows for a healthy group whose matches are rare.
       - alert: WinnowLagGrows
         expr: |

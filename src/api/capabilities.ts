@@ -167,15 +167,6 @@ export const KafkaSummarySchema = Type.Object(
           'most readers first. Each has up to 16, such as `view eu` or `group billing`.',
       }),
     ),
-    old_floors: Type.Optional(
-      Type.Object(
-        {
-          groups: Type.Array(Type.String()),
-          problem: Type.Optional(Type.String({ description: 'Why some may be missing.' })),
-        },
-        { description: 'Only with `?old_floors=true`: the groups that have a floor of 0.6.0, on any topic.' },
-      ),
-    ),
   },
   { $id: 'KafkaSummary' },
 );

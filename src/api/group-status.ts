@@ -58,7 +58,6 @@ const SHARED_MEMBERS = {
 const OFFSET_MEMBERS = {
   partition_id: Uint53,
   stored_offset: Figure('The last acknowledged offset. A commit in Kafka is one higher.'),
-  floor: Figure('Where a Kafka group began that has no commit here. The lag then counts from this offset.'),
   end_offset: Figure('The offset after the last visible record.'),
 } as const;
 
@@ -175,35 +174,15 @@ const MembershipSchema = Type.Object({
   kafka_state: Type.Optional(Type.String({ description: "Kafka's word, such as `Stable` or `Empty`." })),
 });
 
-const RISK_MEMBERS = { partitions: Type.Array(Uint53), detail: Type.String() } as const;
-
-const OffsetRiskSchema = Type.Object({
-  reason: words(
-    [
-      'no_commit',
-      'no_commit_unassigned',
-      'commit_below_start',
-      'start_unproven',
-      'start_unproven_unassigned',
-      'skipped_at_switch',
-      'may_expire',
-    ],
-    '`detail` explains each. With `_unassigned`, no member is known to have these partitions.',
-  ),
-  ...RISK_MEMBERS,
-});
-
-/** Partitions in which the group may skip matches. Only for a Kafka group that reads a view or has a filter. */
-const OffsetRisksSchema = Type.Object({
-  may_miss: Type.Optional(
-    Type.Array(OffsetRiskSchema, {
-      description: 'Where the group can skip matches at its next start or rebalance, unless it resets to `earliest`.',
-    }),
-  ),
+/** Only for a Kafka group that reads a view or has a filter. */
+const OvertakenSchema = Type.Object({
   overtaken: Type.Optional(
-    Type.Object(RISK_MEMBERS, {
-      description: "Where retention has passed the commit, and the group will go on at the log's start.",
-    }),
+    Type.Object(
+      { partitions: Type.Array(Uint53), detail: Type.String() },
+      {
+        description: "Where retention has passed the commit, and the group will go on at the log's start.",
+      },
+    ),
   ),
 });
 
@@ -233,7 +212,7 @@ const GroupStatusSchema = Type.Object({
   offsets_in_kafka: Type.Optional(
     Type.Literal(true, { description: 'The group reads through the Kafka listener, so its offsets are its commits.' }),
   ),
-  ...OffsetRisksSchema.properties,
+  ...OvertakenSchema.properties,
   ...MembershipSchema.properties,
   ...REPLICA_MEMBERS,
   ...DriftMembersSchema.properties,
@@ -257,7 +236,7 @@ const ViewReaderSchema = Type.Object({
   ),
   problem,
   partitions: Type.Array(Type.Object({ ...OFFSET_MEMBERS, lag, problem })),
-  ...OffsetRisksSchema.properties,
+  ...OvertakenSchema.properties,
   ...MembershipSchema.properties,
 });
 
@@ -269,7 +248,7 @@ export const ViewFiguresSchema = Type.Object({
     description: 'The partitions in which the filter has met a fault.',
   }),
   groups: Type.Array(ViewReaderSchema, {
-    description: 'The Kafka groups that have commits, floors or assigned partitions on the view, by name.',
+    description: 'The Kafka groups that have commits or assigned partitions on the view, by name.',
   }),
   groups_problem: Type.Optional(
     Type.Object(LagProblemSchema.properties, { description: 'Why groups may be missing.' }),
@@ -295,8 +274,7 @@ export type PartitionWait = Type.Static<typeof PartitionWaitSchema>;
 export type PartitionStatus = Type.Static<typeof PartitionStatusSchema>;
 export type GroupMember = Type.Static<typeof GroupMemberSchema>;
 export type Membership = Type.Static<typeof MembershipSchema>;
-export type OffsetRisk = Type.Static<typeof OffsetRiskSchema>;
-export type OffsetRisks = Type.Static<typeof OffsetRisksSchema>;
+export type Overtaken = Type.Static<typeof OvertakenSchema>;
 export type GroupStatus = Type.Static<typeof GroupStatusSchema>;
 export type ViewReader = Type.Static<typeof ViewReaderSchema>;
 export type ViewFigures = Type.Static<typeof ViewFiguresSchema>;

@@ -31,7 +31,7 @@ const CopiedPartitionSchema = Type.Object({
   offset: Type.Optional({ ...Uint53, description: 'The next record to read. Absent if the group gets no commit.' }),
   before: Type.Optional({ ...Uint53, description: 'The commit that the destination had.' }),
   basis: words(
-    ['commit', 'floor', 'log_start', 'log_end', 'kept', 'none', 'before_fall'],
+    ['commit', 'log_start', 'log_end', 'kept', 'none', 'before_fall'],
     "Where `offset` comes from. `kept` is the destination's own commit.",
   ),
 });
@@ -44,7 +44,7 @@ export const OffsetCopySchema = Type.Object(
     to: side('The destination.'),
     partitions: Type.Array(CopiedPartitionSchema, { description: 'All partitions of the base, in their order.' }),
     warnings: Type.Array(WarningsSchema.items, {
-      description: '`repeats_records`, `no_commit`, `at_log_end`, `only_floor`, `below_log_start` or `source_runs`.',
+      description: '`repeats_records`, `no_commit`, `at_log_end`, `below_log_start` or `source_runs`.',
     }),
     obstacles: Type.Array(Type.String(), { description: 'Only a dry run has any: why the copy would be refused.' }),
   },

@@ -28,7 +28,6 @@ interface Hinted {
 export interface ReaderFacts {
   readonly group: string;
   readonly problem?: Problem;
-  readonly may_miss?: readonly { readonly detail?: string }[];
   readonly fell_to_zero?: { readonly detail: string; readonly command: string };
 }
 
@@ -132,13 +131,6 @@ export const CONDITIONS = {
       groups.flatMap(({ group, fell_to_zero: fall }) =>
         fall ? { group, detail: `${fall.detail} The command: ${fall.command}` } : [],
       ),
-  },
-  may_miss: {
-    severity: 'warning',
-    label: 'a group may miss matches',
-    meaning: 'A group may miss matches.',
-    find: ({ groups = [] }) =>
-      groups.flatMap(({ group, may_miss = [] }) => may_miss.map(({ detail }) => ({ group, detail }))),
   },
   base_missing: stopping('The source topic was deleted.'),
   base_replaced: stopping('The source topic was created again.'),

@@ -12,8 +12,12 @@ const ByPartition = (description: string) =>
 const GroupSnapshotSchema = Type.Object({
   group: Type.String(),
   has_members: Type.Boolean({ description: 'On any topic. A consumer that uses `assign()` is no member.' }),
-  offsets: ByPartition('its commit, or else its floor. Null or missing if it had neither.'),
-  floor_partitions: Type.Optional(Type.Array(Uint53, { description: 'The partitions whose offset is a floor.' })),
+  offsets: ByPartition('its commit. Null or missing if it had none.'),
+  floor_partitions: Type.Optional(
+    Type.Array(Uint53, {
+      description: 'Only from releases up to 0.9.0: the partitions without a commit, whose offset is a floor.',
+    }),
+  ),
 });
 
 const OffsetSnapshotSchema = Type.Object(

@@ -16,9 +16,6 @@ export const RewindRequestSchema = Type.Object(
       description:
         "Instead of `to_change`: go back to each partition's first record with this timestamp or a later one.",
     }),
-    auto_offset_reset: Type.Optional(
-      words(['earliest', 'latest'], "The consumers' setting, for partitions that had no commit at the change."),
-    ),
     dry_run: Type.Optional(Type.Boolean({ description: 'If true, counts records and changes nothing.' })),
   },
   { ...CLOSED, $id: 'RewindRequest' },
@@ -28,7 +25,10 @@ const RewoundPartitionSchema = Type.Object({
   partition_id: PartitionId,
   before: Type.Optional({ ...Uint53, description: "The group's commit. Without one, it gets none." }),
   offset: Type.Optional({ ...Uint53, description: 'The next record to read. Never above `before`.' }),
-  basis: words(['commit', 'floor', 'log_start', 'log_end', 'time', 'kept', 'none'], 'Where `offset` comes from.'),
+  basis: words(
+    ['commit', 'floor', 'log_start', 'time', 'kept', 'none'],
+    'Where `offset` comes from. `floor` is where the group began.',
+  ),
   deleted: Type.Optional({ ...Uint53, description: 'Offsets to read again that retention has taken.' }),
 });
 

@@ -230,7 +230,7 @@ export const ViewStatusSchema = Type.Object(
     access: Type.Optional(ViewAccessSchema),
     ...ViewFiguresSchema.properties,
     groups: Type.Array(Type.Object({ ...groups.items.properties, fell_to_zero: Type.Optional(OffsetFallSchema) }), {
-      description: 'The Kafka groups that have commits, floors or assigned partitions on the view, by name.',
+      description: 'The Kafka groups that have commits or assigned partitions on the view, by name.',
     }),
   },
   { $id: 'ViewStatus' },

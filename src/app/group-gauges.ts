@@ -221,7 +221,7 @@ export class GroupGauges implements GaugeRounds {
         const absences = this.#running.absences(name, status.groups, await kafkaLag!.runningOn(stream, name));
         figures.addView(shown, status, absences);
         if (kafka!.matchLag.whyOff(view) === undefined) {
-          const unread = await kafkaLag!.unreadOf(stream, topic, status.groups, name);
+          const unread = await kafkaLag!.unreadOf(stream, topic, status.groups);
           filtered.push({ key, view, generation: '', topic, hasFaults: ofView?.faults.size !== 0, unread });
         }
         if (stopped.aborted) return;

@@ -300,7 +300,7 @@ export class Connection {
 /** True if the request changes state. Some POSTs, such as scans, only read. Those listed here change without an id. */
 function isChange({ method = 'GET', path, headers = {} }: ServiceRequest): boolean {
   return method === 'POST'
-    ? 'idempotency-key' in headers || /\/(?:skip|acks|copy-offsets|recommit|rewind)$/.test(path)
+    ? 'idempotency-key' in headers || /\/(?:skip|acks|copy-offsets|rewind)$/.test(path)
     : method !== 'GET';
 }
 

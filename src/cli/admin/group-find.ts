@@ -12,7 +12,7 @@ import type { GroupStatus } from '../../api/group-status.js';
 import type { ViewList, ViewStatus } from '../../api/views.js';
 import { EXIT_TROUBLE } from '../command-output.js';
 import { shown } from '../terminal-text.js';
-import { groupSubject, lagText, riskLines, statusMembers } from './group-status.js';
+import { groupSubject, lagText, statusMembers } from './group-status.js';
 import { allOf, EXIT_DONE, memberLines, serviceCommand, unless, withService } from './service-command.js';
 import type { ServiceAccess, ServiceArguments } from './service-command.js';
 import { readerLines } from './view-status.js';
@@ -78,7 +78,7 @@ function groupLines(status: GroupStatus): string[] {
   return memberLines([
     ['topic', `${status.stream}/${status.topic}`],
     ['group', `${status.group}, lag ${lagText(status)}`],
-    ...riskLines(status),
+    ['note', status.overtaken?.detail],
     ...statusMembers(status, subject),
     ['see', commandText('winnow group show', subject.names)],
   ]);

@@ -1,7 +1,6 @@
 /** Formats a consumer group's status, and the parts that a view's status shares (docs/contract/catalog.md §8). */
 import type { GroupObject } from '../../client/change.js';
 import { refuse } from '../../core/error-codes.js';
-import { listedPartitions } from '../../api/partition-list.js';
 import {
   faultAdvice,
   faultText,
@@ -18,7 +17,6 @@ import type {
   GroupStatus,
   Membership,
   PartitionStatus,
-  OffsetRisks,
   ViewFigures,
   ViewReader,
 } from '../../api/group-status.js';
@@ -50,16 +48,7 @@ export function listRows(status: GroupStatus): string[][] {
 }
 
 function listRow(status: GroupStatus, partition: Partial<PartitionStatus>): string[] {
-  const {
-    partition_id,
-    stored_offset,
-    floor,
-    end_offset,
-    lag,
-    estimated_matches_left,
-    stuck,
-    last_fault: fault,
-  } = partition;
+  const { partition_id, stored_offset, end_offset, lag, estimated_matches_left, stuck, last_fault: fault } = partition;
   const problem = partition.problem ?? (lag === undefined ? status.problem : undefined);
   const wait = status.waiting?.find((one) => one.partition_id === partition_id);
   const notes: string[] = [];
@@ -70,9 +59,6 @@ function listRow(status: GroupStatus, partition: Partial<PartitionStatus>): stri
   if (wait !== undefined) notes.push(`waits at ${wait.offset}: ${faultText(wait)}`);
   if (status.mostly_left_out === true) notes.push('the group leaves out nearly all records');
   if (status.schema_drift) notes.push('schema drift: see "winnow group show"');
-  if (status.may_miss?.some(({ partitions }) => partitions.includes(partition_id!)))
-    notes.push('may miss matches: see "winnow group show"');
-  if (floor !== undefined) notes.push(`no commit yet; began at ${floor}`);
   if (status.offsets_in_kafka === true) notes.push('offsets are in Kafka');
   if (problem !== undefined) notes.push(problem.detail);
   return [
@@ -128,23 +114,7 @@ export function lagText(reader: Omit<ViewReader, 'group'>): string {
   const lag = knownLag(reader);
   const ids = reader.partitions.flatMap(({ partition_id, problem }) => (problem ? partition_id : []));
   if (lag === undefined) return `unknown: ${reader.problem?.detail}`;
-  const floored = reader.partitions.flatMap(({ partition_id, floor }) => (floor === undefined ? [] : partition_id));
-  const notes = [
-    ids.length > 0 && `no commit yet on partition ${ids.join(', ')}`,
-    floored.length > 0 && `counted from where it began on ${listedPartitions(floored)}`,
-  ];
-  return [lag, ...notes.filter(Boolean)].join('; ');
-}
-
-/** Returns the warnings that a Kafka group may miss matches, and a related note. They are printed below its lag. */
-export function riskLines({ may_miss = [], overtaken }: OffsetRisks): PrintedMember[] {
-  return [
-    ...may_miss.map(({ reason, detail }): PrintedMember => [
-      'warning',
-      `The group may miss matches (${reason}). ${detail}`,
-    ]),
-    ['note', overtaken?.detail],
-  ];
+  return ids.length === 0 ? String(lag) : `${lag}; no commit yet on partition ${ids.join(', ')}`;
 }
 
 /** Returns the lines about a group's members, or none if the service doesn't report members. */

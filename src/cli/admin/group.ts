@@ -46,7 +46,6 @@ import {
   LIST_HEADINGS,
   listRows,
   membershipLines,
-  riskLines,
   skipText,
   statusMembers,
   statusOf,
@@ -240,7 +239,6 @@ async function show(access: ServiceAccess, names: Names, { json }: ServiceArgume
             left_out: status?.left_out,
             unvalidated: status?.unvalidated,
             lag: status?.offsets_in_kafka && status.lag,
-            may_miss: status?.may_miss,
             overtaken: status?.overtaken,
           }),
         ]
@@ -250,7 +248,11 @@ async function show(access: ServiceAccess, names: Names, { json }: ServiceArgume
           ['offsets', status?.offsets_in_kafka && 'in Kafka: it reads through the listener'],
           ['lag', status && (status.offsets_in_kafka || status.lag === undefined) ? lagText(status) : status?.lag],
           ...(status
-            ? [...riskLines(status), ...statusMembers(status, groupSubject(group)), ...membershipLines(status)]
+            ? [
+                ['note', status.overtaken?.detail] as const,
+                ...statusMembers(status, groupSubject(group)),
+                ...membershipLines(status),
+              ]
             : []),
         ]);
   for (const line of lines) access.output.out(line);

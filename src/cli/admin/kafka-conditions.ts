@@ -27,8 +27,8 @@ export function addViewConditions(status: ViewStatus, findings: KafkaFindings, t
 /** Adds a group's conditions as findings, except on lag and on the filter's revision, which the caller checks. */
 export function addGroupConditions(status: GroupStatus, findings: KafkaFindings): void {
   const { revision: _revision, ...facts } = status;
-  const { group, may_miss = [] } = status;
-  for (const condition of conditionsOf({ ...facts, groups: [{ group, may_miss }] })) {
+  const { group } = status;
+  for (const condition of conditionsOf(facts)) {
     const { code, severity, detail: cause } = condition;
     const texts = readerTexts(condition, status, groupSubject(status), new Set()) ?? [`Group ${group}: ${cause}`];
     for (const detail of texts) findings.add({ code, severity, group, detail });
@@ -37,7 +37,7 @@ export function addGroupConditions(status: GroupStatus, findings: KafkaFindings)
 
 /** Returns a condition's messages: undefined if its `detail` is enough, or none if it was already reported. */
 function readerTexts(
-  { code, group, detail }: Condition,
+  { code, detail }: Condition,
   status: ViewStatus | GroupStatus,
   subject: GroupOrView,
   told: Set<string>,
@@ -47,10 +47,7 @@ function readerTexts(
   if (code === 'mostly_left_out') return [mostlyLeftOutText(status, subject)];
   if (code === 'schema_drift')
     return [`${subject.title}: ${detail} For the steps: ${commandText(`winnow ${subject.kind} show`, subject.names)}`];
-  if (code !== 'may_miss') return undefined;
-  return [
-    `Group ${group} may miss matches of ${'name' in status ? `the view ${status.name}` : status.topic}. ${detail}`,
-  ];
+  return undefined;
 }
 
 function viewText({ code, group, detail }: Condition, status: ViewStatus): string {

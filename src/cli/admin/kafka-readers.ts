@@ -1,7 +1,6 @@
 /**
  * Compares Kafka's consumer groups with the service's views and groups for `winnow kafka check`, and says what each
- * reader (a view, a group or an entry of `kafka.clients`) receives. A view's *base* is its source topic. A *floor* is
- * the offset at which a group without a commit began a partition.
+ * reader (a view, a group or an entry of `kafka.clients`) receives. A view's *base* is its source topic.
  *
  * Invariant: if the catalog can't be read, no reader is listed, because "everything" would be a guess.
  */
@@ -20,7 +19,6 @@ import type { ListenerSettings } from '../../config/listener-settings.js';
 import { hasCelVersion1 } from '../../core/options/cel-version.js';
 import { shellWord } from '../../core/shell-word.js';
 import { BASE_POINTER } from '../../views/topics/base-acls.js';
-import { formatGroupList } from '../../views/topics/topic-groups.js';
 import type { KafkaSummary } from '../../api/capabilities.js';
 import type { GroupStatus } from '../../api/group-status.js';
 import type { ViewStatus } from '../../api/views.js';
@@ -74,7 +72,6 @@ export async function checkReaders(
     for (const warning of [...sharedClientIds(guessed, clients), ...memberWarnings(guessed, ofGroups, clients)])
       findings.warn('client_id_decides', warning);
     const summary = await summaryOf(access);
-    for (const warning of await oldFloorWarnings(access)) findings.warn('old_floors', warning);
     for (const warning of repeatedFetches(summary ?? {}, ofViews, inKafka))
       findings.warn('fetched_repeatedly', warning);
     for (const view of lostViewsIn(summary)) {
@@ -107,18 +104,6 @@ export async function checkReaders(
     );
     return [];
   }
-}
-
-async function oldFloorWarnings({ connection }: ServiceAccess): Promise<string[]> {
-  const summary = await unless(connection.sendWithRetries<KafkaSummary>({ path: '/v1/kafka?old_floors=true' }));
-  const { groups = [], problem } = summary?.old_floors ?? {};
-  const warnings = problem === undefined ? [] : [`Couldn't look at all groups for floors of 0.6.0. ${problem}`];
-  if (groups.length > 0)
-    warnings.push(
-      `Floors of 0.6.0 are left in ${formatGroupList(groups)}. Kafka's tools can fail on their offset of -1. Once all replicas ` +
-        'are upgraded, restart the groups that run. For the stopped ones, run: winnow kafka upgrade-floors --all-groups',
-    );
-  return warnings;
 }
 
 function celVersionText(readers: readonly ReaderName[]): string {
@@ -169,17 +154,14 @@ async function viewReaders(
     for (const reader of groups) {
       const { group: name, reads_base, partitions, fell_to_zero: fall } = reader;
       readers.push({ kind: 'group', name, topic, view, ...delivery, ...(reads_base && { reads_base }) });
-      // If the group skipped records when it switched to the view, its commits on the source topic are the only
-      // evidence of what it missed. So don't suggest deleting them.
-      if (reads_base && !reader.may_miss?.some(({ reason }) => reason === 'skipped_at_switch'))
-        findings.warn('reads_both', bothSidesText(status, reader, broker), { view, group: name });
+      if (reads_base) findings.warn('reads_both', bothSidesText(status, reader, broker), { view, group: name });
       // A running group with commits only at 0 may be reading the view's empty topic at the broker. Such commits alone
-      // prove nothing, because the floor on a new topic is 0 too and may be committed.
+      // prove nothing, because a group that starts at offset 0 has that commit too.
       const isAtZero =
         running.has(name) &&
         status.listener === undefined &&
         partitions.every(({ stored_offset }) => stored_offset === undefined) &&
-        partitions.some(({ lag = 0, floor }) => lag > 0 && floor === undefined);
+        partitions.some(({ lag = 0 }) => lag > 0);
       if (fall === undefined && isAtZero && delivery.receives === 'matches' && !status.stuck)
         findings.warn(
           'may_bypass',

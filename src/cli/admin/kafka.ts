@@ -8,7 +8,6 @@ import type { Command } from 'commander';
 import { refuse } from '../../core/error-codes.js';
 import type { ClusterArguments } from '../input/cluster-option.js';
 import { configFileOf, configOption, kafkaOption, readConfig } from './config-options.js';
-import { addRecommitCommands } from './kafka-recommit.js';
 import { reportLines } from './kafka-report.js';
 import { addTopCommand } from './kafka-top.js';
 import { EXIT_DONE, type ServiceArguments, serviceCommand, withService } from './service-command.js';
@@ -18,7 +17,7 @@ const EXIT_PROBLEM = 1;
 type CheckArguments = ServiceArguments & ClusterArguments;
 
 export function register(program: Command): void {
-  const kafka = program.command('kafka').description("check the Kafka proxy, and look after its groups' offsets");
+  const kafka = program.command('kafka').description('check the Kafka proxy, and watch its load');
   serviceCommand(kafka, 'check', 'connect through the proxy, and say what each view and group gets, and what is wrong')
     .argument(
       '[listener]',
@@ -29,7 +28,6 @@ export function register(program: Command): void {
     .option('--command-config <file>', 'connect to the proxy as this client.properties or kcat file says')
     .action(check);
   addTopCommand(kafka);
-  addRecommitCommands(kafka);
 }
 
 function check(listener: string | undefined, options: CheckArguments): Promise<void> {

@@ -1,6 +1,6 @@
 /**
  * `winnow view copy-offsets --to-base --base …` copies a group's offsets from a view to its source topic (its *base*)
- * without the service. The broker has both topics' commits and *floors* (where a group without a commit began).
+ * without the service. The broker has both topics' commits.
  *
  * Only the service's catalog knows a view's base, and a group's earlier commits if they fell back to 0. So this checks
  * that the given base is plausible, and takes the group's commits on the base as the position that it had reached.
@@ -11,6 +11,7 @@ import { ADMIN_ANSWER_MS_MAX } from '../../core/limits/broker-limits.js';
 import { listedPartitions } from '../../api/partition-list.js';
 import { Cluster } from '../../connectors/kafka/client/cluster.js';
 import { isWriteLock } from '../../connectors/kafka/client/view-topics.js';
+import { furthestOffsetOf } from '../../connectors/kafka/floor.js';
 import { copyOffsets } from '../../views/positions/copy.js';
 import { TopicAdmin } from '../../views/topics/topic-admin.js';
 import { warning } from '../../api/findings.js';
@@ -35,7 +36,7 @@ export async function copyAtBroker(
   try {
     const admin = new TopicAdmin(cluster, settings, new AbortController().signal, 'your principal');
     await checkFit(admin, name, topic, request.group);
-    const { commits: reached } = await admin.offsetLookup().fetchStoredOffsets(request.group, topic);
+    const reached = (await admin.offsetLookup().fetchCommits(request.group, topic))();
     const copy = await copyOffsets({ admin, stream: given.broker }, { name, topic, reached }, request);
     return { ...copy, warnings: [...copy.warnings, ...doubtsOf(copy)] };
   } finally {
@@ -54,10 +55,10 @@ async function checkFit(admin: TopicAdmin, name: string, topic: string, group: s
   const hasRecords = own.partitions.some((range) => !(range instanceof Refusal) && range.end > 0);
   if (hasRecords && !isWriteLock((await admin.writeLimit(name)).limit))
     misfit("it has records of its own. Check the names, and that the address is the broker's");
-  const { commits, floors } = await lookup.fetchStoredOffsets(group, name);
+  const commits = (await lookup.fetchCommits(group, name))(furthestOffsetOf);
   // Request the end offsets after the commits, so that a commit made in between can't be beyond the end.
   const { partitions } = await lookup.ranges({ topic, isCommitted: false }, {});
-  for (const [partition, offset] of [...commits, ...floors]) {
+  for (const [partition, offset] of commits) {
     const range = partitions[partition];
     if (range instanceof Refusal) throw range;
     if (range === undefined || offset > range.end)

@@ -25,7 +25,6 @@ interface CopyCall extends ServiceAccess {
 
 const BASIS_TEXTS: Readonly<Record<CopiedPartition['basis'], string>> = {
   commit: 'its commit',
-  floor: 'its floor',
   log_start: 'the log start',
   log_end: 'the log end',
   kept: 'left as it is',

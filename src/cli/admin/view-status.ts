@@ -15,7 +15,7 @@ import type { Warning } from '../../api/warnings.js';
 import { setOptionsOf } from '../filter-options.js';
 import { cut, figure, shown } from '../terminal-text.js';
 import { labelOf } from '../warnings.js';
-import { knownLag, lagText, membershipLines, riskLines, statusMembers, type GroupOrView } from './group-status.js';
+import { knownLag, lagText, membershipLines, statusMembers, type GroupOrView } from './group-status.js';
 import { type PrintedMember, memberLines, timeText } from './service-command.js';
 import { aclMembers, grantLines } from './view-access.js';
 
@@ -191,7 +191,7 @@ export function readerLines(status: ViewStatus): string[] {
 function groupMembers(status: ViewStatus): PrintedMember[] {
   return status.groups.flatMap((reader): PrintedMember[] => [
     ['group', `${reader.group}, lag ${matchLagText(reader)}`],
-    ...riskLines(reader),
+    ['note', reader.overtaken?.detail],
     ['warning', reader.fell_to_zero?.detail],
     ['command', reader.fell_to_zero?.command],
     ...membershipLines(reader),

@@ -20,7 +20,7 @@ import { useLoad } from '../parts/use-load.js';
 import { Visible } from '../records/value-text.js';
 import { ChangeButton } from './change-button.js';
 import { DeleteDialog, PauseDialog, RateDialog, ReleaseDialog, type StatusActionProps } from './confirmations.js';
-import { Badges, Members, Partitions, Risks, Tiles } from './figures.js';
+import { Badges, Members, OvertakenNote, Partitions, Tiles } from './figures.js';
 import { PreviewDialog } from './preview-dialog.js';
 import { ResetDialog } from './reset-dialog.js';
 import { faultsOf, isPrivateView, isView, lagOfReader, lagText, type GroupOrViewStatus } from './standing.js';
@@ -201,7 +201,7 @@ function Body(watched: StatusActionProps): VNode {
             </Section>
           ) : (
             <Section title="Partitions">
-              <Risks of={status} />
+              <OvertakenNote of={status} />
               <Partitions of={status} isInKafka={status.offsets_in_kafka === true} />
               <Members of={status} />
             </Section>
@@ -249,17 +249,13 @@ function Readers({ status, ask, onEnd }: StatusActionProps & { status: ViewStatu
     <>
       {problem && <Note text={`Groups may be missing. ${problem.detail}`} />}
       {groups.map((reader) => (
-        <details
-          key={reader.group}
-          class="reader"
-          open={areFew || (reader.fell_to_zero ?? reader.may_miss) !== undefined}
-        >
+        <details key={reader.group} class="reader" open={areFew || reader.fell_to_zero !== undefined}>
           <summary>
             <b>{reader.group}</b> · records to scan: {lagText(lagOfReader(reader))}
           </summary>
           {reader.reads_base && <p class="muted">It also has offsets on {status.topic}.</p>}
           {reader.fell_to_zero && <FallToZero {...reader.fell_to_zero} />}
-          <Risks of={reader} />
+          <OvertakenNote of={reader} />
           <Partitions of={reader} isInKafka lagHeading="All records left" />
           <div class="row">
             <Members of={reader} />

@@ -5,7 +5,6 @@ import { useMemo, useRef } from 'preact/hooks';
 import type { Membership, PartitionStatus, ViewFetching, ViewReader, ViewStatus } from '../../client/client.js';
 import { Fold } from '../parts/controls.js';
 import { bytesText, counted, countText, reasonsText, shareText, UNAVAILABLE } from '../parts/format.js';
-import { Notes } from '../parts/states.js';
 import {
   isPrivateView,
   isView,
@@ -163,16 +162,12 @@ export function Members({ of: { members, members_problem, kafka_state } }: { of:
   );
 }
 
-export function Risks({ of: { may_miss = [], overtaken } }: { of: Pick<ViewReader, 'may_miss' | 'overtaken'> }): VNode {
+export function OvertakenNote({ of: { overtaken } }: { of: Pick<ViewReader, 'overtaken'> }): VNode | null {
+  if (overtaken === undefined) return null;
   return (
-    <>
-      <Notes texts={may_miss.map(({ detail }) => `The group may miss matches. ${detail}`)} />
-      {overtaken && (
-        <Fold title="Retention has passed a commit">
-          <p>{overtaken.detail}</p>
-        </Fold>
-      )}
-    </>
+    <Fold title="Retention has passed a commit">
+      <p>{overtaken.detail}</p>
+    </Fold>
   );
 }
 
@@ -200,33 +195,30 @@ export function Partitions({ of, isInKafka, lagHeading = 'Lag' }: PartitionsProp
         </tr>
       </thead>
       <tbody>
-        {of.partitions.map(
-          ({ partition_id, stored_offset, floor, end_offset, lag, problem, stuck, last_fault: fault }) => (
-            <tr key={partition_id}>
-              <th scope="row" class="figure" data-label="Partition">
-                {partition_id}
-              </th>
-              <td class="figure" data-label={stored}>
-                {stored_offset !== undefined
-                  ? stored_offset + Number(isInKafka)
-                  : end_offset === undefined
-                    ? UNAVAILABLE
-                    : 'nothing'}
-              </td>
-              <td class="figure" data-label="End">
-                {end_offset ?? UNAVAILABLE}
-              </td>
-              <td class="figure" data-label={lagHeading}>
-                {countText(lag)}
-              </td>
-              <td class="muted">
-                {fault && `${stuck ? 'Stuck' : 'Last fault'} at ${fault.offset}: ${fault.reason}. `}
-                {floor !== undefined && `Began at ${floor}. `}
-                {(problem ?? (lag === undefined ? of.problem : undefined))?.detail}
-              </td>
-            </tr>
-          ),
-        )}
+        {of.partitions.map(({ partition_id, stored_offset, end_offset, lag, problem, stuck, last_fault: fault }) => (
+          <tr key={partition_id}>
+            <th scope="row" class="figure" data-label="Partition">
+              {partition_id}
+            </th>
+            <td class="figure" data-label={stored}>
+              {stored_offset !== undefined
+                ? stored_offset + Number(isInKafka)
+                : end_offset === undefined
+                  ? UNAVAILABLE
+                  : 'nothing'}
+            </td>
+            <td class="figure" data-label="End">
+              {end_offset ?? UNAVAILABLE}
+            </td>
+            <td class="figure" data-label={lagHeading}>
+              {countText(lag)}
+            </td>
+            <td class="muted">
+              {fault && `${stuck ? 'Stuck' : 'Last fault'} at ${fault.offset}: ${fault.reason}. `}
+              {(problem ?? (lag === undefined ? of.problem : undefined))?.detail}
+            </td>
+          </tr>
+        ))}
       </tbody>
     </table>
   );

@@ -95,14 +95,13 @@ export function lagText({ count, missing, isBound }: Lag): string {
 /** The worst comes first. */
 export function statesOf(status: GroupOrViewStatus): State[] {
   const conditions = conditionsOf(isView(status) ? status : { ...status, groups: [status] });
-  const states = new Map(conditions.map((one) => [one.code, { label: badgeOf(one, status), tone: toneOf(one) }]));
+  const states = new Map(conditions.map((one) => [one.code, { label: badgeOf(one), tone: toneOf(one) }]));
   if (states.size > 0) return [...states.values()].toSorted((a, b) => TONES.indexOf(a.tone) - TONES.indexOf(b.tone));
   // Only the filter's revision tells whether it is paused. If the user can't read the revision, don't claim "ok".
   return [status.binding && !status.revision ? { label: 'not stuck', tone: 'plain' } : { label: 'ok', tone: 'good' }];
 }
 
-function badgeOf({ code, label }: Condition, status: GroupOrViewStatus): string {
-  if (code === 'may_miss' && !isView(status)) return 'may miss matches';
+function badgeOf({ code, label }: Condition): string {
   return BADGES[code] ?? label.replaceAll('_', ' ');
 }
 

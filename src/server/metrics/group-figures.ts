@@ -35,11 +35,6 @@ interface Figures extends Pick<PartitionFigures, 'stuck' | 'lag'> {
   readonly partitions: readonly PartitionFigures[];
   readonly waiting?: readonly Wait[];
   readonly left_out?: Readonly<Record<string, number>>;
-  readonly may_miss?: readonly {
-    readonly reason: string;
-    readonly partitions: readonly number[];
-    readonly detail?: string;
-  }[];
 }
 
 interface Drift {
@@ -77,12 +72,6 @@ export type Absences = ReadonlyMap<string, Absence>;
 const GROUP_STATES = ['ok', 'stuck', 'drifted', 'unmeasured'] as const;
 const VIEW_STATES = ['ok', 'stuck', 'paused', 'broken', 'drifted', 'unmeasured'] as const;
 
-/**
- * Reasons of `may_miss` for unassigned partitions. If they counted, an abandoned group would alert until its offsets
- * expire.
- */
-const UNASSIGNED: ReadonlySet<string> = new Set(['no_commit_unassigned', 'start_unproven_unassigned']);
-
 export class GroupFigures {
   /** By `keyOf` their names. */
   #groups = new Map<string, HealthState>();
@@ -92,7 +81,6 @@ export class GroupFigures {
   /** By `keyOf` their names and partition. */
   #waiting = new Map<string, [Labels, number]>();
   #leftOut: [Labels, number][] = [];
-  #atRisk: [Labels, number][] = [];
   /** The codes of all views' conditions, by `keyOf` the view and the code, so that each counts once. */
   #conditions = new Map<string, string>();
   /**
@@ -112,7 +100,6 @@ export class GroupFigures {
     this.#groups.set(keyOf(namesOf(status)), stuck ? 'stuck' : state);
     if (status.schema_drift) this.#addDrift(namesOf(status), 'schema_drift', status.schema_drift);
     this.#addSeries(namesOf(status), status, absences?.get(status.group));
-    if (offsets_in_kafka && status.binding) this.#addRisks(namesOf(status), status);
   }
 
   addView(known: KnownView, figures: OneView, absences?: Absences): void {
@@ -122,7 +109,6 @@ export class GroupFigures {
     for (const reader of figures.groups) {
       const names = { stream, view, group: reader.group };
       this.#addSeries(names, reader, absences?.get(reader.group));
-      this.#addRisks(names, reader);
     }
   }
 
@@ -152,7 +138,6 @@ export class GroupFigures {
     copy.#omitted = this.#omitted;
     copy.#waiting = new Map(this.#waiting);
     copy.#leftOut = this.#leftOut;
-    copy.#atRisk = this.#atRisk;
     copy.#conditions = new Map(this.#conditions);
     copy.#drifted = new Map(this.#drifted);
     return copy;
@@ -206,12 +191,6 @@ export class GroupFigures {
     for (const [reason, count] of Object.entries(left_out)) this.#leftOut.push([{ ...names, reason }, count]);
   }
 
-  #addRisks(names: Labels, figures: Figures): void {
-    const risks = figures.may_miss?.filter(({ reason }) => !UNASSIGNED.has(reason)) ?? [];
-    const count = new Set(risks.flatMap(({ partitions }) => partitions)).size;
-    if (count > 0 || isMeasuredHere(figures)) this.#atRisk.push([names, count]);
-  }
-
   #addPartitions(partitions: readonly Partition[]): void {
     for (const partition of partitions) this.#worst.push(partition);
     if (this.#worst.length > 2 * PARTITION_LABELS_MAX) this.#keepWorst();
@@ -241,7 +220,6 @@ export class GroupFigures {
         .map(({ labels, last_fault }) => [{ ...labels, reason: last_fault!.reason }, last_fault!.offset]),
       group_waiting_offset: [...this.#waiting.values()].slice(0, PARTITION_LABELS_MAX),
       group_records_left_out_total: highestOf(this.#leftOut),
-      group_partitions_at_risk: highestOf(this.#atRisk),
     };
   }
 }
@@ -274,10 +252,6 @@ function haveSameNames(a: Labels, b: Labels): boolean {
 }
 
 /** True if a Kafka group counts as measured, as it does without a commit, or if another replica measures it. */
-function countsAsMeasured(figures: Figures): boolean {
-  return isMeasuredHere(figures) || figures.problem?.code === 'unsupported';
-}
-
-function isMeasuredHere({ problem }: Figures): boolean {
-  return problem === undefined || problem.code === 'no_commit';
+function countsAsMeasured({ problem }: Figures): boolean {
+  return problem === undefined || problem.code === 'no_commit' || problem.code === 'unsupported';
 }

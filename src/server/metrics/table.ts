@@ -98,7 +98,6 @@ const READER_METRICS = {
   group_end_offset: gauge('The offset after the last visible record', PARTITION_LABELS),
   group_lag: gauge('Retained offsets that a group has not acknowledged', PARTITION_LABELS),
   group_match_lag: gauge('Lag of a Kafka group, counted from its first waiting match; 0 if none waits', GROUP_LABELS),
-  group_partitions_at_risk: gauge('Partitions in which a restart can make a Kafka group skip matches', GROUP_LABELS),
   group_drifted: gauge('Number of fields with schema drift; absent without drift', {
     ...GROUP_LABELS,
     code: [],

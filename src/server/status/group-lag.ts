@@ -25,7 +25,7 @@ import {
   type ScanQuery,
 } from '../../engine/scan/plan/query.js';
 import type { Range } from '../../connectors/remote/remote-log.js';
-import type { GroupStatus, Membership, OffsetRisks, ViewFigures } from '../../api/group-status.js';
+import type { GroupStatus, Membership, Overtaken, ViewFigures } from '../../api/group-status.js';
 import type { PlainPage } from '../../engine/scan/pages/plain-page.js';
 import type { RequestContext, Rights } from '../run/run-request.js';
 import type { Runner } from '../run/runner.js';
@@ -58,10 +58,9 @@ export interface LagOptions {
 }
 
 /** The partitions of a group's topic, and how to measure one. */
-export interface Measurable {
+export interface Measurable extends Overtaken {
   readonly ids: Iterable<number>;
   readonly place?: LogSource;
-  readonly risks?: OffsetRisks;
   figuresOf(id: number): Figures | Promise<Figures>;
 }
 
@@ -110,7 +109,7 @@ export class LagMeasurement {
       ...('ids' in topic ? totalsOf(partitions) : topic),
       ...('place' in topic && { place: topic.place }),
       ...(isInKafka ? { offsets_in_kafka: true as const } : {}),
-      ...('risks' in topic && topic.risks),
+      ...('overtaken' in topic && { overtaken: topic.overtaken }),
       ...faultMembers(worstFault(progress)),
       partitions,
     });

@@ -16,7 +16,7 @@ import { listedPartitions } from '../../api/partition-list.js';
 import { shellWord } from '../../core/shell-word.js';
 import type { WarningCode } from '../../api/warning-codes.js';
 import type { Commits } from '../../connectors/kafka/client/requests.js';
-import { isReset, metadataOf } from '../../connectors/kafka/floor.js';
+import { floorOf, isReset, metadataOf } from '../../connectors/kafka/floor.js';
 import { KAFKA_ERRORS } from '../../connectors/kafka/protocol/error-codes.js';
 import { check } from '../topics/empty-topic.js';
 import type { TopicAdmin } from '../topics/topic-admin.js';
@@ -59,7 +59,7 @@ export async function copyOffsets(
   const { admin } = sources;
   const { from, to } = sidesOf(view, request);
   const read = (side: Side): Promise<GroupPositions> =>
-    readPositions(sources, { ...side, ...(side.topic === view.name ? { viewId: view.topic_id } : { isPlain: true }) });
+    readPositions(sources, { ...side, viewId: side.topic === view.name ? view.topic_id : undefined });
   const [source, destination] = await Promise.all([read(from), read(to)]);
   const plan = await planOf(admin, view, source, destination, request);
   const changes = plan.filter(({ offset, before }) => offset !== before);
@@ -143,8 +143,10 @@ function fallIn(
   { if_fallen }: CopyOffsetsRequest,
 ): number | undefined {
   const { commit, trail } = source.at(partition);
-  if (commit !== 0 || if_fallen === 'copy' || (trail !== undefined && isDeleted(trail))) return undefined;
-  const hasFallen = trail === undefined ? !isReset(source.stored.get(partition)!) : trail.hasFallen;
+  const stored = source.stored.get(partition)!;
+  if (commit !== 0 || floorOf(stored) !== undefined) return undefined;
+  if (if_fallen === 'copy' || (trail !== undefined && isDeleted(trail))) return undefined;
+  const hasFallen = trail === undefined ? !isReset(stored) : trail.hasFallen;
   const earlier = trail?.offset ?? reached?.get(partition) ?? 0;
   return earlier > 0 && (hasFallen || if_fallen === 'restore') ? earlier : undefined;
 }
@@ -244,13 +246,6 @@ function warningsOf(
       'at_log_end',
       `The group has no commit in ${listed(ended)}, so it goes on at the log end. That skips any records that have ` +
         `arrived there since its consumers stopped. To get them, with all older ones, ${earliestAdvice(ended, to, request)}`,
-    );
-  const floored = plan.filter(({ basis }) => basis === 'floor');
-  if (floored.length > 0)
-    warn(
-      'only_floor',
-      `The group has no commit in ${listed(floored)}, so it goes on where the log ended when it first got them. If ` +
-        `its consumers start at earliest and may not have caught up, ${earliestAdvice(floored, to, request)}`,
     );
   const raised = plan.filter(({ isRaised }) => isRaised);
   if (raised.length > 0)

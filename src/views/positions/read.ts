@@ -1,19 +1,24 @@
 /**
- * Reads a Kafka group's positions from the broker and the catalog: in each partition its commit, or else its *floor*
- * (the offset at which it began), and what Winnow has recorded of its past.
+ * Reads where a Kafka group stands in each partition: its commit from the broker, and its past from the catalog. The
+ * lag, `why`, and every command that moves a group use this module, so they can't disagree.
+ *
+ * A *floor* that an earlier release left in Kafka (`connectors/kafka/floor.ts`) is read as a plain commit.
  */
 import type { Catalog } from '../../server/catalog/catalog.js';
-import { noteDigest } from '../../server/catalog/groups/start-note.js';
-import { mayBeMirrored } from '../../server/catalog/groups/start-rules.js';
+import type { Beginnings } from '../../server/catalog/groups/beginnings.js';
 import type { KnownOffset, StoredView } from '../../server/catalog/views/view.js';
 import type { StoredOffset } from '../../connectors/kafka/client/group-offsets.js';
 import type { TopicReaders } from '../../connectors/kafka/client/offset-lookup.js';
-import { commitOf, floorOf, isReset } from '../../connectors/kafka/floor.js';
+import type { Commits, ReadCommits } from '../../connectors/kafka/client/requests.js';
+import { floorOf, isReset, nextOffsetOf } from '../../connectors/kafka/floor.js';
 import type { TopicAdmin } from '../topics/topic-admin.js';
-import { type Positions, positionsOf } from './position.js';
-import { followed, knownOffsetsOf } from './trail.js';
+import { followed, knownOffsetsOf, trailsOf } from './trail.js';
 
-export type Notes = Pick<Catalog, 'starts' | 'topicNotes'>;
+export type Starts = Pick<Catalog['starts'], 'beginnings'>;
+
+export interface Notes extends Pick<Catalog, 'topicNotes'> {
+  readonly starts: Starts;
+}
 
 export interface Sources {
   readonly admin: TopicAdmin;
@@ -28,42 +33,44 @@ export interface GroupOnTopic {
   readonly topic: string;
   /** The Kafka topic id of `topic`, if it is a view. */
   readonly viewId?: string | undefined;
-  /** True for an ordinary topic. A floor there may be another cluster's, copied by MirrorMaker. */
-  readonly isPlain?: boolean;
 }
+
+export interface Position {
+  readonly commit?: number | undefined;
+  /** Where the group was last seen to start without a commit. */
+  readonly began?: number | undefined;
+  /** The group's commit history (`trail.ts`). Kept only for views. */
+  readonly trail?: KnownOffset | undefined;
+}
+
+export type Positions = (partition: number) => Position;
 
 export interface GroupPositions extends GroupOnTopic {
   readonly at: Positions;
-  /** The partitions that have a commit or a floor, as Kafka stores them. */
+  /** The partitions that have a commit, as Kafka stores them. */
   readonly stored: ReadonlyMap<number, StoredOffset>;
 }
 
 /** For a command that may move the group. It waits for transactions that are about to commit the group's offsets. */
 export async function readPositions({ admin, catalog, stream }: Sources, on: GroupOnTopic): Promise<GroupPositions> {
   const { group, topic, viewId } = on;
-  const notes = await catalog?.starts.ofGroup(noteDigest(stream, group), topic);
+  const beginnings = await catalog?.starts.beginnings(stream, [group]);
+  const beganIn = (partition: number): number | undefined => beginnings?.(group, topic, partition);
   const isWatched = catalog !== undefined && viewId !== undefined;
   const known = isWatched ? await knownOffsetsOf(catalog.topicNotes, viewId, group) : [];
   const isUnwatched = isWatched && (await catalog.topicNotes.unwatchedEpoch(stream)) !== undefined;
+  const [commits, stored] = [new Map<number, number>(), new Map<number, StoredOffset>()];
   // Read the offsets last, to keep them fresh: Kafka has no compare-and-set for the commit that may follow.
-  const all = await admin.offsetsOf(group).read(topic);
-  const [commits, floors] = [numbersIn(all, commitOf), numbersIn(all, floorOf)];
-  if (on.isPlain && notes !== undefined) {
-    const own = new Map(notes.map((note) => [note.partition, note]));
-    for (const [partition, floor] of floors) {
-      const offset = Number(all.get(partition)!.offset);
-      if (!mayBeMirrored({ floor, offset }, own.get(partition))) continue;
-      floors.delete(partition);
-      commits.set(partition, offset);
-    }
+  for (const [partition, one] of await admin.offsetsOf(group).read(topic)) {
+    const commit = nextOffsetOf(one, beganIn(partition));
+    if (commit === undefined) continue;
+    commits.set(partition, commit);
+    stored.set(partition, one);
   }
-  const stored = new Map([...all].filter(([partition]) => commits.has(partition) || floors.has(partition)));
   const resets = new Set([...stored.values()].filter(isReset).map(({ index }) => index));
   // Bring the recorded history up to date, because the background check (`watch.ts`) may not have seen these commits.
-  const seen = positionsOf({ notes });
-  const beganIn = (partition: number): number | undefined => seen(partition).firstFloor;
-  const now = followed(known, { commits, resets, isUnwatched, beganIn });
-  return { group, topic, viewId, at: positionsOf({ commits, floors, notes, known: isWatched ? now : [] }), stored };
+  const trails = isWatched ? followed(known, { commits, resets, isUnwatched, beganIn }) : [];
+  return { group, topic, viewId, at: positionsOf(commits, beganIn, trails), stored };
 }
 
 /** Returns the positions of `groups` on a view, in the same order. `readers` has the offsets of all groups. */
@@ -73,28 +80,37 @@ export async function positionsOnView(
   groups: readonly string[],
   readers: TopicReaders,
 ): Promise<Positions[]> {
-  const known = new Map<string, readonly KnownOffset[]>();
-  for (const { group, offsets } of await topicNotes.groupsOf([topic_id])) known.set(group, offsets);
-  const owners = groups.map((group) => noteDigest(stream, group));
-  const notes = (await starts.ofGroups(owners)).filter(({ topic }) => topic === name);
-  return groups.map((group, at) =>
-    positionsOf({
-      commits: readers.commits.get(name)?.get(group)?.(),
-      floors: readers.floors.get(name)?.get(group)?.(),
-      notes: notes.filter(({ owner }) => owner === owners[at]),
-      known: known.get(group),
-    }),
-  );
+  const known = new Map((await topicNotes.groupsOf([topic_id])).map(({ group, offsets }) => [group, offsets]));
+  const beginnings = await starts.beginnings(stream, groups);
+  return groups.map((group) => {
+    const beganIn = (partition: number): number | undefined => beginnings(group, name, partition);
+    const commits = commitsWith(beginnings, group, name, readers.commits.get(name)?.get(group));
+    const resets = readers.resets.get(name)?.get(group)?.() ?? new Set();
+    return positionsOf(commits, beganIn, followed(known.get(group) ?? [], { commits, resets, beganIn }));
+  });
 }
 
-function numbersIn(
-  stored: ReadonlyMap<number, StoredOffset>,
-  numberOf: (one: StoredOffset) => number | undefined,
-): Map<number, number> {
-  const numbers = new Map<number, number>();
-  for (const [partition, one] of stored) {
-    const number = numberOf(one);
-    if (number !== undefined) numbers.set(partition, number);
-  }
-  return numbers;
+/** Returns the commits of `groups` on one topic, by group. Asks the catalog only about the groups that have a floor. */
+export async function readCommits(
+  starts: Starts,
+  { stream, topic }: Readonly<Record<'stream' | 'topic', string>>,
+  groups: Iterable<readonly [string, ReadCommits | undefined]> = [],
+): Promise<Map<string, Commits>> {
+  const all = [...groups];
+  const floored = all.flatMap(([group, read]) => (read?.(floorOf).size ? group : []));
+  const beginnings = floored.length === 0 ? undefined : await starts.beginnings(stream, floored);
+  return new Map(all.map(([group, read]) => [group, commitsWith(beginnings, group, topic, read)]));
+}
+
+function commitsWith(beginnings: Beginnings | undefined, group: string, topic: string, read?: ReadCommits): Commits {
+  return read?.((stored) => nextOffsetOf(stored, beginnings?.(group, topic, stored.index))) ?? new Map();
+}
+
+function positionsOf(
+  commits: Commits,
+  beganIn: (partition: number) => number | undefined,
+  known: readonly KnownOffset[],
+): Positions {
+  const trails = trailsOf(known);
+  return (partition) => ({ commit: commits.get(partition), began: beganIn(partition), trail: trails.get(partition) });
 }

@@ -20,7 +20,6 @@ import type { HistoryEntry } from '../../api/view-history.js';
 import type { RewindRequest } from '../../api/view-rewind.js';
 import { moveGroup, obstaclesToCommit } from './move.js';
 import { changeAt, changeNumbered, type PlannedRewind, planRewind, planRewindToTime } from './plans/rewind-plan.js';
-import { findResumeOffset } from './position.js';
 import { type GroupPositions, readPositions, type Sources } from './read.js';
 import { knowsGroup } from './timeline.js';
 
@@ -37,9 +36,9 @@ export interface Rewinding extends Sources {
 export interface GroupPlan {
   readonly group: string;
   readonly from: GroupPositions;
-  /** Indexed by partition, like `places`. A place is the current commit, or else the offset where the group began. */
+  /** Indexed by partition, like `commits`, which are those before the rewind. */
   readonly partitions: readonly PlannedRewind[];
-  readonly places: (number | null)[];
+  readonly commits: (number | null)[];
 }
 
 export async function rewindGroups(job: Rewinding): Promise<{ plans: GroupPlan[]; obstacles: string[] }> {
@@ -107,14 +106,12 @@ async function rangesOf({ admin, view, request: { since_micros } }: Rewinding): 
 
 async function planOf(job: Rewinding, group: string, ranges: readonly Range[]): Promise<GroupPlan> {
   const { view, history, request } = job;
-  const onBase = await readPositions(job, { group, topic: view.topic, isPlain: true });
+  const onBase = await readPositions(job, { group, topic: view.topic });
   const from = await readPositions(job, { group, topic: view.name, viewId: view.topic_id });
   const partitions = ranges.map(({ start }, partition) => {
-    const position = from.at(partition);
-    const policy = request.auto_offset_reset ?? position.policy;
-    const placeOnBase = findResumeOffset(onBase.at(partition));
+    const placeOnBase = onBase.at(partition).commit;
     // A rewind to a time ignores all offsets before `start`, so for its plan the log starts there.
-    const facts = { ...position, group, partition, logStart: start, policy, placeOnBase };
+    const facts = { ...from.at(partition), group, partition, logStart: start, placeOnBase };
     return request.to_change === undefined
       ? planRewindToTime(history, start, facts)
       : planRewind(history, request.to_change, facts);
@@ -130,7 +127,7 @@ async function planOf(job: Rewinding, group: string, ranges: readonly Range[]): 
     group,
     from,
     partitions,
-    places: ranges.map((_, partition) => findResumeOffset(from.at(partition)) ?? null),
+    commits: ranges.map((_, partition) => from.at(partition).commit ?? null),
   };
 }
 
@@ -152,19 +149,18 @@ async function write(job: Rewinding, plan: GroupPlan, ranges: readonly Range[]):
 
 async function note(
   job: Rewinding,
-  { group, partitions, places }: GroupPlan,
+  { group, partitions, commits }: GroupPlan,
   moved: ReadonlySet<number>,
   ranges: readonly Range[],
 ): Promise<void> {
   const { catalog, view, request, author, log } = job;
   const since = request.since_micros !== undefined && { since_micros: request.since_micros };
   const offsets = partitions.map(({ partition_id, offset }) => (moved.has(partition_id) ? offset! : null));
-  log({ group, before: places, offsets });
-  const floor_partitions = partitions.flatMap(({ basis }, at) => (basis === 'none' && places[at] !== null ? at : []));
+  log({ group, before: commits, offsets });
   const snapshot = {
     at_micros: Math.floor(WALL_CLOCK.unixMs() * 1000),
     end_offsets: ranges.map(({ end }) => end),
-    groups: [{ group, has_members: false, offsets: places, floor_partitions }],
+    groups: [{ group, has_members: false, offsets: commits }],
   };
   await catalog.history.noteRewind(view, {
     author,
@@ -178,7 +174,7 @@ function isMoved({ offset, before }: PlannedRewind): boolean {
 }
 
 function warnOf({ history, request: { to_change, dry_run }, warn }: Rewinding, plan: GroupPlan): void {
-  const { group, partitions, places } = plan;
+  const { group, partitions } = plan;
   const where = (test: (one: PlannedRewind) => boolean): string | false =>
     partitions.some(test) && listedPartitions(partitions.filter(test).map((one) => one.partition_id));
   if (to_change !== undefined && !knowsGroup(changeNumbered(history, to_change), group))
@@ -186,11 +182,11 @@ function warnOf({ history, request: { to_change, dry_run }, warn }: Rewinding, p
       'offsets_unknown',
       `The offsets of ${group} at change ${to_change} are unknown, so it goes back to the last known ones, or to the log start.`,
     );
-  const unsure = where(({ lacksPolicy }) => lacksPolicy);
-  const advice = dry_run ? ' If its consumers began at the end, add --auto-offset-reset latest.' : '';
+  const unsure = where(({ lacksStart }) => lacksStart);
+  const advice = dry_run ? ' To go back less far, use --since.' : '';
   if (unsure)
     warn('start_unknown', `The group ${group} had no commit in ${unsure}, so it gets all matches there.${advice}`);
-  const unplaced = where(({ partition_id }) => places[partition_id] === null);
+  const unplaced = where(({ before }) => before === undefined);
   if (unplaced)
     warn('no_commit', `The group ${group} has no offset in ${unplaced}, so auto.offset.reset decides there.`);
   const lost = where(({ deleted }) => deleted !== undefined);

@@ -12,6 +12,7 @@ import { asRefusal, Refusal } from '../../core/error-codes.js';
 import { SNAPSHOT_BYTES_MAX, SNAPSHOT_GROUPS_MAX, SNAPSHOT_WAIT_MS_MAX } from '../../core/limits/catalog-limits.js';
 import type { Cluster } from '../../connectors/kafka/client/cluster.js';
 import { type Assignments, KafkaOffsetLookup, type TopicReaders } from '../../connectors/kafka/client/offset-lookup.js';
+import { commitOf } from '../../connectors/kafka/floor.js';
 import type { GroupSnapshot, OffsetSnapshot } from '../../api/view-history.js';
 
 /** A reading is reused for this many times as long as it took, so readings add at most 5% to a batch of changes. */
@@ -66,20 +67,19 @@ async function endsOf(lookup: KafkaOffsetLookup, { topic, base_id }: SnapshotVie
 }
 
 function groupsOn(name: string, [readers, { assigned, running }]: AllGroups): GroupSnapshot[] {
-  const [commits, floors, reading] = [readers.commits.get(name), readers.floors.get(name), assigned.get(name)];
+  const [commits, reading] = [readers.commits.get(name), assigned.get(name)];
   // List groups that only have members, unless some commits couldn't be read: such a group might have commits after
   // all.
   const withoutCommits = readers.refusal === undefined ? (reading?.keys() ?? []) : [];
   return [...new Set([...(commits?.keys() ?? []), ...withoutCommits])].toSorted().flatMap((group) => {
-    const floored = [...(floors?.get(group)?.() ?? [])];
-    const places = new Map([...floored, ...(commits?.get(group)?.() ?? [])]);
+    // Leave out the floors of earlier releases. Without a commit, a rewind goes to where the group began.
+    const places = commits?.get(group)?.(commitOf) ?? new Map<number, number>();
     if (places.size === 0 && !reading?.has(group)) return [];
     const length = [...places.keys()].reduce((most, partition) => Math.max(most, partition + 1), 0);
     return {
       group,
       has_members: running.has(group),
       offsets: Array.from({ length }, (_, partition) => places.get(partition) ?? null),
-      ...(floored.length > 0 && { floor_partitions: floored.map(([partition]) => partition) }),
     };
   });
 }

@@ -28,10 +28,9 @@ export interface EntrySighting extends Seen {
   readonly entry: HistoryEntry;
   /** False if the entry doesn't say where the group stood, nor that it had no offsets. */
   readonly isKnown: boolean;
-  /** False for a group that had neither offsets nor members. */
-  readonly isListed: boolean;
   readonly hadMembers: boolean;
   readonly commit: number | undefined;
+  /** Only in the snapshots of releases up to 0.9.0: the log end when the group, still without a commit, started. */
   readonly floor: number | undefined;
   readonly end: number | undefined;
   readonly rewoundTo: number | undefined;
@@ -68,7 +67,6 @@ export function sightingsOf(
         ran: [history[at - 1] ?? null, ...(entry.after_gap ? [null] : [])],
         entry,
         isKnown: knowsGroup(entry, group),
-        isListed: seen !== undefined,
         hadMembers: seen?.has_members === true,
         commit: isFloor ? undefined : place,
         floor: isFloor ? place : undefined,

@@ -57,8 +57,8 @@ export function followed(known: readonly KnownOffset[], look: GroupObservation):
   const trails = trailsOf(known);
   return listOf(
     Array.from(new Set([...trails.keys(), ...commits.keys()]), (partition) => {
-      const [commit, floor] = [commits.get(partition), look.beganIn(partition)];
-      const began = floor !== undefined && floor <= (commit ?? 0) ? floor : undefined;
+      const [commit, start] = [commits.get(partition), look.beganIn(partition)];
+      const began = start !== undefined && start <= (commit ?? 0) ? start : undefined;
       return extended(trails.get(partition), partition, { commit, isReset: resets.has(partition), isUnwatched, began });
     }),
   );

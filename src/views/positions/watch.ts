@@ -1,10 +1,9 @@
 /**
  * The one background loop that polls the commits of all Kafka groups. Each round updates the *trails* (the commit
- * history, `trail.ts`) of the groups that read views. Some rounds also check for offsets about to expire (`ages.ts`).
+ * history, `trail.ts`) of the groups that read views.
  *
  * Invariant: the catalog is read before the broker, so a stored trail is never overwritten with older commits.
  */
-import { noteDigest, type StartNote } from '../../server/catalog/groups/start-note.js';
 import type { GroupChange, KnownGroup, KnownOffset, StoredView } from '../../server/catalog/views/view.js';
 import { PROCESS_CLOCK } from '../../core/clock.js';
 import { asRefusal, Refusal } from '../../core/error-codes.js';
@@ -12,11 +11,10 @@ import { SNAPSHOT_GROUPS_MAX } from '../../core/limits/catalog-limits.js';
 import { NOTES_PER_WRITE } from '../../core/limits/status-limits.js';
 import type { TopicReaders } from '../../connectors/kafka/client/offset-lookup.js';
 import type { Commits } from '../../connectors/kafka/client/requests.js';
+import { commitOf } from '../../connectors/kafka/floor.js';
 import { repeat } from '../topics/repeat.js';
 import type { TopicAdmin } from '../topics/topic-admin.js';
-import type { OffsetAges } from './ages.js';
 import { fallFields, isNewFall } from './falls.js';
-import { positionsOf } from './position.js';
 import type { Notes } from './read.js';
 import { followed, isDeleted, isParked } from './trail.js';
 
@@ -40,7 +38,7 @@ export interface WatchOptions {
   readonly admin: Pick<TopicAdmin, 'offsetLookup'>;
   readonly catalog: Notes;
   readonly stream: string;
-  readonly ages: Pick<OffsetAges, 'known' | 'follow' | 'restMs'>;
+  readonly ages?: unknown;
   /** Must be cheap while the catalog doesn't change. */
   views(): Promise<readonly StoredView[]>;
   warn(fields: object, message: string): void;
@@ -56,7 +54,6 @@ interface Followed extends GroupChange {
 export class OffsetWatch {
   readonly #options: WatchOptions;
   #restMs = REST_MS_MIN;
-  #agesDueAtMs = 0;
 
   constructor(options: WatchOptions) {
     this.#options = options;
@@ -73,15 +70,11 @@ export class OffsetWatch {
   }
 
   async round(): Promise<void> {
-    const { admin, ages, views } = this.#options;
+    const { admin, views } = this.#options;
     const startedAtMs = PROCESS_CLOCK.nowMs();
     const lookup = admin.offsetLookup();
-    const known = startedAtMs >= this.#agesDueAtMs ? await ages.known() : undefined;
     await this.follow(await views(), () => lookup.readers());
     this.#restMs = restSince(startedAtMs);
-    if (known === undefined) return;
-    await ages.follow(known, lookup);
-    this.#agesDueAtMs = PROCESS_CLOCK.nowMs() + Math.max(restSince(startedAtMs), ages.restMs);
   }
 
   /**
@@ -128,29 +121,21 @@ export class OffsetWatch {
       const answered = [...trails.keys()].filter((group) => readers.onlyForbidden?.has(group) === false);
       const names = new Set([...(listed?.keys() ?? []), ...answered]);
       return Array.from(names, (group) => {
-        const commits = listed?.get(group)?.() ?? NONE;
+        // A floor gets no trail, because a replica of 0.9.0 would record in every round that its commit was deleted.
+        const commits = listed?.get(group)?.(commitOf) ?? NONE;
         return { view, topicId: view.topic_id, group, before: trails.get(group) ?? [], commits };
       });
     });
-    // Look up where groups with a first commit started. This can't wait: their next assignment drops the `StartNote`.
+    // Look up where groups with a first commit started. This can't wait, as the catalog doesn't keep that for long.
     const starters = byView.flat().filter(({ before, commits }) => hasNewCommit(before, commits));
-    const owners = new Set(starters.map(({ group }) => noteDigest(stream, group)));
-    const notes = new Map<string, StartNote[]>();
-    for (const note of owners.size === 0 ? [] : await catalog.starts.ofGroups([...owners])) {
-      const key = `${note.owner} ${note.topic}`;
-      notes
-        .set(key, notes.get(key) ?? [])
-        .get(key)!
-        .push(note);
-    }
+    const names = [...new Set(starters.map(({ group }) => group))];
+    const beginnings = names.length === 0 ? undefined : await catalog.starts.beginnings(stream, names);
     return byView.flatMap((groups) =>
       withFewDeleted(
         groups.map(({ commits, ...one }) => {
           const { view, group, before } = one;
-          const own = notes.size === 0 ? [] : notes.get(`${noteDigest(stream, group)} ${view.name}`);
-          const seen = positionsOf({ notes: own });
           const resets = readers.resets.get(view.name)?.get(group)?.() ?? NONE;
-          const beganIn = (partition: number): number | undefined => seen(partition).firstFloor;
+          const beganIn = (partition: number): number | undefined => beginnings?.(group, view.name, partition);
           return { ...one, offsets: followed(before, { commits, resets, isUnwatched, beganIn }) };
         }),
       ),

@@ -8,6 +8,7 @@
  */
 import { asRefusal, Refusal } from '../../core/error-codes.js';
 import type { KafkaOffsetLookup } from '../../connectors/kafka/client/offset-lookup.js';
+import { furthestOffsetOf } from '../../connectors/kafka/floor.js';
 import { warning } from '../../api/findings.js';
 import type { Warning } from '../../api/warnings.js';
 import type { TopicAdmin } from './topic-admin.js';
@@ -44,8 +45,8 @@ async function findMismatch(
   // The end offsets are requested second, so that no commit is newer than they are.
   const { partitions } = await lookup.ranges({ topic: base, isCommitted: false });
   let { refusal } = readers;
-  for (const [group, read] of [...(readers.commits.get(name) ?? []), ...(readers.floors.get(name) ?? [])]) {
-    for (const [partition, offset] of read()) {
+  for (const [group, read] of readers.commits.get(name) ?? []) {
+    for (const [partition, offset] of read(furthestOffsetOf)) {
       const range = partitions[partition];
       if (range instanceof Refusal) refusal ??= range;
       else if (range !== undefined && offset > range.end)

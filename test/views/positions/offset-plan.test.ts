@@ -4,26 +4,17 @@ import { planOffset } from '../../../src/views/positions/plans/copy-plan.js';
 
 const range = { start: 10, end: 100 };
 const commit = (offset: number) => ({ commit: offset });
-const floor = (offset: number) => ({ floor: offset });
 const none = undefined;
 
 it.each([
   ['a commit is copied', commit(50), none, none, 50, 'commit'],
   ["a commit wins over the consumers' setting", commit(50), none, 'latest', 50, 'commit'],
   ['a commit below the log start becomes the start', commit(3), none, 'latest', 10, 'log_start'],
-  ['a floor becomes a commit', floor(40), commit(20), none, 40, 'floor'],
-  ['a floor below the log start becomes the start', floor(3), none, 'latest', 10, 'log_start'],
-  ['an earliest group may not have reached its floor', floor(40), none, 'earliest', 10, 'log_start'],
   ["the destination's commit stays if the source has none", none, commit(20), 'latest', 20, 'kept'],
   ['that commit is not left below the log start either', none, commit(3), none, 10, 'log_start'],
   ['a latest group without a commit gets the end', none, none, 'latest', 100, 'log_end'],
-  ["the end never replaces the destination's floor", none, floor(40), 'latest', 40, 'floor'],
   ['without the setting, a partition without a commit gets none', none, none, none, none, 'none'],
 ] as const)('%s', (_name, source = {}, destination = {}, policy, offset, basis) => {
   const planned = planOffset({ source, destination, range }, policy);
   expect([planned.offset, planned.basis]).toEqual([offset, basis]);
-});
-
-it('a floor at the destination is no commit that would be overwritten', () => {
-  expect(planOffset({ source: commit(50), destination: floor(90), range }, none)).not.toHaveProperty('before');
 });

@@ -29,7 +29,6 @@ function plan(steps: Step[], facts: Partial<RewindFacts> = {}) {
     partition: 0,
     commit: 90,
     logStart: 5,
-    policy: undefined,
     ...facts,
   });
   return {
@@ -41,18 +40,19 @@ function plan(steps: Step[], facts: Partial<RewindFacts> = {}) {
 it.each<[string, Step, Partial<RewindFacts>, object]>([
   ['a commit', at(2, 30), {}, { offset: 30, ranges: '30-80:2 80-90:1', isEstimate: false }],
   ['members', at(2, 30, { has_members: true }), {}, { offset: 30, isEstimate: true }],
-  ['a floor', FLOOR, {}, { offset: 5, lacksPolicy: true }],
-  ['a floor and earliest', FLOOR, { policy: 'earliest' }, { offset: 5, lacksPolicy: false }],
-  ['a floor and latest', FLOOR, { policy: 'latest' }, { offset: 30 }],
+  ['a floor and an unknown start', FLOOR, {}, { offset: 5, lacksStart: true, isEstimate: true }],
+  ['a floor at which it began', FLOOR, { began: 30 }, { offset: 30, lacksStart: false, isEstimate: false }],
+  ['a floor, and a second start since', FLOOR, { began: 60 }, { offset: 30 }],
   ['a floor that retention has passed', FLOOR, { logStart: 34 }, { offset: 34, deleted: 4 }],
-  ['offsets only elsewhere', at(2, null), { policy: 'latest' }, { offset: 5 }],
-  ['a later start', LATE, {}, { offset: 5, lacksPolicy: true }],
-  ['a later start at the end', LATE, { policy: 'latest', placeOnBase: 70 }, { offset: 50, isEstimate: true }],
-  ['a later switch from the base', LATE, { policy: 'latest', firstFloor: 60, placeOnBase: 20 }, { offset: 20 }],
-  ['a later copy from another group', LATE, { policy: 'latest', trail: { began: 20 } }, { offset: 20 }],
-  ['a later copy below its floor', FLOOR, { policy: 'latest', trail: { began: 20 } }, { offset: 20 }],
+  ['offsets only elsewhere', at(2, null), {}, { offset: 5 }],
+  ['a later start', LATE, {}, { offset: 5, lacksStart: true }],
+  ['a later start at the end', LATE, { began: 60, placeOnBase: 70 }, { offset: 60, isEstimate: false }],
+  ['two later starts', LATE, { began: 70, trail: { began: 60 } }, { offset: 60 }],
+  ['a later switch from the base', LATE, { began: 60, placeOnBase: 20 }, { offset: 20 }],
+  ['a later copy from another group', LATE, { trail: { began: 20 } }, { offset: 20 }],
+  ['a later copy below its floor', FLOOR, { trail: { began: 20 } }, { offset: 20 }],
   ['unknown offsets', { revision: 2 }, {}, { offset: 10, ranges: '10-80:2 80-90:1', isEstimate: true }],
-  ['a cut snapshot', { revision: 2, snapshot: CUT }, { policy: 'latest' }, { offset: 10 }],
+  ['a cut snapshot', { revision: 2, snapshot: CUT }, { began: 60 }, { offset: 10 }],
   ['a lower commit now', at(2, 30), { commit: 20 }, { offset: 20, basis: 'kept', ranges: '' }],
   ['a commit below the log start', at(2, 30), { logStart: 95 }, { offset: 90, deleted: 60 }],
   ['no commit now', at(2, 30), { commit: undefined }, { basis: 'none' }],
@@ -84,6 +84,12 @@ it('repeats a replay that caught up under the wrong filter, but none from before
   const resetAt = (atMicros: number) => plan(steps, { trail: { resets: [{ to: 15, atMicros }] } });
   expect([80, 95, 150, 210].map((atMicros) => resetAt(atMicros).offset)).toEqual([30, 15, 15, 30]);
   expect(resetAt(150)).toMatchObject({ ranges: '15-30:2 30-90:2', isEstimate: true });
+});
+
+it('goes back to where a group started again after its offsets were deleted, or else to the log start', () => {
+  const steps = [at(2, 30), { ...at(1, 90), at_micros: 200 }];
+  const trail = { resets: [{ to: 0, atMicros: 150, isDeletion: true }] };
+  expect([undefined, 20, 60].map((began) => plan(steps, { trail, began }).offset)).toEqual([5, 20, 30]);
 });
 
 it('counts all that the log had at a change as passed by a running group, whose commit may rest before rejected records', () => {

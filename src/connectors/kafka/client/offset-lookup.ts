@@ -2,7 +2,6 @@
  * Asks a cluster where its logs begin and end, and what its groups have committed. One lookup object serves one
  * listing, metrics scrape or search. Concurrent calls are batched into one request per broker, even across topics.
  *
- * A "floor" is the start offset that Winnow stores for a group without a commit (../floor.ts).
  *
  * Invariants:
  * - A broker that is down delays a lookup once. After that its part of each answer is missing at once, and the other
@@ -30,6 +29,7 @@ import {
 import { areOfTwoLogs, identityOfTopic } from '../../../core/log-identity.js';
 import type { OffsetLookup, Range, RemoteTopic, TopicRanges, WantedRanges } from '../../remote/remote-log.js';
 import { BrokerFault, unlessAborted } from '../../remote/retries.js';
+import { commitOf, floorOf } from '../floor.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { faultOf } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
@@ -37,9 +37,9 @@ import { describeGroups, type KafkaGroup } from './group-members.js';
 import {
   type SendRequest,
   type Commits,
+  type ReadCommits,
   createOffsetFetchRequest,
   coordinatorOf,
-  type Floors,
   GROUP_LIST,
   type ListedGroup,
   LOG_END,
@@ -75,13 +75,9 @@ const HIDDEN = new BrokerFault(
 
 export interface TopicReaders {
   /** By topic, then by group. */
-  readonly commits: Map<string, Map<string, () => Commits>>;
-  /** By topic, then by group. */
-  readonly floors: Map<string, Map<string, () => Floors>>;
+  readonly commits: Map<string, Map<string, ReadCommits>>;
   /** By topic, then by group: the commits of offset 0 that are marked as a reset (../floor.ts). */
   readonly resets: Map<string, Map<string, () => Commits>>;
-  /** By group: whether it has a floor in the format of Winnow 0.6.0, on any topic. */
-  readonly hasOldFloor: Map<string, () => boolean>;
   /** Why some groups may be missing. */
   refusal?: Refusal;
   /** The groups that Winnow may not describe, set only if no other group is missing. A retry won't change these. */
@@ -91,7 +87,7 @@ export interface TopicReaders {
 /** What Kafka stores for one group on one topic. */
 export interface StoredGroupOffsets {
   readonly commits: Commits;
-  readonly floors: Floors;
+  readonly floors: Commits;
 }
 
 export interface Assignments {
@@ -161,20 +157,21 @@ export class KafkaOffsetLookup implements OffsetLookup {
     return ends;
   }
 
-  /** Returns a group's commits and floors on one topic. An unknown group has none, and so has a share group. */
   async fetchStoredOffsets(group: string, topic: string): Promise<StoredGroupOffsets> {
+    const read = await this.fetchCommits(group, topic);
+    return { commits: read(commitOf), floors: read(floorOf) };
+  }
+
+  /** Returns a group's commits on one topic. An unknown group has none, and so has a share group. */
+  async fetchCommits(group: string, topic: string): Promise<ReadCommits> {
     const coordinator = await this.#send(undefined, coordinatorOf(group));
     this.#coordinators.set(group, coordinator.error ? this.#refusal(coordinator.error) : coordinator);
     const [answer] = coordinator.error ? [] : await this.#send(coordinator, createOffsetFetchRequest([group]));
     const error = coordinator.error || (answer?.error ?? KAFKA_ERRORS.unknownServerError);
-    if (error === KAFKA_ERRORS.none)
-      return {
-        commits: answer!.topics.get(topic)?.() ?? new Map(),
-        floors: answer!.floors.get(topic)?.() ?? new Map(),
-      };
+    if (error === KAFKA_ERRORS.none) return answer!.topics.get(topic) ?? (() => new Map());
     // Retry, because a new cluster creates its coordinators only when the first is requested.
     if (faultOf(error).isFinal || (this.#pausedMs += PAUSE_MS) > LOOKUP_RETRY_MS_MAX) throw this.#refusal(error);
-    return pause(PAUSE_MS).then(() => this.fetchStoredOffsets(group, topic));
+    return pause(PAUSE_MS).then(() => this.fetchCommits(group, topic));
   }
 
   /** Returns the commits of all groups. Kafka can't be asked for the groups of one topic. */
@@ -311,20 +308,15 @@ export class KafkaOffsetLookup implements OffsetLookup {
   }
 
   async #findReaders(): Promise<TopicReaders> {
-    const readers: TopicReaders = { commits: new Map(), floors: new Map(), resets: new Map(), hasOldFloor: new Map() };
+    const readers: TopicReaders = { commits: new Map(), resets: new Map() };
     const failed = new Map<string, number>();
     const query = async (node: BrokerAddress, names: readonly string[]): Promise<void> => {
-      for (const { group, error, topics, floors, resets, hasOldFloor } of await this.#send(
-        node,
-        createOffsetFetchRequest(names),
-      )) {
+      for (const { group, error, topics, resets } of await this.#send(node, createOffsetFetchRequest(names))) {
         if (error !== KAFKA_ERRORS.none) {
           readers.refusal ??= this.#refusal(error);
           failed.set(group, error);
         }
-        readers.hasOldFloor.set(group, hasOldFloor);
         for (const [topic, read] of topics) groupsOn(readers.commits, topic).set(group, read);
-        for (const [topic, read] of floors) groupsOn(readers.floors, topic).set(group, read);
         for (const [topic, read] of resets) groupsOn(readers.resets, topic).set(group, read);
       }
     };

@@ -4,7 +4,7 @@ import { TIME_LOOKUP_MS_MAX } from '../../../core/limits/broker-limits.js';
 import type { EpochEnd } from '../../../core/same-log.js';
 import type { ReplyMemory } from '../../remote/reply-socket.js';
 import { BrokerFault } from '../../remote/retries.js';
-import { type Commit, commitOf, floorOf, isOldFloor, isReset } from '../floor.js';
+import { type Commit, isReset, nextOffsetOf } from '../floor.js';
 import type { Api } from '../protocol/apis.js';
 import type { Messages } from '../protocol/declare.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
@@ -373,19 +373,19 @@ export function coordinatorOf(group: string): BrokerRequest<{ readonly error: nu
 /** By partition: the group's committed offset. */
 export type Commits = ReadonlyMap<number, number>;
 
-/** By partition: the "floor", the start offset that Winnow stores for a group without a commit (../floor.ts). */
-export type Floors = ReadonlyMap<number, number>;
+/** Returns the offset that counts for a partition, or undefined to leave the partition out. */
+type OffsetOfStored = (stored: Commit & { readonly index: number }) => number | undefined;
+
+/** Decodes a group's commits on one topic. By default, a floor (../floor.ts) counts as the offset that Kafka stores. */
+export type ReadCommits = (offsetIn?: OffsetOfStored) => Commits;
 
 export interface GroupCommits {
   readonly group: string;
   readonly error: number;
   /** By name. Most topics are of no interest, so each is decoded only on demand. */
-  readonly topics: ReadonlyMap<string, () => Commits>;
-  /** For the same topics. A floor is never among the commits. */
-  readonly floors: ReadonlyMap<string, () => Floors>;
+  readonly topics: ReadonlyMap<string, ReadCommits>;
   /** For the same topics: the commits that are marked as deliberate resets to 0. */
   readonly resets: ReadonlyMap<string, () => Commits>;
-  readonly hasOldFloor: () => boolean;
 }
 
 /** An OffsetFetch request for a coordinator. Topics that we may not describe are omitted. An unknown group has none. */
@@ -405,21 +405,19 @@ function groupCommits({
   error,
   topics,
 }: ValueOf<typeof groupMessages.OFFSET_FETCH_FULL.reply>['groups'][number]): GroupCommits {
-  const byTopic = (decode: typeof commitOf): Map<string, () => Commits> =>
-    new Map(topics.map(({ name, partitions }) => [name, () => decoded(partitions.decode(), decode)]));
+  const byTopic = (byDefault: OffsetOfStored): Map<string, ReadCommits> =>
+    new Map(topics.map(({ name, partitions }) => [name, (decode = byDefault) => decoded(partitions.decode(), decode)]));
   return {
     group,
     error: error === KAFKA_ERRORS.groupNotFound ? KAFKA_ERRORS.none : error,
-    topics: byTopic(commitOf),
-    hasOldFloor: () => topics.some(({ partitions }) => partitions.decode().some(isOldFloor)),
-    floors: byTopic(floorOf),
+    topics: byTopic((stored) => nextOffsetOf(stored, undefined)),
     resets: byTopic((stored) => (isReset(stored) ? 0 : undefined)),
   };
 }
 
 function decoded(
   partitions: readonly (Commit & { readonly index: number })[],
-  decode: typeof commitOf,
+  decode: OffsetOfStored,
 ): ReadonlyMap<number, number> {
   const offsets = new Map<number, number>();
   for (const stored of partitions) {

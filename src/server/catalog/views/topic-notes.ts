@@ -1,11 +1,10 @@
 /**
  * Stores facts (*notes*) that the broker doesn't keep about the empty topic that has each view's name
  * (docs/contract/catalog.md §9): who created the topic (its *origin*), its `max.message.bytes` before a view took it
- * over, and the offsets that groups had before they fell to 0. It also stores how long the offsets of filtered groups
- * have been unchanged (their *ages*), on any topic.
+ * over, and the offsets that groups had before they fell to 0.
  *
  * Invariants:
- * - Except for ages, a permanent note is stored by topic id, so it never applies to a later topic of the same name.
+ * - A permanent note is stored by topic id, so it never applies to a later topic of the same name.
  * - Writing a note is not a catalog change: it has no operation id, and doesn't advance the catalog's position.
  * - Of these notes, backups have only the former `max.message.bytes`. Its table, `taken_topics`, also has the rows of
  *   `../groups/drift-notes.ts`.
@@ -14,7 +13,7 @@ import { readEpoch } from '../change.js';
 import type { Database, Sql, SqlRow } from '../db/database.js';
 import { rowsIn } from '../db/rows-in.js';
 import { textOf } from '../rows.js';
-import type { AgeChange, GroupChange, KnownGroup, KnownOffset, OffsetAge, TopicNotes, TopicOrigin } from './view.js';
+import type { GroupChange, KnownGroup, KnownOffset, TopicNotes, TopicOrigin } from './view.js';
 
 const SAVE_TAKE_OVER = `INSERT INTO taken_topics (topic_id, former_limit) VALUES (?, ?)
   ON CONFLICT (topic_id) DO UPDATE SET former_limit = excluded.former_limit`;
@@ -29,7 +28,6 @@ const AS_BEFORE = 'WHERE topic_id = ? AND kafka_group = ? AND offsets = ?';
 const SELECT_GROUPS = 'SELECT topic_id, kafka_group, offsets FROM view_commits WHERE topic_id IN';
 const ADD_NOTE = 'INSERT INTO view_commits (topic_id, kafka_group, offsets) VALUES (?, ?, ?)';
 const DROP_NOTE = `DELETE FROM view_commits ${AS_BEFORE}`;
-const DROP_AGES = 'DELETE FROM view_commits WHERE topic_id = ? AND kafka_group = ?';
 
 /**
  * How long a note that a topic is being created counts. A broker creates a topic within seconds, so an older note is
@@ -90,21 +88,6 @@ export function sqlTopicNotes(database: Pick<Database, 'read' | 'write'>, nowMic
     async noteWatched(stream, epoch) {
       await database.write((sql) => sql.run(`${ADD_ORIGIN} ${REPLACE}`, epochKey(stream), String(epoch)));
     },
-    async agesOf(stream) {
-      const rows = await database.read((sql) => rowsIn(sql, SELECT_GROUPS, [agesKey(stream)]));
-      return new Map(
-        rows.map((row) => [textOf(row, 'kafka_group'), JSON.parse(textOf(row, 'offsets')) as OffsetAge[]]),
-      );
-    },
-    noteAges: (stream, changes) =>
-      database.write(async (sql) => {
-        const made = [];
-        for (const change of changes) if ((await saveAges(sql, agesKey(stream), change)) > 0) made.push(change);
-        return made;
-      }),
-    async dropAges(stream, key) {
-      await database.write((sql) => sql.run(DROP_AGES, agesKey(stream), key));
-    },
   };
 }
 
@@ -120,14 +103,6 @@ function originKey(topicId: string): string {
 /** A key in `view_commits`, like `originKey`. Each request that is creating the topic has a row with its start time. */
 function creationKey(name: string): string {
   return `creation ${name}`;
-}
-
-/**
- * A key in `view_commits`, like `originKey`, with a row for each group and topic. The ages can't go into the row with
- * the group's offsets, because earlier releases would strip them when they rewrite that row.
- */
-function agesKey(stream: string): string {
-  return `ages ${stream}`;
 }
 
 /** A key in `view_commits`, like `originKey`. Its row has the last catalog epoch in which the groups were checked. */
@@ -149,25 +124,10 @@ export async function dropTopicNotes(sql: Sql, topicId: string): Promise<void> {
 /** The group's name is stored as JSON, because Kafka allows characters that the databases can't store. */
 function saveGroup(sql: Sql, { topicId, group, before, offsets }: GroupChange): Promise<number> {
   const name = JSON.stringify(group);
-  if (before.length > 0) return replaceList(sql, topicId, name, before, offsets);
-  return sql.run(ADD_GROUP, topicId, name, JSON.stringify(offsets), topicId);
-}
-
-function saveAges(sql: Sql, id: string, { key, before, ages }: AgeChange): Promise<number> {
-  if (before.length > 0) return replaceList(sql, id, key, before, ages);
-  return sql.run(`${ADD_NOTE} ON CONFLICT (topic_id, kafka_group) DO NOTHING`, id, key, JSON.stringify(ages));
-}
-
-function replaceList<Item>(
-  sql: Sql,
-  id: string,
-  name: string,
-  before: readonly Item[],
-  after: readonly Item[],
-): Promise<number> {
-  const row = [id, name, JSON.stringify(before)];
-  if (after.length === 0) return sql.run(DROP_NOTE, ...row);
-  return sql.run(`UPDATE view_commits SET offsets = ? ${AS_BEFORE}`, JSON.stringify(after), ...row);
+  if (before.length === 0) return sql.run(ADD_GROUP, topicId, name, JSON.stringify(offsets), topicId);
+  const row = [topicId, name, JSON.stringify(before)];
+  if (offsets.length === 0) return sql.run(DROP_NOTE, ...row);
+  return sql.run(`UPDATE view_commits SET offsets = ? ${AS_BEFORE}`, JSON.stringify(offsets), ...row);
 }
 
 function knownGroupOf(row: SqlRow): KnownGroup {

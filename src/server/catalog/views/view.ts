@@ -100,28 +100,6 @@ export interface GroupChange extends KnownGroup {
   readonly before: readonly KnownOffset[];
 }
 
-/**
- * Since when a group's committed offset has been unchanged or, without a commit, the offset at which the group began
- * (its *floor*). `end` is the log end offset at that time.
- */
-export interface OffsetAge {
-  readonly partition: number;
-  readonly offset: number;
-  readonly sinceMs: number;
-  readonly end: number;
-  /** The group member on whose behalf the Kafka listener last committed this offset again. */
-  readonly member?: string | undefined;
-  /** The group's epoch, while it has no members. */
-  readonly emptyEpoch?: number | undefined;
-}
-
-/** `key` names a group and a topic. */
-export interface AgeChange {
-  readonly key: string;
-  readonly before: readonly OffsetAge[];
-  readonly ages: readonly OffsetAge[];
-}
-
 /** Facts that the broker doesn't keep about the empty topics of views (`topic-notes.ts`). */
 export interface TopicNotes {
   /** Returns undefined if no view has taken the topic over. */
@@ -148,8 +126,4 @@ export interface TopicNotes {
    */
   unwatchedEpoch(stream: string): Promise<number | undefined>;
   noteWatched(stream: string, epoch: number): Promise<void>;
-  agesOf(stream: string): Promise<ReadonlyMap<string, readonly OffsetAge[]>>;
-  /** Works like {@link noteGroups}. */
-  noteAges(stream: string, changes: readonly AgeChange[]): Promise<AgeChange[]>;
-  dropAges(stream: string, key: string): Promise<void>;
 }

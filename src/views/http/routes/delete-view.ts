@@ -42,7 +42,7 @@ export async function deleteView(
   if (view.changed_at !== deleted.changed_at) return outcome;
   const giving = givingOf(call);
   if (topicAction === 'unsaid') return warned(await giveBackIfUnused(giving, view));
-  const removed = await removedOffsets(giving, view, (group, offsets) =>
+  const removed = await removedOffsets(admin, call.catalog(), view, (group, offsets) =>
     call.log.info({ ...authorFields(call), stream: view.stream, view: view.name, group, offsets }, 'removing offsets'),
   );
   if (topicAction === 'give_back') return warned([...(await giveBack(giving, view)), ...removed]);

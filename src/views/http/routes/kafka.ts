@@ -1,9 +1,7 @@
 /** The route that tells `winnow kafka check` about the listener (docs/guides/kafka-listener.md). */
-import { asRefusal, Refusal, refuse } from '../../../core/error-codes.js';
-import type { TopicAdmin } from '../../topics/topic-admin.js';
+import { refuse } from '../../../core/error-codes.js';
 import { type KafkaSummary, KafkaSummarySchema } from '../../../api/capabilities.js';
 import { route } from '../../../server/http/route.js';
-import { flagOf } from '../../../server/http/routes/catalog-request.js';
 
 /**
  * The most source topics listed as fetched with clients' own logins. Enough to show where broker load could be saved.
@@ -17,7 +15,6 @@ export const KAFKA_ROUTE = route({
   label: 'kafka',
   access: ['filter:read'],
   summary: "Get the Kafka proxy's address, how it fetches, and the clients that wait for their group or view",
-  query: { old_floors: { type: 'boolean', description: 'If true, asks the brokers for floors of 0.6.0.' } },
   reply: {
     description: 'The listener of the replica that answers.',
     schema: KafkaSummarySchema,
@@ -37,7 +34,7 @@ export const KAFKA_ROUTE = route({
       client_reads: [],
     },
   },
-  handle: async ({ kafka, config, trace, query }): Promise<KafkaSummary> => {
+  handle: async ({ kafka, config, trace }): Promise<KafkaSummary> => {
     // The reply names clients of any topic.
     trace.permit(['filter:read'], undefined);
     if (kafka === undefined)
@@ -62,14 +59,6 @@ export const KAFKA_ROUTE = route({
         .flatMap(({ topic, clientReaders }) => (clientReaders.length > 0 ? { topic, readers: [...clientReaders] } : []))
         .sort((a, b) => b.readers.length - a.readers.length || (a.topic < b.topic ? -1 : 1))
         .slice(0, CLIENT_READS_MAX),
-      ...(flagOf('old_floors', query.old_floors) && { old_floors: await oldFloorsOf(kafka.admin) }),
     };
   },
 });
-
-async function oldFloorsOf(admin: TopicAdmin): Promise<NonNullable<KafkaSummary['old_floors']>> {
-  const readers = await admin.offsetLookup().readers().catch(asRefusal);
-  if (readers instanceof Refusal) return { groups: [], problem: readers.problem.detail };
-  const groups = [...readers.hasOldFloor].flatMap(([group, has]) => (has() ? group : [])).toSorted();
-  return { groups, ...(readers.refusal && { problem: readers.refusal.problem.detail }) };
-}

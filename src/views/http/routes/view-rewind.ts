@@ -22,7 +22,7 @@ export const REWIND_ROUTE = route({
   before: (call) => permit(call, MOVE, viewOf(call).name),
   summary: 'Take stopped Kafka groups back to where they stood at a change of the view, or to a time',
   body: wire.RewindRequestSchema,
-  examples: [{ groups: ['billing'], to_change: 1, auto_offset_reset: 'earliest', dry_run: true }],
+  examples: [{ groups: ['billing'], to_change: 1, dry_run: true }],
   reply: {
     description: 'Where each group goes on.',
     schema: wire.RewindSchema,
@@ -77,7 +77,7 @@ async function rewindView(call: RouteCall, request: wire.RewindRequest): Promise
     const untilMs = nowMs + (endsAtMs - nowMs) / (plans.length - groups.length);
     groups.push({
       group: plan.group,
-      partitions: plan.partitions.map(({ ranges: _ranges, isEstimate: _estimate, lacksPolicy: _lacks, ...one }) => one),
+      partitions: plan.partitions.map(({ ranges: _ranges, isEstimate: _estimate, lacksStart: _lacks, ...one }) => one),
       ...(request.dry_run && { counts: await countRewind(call, job, plan, untilMs) }),
     });
   }

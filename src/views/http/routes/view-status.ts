@@ -54,7 +54,7 @@ export async function statusesOf(
     const figures = await lags.ofView(progress, view);
     const names = hasMembers ? figures.groups.map(({ group }) => group) : [];
     const members = await lags.kafkaMembers(view.stream, view.name, names);
-    const unread = await kafkaLag.unreadOf(view.stream, view.topic, hasMatchLag ? figures.groups : [], view.name);
+    const unread = await kafkaLag.unreadOf(view.stream, view.topic, hasMatchLag ? figures.groups : []);
     const groups = figures.groups.map((reader, at) => {
       const ranges = unread.get(reader.group);
       return { ...reader, ...members[at], ...(ranges && kafka.matchLag.statusFieldsOf(view, reader.group, ranges)) };

@@ -18,7 +18,6 @@ import { copyViewOffsets } from './copy-offsets.js';
 import { deleteView, chooseTopicAction } from './delete-view.js';
 import { KAFKA_LOAD_ROUTE } from './kafka-load.js';
 import { KAFKA_ROUTE } from './kafka.js';
-import { RECOMMIT_ROUTE } from './recommit.js';
 import { SATELLITES } from '../../../server/http/routes/openapi-examples.js';
 import { putView } from './put-view.js';
 import { ADMIN, changeView, DELETE, kafkaOf, MOVE, permit, storedView, viewOf } from './view-call.js';
@@ -186,6 +185,5 @@ export const VIEWS: RouteGroup = {
     REWIND_ROUTE,
     KAFKA_ROUTE,
     KAFKA_LOAD_ROUTE,
-    RECOMMIT_ROUTE,
   ],
 };

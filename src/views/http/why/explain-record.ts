@@ -11,7 +11,6 @@ import { hidesFields } from '../../../core/options/filter-options.js';
 import { viewKey } from '../../../core/view-key.js';
 import type { KafkaOffsetLookup } from '../../../connectors/kafka/client/offset-lookup.js';
 import { candidatesOf, type GroupResumeState } from '../../positions/candidates.js';
-import { nextOffsetOf } from '../../positions/position.js';
 import { positionsOnView } from '../../positions/read.js';
 import type { Candidate } from '../../positions/timeline.js';
 import { formatGroupList } from '../../topics/topic-groups.js';
@@ -82,12 +81,11 @@ async function readGroupOffsets(
   return readers.map(({ group, partitions, problem }, at) => {
     if (!partitions.some(({ partition_id }) => partition_id === partition))
       refuse('unavailable', `The commit of the group ${group} isn't known. ${problem?.detail ?? 'Try again.'}`);
-    const position = positions[at]!(partition);
-    const { commit, trail } = position;
+    const { commit, trail } = positions[at]!(partition);
     return {
       group,
       commit,
-      began: commit === undefined ? nextOffsetOf(position) : trail?.began,
+      began: commit === undefined ? undefined : trail?.began,
       resets: trail?.resets ?? [],
     };
   });

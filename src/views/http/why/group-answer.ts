@@ -46,13 +46,9 @@ function answerIfVisible(record: RecordFacts, group: GroupFacts): Answer {
   const { offset, now } = record;
   const { commit, began = 0, wentBack } = group;
   const isPast = offset < (commit ?? 0);
-  if (offset < began && (isPast || commit === undefined) && !wentBack) {
+  if (offset < began && isPast && !wentBack) {
     const detail = `The group was seen to start on this view at offset ${began}, and wasn't seen to go back since.`;
     return { answer: 'before_start', detail, verdicts: [] };
-  }
-  if (offset < began && commit === undefined) {
-    const detail = `The group has started afresh at offset ${began}, and may have read it before that.`;
-    return { answer: 'uncertain', detail, verdicts: [...group.all] };
   }
   if (!isPast && now.verdict === 'stops') return { ...pending(record, group), verdicts: [now] };
   // Ignore `stops` verdicts: a filter that stops at the record blocks the consumer, so it can't have let the group
@@ -94,11 +90,11 @@ function doubtOf({ all, wentBack, wasUnwatched }: GroupFacts): string {
   return "The filter was changed, and the commits don't tell whether the group had read this far.";
 }
 
-function pending(record: RecordFacts, { commit, began, wentBack }: GroupFacts): Omit<Answer, 'verdicts'> {
+function pending(record: RecordFacts, { commit, wentBack }: GroupFacts): Omit<Answer, 'verdicts'> {
   const { status, partition_id, offset } = record;
   const fault = status.partitions.find((one) => one.partition_id === partition_id && one.stuck)?.last_fault;
   const before = wentBack ? ' The group has gone back, so it may have read it before.' : '';
-  if (fault !== undefined && (commit ?? began ?? 0) <= fault.offset && fault.offset <= offset) {
+  if (fault !== undefined && (commit ?? 0) <= fault.offset && fault.offset <= offset) {
     const where = fault.offset === offset ? 'this very record' : `offset ${fault.offset}, before this record`;
     const advice = `For the way past it, run: ${commandText('winnow view show', [status.name])}`;
     return { answer: 'stuck', detail: `The view is stuck at ${where} (${fault.reason}).${before} ${advice}` };

@@ -1,14 +1,16 @@
 /**
  * Chooses the offset at which a group resumes when it moves between a view and its base (the source topic). An offset
- * means the same record in both. A *floor* is the offset at which a group without a commit began a partition.
+ * means the same record in both.
  *
  * Invariants:
  * - No planned offset lies below the log start, where a `latest` consumer would jump to the end.
- * - The log end is chosen only if the group has no commit or floor, so a second copy never moves it past records.
+ * - The log end is chosen only if the group has no commit, so a second copy never moves it past records.
  */
 import type { Range } from '../../../connectors/remote/remote-log.js';
-import type { CopiedPartition } from '../../../api/offset-copy.js';
-import { nextOffsetOf, type Position, type ResetPolicy } from '../position.js';
+import type { CopiedPartition, CopyOffsetsRequest } from '../../../api/offset-copy.js';
+import type { Position } from '../read.js';
+
+type ResetPolicy = CopyOffsetsRequest['auto_offset_reset'];
 
 export interface PartitionFacts {
   readonly source: Position;
@@ -24,7 +26,7 @@ export interface PlannedOffset extends Omit<CopiedPartition, 'partition_id'> {
 }
 
 /** `given` is the `auto.offset.reset` that the user passed, if any. */
-export function planOffset(facts: PartitionFacts, given: ResetPolicy | undefined): PlannedOffset {
+export function planOffset(facts: PartitionFacts, given: ResetPolicy): PlannedOffset {
   const { commit: before } = facts.destination;
   const place = chooseOffset(facts, given);
   const { start } = facts.range;
@@ -35,15 +37,10 @@ export function planOffset(facts: PartitionFacts, given: ResetPolicy | undefined
   };
 }
 
-function chooseOffset({ source, destination, range, fellFrom }: PartitionFacts, given?: ResetPolicy): PlannedOffset {
+function chooseOffset({ source, destination, range, fellFrom }: PartitionFacts, given: ResetPolicy): PlannedOffset {
   if (fellFrom !== undefined) return { offset: fellFrom, basis: 'before_fall' };
-  // Most clients default to `latest`, so copy a floor unless the group is known to use `earliest`.
-  const policy = given ?? (source.floor === undefined ? undefined : (source.policy ?? 'latest'));
-  const next = nextOffsetOf(source, policy);
-  if (next !== undefined) return { offset: next, basis: source.commit === undefined ? 'floor' : 'commit' };
+  if (source.commit !== undefined) return { offset: source.commit, basis: 'commit' };
   if (destination.commit !== undefined) return { offset: destination.commit, basis: 'kept' };
-  if (policy === undefined) return { basis: 'none' };
-  if (policy === 'earliest') return { offset: range.start, basis: 'log_start' };
-  const { floor } = destination;
-  return floor === undefined ? { offset: range.end, basis: 'log_end' } : { offset: floor, basis: 'floor' };
+  if (given === undefined) return { basis: 'none' };
+  return given === 'earliest' ? { offset: range.start, basis: 'log_start' } : { offset: range.end, basis: 'log_end' };
 }

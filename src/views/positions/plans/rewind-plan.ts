@@ -1,10 +1,9 @@
 /**
  * Plans a rewind of one group in one partition. Works out from the view's history which offset the group goes back to,
- * and which filter evaluated each offset since. A *floor* is the offset at which a group without a commit began, a
- * *policy* is its `auto.offset.reset`, and a *sighting* is its position at one moment (`../timeline.ts`).
+ * and which filter evaluated each offset since. A *sighting* is the group's position at one moment (`../timeline.ts`).
  *
  * Invariants:
- * - No commit moves forwards, and a partition without a commit gets none. The present filter applies from its floor.
+ * - No commit moves forwards, and a partition without a commit gets none.
  * - Missing information moves the target further back, so it can only cause records to be read again.
  */
 import { refuse } from '../../../core/error-codes.js';
@@ -12,15 +11,14 @@ import { haveSameFilter } from '../../../api/view-undo.js';
 import type { Range } from '../../../connectors/remote/remote-log.js';
 import type { HistoryEntry } from '../../../api/view-history.js';
 import type { RewoundPartition } from '../../../api/view-rewind.js';
-import type { Position } from '../position.js';
+import type { Position } from '../read.js';
 import { type EntrySighting, type Sighting, sightingsOf } from '../timeline.js';
 
-/** `policy` is the one that the user passed, or else the one that Winnow observed. */
 export interface RewindFacts extends Position {
   readonly group: string;
   readonly partition: number;
   readonly logStart: number;
-  /** The group's commit or floor on the view's source topic. A group that switched to the view began there. */
+  /** The group's commit on the view's source topic. A group that switched to the view began there. */
   readonly placeOnBase?: number | undefined;
 }
 
@@ -33,8 +31,8 @@ export interface PlannedRewind extends RewoundPartition {
   /** The ranges cover the offsets from `offset` to `before`, without gaps or overlaps. */
   readonly ranges: readonly JudgedRange[];
   readonly isEstimate: boolean;
-  /** True if the group goes back to the log start only because its `auto.offset.reset` is unknown. */
-  readonly lacksPolicy: boolean;
+  /** True if the group goes back to the log start only because nothing says where it began. */
+  readonly lacksStart: boolean;
 }
 
 type RewindTarget = Required<Pick<RewoundPartition, 'offset' | 'basis'>>;
@@ -58,7 +56,7 @@ export function changeAt(history: readonly HistoryEntry[], timeMicros: number): 
 /** `offset` is the partition's first record at or after the wanted time, or the log's end if all records are older. */
 export function planRewindToTime(history: readonly HistoryEntry[], offset: number, facts: RewindFacts): PlannedRewind {
   const { group, partition: partition_id, commit: before } = facts;
-  const unmoved = { partition_id, ranges: [], isEstimate: false, lacksPolicy: false };
+  const unmoved = { partition_id, ranges: [], isEstimate: false, lacksStart: false };
   if (before === undefined) return { ...unmoved, basis: 'none' };
   if (offset >= before) return { ...unmoved, before, offset: before, basis: 'kept' };
   // The history doesn't choose the offset. It only tells a dry run which filter has judged each range.
@@ -66,13 +64,13 @@ export function planRewindToTime(history: readonly HistoryEntry[], offset: numbe
   const { lowest, passed, isEstimate } = retrace(sightings, sightings.find(isEntry)!, facts, before);
   const beforeHistory = { start: offset, end: lowest.offset, entry: history[0]! };
   const split = splitByFilter([beforeHistory, ...passed], offset, before, history.at(-1)!);
-  const isUnsure = isEstimate || split.isEstimate || offset < lowest.offset || isGuessed(lowest, facts);
+  const isUnsure = isEstimate || split.isEstimate || offset < lowest.offset || lowest.basis === 'log_start';
   return { ...unmoved, before, offset, basis: 'time', ranges: split.ranges, isEstimate: isUnsure };
 }
 
 export function planRewind(history: readonly HistoryEntry[], toChange: number, facts: RewindFacts): PlannedRewind {
-  const { group, partition: partition_id, commit: before, logStart, policy } = facts;
-  const unmoved = { partition_id, ranges: [], isEstimate: false, lacksPolicy: false };
+  const { group, partition: partition_id, commit: before, logStart } = facts;
+  const unmoved = { partition_id, ranges: [], isEstimate: false, lacksStart: false };
   if (before === undefined) return { ...unmoved, basis: 'none' };
   const sightings = sightingsOf(history, group, partition_id, facts.trail?.resets);
   const known = sightings.findLast((one) => isEntry(one) && one.entry.number <= toChange && one.isKnown);
@@ -82,14 +80,9 @@ export function planRewind(history: readonly HistoryEntry[], toChange: number, f
   const kept = { ...unmoved, before, ...(deleted > 0 && { deleted }) };
   if (place.offset >= before) return { ...kept, offset: before, basis: 'kept' };
   const split = splitByFilter(passed, place.offset, before, history.at(-1)!);
-  const lacksPolicy = known !== undefined && lowest.basis === 'log_start' && policy === undefined;
-  const isGuess = isGuessed(lowest, facts);
-  return { ...kept, ...place, ...split, isEstimate: isEstimate || split.isEstimate || isGuess, lacksPolicy };
-}
-
-/** True if nothing proves that the group began to read at this place. */
-function isGuessed({ basis }: RewindTarget, { policy }: RewindFacts): boolean {
-  return basis === 'log_end' || (basis === 'log_start' && policy !== 'earliest');
+  const isGuess = lowest.basis === 'log_start';
+  const lacksStart = known !== undefined && isGuess;
+  return { ...kept, ...place, ...split, isEstimate: isEstimate || split.isEstimate || isGuess, lacksStart };
 }
 
 function isEntry(sighting: Sighting): sighting is EntrySighting {
@@ -137,33 +130,26 @@ function retrace(
     if (isEntry(sighting) || sighting.atMicros < since) continue;
     const { to, skippedFrom, isDeletion } = sighting.jump;
     isEstimate = true;
-    const mayReplay = skippedFrom === undefined && !(isDeletion && facts.policy === 'latest');
-    if (!mayReplay || sighting.atMicros > until || to >= lowest.offset) continue;
-    passed.push({ start: to, end: lowest.offset, entry: sighting.ran[0] ?? entries[0]! });
-    lowest = isDeletion
-      ? { offset: Math.min(facts.logStart, lowest.offset), basis: 'log_start' }
-      : { offset: to, basis: 'commit' };
+    const target: RewindTarget = !isDeletion
+      ? { offset: to, basis: 'commit' }
+      : facts.began === undefined
+        ? { offset: to, basis: 'log_start' }
+        : { offset: facts.began, basis: 'floor' };
+    if (skippedFrom !== undefined || sighting.atMicros > until || target.offset >= lowest.offset) continue;
+    passed.push({ start: target.offset, end: lowest.offset, entry: sighting.ran[0] ?? entries[0]! });
+    lowest = target.basis === 'log_start' ? { ...target, offset: Math.min(facts.logStart, lowest.offset) } : target;
   }
   return { lowest, passed: [...passed, { start, end: commit, entry: running }], isEstimate };
 }
 
-function findTargetAt({ isKnown, isListed, commit, floor, end }: EntrySighting, facts: RewindFacts): RewindTarget {
-  const { logStart, policy, firstFloor, trail } = facts;
-  // The offsets may have been copied from another group.
-  const placeOnBase = Math.min(facts.placeOnBase ?? Infinity, trail?.began ?? Infinity);
+function findTargetAt({ isKnown, commit, floor, end }: EntrySighting, facts: RewindFacts): RewindTarget {
+  const { logStart, trail, placeOnBase = Infinity } = facts;
   if (!isKnown) return { offset: logStart, basis: 'log_start' };
   if (commit !== undefined) return { offset: commit, basis: 'commit' };
-  // A copy of offsets set the group's start, so even an `earliest` group began there.
-  if (trail?.isCopied && policy !== 'latest') return { offset: trail.began!, basis: 'floor' };
-  // Only a `latest` group begins at its floor. An `earliest` group begins at the log start.
-  if ((policy ?? (trail?.began === undefined ? undefined : 'latest')) === 'latest') {
-    if (floor !== undefined) return { offset: Math.min(floor, trail?.began ?? floor), basis: 'floor' };
-    const began = firstFloor ?? trail?.began;
-    if (began !== undefined) return { offset: Math.min(began, placeOnBase), basis: 'floor' };
-    // The snapshot doesn't list the group, so it joined later, and began on the view no earlier than that log end.
-    if (!isListed && end !== undefined)
-      return placeOnBase < end ? { offset: placeOnBase, basis: 'floor' } : { offset: end, basis: 'log_end' };
-  }
+  // The trail keeps the group's first start, or the offset that was copied for it. `began` may be a later start.
+  const began = Math.min(facts.began ?? Infinity, trail?.began ?? Infinity);
+  if (began < Infinity)
+    return { offset: trail?.isCopied ? began : Math.min(began, floor ?? placeOnBase), basis: 'floor' };
   // The log start then was at most `floor` or `end`, so this gives a lower bound for what retention has deleted since.
   return { offset: Math.min(logStart, floor ?? end ?? logStart), basis: 'log_start' };
 }
