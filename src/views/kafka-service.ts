@@ -35,7 +35,6 @@ import { KafkaGroupLag } from './status/kafka-group-lag.js';
 import { MatchLag } from './status/match-lag.js';
 import { ProxyState } from './status/proxy-state.js';
 import type { FateFinder, ResolvedEntry } from './status/record-fate.js';
-import { OffsetAges } from './positions/ages.js';
 import { OffsetWatch } from './positions/watch.js';
 import { FilterProblems } from './topics/filter-problems.js';
 import { KnownAccess } from './topics/known-access.js';
@@ -53,7 +52,6 @@ declare module '../server/http/app-options.js' {
     readonly privateProblems: PrivateProblems;
     readonly knownAccess: KnownAccess;
     readonly reconciler: ViewReconciler;
-    readonly ages: OffsetAges;
     readonly watch: OffsetWatch;
     load(): LoadReport;
     refusedClients(): RefusedClient[];
@@ -102,7 +100,6 @@ export class KafkaService implements KafkaSide {
   readonly proxyState: ProxyState;
   readonly privateProblems: PrivateProblems;
   readonly knownAccess: KnownAccess;
-  readonly ages: OffsetAges;
   readonly watch: OffsetWatch;
   readonly reconciler: ViewReconciler;
   readonly grace: CatalogGrace | undefined;
@@ -136,8 +133,7 @@ export class KafkaService implements KafkaSide {
       warn,
       onFault: (fault: unknown) => log.error({ fault: stackWithoutMessage(fault) }, 'fault in the check of views'),
     };
-    this.ages = new OffsetAges({ ...checks, settings, unixMs: WALL_CLOCK.unixMs });
-    this.watch = new OffsetWatch({ ...checks, stream: settings.stream, ages: this.ages });
+    this.watch = new OffsetWatch({ ...checks, stream: settings.stream });
     this.reconciler = new ViewReconciler({
       ...checks,
       privateProblems: this.privateProblems,
@@ -270,12 +266,11 @@ function driftWatchOf(
 
 async function openListener(
   { settings, policies, groupMonitor, running, metrics, audit, renewals, log }: KafkaServiceParts,
-  { cluster, grace, proxyState }: KafkaService,
+  { cluster, admin, grace, proxyState }: KafkaService,
   stopped: AbortSignal,
 ): Promise<KafkaListener> {
   const { KafkaListener } = await import('./proxy/kafka-listener.js');
   const { createFetchHandler } = await import('./proxy/fetch/handler.js');
-  const { rejectedRangeTest } = await import('./proxy/fetch/rejected-ranges.js');
   const { LostViews } = await import('./proxy/views/lost-views.js');
   if (settings.isOpen) {
     log.warn({ host: settings.listen.host }, 'anyone who can reach the Kafka listener can reach the broker behind it');
@@ -313,13 +308,7 @@ async function openListener(
     lostViews: new LostViews({ ...shared, ...broker, onWithheld }),
     topics: policies,
     grace,
-    places: {
-      policies,
-      rangesOf,
-      placesOf: (...asked) => new KafkaOffsetLookup(cluster, stopped).fetchStoredOffsets(...asked),
-      isRejected: rejectedRangeTest(fetching, settings.clients),
-      onLost: (why) => metrics.fetches.recordLostPosition(why),
-    },
+    commits: { policies, rangesOf, admin },
     costOf: (entry) => fetchFilter.find(entry),
     handleFetch: createFetchHandler(fetching),
   });

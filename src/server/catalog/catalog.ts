@@ -19,7 +19,7 @@ import type { Assignment, HeartbeatRequest } from '../../api/members.js';
 import type { GroupFault } from '../../api/group-status.js';
 import type { ResolvedGroup, ResolvedRevision } from '../../api/policy.js';
 import type { OffsetSnapshot } from '../../api/view-history.js';
-import type { GroupStarts } from './groups/start-note.js';
+import type { GroupStarts } from './groups/group-starts.js';
 import type { TopicNotes, ViewHistories, ViewName, ViewPause, StoredView, ViewTopics } from './views/view.js';
 
 /** The full name of a consumer group. */

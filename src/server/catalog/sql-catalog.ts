@@ -39,7 +39,7 @@ import { withGroups } from './filter-use.js';
 import * as bindings from './groups/group-mutations.js';
 import { sqlDriftNotes } from './groups/drift-notes.js';
 import { SqlGroupProgress } from './groups/group-progress.js';
-import { SqlGroupStarts } from './groups/group-starts.js';
+import { GroupStarts } from './groups/group-starts.js';
 import { createGroup, groupRow, groupWithId } from './groups/groups.js';
 import { listFilters, listRevisions } from './lists.js';
 import { Leases, removeMember } from './groups/members.js';
@@ -82,7 +82,7 @@ class SqlCatalog implements Catalog {
   readonly topicNotes: TopicNotes;
   readonly history: ViewHistories;
   readonly driftNotes: Catalog['driftNotes'];
-  readonly starts: SqlGroupStarts;
+  readonly starts: GroupStarts;
   readonly #database: Database;
   readonly #epochs: EpochGuard;
   readonly #settings: CatalogSettings;
@@ -106,7 +106,7 @@ class SqlCatalog implements Catalog {
     this.topicNotes = sqlTopicNotes(guarded, nowMicros);
     this.history = sqlViewHistories(guarded, nowMicros);
     this.driftNotes = sqlDriftNotes(guarded);
-    this.starts = new SqlGroupStarts(guarded, nowMicros);
+    this.starts = new GroupStarts(guarded, nowMicros);
     this.#outcomes = new OutcomeCache(settings.outcomes_cached);
   }
 

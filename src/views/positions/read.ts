@@ -5,7 +5,7 @@
  * A *floor* that an earlier release left in Kafka (`connectors/kafka/floor.ts`) is read as a plain commit.
  */
 import type { Catalog } from '../../server/catalog/catalog.js';
-import type { Beginnings } from '../../server/catalog/groups/beginnings.js';
+import type { Beginnings } from '../../server/catalog/groups/start-note.js';
 import type { KnownOffset, StoredView } from '../../server/catalog/views/view.js';
 import type { StoredOffset } from '../../connectors/kafka/client/group-offsets.js';
 import type { TopicReaders } from '../../connectors/kafka/client/offset-lookup.js';

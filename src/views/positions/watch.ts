@@ -38,7 +38,6 @@ export interface WatchOptions {
   readonly admin: Pick<TopicAdmin, 'offsetLookup'>;
   readonly catalog: Notes;
   readonly stream: string;
-  readonly ages?: unknown;
   /** Must be cheap while the catalog doesn't change. */
   views(): Promise<readonly StoredView[]>;
   warn(fields: object, message: string): void;

@@ -1,6 +1,6 @@
 /**
  * Tracks who is logged in on one client connection. The audit log, `kafka.user_connections_max`, `readers.ts` and
- * `floors/` all use it.
+ * `commits/` all use it.
  *
  * Invariant: the user name in a SASL request is trusted only once the broker has accepted every step of that login.
  * Anyone can claim a name, and a broker without SASL answers a login with an error but keeps the connection open.

@@ -49,12 +49,14 @@ export type Reader =
       readonly otherwise?: string | null;
     };
 
-/** Observes a connection's fetches, to preserve its consumer group's position in filtered partitions (`floors/`). */
+/** Observes a connection's fetches, so that its consumer group skips no match (`commits/`). */
 export interface FollowsFetches {
   /** Call before serving the Fetch. May set a partition's fetch offset back to an offset that was out of range. */
   noteFetch(call: FetchCall, request: FetchRequest): Promise<void> | undefined;
-  /** Call before sending the reply. `reply` lists the partitions in the request's order, and this may replace them. */
-  noteReply(call: FetchCall, request: FetchRequest, reply: readonly ReplyTopic[]): Promise<void> | undefined;
+  /** The partitions of that Fetch which must get no records, because they wait for a commit, by `keyOf`. */
+  readonly held: ReadonlySet<string>;
+  /** Call before sending the reply. `reply` lists the partitions in the request's order. */
+  noteReply(call: FetchCall, request: FetchRequest, reply: readonly ReplyTopic[]): void;
 }
 
 /**
@@ -73,8 +75,7 @@ export interface FetchCall {
   /** Undefined if the audit log is turned off. */
   readonly audit: Pick<ConnectionAudit, 'noteRead' | 'noteForbidden'> | undefined;
   readonly load?: ConnectionLoad;
-  /** Absent without `kafka.keep_place`. */
-  readonly places?: FollowsFetches | undefined;
+  readonly commits?: FollowsFetches | undefined;
   /** Who is fetching. The result can change while the broker waits for records. A ShareFetch names its own group. */
   reader(needsGroup?: boolean): Reader;
   /** `id` is 32 hex digits. */

@@ -6,10 +6,12 @@
  */
 import type { ApiName } from '../../connectors/kafka/protocol/apis.js';
 import type { ConnectionAudit } from './connection-audit.js';
+import type { FetchSide } from './commits/fetch-side.js';
+import type { GroupSide } from './commits/group-side.js';
+import { lowerOffsets } from './commits/list-offsets.js';
+import { answerOffsetFetch } from './commits/offset-fetch.js';
+import { setResetMarks } from './commits/reset-mark.js';
 import { ConnectionFault } from './connection-fault.js';
-import { setCommitMetadata } from './floors/commit-metadata.js';
-import { hideFloors } from './floors/hidden-floors.js';
-import type { FloorKeeper } from './floors/place-keeper.js';
 import type { NamedPartition } from './pace.js';
 import type { Overlap } from './pipeline.js';
 import * as replies from './replies.js';
@@ -23,12 +25,15 @@ import type { ViewRequests } from './views/view-requests.js';
 
 /**
  * A request in flight, with the components that may act on it. `views` handles views, which are filtered versions of a
- * source topic (the "base"). `keeper` preserves a consumer group's position in filtered partitions.
+ * source topic (the "base"). `groups` and `fetches` keep a consumer group from skipping matches (`commits/`).
  */
 export interface HandledCall extends ViewCall {
   readonly views: ViewRequests | undefined;
-  readonly keeper: FloorKeeper | undefined;
+  readonly groups: GroupSide | undefined;
+  readonly fetches: FetchSide | undefined;
   readonly audit: ConnectionAudit | undefined;
+  /** Asks the broker for the names of the topic ids that `topicNamed` doesn't know. */
+  learnTopics(ids: readonly string[]): Promise<void>;
 }
 
 /** A replacement for the message's body, or nothing to leave the body unchanged. */
@@ -81,7 +86,13 @@ function forViews(correct: typeof showBases): ReplyStep {
 }
 
 const askBases: ReplyStep = (call, reply) => call.views?.offsetsOfBases(call, reply);
-const prepareAssignment: ReplyStep = (call, reply) => call.keeper?.prepareAssignment(call, reply);
+
+/** For the requests that show as which member Winnow may commit on the connection. */
+const OF_MEMBER: Handling = {
+  before: (call) => call.groups?.noteRequest(call.request),
+  after: [(call, reply) => call.groups?.noteReply(reply)],
+};
+const HEARTBEAT: Handling = { ...OF_MEMBER, groups: memberGroup, pins: true };
 
 /**
  * Adapts a Metadata reply for views, then passes the broker's unchanged reply to the audit log. The audit comes second
@@ -108,7 +119,7 @@ export const HANDLING: Readonly<Record<ApiName, Handling>> = {
     overlap: overlapOffsets,
     paced: offsetsAskedFor,
     keepsBody: true,
-    after: [askBases, (call, reply) => call.keeper?.lowerEnds(call, reply)],
+    after: [askBases, lowerOffsets],
   },
   OffsetForLeaderEpoch: { overlap: overlapOffsets, paced: offsetsAskedFor, keepsBody: true, after: [askBases] },
 
@@ -125,26 +136,16 @@ export const HANDLING: Readonly<Record<ApiName, Handling>> = {
   DescribeProducers: { keepsBody: true, after: [forViews(refuseAfter)] },
 
   FindCoordinator: { ...READ_ONLY, groups: coordinatedGroups, rewrite: replies.rewriteCoordinators },
-  JoinGroup: { groups: memberGroup, isStart: true, pins: true, before: (call) => call.keeper?.follow('join', call) },
-  SyncGroup: { groups: memberGroup, before: (call) => call.keeper?.follow('sync', call), after: [prepareAssignment] },
-  Heartbeat: { groups: memberGroup, pins: true, before: (call) => call.keeper?.follow('classicHeartbeat', call) },
-  ConsumerGroupHeartbeat: {
-    groups: memberGroup,
-    pins: true,
-    before: (call) => call.keeper?.follow('heartbeat', call),
-    after: [prepareAssignment],
-  },
-  StreamsGroupHeartbeat: { groups: memberGroup, pins: true },
-  OffsetCommit: { groups: memberGroup, before: setCommitMetadata },
-  OffsetFetch: {
-    groups: fetchedGroups,
-    isStart: true,
-    keepsBody: true,
-    after: [(call, reply) => hideFloors(call, reply, call.keeper)],
-  },
+  JoinGroup: { groups: memberGroup, isStart: true, pins: true },
+  SyncGroup: { ...OF_MEMBER, groups: memberGroup },
+  Heartbeat: HEARTBEAT,
+  ConsumerGroupHeartbeat: HEARTBEAT,
+  StreamsGroupHeartbeat: HEARTBEAT,
+  LeaveGroup: OF_MEMBER,
+  OffsetCommit: { groups: memberGroup, before: setResetMarks },
+  OffsetFetch: { groups: fetchedGroups, isStart: true, keepsBody: true, after: [answerOffsetFetch] },
   ShareAcknowledge: { rewrite: replies.rewriteShareAcknowledge },
 
-  LeaveGroup: PASS,
   DescribeGroups: READ_ONLY,
   ListGroups: READ_ONLY,
   CreateTopics: PASS,

@@ -15,13 +15,10 @@ export interface Library {
    */
   readonly codecs: 'all' | 'gzip' | 'lz4';
   /**
-   * What the library does if retention has deleted its committed offset. Most get `OFFSET_OUT_OF_RANGE`, and then ask
-   * for a new offset on the same connection (`here`) or on another (`elsewhere`). `checks` means that the library
-   * compares its committed offset with the log start offset before any Fetch.
+   * True if the library can report `OFFSET_OUT_OF_RANGE` to the program, and otherwise resets on the connection on which
+   * it got that error. Only such a client gets the error after retention has passed its offset.
    */
-  readonly resets: 'here' | 'elsewhere' | 'checks' | 'unknown';
-  /** True if it asks for the end offsets before its committed offsets, and not only when it has no committed offset. */
-  readonly asksEndFirst?: true;
+  readonly reportsLoss?: true;
   /**
    * True if it drops its metadata, and so rebalances its group, when its connection to a cluster's only broker closes.
    */
@@ -30,10 +27,10 @@ export interface Library {
 
 /** Matched against `client.software.name`. The first matching row wins. */
 const LIBRARIES: readonly (Library & { readonly software: RegExp })[] = [
-  { software: /^apache-kafka-java$/, marker: 'commit', codecs: 'all', resets: 'here', rebootstraps: true },
+  { software: /^apache-kafka-java$/, marker: 'commit', codecs: 'all', reportsLoss: true, rebootstraps: true },
   // With this name, an application declares that it has set `enable.auto.offset.store=false`, so control records don't
   // advance its commits. The name also matches the next row, so a Winnow replica without this row stays safe.
-  { software: /^librdkafka-manual-store$/, marker: 'commit', codecs: 'lz4', resets: 'here' },
+  { software: /^librdkafka-manual-store$/, marker: 'commit', codecs: 'lz4', reportsLoss: true },
   // When librdkafka closes, it discards the records in its queue, but can commit the offset of a control record that
   // follows them. Its group would lose those matching records. An empty batch advances only its fetch offset, never its
   // commits or `position()`.
@@ -42,50 +39,20 @@ const LIBRARIES: readonly (Library & { readonly software: RegExp })[] = [
   // behind a balancer the commits that a replica sees may come from another program with the same client id.
   //
   // Karafka and ClickHouse use librdkafka under their own names.
-  { software: /rdkafka|^confluent-kafka-|^karafka$|^ClickHouse$/, marker: 'empty', codecs: 'lz4', resets: 'here' },
+  { software: /rdkafka|^confluent-kafka-|^karafka$|^ClickHouse$/, marker: 'empty', codecs: 'lz4', reportsLoss: true },
   // franz-go.
-  { software: /^kgo$/, marker: 'commit', codecs: 'all', resets: 'elsewhere' },
-  { software: /^sarama$/, marker: 'commit', codecs: 'all', resets: 'checks' },
-  { software: /^kafka-python$/, marker: 'commit', codecs: 'gzip', resets: 'here' },
-  { software: /^platformatic-kafka$/, marker: 'commit', codecs: 'gzip', resets: 'unknown', asksEndFirst: true },
+  { software: /^kgo$/, marker: 'commit', codecs: 'all' },
+  { software: /^sarama$/, marker: 'commit', codecs: 'all' },
+  { software: /^kafka-python$/, marker: 'commit', codecs: 'gzip', reportsLoss: true },
+  { software: /^platformatic-kafka$/, marker: 'commit', codecs: 'gzip' },
 ];
 
 /**
  * Libraries that send no name: kafkajs, aiokafka, kafka-python 2.0, kafka-go, sarama before 1.46, and the fetch
  * connections of `@platformatic/kafka`.
  */
-const UNNAMED: Library = { marker: 'commit', codecs: 'gzip', resets: 'unknown' };
-const UNKNOWN: Library = { marker: null, codecs: 'gzip', resets: 'unknown' };
-
-/** Clues to the library of a group member that sends no library name, collected until it gets its assignment. */
-export interface MemberSigns {
-  readonly clientId: string;
-  readonly hasAskedVersions: boolean;
-  readonly usesKip848?: boolean;
-  /** This field and the following ones describe the first protocol in the member's JoinGroup. */
-  readonly assignor?: string;
-  readonly hasNullUserData?: boolean;
-  /** True if its subscription says version 1, but lacks the owned partitions. */
-  readonly isCutShort?: boolean;
-}
-
-export type MemberHabits = Pick<Library, 'resets' | 'asksEndFirst'>;
-
-const UNNAMED_MEMBERS: readonly (MemberHabits & { fits(signs: MemberSigns): boolean | undefined })[] = [
-  // `@platformatic/kafka`. All others that speak KIP-848 name themselves.
-  {
-    resets: 'unknown',
-    asksEndFirst: true,
-    fits: (one) => one.usesKip848 || (one.isCutShort && one.assignor === 'roundrobin'),
-  },
-  // sarama before 1.46.
-  { resets: 'checks', fits: (one) => one.clientId === 'sarama' || (!one.hasAskedVersions && one.hasNullUserData) },
-  // kafka-go.
-  { resets: 'checks', fits: (one) => one.isCutShort && one.hasNullUserData },
-  // kafkajs, also within NestJS.
-  { resets: 'elsewhere', fits: ({ assignor = '' }) => /^(?:RoundRobin|NestReplyPartition)Assigner$/.test(assignor) },
-  { resets: 'here', fits: ({ clientId }) => /^(?:kafka-python|aiokafka)-\d/.test(clientId) },
-];
+const UNNAMED: Library = { marker: 'commit', codecs: 'gzip' };
+const UNKNOWN: Library = { marker: null, codecs: 'gzip' };
 
 /** From this Fetch version on, unnamed libraries hide markers from the application. kafka-go's Reader is below it. */
 const UNNAMED_HIDES_FROM = 11;
@@ -93,11 +60,6 @@ const UNNAMED_HIDES_FROM = 11;
 /** `software` is undefined if the connection has sent no library name. */
 export function libraryOf(software: string | undefined): Library {
   return software === undefined ? UNNAMED : (LIBRARIES.find((row) => row.software.test(software)) ?? UNKNOWN);
-}
-
-export function habitsOf(software: string | undefined, signs: MemberSigns): MemberHabits {
-  const recognised = software === undefined ? UNNAMED_MEMBERS.find(({ fits }) => fits(signs)) : undefined;
-  return recognised ?? libraryOf(software);
 }
 
 /**

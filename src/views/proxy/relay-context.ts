@@ -2,8 +2,8 @@
 import type { Audit } from '../../server/audit/audit.js';
 import type { LoginTable } from '../../config/logins-file.js';
 import type { Arrivals } from './arrivals.js';
+import type { GroupKeeper } from './commits/group-keeper.js';
 import type { FetchHandler } from './exchange.js';
-import type { Floors } from './floors/floors.js';
 import type { RecentLoad } from './load/recent-load.js';
 import type { MessageMemory } from './message-memory.js';
 import type { Pace } from './pace.js';
@@ -32,8 +32,7 @@ export interface RelayContext extends UpstreamContext {
   readonly cluster: ClusterView;
   readonly topicIds: TopicIds;
   readonly views: ViewRequests | undefined;
-  /** Absent without `kafka.keep_place`. */
-  readonly floors: Floors | undefined;
+  readonly keeper: GroupKeeper | undefined;
   readonly lostViews: FindsLostViews;
   readonly privateBases: PrivateBases;
   readonly handleFetch: FetchHandler;

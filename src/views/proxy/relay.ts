@@ -18,12 +18,14 @@ import { KEEP_ALIVE_MS, OVERLAPPING_SHARE, ROOM_BYTES_MIN, ROOM_SHARE_MAX, SMALL
 import { failureOf } from './broker-failure.js';
 import { BrokerRequests } from './broker-requests.js';
 import type { BrokerSocket } from './broker-socket.js';
+import { BrokerTurn } from './broker-turn.js';
 import { ClientIdentity } from './client-identity.js';
+import { FetchSide } from './commits/fetch-side.js';
+import { GroupSide } from './commits/group-side.js';
 import { ConnectionAudit } from './connection-audit.js';
 import { ConnectionFault } from './connection-fault.js';
 import { discard } from './discard.js';
 import type { FetchCall } from './exchange.js';
-import { FloorKeeper } from './floors/place-keeper.js';
 import { groupsNamed, type HandledCall, HANDLING, rewriteReply } from './handling.js';
 import { libraryOf } from './libraries.js';
 import type { ConnectionLoad } from './load/connection-load.js';
@@ -64,12 +66,16 @@ export class Relay {
   private readonly watch: TransferWatch;
   private readonly pipeline = new Pipeline(this.endWithError.bind(this), this.endIfFinished.bind(this));
   private software: ClientProgram['software'];
+  private readonly turn = new BrokerTurn();
   private hasAskedVersions = false;
   /** The client id of the last request. Java's admin client logs in with one id and then uses another. */
   private clientId: string | undefined;
   /** Made at the first request after the login. */
   private link: Link | undefined;
-  private keeper: FloorKeeper | undefined;
+  private sides: { readonly groups: GroupSide; readonly fetches: FetchSide } | undefined;
+  /** The last request, whose ids Winnow's own requests borrow. Its buffers may have been released. */
+  private lastRequest: Request | undefined;
+  private isLent = false;
   /** PERF: all Fetches of the connection reuse this object. Its `body` is that of the latest Fetch. */
   private fetchCall: (FetchCall & { body: Buffer }) | undefined;
   /** The request being handled, until it is answered or moves into the pipeline. */
@@ -136,6 +142,8 @@ export class Relay {
       while (!this.isClosing) {
         const message = await this.client.read();
         if (message === undefined) break;
+        const waiting = this.turn.take();
+        if (waiting !== undefined) await waiting;
         await this.serveRequest(message);
         if (this.isUncounted) this.countConnection();
       }
@@ -162,7 +170,9 @@ export class Relay {
     if (fault !== undefined) this.context.onFault(fault, this.address, this.clientId);
     // A reset could cost the client its last replies, such as an acknowledgement or the refusal of a password.
     const isOrderly = fault === undefined && this.isClosing && (this.isIdle || this.isDraining);
+    const hasLeft = fault === undefined && !this.isClosing;
     this.disconnected.abort();
+    this.sides?.groups.close(hasLeft);
     this.context.users.release(this);
     if (isOrderly) this.closing = this.client.close();
     else this.client.destroy();
@@ -210,7 +220,7 @@ export class Relay {
   }
 
   private get isIdle(): boolean {
-    return this.request === undefined && this.pipeline.isEmpty;
+    return this.request === undefined && this.pipeline.isEmpty && !this.isLent;
   }
 
   private endIfFinished(): void {
@@ -246,6 +256,7 @@ export class Relay {
       this.releaseSpare();
       this.request = undefined;
       this.isOnlyReplyLeft = false;
+      this.turn.give();
     }
   }
 
@@ -270,6 +281,7 @@ export class Relay {
   }
 
   private identifyClient(request: Request): void {
+    this.lastRequest = request;
     this.clientId = request.clientId;
     this.isPinned ||= HANDLING[request.name].pins === true;
     this.load.noteRequest(request.clientId);
@@ -318,7 +330,7 @@ export class Relay {
     else if (this.isLoggingIn && !LOGIN_APIS.has(name)) await this.probeLogin(request);
     if (name === 'SaslAuthenticate' && this.context.settings.private_bases.length > 0)
       return [await relayAuthenticate(request, this.forward.bind(this), this.rights, this.context.clock.nowMs())];
-    if (!LOGIN_APIS.has(name)) this.keeper ??= this.createKeeper();
+    if (!LOGIN_APIS.has(name)) this.sides ??= this.createSides();
     const { pause } = this.context.arrivals;
     // A new connection must get through its login in time, and a write shouldn't wait for readers.
     if (pause !== undefined && !LOGIN_APIS.has(name) && name !== 'Produce') await pause;
@@ -391,7 +403,8 @@ export class Relay {
       views,
       lostViews,
       privateBases,
-      keeper: this.keeper,
+      groups: this.sides?.groups,
+      fetches: this.sides?.fetches,
       audit: this.audit,
       broker: () => this.upstream.address!,
       ask: (...asked) =>
@@ -399,6 +412,7 @@ export class Relay {
           ? this.brokerRequests.jointTopics(topicsRequest(request, ...asked))
           : this.requestTopics(request, ...asked),
       topicNamed: (id) => topicIds.nameOf(id),
+      learnTopics: (ids) => topicIds.learn(ids, (...asked) => this.requestTopics(request, ...asked)),
       forward: (changed) => {
         this.releaseBrokerReply();
         return this.brokerRequests.send(request, changed);
@@ -407,27 +421,43 @@ export class Relay {
     };
   }
 
-  private createKeeper(): FloorKeeper | undefined {
-    const { floors, views, topicIds, clock } = this.context;
-    if (floors === undefined || views === undefined) return undefined;
+  private createSides(): Relay['sides'] {
+    const { keeper, clock } = this.context;
+    if (keeper === undefined) return undefined;
     const link = this.link!;
-    const { principal, hasTemporaryKey } = this.identity;
-    return new FloorKeeper({
-      floors,
-      views,
-      topicIds,
-      clock,
-      client: {
-        clientId: link.clientId,
-        software: this.software?.name,
-        principal,
-        isSteady: principal !== undefined && !hasTemporaryKey,
-        hasAskedVersions: this.hasAskedVersions,
-      },
-      confirmLogin: async () => void (link.isAccepted || (await this.requestTopics(this.request!, [], 4))),
+    const principal = this.identity.hasTemporaryKey ? undefined : this.identity.principal;
+    const common = { keeper, clock, client: { clientId: link.clientId, software: this.software?.name, principal } };
+    const groups = new GroupSide({
+      ...common,
       ask: (name, version, body) =>
-        this.brokerRequests.send(requestAfter(this.request!, name, version, Buffer.from(body))),
+        this.brokerRequests.send(requestAfter(this.lastRequest!, name, version, Buffer.from(body))),
+      whenIdle: (work) => this.lend(work),
     });
+    const fetches = new FetchSide({
+      ...common,
+      confirmLogin: async () => void (link.isAccepted || (await this.requestTopics(this.request!, [], 4))),
+      lendDuring: (waited) => this.turn.giveDuring(waited),
+    });
+    return { groups, fetches };
+  }
+
+  /** Runs Winnow's own requests between two of the client's. If one of them fails, the connection ends. */
+  private async lend<Result>(work: () => Promise<Result>): Promise<Result> {
+    await this.turn.take();
+    try {
+      await this.pipeline.answered;
+      // In the middle of a login, the broker would close the connection at any other request.
+      if (this.isClosing || LOGIN_APIS.has(this.lastRequest!.name)) throw new ConnectionFault("it can't be used now");
+      this.isLent = true;
+      return await work();
+    } catch (thrown) {
+      if (this.isLent) this.end(thrown);
+      throw thrown;
+    } finally {
+      this.isLent = false;
+      this.turn.give();
+      this.endIfFinished();
+    }
   }
 
   private fetch(kind: 'Fetch' | 'ShareFetch', { version, body }: Request): Promise<ReplyParts> {
@@ -452,7 +482,7 @@ export class Relay {
       disconnected: this.disconnected.signal,
       audit: this.audit,
       load: this.load,
-      places: this.keeper?.reads,
+      commits: this.sides?.fetches,
       reader: (needsGroup) => readers.readerOf(this.link!, needsGroup),
       topicNamed: (id) => topicIds.nameOf(id),
       learnTopics: (ids) => topicIds.learn(ids, ask),

@@ -45,7 +45,7 @@ export class GroupOffsets {
       { groups: [{ group: this.#group }], isStable: true },
       ({ groups }) => groups[0],
     );
-    return this.#atCoordinator(async (send) => {
+    return this.atCoordinator(async (send) => {
       const { error = KAFKA_ERRORS.unknownServerError, topics = [] } = (await send(request)) ?? {};
       if (error !== KAFKA_ERRORS.groupNotFound) throwIf(error);
       const stored = topics.filter(({ name }) => name === topic).flatMap(({ partitions }) => partitions.decode());
@@ -58,7 +58,7 @@ export class GroupOffsets {
 
   /** Doesn't see the members of a share group or streams group. Kafka still rejects {@link write} for those. */
   hasMembers(): Promise<boolean> {
-    return this.#atCoordinator(async (send) => {
+    return this.atCoordinator(async (send) => {
       const [described] = await describeGroups(send, [this.#group]);
       throwIf(described?.error ?? KAFKA_ERRORS.unknownServerError);
       return described!.members.length > 0;
@@ -70,7 +70,7 @@ export class GroupOffsets {
     const request = DESCRIBE.createRequest({ groups: [this.#group], wantsOperations: true }, ({ groups: [one] }) =>
       one?.error === KAFKA_ERRORS.none ? isAuthorized(one.operations, 'Read') : undefined,
     );
-    return this.#atCoordinator((send) => send({ ...request, otherwise: () => undefined }));
+    return this.atCoordinator((send) => send({ ...request, otherwise: () => undefined }));
   }
 
   /**
@@ -81,7 +81,7 @@ export class GroupOffsets {
     const request = COMMIT.createRequest({ group: this.#group, topics: [{ name, partitions }] }, ({ topics }) =>
       topics.flatMap((topic) => topic.partitions),
     );
-    return this.#atCoordinator(async (send) => {
+    return this.atCoordinator(async (send) => {
       const errors = new Map<number, number>(partitions.map(({ index }) => [index, KAFKA_ERRORS.unknownServerError]));
       for (const { index, error } of await send(request)) {
         if (COORDINATOR_ERRORS.includes(error)) throw faultOf(error);
@@ -92,7 +92,7 @@ export class GroupOffsets {
     });
   }
 
-  #atCoordinator<Result>(work: (send: SendRequest) => Promise<Result>): Promise<Result> {
+  atCoordinator<Result>(work: (send: SendRequest) => Promise<Result>): Promise<Result> {
     return this.#cluster.withRetries(this.#signal, async () => {
       const coordinator = await this.#cluster.send(undefined, coordinatorOf(this.#group));
       if (coordinator.error === KAFKA_ERRORS.groupForbidden)

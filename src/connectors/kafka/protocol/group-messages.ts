@@ -73,7 +73,15 @@ export const OFFSET_FETCH_FULL = api('OffsetFetch', {
 /** The requests that begin with the sender's group. */
 export const MEMBER_APIS = new Map(
   (
-    ['JoinGroup', 'SyncGroup', 'Heartbeat', 'OffsetCommit', 'ConsumerGroupHeartbeat', 'StreamsGroupHeartbeat'] as const
+    [
+      'JoinGroup',
+      'SyncGroup',
+      'Heartbeat',
+      'LeaveGroup',
+      'OffsetCommit',
+      'ConsumerGroupHeartbeat',
+      'StreamsGroupHeartbeat',
+    ] as const
   ).map((name: ApiName) => [name, api(name, { request: GROUP_FIRST, reply: UNREAD })]),
 );
 

@@ -40,6 +40,23 @@ export const SYNC_GROUP = api('SyncGroup', {
   },
 });
 
+export const HEARTBEAT = api('Heartbeat', {
+  request: { group: string(), generation: int32(), member: string(), instanceId: string('3+', null) },
+  reply: { throttleMs: int32('1+'), error: int16() },
+});
+
+export const STREAMS_GROUP_HEARTBEAT = api('StreamsGroupHeartbeat', {
+  request: {
+    group: string(),
+    member: string(),
+    epoch: int32(),
+    endpointsEpoch: int32(),
+    instanceId: string('0+', null),
+    rest: rest(),
+  },
+  reply: { throttleMs: int32(), ...OUTCOME, member: string(), epoch: int32(), rest: rest() },
+});
+
 const PARTITIONS_BY_ID = struct({ id: uuid(), partitions: list(int32()) });
 
 export const CONSUMER_GROUP_HEARTBEAT = api('ConsumerGroupHeartbeat', {

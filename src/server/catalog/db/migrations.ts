@@ -163,7 +163,7 @@ const REVISION_AUTHORS: readonly string[] = ['ALTER TABLE filter_revisions ADD C
 
 /** Backups leave out both the new column and the new table. */
 const START_FACTS: readonly string[] = [
-  // JSON: further facts about where a group started, in addition to "state" (`catalog/groups/note-table.ts`).
+  // JSON: further facts about where a group started, in addition to "state" (`catalog/groups/floor-notes.ts`).
   'ALTER TABLE group_starts ADD COLUMN facts TEXT',
   // It has a row if a release before 0.7.0 has used the catalog. Replicas up to 0.9.0 read it.
   'CREATE TABLE catalog_upgrades (to_version BIGINT PRIMARY KEY)',
@@ -202,6 +202,16 @@ const PAUSE_REASONS: readonly string[] = ['ALTER TABLE views ADD COLUMN pause_re
 /** 1 once a request has given the view's `as_table`. A revision doesn't show that, because it omits the value `none`. */
 const STATED_TABLES: readonly string[] = ['ALTER TABLE views ADD COLUMN states_as_table SMALLINT'];
 
+/** A row with `note` links a group's OffsetFetch with its client's Fetch (`catalog/groups/note-table.ts`). */
+const START_COMMITS: readonly string[] = [
+  'ALTER TABLE group_starts ADD COLUMN note TEXT',
+  'ALTER TABLE group_starts ADD COLUMN group_digest TEXT',
+  'ALTER TABLE group_starts ADD COLUMN due_ms BIGINT',
+  'CREATE INDEX group_starts_by_group ON group_starts (group_digest, topic)',
+  'CREATE INDEX group_starts_due ON group_starts (due_ms) WHERE due_ms IS NOT NULL',
+  "CREATE INDEX group_starts_fetched ON group_starts (state) WHERE note IS NOT NULL AND state <> 'new'",
+];
+
 export interface Migration {
   /** They must work in both databases. */
   readonly statements: readonly string[];
@@ -223,7 +233,7 @@ export const MIGRATIONS: readonly Migration[] = [
   { statements: VIEW_INDEXES, oldest: 5 },
   { statements: REVISION_AUTHORS, oldest: 5 },
   { statements: [...START_FACTS, ...VIEW_TENANTS, ...VIEW_RATES, ...VIEW_HISTORIES], oldest: 5 },
-  { statements: [...CEL_VERSIONS, ...PAUSE_REASONS, ...STATED_TABLES], oldest: 5 },
+  { statements: [...CEL_VERSIONS, ...PAUSE_REASONS, ...STATED_TABLES, ...START_COMMITS], oldest: 5 },
 ];
 
 /** The first schema that has epochs. */

@@ -1,83 +1,137 @@
 /**
- * An in-memory copy of the start notes (`start-rules.ts`) that one transaction works on. They are loaded in one round
- * trip and saved in another, however many groups they belong to.
+ * An in-memory copy of the notes (`start-note.ts`) that one transaction works on. They are loaded in one round trip and
+ * saved in another, however many groups they belong to.
+ *
+ * A note is the JSON in the column `note`. A row without it is an earlier release's (`floor-notes.ts`).
  */
-import { NOTES_PER_STATEMENT } from '../../../core/limits/start-limits.js';
+import { NOTES_PER_STATEMENT, START_MS } from '../../../core/limits/start-limits.js';
 import type { Sql, SqlRow, SqlValue } from '../db/database.js';
 import { rowsIn } from '../db/rows-in.js';
-import { integerOf, textOf } from '../rows.js';
-import { type NotedClient, START_STATES, type StartNote } from './start-note.js';
-import { mayBelongToLibrary, openUntilMs, startsBelow } from './start-rules.js';
+import { type FloorNote, provenFloorsOf, readFloorNote } from './floor-notes.js';
+import { mayBeOf, type NotedClient, noteKeyOf, ownerOf, type StartNote } from './start-note.js';
+import { afterFetch, awaitsStart, openUntilMs } from './start-rules.js';
 
-const COLUMNS = `owner, topic, partition_id, id, client, software, state, floor_offset, end_offset, is_hint, is_asked,
-  until_ms, open_ms, facts`.split(/,\s+/);
+const COLUMNS = `owner, topic, partition_id, client, software, until_ms, open_ms, group_digest, due_ms, note,
+  id, state, floor_offset, end_offset, is_hint, is_asked, facts`.split(/,\s+/);
 const SELECT = `SELECT ${COLUMNS.join(', ')} FROM group_starts`;
-const SELECT_OF_OWNER = `${SELECT} WHERE owner = ? AND topic = ?`;
-const SELECT_OPEN = `${SELECT} WHERE client = ? AND topic = ? AND open_ms > ?`;
+const OF_GROUP = [`${SELECT} WHERE group_digest = ? AND topic = ?`, `${SELECT} WHERE owner = ? AND topic = ?`];
+const OF_CLIENT = `${SELECT} WHERE client = ? AND topic = ? AND open_ms > ?`;
+const DUE = `${SELECT} WHERE due_ms > ? UNION ALL ${SELECT} WHERE note IS NOT NULL AND state <> 'new'`;
 const ROW = `(${COLUMNS.map(() => '?').join(', ')})`;
 const OR_REPLACE = `ON CONFLICT (owner, topic, partition_id)
   DO UPDATE SET ${COLUMNS.map((name) => `${name} = excluded.${name}`).join(', ')}`;
-const REMOVE = 'DELETE FROM group_starts WHERE owner = ? AND topic = ? AND partition_id = ?';
+const WHERE_KEY = 'WHERE owner = ? AND topic = ? AND partition_id = ?';
+const UPDATE_FLOOR = `UPDATE group_starts SET state = ?, until_ms = ?, open_ms = ? ${WHERE_KEY}`;
 
-/** Selects all notes of a group (`owner`) on a topic, or a client's open notes: those that a Fetch can still change. */
-export type WantedNotes = Pick<StartNote, 'topic'> & (Pick<StartNote, 'owner'> | Pick<StartNote, 'client'>);
+/** Selects a group's notes on a topic, a client's notes that a Fetch can still change, or the notes that are due. */
+export type WantedNotes =
+  | (Pick<StartNote, 'topic'> & (Pick<StartNote, 'groupDigest'> | Pick<StartNote, 'client'>))
+  | 'due';
+
+/** Lists rows under a name, such as a client and a partition, so that a step doesn't search through all rows. */
+class Index<Row> {
+  readonly #lists = new Map<string, Map<string, Row>>();
+
+  get(...name: readonly (string | number)[]): Row[] {
+    return [...(this.#lists.get(name.join(' '))?.values() ?? [])];
+  }
+
+  set(name: readonly (string | number)[], key: string, row: Row | undefined): void {
+    const list = this.#lists.get(name.join(' ')) ?? new Map<string, Row>();
+    this.#lists.set(name.join(' '), list);
+    if (row === undefined) list.delete(key);
+    else list.set(key, row);
+  }
+}
 
 export class NoteTable {
   readonly nowMs: number;
-  /** By topic, then by {@link keyOf}. */
-  readonly #notes = new Map<string, Map<string, StartNote>>();
+  readonly #notes = new Index<StartNote>();
+  readonly #floors = new Index<FloorNote>();
+  readonly #provenFloors = new Map<string, ReadonlyMap<number, number>>();
   readonly #changed = new Map<string, StartNote>();
   readonly #removed = new Map<string, StartNote>();
+  readonly #changedFloors: FloorNote[] = [];
 
-  private constructor(notes: readonly StartNote[], nowMs: number) {
+  private constructor(rows: readonly SqlRow[], nowMs: number) {
     this.nowMs = nowMs;
-    for (const note of notes) this.#on(note.topic).set(keyOf(note), note);
+    for (const row of rows) {
+      if (row['note'] === null) this.#indexFloor(readFloorNote(row));
+      else this.#add(JSON.parse(String(row['note'])) as StartNote, row);
+    }
   }
 
   static async load(sql: Sql, wanted: readonly WantedNotes[], nowMs: number): Promise<NoteTable> {
     const distinct = new Map(wanted.map((one) => [JSON.stringify(one), one]));
-    const asked = Array.from(distinct.values(), (one) =>
-      'owner' in one
-        ? sql.rows(SELECT_OF_OWNER, one.owner, one.topic)
-        : sql.rows(SELECT_OPEN, one.client, one.topic, nowMs),
-    );
-    return new NoteTable((await Promise.all(asked)).flat().map(noteOf), nowMs);
+    const asked = [...distinct.values()].flatMap((one) => {
+      if (one === 'due') return sql.rows(DUE, nowMs);
+      if ('client' in one) return sql.rows(OF_CLIENT, one.client, one.topic, nowMs);
+      return OF_GROUP.map((statement) => sql.rows(statement, one.groupDigest, one.topic));
+    });
+    return new NoteTable((await Promise.all(asked)).flat(), nowMs);
+  }
+
+  /** Loads the groups' notes on all topics. The digests must differ. */
+  static async loadGroups(sql: Sql, digests: readonly string[], nowMs: number): Promise<NoteTable> {
+    const asked = ['group_digest', 'owner'].map((column) => rowsIn(sql, `${SELECT} WHERE ${column} IN`, digests));
+    return new NoteTable((await Promise.all(asked)).flat(), nowMs);
   }
 
   get isChanged(): boolean {
-    return this.#changed.size + this.#removed.size > 0;
+    return this.#changed.size + this.#removed.size + this.#changedFloors.length > 0;
   }
 
-  ofOwner(owner: string, topic: string): StartNote[] {
-    return [...this.#on(topic).values()].filter((note) => note.owner === owner);
+  all(): StartNote[] {
+    return this.#notes.get();
   }
 
-  /** Returns the client's open notes, by partition. */
-  openOf({ client, software }: NotedClient, topic: string): Map<number, StartNote[]> {
-    const open = new Map<number, StartNote[]>();
-    for (const note of this.#on(topic).values()) {
-      if (note.client !== client || !mayBelongToLibrary(note, software) || openUntilMs(note) <= this.nowMs) continue;
-      if (!open.has(note.partition)) open.set(note.partition, []);
-      open.get(note.partition)!.push(note);
-    }
-    return open;
+  ofGroup(groupDigest: string, topic: string, ...partition: [] | [number]): StartNote[] {
+    return this.#notes.get('group', groupDigest, topic, ...partition);
+  }
+
+  /** Returns the notes that a Fetch of the client can still change. */
+  ofClient(client: NotedClient, topic: string, partition: number): StartNote[] {
+    const notes = this.#notes.get('client', client.client, topic, partition);
+    return notes.filter((note) => mayBeOf(note, client) && this.nowMs < openUntilMs(note));
+  }
+
+  floorsOfClient(client: NotedClient, topic: string, partition: number): FloorNote[] {
+    const notes = this.#floors.get('client', client.client, topic, partition);
+    return notes.filter((note) => mayBeOf(note, client) && this.nowMs < note.openMs);
+  }
+
+  beginningOf(groupDigest: string, topic: string, partition: number): number | undefined {
+    const key = `${groupDigest} ${topic}`;
+    if (!this.#provenFloors.has(key))
+      this.#provenFloors.set(key, provenFloorsOf(this.#floors.get('group', groupDigest, topic)));
+    const began = this.ofGroup(groupDigest, topic, partition).find((note) => note.began !== undefined)?.began;
+    return (began ?? this.#provenFloors.get(key)!.get(partition)) || undefined;
   }
 
   put(note: StartNote): void {
-    this.#on(note.topic).set(keyOf(note), note);
-    this.#changed.set(keyOf(note), note);
-    this.#removed.delete(keyOf(note));
+    this.#index(note, note);
+    this.#changed.set(noteKeyOf(note), note);
+    this.#removed.delete(noteKeyOf(note));
   }
 
   remove(note: StartNote): void {
-    this.#on(note.topic).delete(keyOf(note));
-    this.#changed.delete(keyOf(note));
-    this.#removed.set(keyOf(note), note);
+    this.#index(note, undefined);
+    this.#changed.delete(noteKeyOf(note));
+    this.#removed.set(noteKeyOf(note), note);
+  }
+
+  putFloor(note: FloorNote): void {
+    this.#indexFloor(note);
+    this.#changedFloors.push(note);
   }
 
   async save(sql: Sql): Promise<void> {
-    const sent = Array.from(this.#removed.values(), (note) => sql.run(REMOVE, note.owner, note.topic, note.partition));
-    const rows = Array.from(this.#changed.values(), rowOf);
+    const sent = Array.from(this.#removed.values(), (note) =>
+      sql.run(`DELETE FROM group_starts ${WHERE_KEY}`, ownerOf(note), note.topic, note.partition),
+    );
+    for (const { state, untilMs, openMs, owner, topic, partition } of this.#changedFloors)
+      sent.push(sql.run(UPDATE_FLOOR, state, untilMs, openMs, owner, topic, partition));
+    const rows = Array.from(this.#changed.values(), (note) => rowOf(note, this.nowMs));
     for (let at = 0; at < rows.length; at += NOTES_PER_STATEMENT) {
       const some = rows.slice(at, at + NOTES_PER_STATEMENT);
       const insert = `INSERT INTO group_starts (${COLUMNS.join(', ')}) VALUES ${some.map(() => ROW).join(', ')}`;
@@ -86,53 +140,33 @@ export class NoteTable {
     await Promise.all(sent);
   }
 
-  #on(topic: string): Map<string, StartNote> {
-    if (!this.#notes.has(topic)) this.#notes.set(topic, new Map());
-    return this.#notes.get(topic)!;
+  /** If the row's state has changed, a replica of 0.9.0 has served the client's first Fetch. */
+  #add(note: StartNote, row: SqlRow): void {
+    if (row['state'] === 'new') return this.#index(note, note);
+    const { beganAtFloor, floor } = readFloorNote(row);
+    const fetch = { ...note, offset: beganAtFloor ? floor : (note.log?.start ?? 0), isFirst: true, connection: '' };
+    this.put(afterFetch(note, fetch, 1, { nowMs: this.nowMs, retentionMs: undefined }));
+  }
+
+  #index(old: StartNote, note: StartNote | undefined): void {
+    const { groupDigest, client, topic, partition } = old;
+    const [key, ofGroup] = [noteKeyOf(old), ['group', groupDigest, topic]];
+    for (const name of [[], ofGroup, [...ofGroup, partition], ['client', client, topic, partition]])
+      this.#notes.set(name, key, note);
+  }
+
+  #indexFloor(note: FloorNote): void {
+    const { owner, client, topic, partition } = note;
+    this.#floors.set(['group', owner, topic], String(partition), note);
+    this.#floors.set(['client', client, topic, partition], owner, note);
   }
 }
 
-export async function notesOfOwners(sql: Sql, owners: readonly string[]): Promise<StartNote[]> {
-  return (await rowsIn(sql, `${SELECT} WHERE owner IN`, owners)).map(noteOf);
-}
-
-function keyOf({ owner, topic, partition }: StartNote): string {
-  return `${owner} ${topic} ${partition}`;
-}
-
-function rowOf(note: StartNote): SqlValue[] {
-  const { owner, topic, partition, id, client, software, state, floor, end, resumes, isAsked, untilMs } = note;
-  const { start, evidence, recovery, asksForEnd, unread } = note;
-  const facts = JSON.stringify({ start, evidence, recovery, asksForEnd, unread, noted: `${id} ${state}` });
-  const timing = [Number(resumes), Number(isAsked), untilMs, openUntilMs(note)];
-  return [owner, topic, partition, id, client, software, state, floor, end, ...timing, facts];
-}
-
-/**
- * Release 0.6.0 doesn't update the column `facts`. If such a replica has changed the note since, `facts.noted` no
- * longer matches, and `evidence` is inferred from the state.
- */
-function noteOf(row: SqlRow): StartNote {
-  // Don't throw for an unknown state: that would block all the notes queued behind this one.
-  const state = START_STATES.find((known) => known === row['state']) ?? 'new';
-  const { noted, ...facts } = JSON.parse(String(row['facts'] ?? '{}')) as Partial<StartNote> & { noted?: string };
-  const isOurs = noted === `${row['id']} ${state}` || facts.evidence === 'by time';
-  const inferred = state === 'new' ? 'none' : startsBelow(state) ? 'log start' : 'end';
-  return {
-    ...facts,
-    evidence: isOurs ? facts.evidence! : inferred,
-    unread: !isOurs && startsBelow(state) ? undefined : facts.unread,
-    owner: textOf(row, 'owner'),
-    topic: textOf(row, 'topic'),
-    partition: integerOf(row, 'partition_id'),
-    id: textOf(row, 'id'),
-    client: textOf(row, 'client'),
-    software: textOf(row, 'software'),
-    state,
-    floor: integerOf(row, 'floor_offset'),
-    end: integerOf(row, 'end_offset'),
-    resumes: integerOf(row, 'is_hint') === 1,
-    isAsked: integerOf(row, 'is_asked') === 1,
-    untilMs: integerOf(row, 'until_ms'),
-  };
+function rowOf(note: StartNote, nowMs: number): SqlValue[] {
+  const { topic, partition, client, software, groupDigest, due, log } = note;
+  const times = [nowMs + START_MS, openUntilMs(note)];
+  const own = [ownerOf(note), topic, partition, client, software, ...times, groupDigest, due?.untilMs ?? null];
+  // To a replica of 0.9.0, these columns are the note of a group that has no floor yet.
+  const end = log?.end ?? 0;
+  return [...own, JSON.stringify(note), '', 'new', end, end, 0, Number(awaitsStart(note)), null];
 }

@@ -135,7 +135,8 @@ export class Fetches {
     }
     const names = listTopics(request.partitions);
     if (version >= FETCH_TOPIC_IDS_FROM) await call.learnTopics(names);
-    await call.places?.noteFetch(call, request);
+    const holding = call.commits?.noteFetch(call, request);
+    if (holding !== undefined) await timed.waiting(holding);
     const { pace, throttle } = this.#connectionOf(call);
     let paced = pace.withWait(request);
     if (throttle.begin(call, names)) paced = await throttle.admit(paced, timed);
@@ -171,7 +172,7 @@ export class Fetches {
     const leastMs = pace.noteReply(readOn.isAtEnd(served), readOn.isFruitless(served));
     if (leastMs > 0) await timed.idle(leastMs);
     const topics = buildReplyTopics(readOn, outcome, needsOwnWatermark(call, request));
-    await call.places?.noteReply(call, request, topics);
+    call.commits?.noteReply(call, request, topics);
     const endpoints = told && (await advertise(told, call));
     const ofRatesMs = throttle.end(call, topics);
     // The throttle time reveals a view's traffic, so a reader that gets an error, such as "forbidden", isn't told it.
@@ -209,7 +210,7 @@ export class Fetches {
     return { awake, before, sources: this.#openSources(call, request, awake, before) };
   }
 
-  /** Returns the request's partitions, except those that are paused or throttled. */
+  /** Returns the request's partitions, except those that are paused or throttled, or that wait for a commit. */
   #listActivePartitions(call: FetchCall, request: FetchRequest): PartitionToServe[] {
     const { rejectedRanges, throttle } = this.#connectionOf(call);
     const isPaused = this.#serving.createPauseTest({ call, request });
@@ -218,8 +219,9 @@ export class Fetches {
       asked,
       sent: rejectedRanges.ahead(asked, request),
     }));
-    if (isPaused === undefined && throttle.held.size === 0) return all;
-    return all.filter((one) => !isPaused?.(one) && !throttle.held.has(one.asked.topic));
+    const held = call.commits?.held;
+    if (isPaused === undefined && throttle.held.size === 0 && !held?.size) return all;
+    return all.filter((one) => !isPaused?.(one) && !throttle.held.has(one.asked.topic) && !held?.has(one.key));
   }
 
   /** Returns undefined if the step needs another attempt. */
@@ -457,7 +459,7 @@ export class Fetches {
     const connection: Connection = {
       turns: new PartitionTurns(),
       rejectedRanges: new RejectedRanges(),
-      gaps: new GapReader(this.#options.proxyState.gaps),
+      gaps: new GapReader(this.#options, this.#warnings),
       sizes: new FetchSizes(),
       filled: new Set(),
       silence: new Silence(),

@@ -6,6 +6,7 @@
  * Invariant: a jump is made only after the broker has answered for the client's own offset and epoch, and after the
  * client's rights and filter were checked. The only error that it replaces is that of an offset below the log's start.
  */
+import { asRefusal, Refusal } from '../../../core/error-codes.js';
 import { REQUEST_ITEMS_MAX } from '../../../core/limits/broker-limits.js';
 import { RecentlyUsed } from '../../../core/recently-used.js';
 import { readableEnd } from '../../../connectors/kafka/client/fetch-ends.js';
@@ -16,12 +17,14 @@ import { FETCH_TOPIC_IDS_FROM } from '../../../connectors/kafka/protocol/message
 import { type FilteredPartition, type Gap, type Gaps, isGapValid } from '../../status/gaps.js';
 import type { FetchCall } from '../exchange.js';
 import type { FetchedPartition, FetchRequest, PartitionToServe } from '../fetch-messages.js';
-import { markerFor } from '../libraries.js';
+import type { FilteringOptions } from '../fetch-options.js';
+import { libraryOf, markerFor } from '../libraries.js';
 import type { FilteredRecords } from '../passes/filter-request.js';
 import { noCounts } from '../passes/ready-batches.js';
 import type { ReadyRecords } from '../view-logs/view-read.js';
 import { type OpenRoute, viewOf } from './gate.js';
 import type { FilteredSelection, Selection } from './selections.js';
+import type { Warnings } from './warnings.js';
 
 /** A partition that the broker has answered. */
 export interface Chunk extends PartitionToServe {
@@ -47,12 +50,16 @@ export interface Jump {
 }
 
 export class GapReader {
+  readonly #options: FilteringOptions;
+  readonly #warnings: Warnings;
   readonly #gaps: Gaps;
   /** By partition: the last offset reported as out of range. It gets no later jump: the client is already resetting. */
   readonly #outOfRangeOffsets = new RecentlyUsed<bigint>(REQUEST_ITEMS_MAX, Infinity);
 
-  constructor(gaps: Gaps) {
-    this.#gaps = gaps;
+  constructor(options: FilteringOptions, warnings: Warnings) {
+    this.#options = options;
+    this.#warnings = warnings;
+    this.#gaps = options.proxyState.gaps;
   }
 
   /** Records the offsets that the filter rejected after its last match as a gap. */
@@ -89,7 +96,10 @@ export class GapReader {
       );
   }
 
-  /** For a chunk that is out of range. Returns a jump if only rejected records were deleted from its offset on. */
+  /**
+   * For a chunk that is out of range. Returns a jump if only rejected records were deleted from its offset on, or if the
+   * client's library would answer the error with a reset that Winnow can't undo.
+   */
   async jumpIntoLog(step: FetchStep, chunk: Chunk, selection: Selection): Promise<Jump | undefined> {
     const { key, sent } = chunk;
     const filteredPartition =
@@ -104,8 +114,40 @@ export class GapReader {
       const mayHaveDiverged = sent.lastFetchedEpoch >= 0 && sent.lastFetchedEpoch !== found.gap.epoch;
       if (jump !== undefined && !mayHaveDiverged && jump.filtered.lastOffset + 1 >= start) return jump;
     }
+    if (selection.is !== 'everything' && libraryOf(step.call.software).reportsLoss !== true)
+      return this.#jumpToLogStart(step, chunk, selection);
     this.#outOfRangeOffsets.set(key, sent.offset, 0);
     return undefined;
+  }
+
+  /** Returns undefined for an offset beyond the log's end. While the log's start is unknown, the client stays put. */
+  async #jumpToLogStart(step: FetchStep, chunk: Chunk, selection: Selection): Promise<Jump | undefined> {
+    const { rangesOf, settings } = this.#options;
+    const { route, sent } = chunk;
+    const from = Number(sent.offset);
+    const name = {
+      stream: settings.stream,
+      topic: viewOf(route)?.topic ?? route.topic,
+      isCommitted: step.request.isCommitted,
+    };
+    const found = selection.is === 'filtered' ? await rangesOf(name).catch(asRefusal) : undefined;
+    const log = found instanceof Refusal ? found : found?.partitions[sent.index];
+    const fetched = { ...chunk.fetched, error: KAFKA_ERRORS.none };
+    if (log === undefined || log instanceof Refusal) {
+      if (log !== undefined) this.#warnings.problem(step.call, route.reader, route.topic, log.problem);
+      const filtered = { records: NO_BYTES, lastOffset: from - 1, lastKept: -1, leaderEpoch: -1, counts: noCounts() };
+      return { fetched, filtered, leaderEpoch: -1 };
+    }
+    if (from < 0 || from >= log.start) return undefined;
+    this.#warnings.overtaken(step.call, route, { partition_id: sent.index, offset: from, log_start: log.start });
+    const [logStart, end] = [BigInt(log.start), BigInt(Math.max(log.end, log.start))];
+    const gap = { from, next: log.start, epoch: -1, epochFrom: from, abortedIn: Infinity };
+    return jumpOver(
+      gap,
+      step,
+      { ...fetched, logStart, highWatermark: end, lastStableOffset: end },
+      leaderEpochOf(chunk),
+    );
   }
 
   #identifyPartition(step: FetchStep, chunk: Chunk, selection: Selection): FilteredPartition | undefined {

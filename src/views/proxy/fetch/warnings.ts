@@ -96,6 +96,11 @@ export class Warnings {
     this.#log({ clientId }, { ...nameOf(reader), topic }, message, { ...where, advice });
   }
 
+  overtaken(call: FetchCall, { reader, topic }: ReaderOfTopic, where: object): void {
+    const reason = "retention has passed its offset. Any matches between the two that it hadn't read are gone";
+    this.#log(call, { ...nameOf(reader), topic }, "a Kafka client goes on at the log's start", { ...where, reason });
+  }
+
   stuck(call: FetchCall, reader: KnownReader, topic: string, partition_id: number, stop: Stop): void {
     // A group's fault is logged once for all replicas, when the catalog takes note of it. That line lacks the damage.
     if (reader.is !== 'named' && stop.damage === undefined) this.#options.metrics.fetches.recordWithheld('stuck');

@@ -1,8 +1,7 @@
 /**
- * Rewrites the metadata in a client's OffsetCommit request, in two cases:
- * - A tool resets a group to offset 0 on a view. The commit gets `RESET_MARK`, to tell it from an accidental 0, which a
- *   client commits after it has read the view's empty placeholder topic directly at the broker.
- * - A commit of −1 would erase the group's *floor*: the saved offset at which it began. The floor is written instead.
+ * Rewrites the metadata in a client's OffsetCommit request if a tool resets a group to offset 0 on a view. The commit
+ * gets `RESET_MARK`, to tell it from an accidental 0, which a client commits after it has read the view's empty
+ * placeholder topic directly at the broker.
  *
  * Invariants:
  * - A message that can't be read here passes unchanged.
@@ -20,20 +19,18 @@ import type { ViewRequests } from '../views/view-requests.js';
 /** A version of Metadata in which an empty list asks for no topic, and which every broker speaks. */
 const METADATA_OF_NONE = 4;
 
-export type CommitRequest = ValueOf<typeof OFFSET_COMMIT.request>;
+type CommitRequest = ValueOf<typeof OFFSET_COMMIT.request>;
 
 interface CommitCall extends ViewCall {
   readonly views: ViewRequests | undefined;
-  readonly keeper: { keepFloors(commit: CommitRequest): Promise<CommitRequest> } | undefined;
 }
 
 /** Returns undefined if the request stays as it is. */
-export async function setCommitMetadata(call: CommitCall): Promise<Uint8Array | undefined> {
+export async function setResetMarks(call: CommitCall): Promise<Uint8Array | undefined> {
   const { body, version } = call.request;
   const sent = ifReadable(() => OFFSET_COMMIT.request.read(body, version));
   if (sent === undefined) return undefined;
-  const marked = await withMarks(call, sent);
-  const commit = (await call.keeper?.keepFloors(marked)) ?? marked;
+  const commit = await withMarks(call, sent);
   return commit === sent ? undefined : OFFSET_COMMIT.request.write(commit, version);
 }
 

@@ -1,0 +1,212 @@
+/** What each kind of request does to the notes of Kafka groups (`start-note.ts`). Each function returns one step. */
+import { groupBy } from '../../../core/group-by.js';
+import { CLOSED_NOTES_MAX, COMMIT_TAKEN_MS, LOOKUPS_PER_NOTE } from '../../../core/limits/start-limits.js';
+import { type Commit, commitOf, nextOffsetOf } from '../../../connectors/kafka/floor.js';
+import { noteStartForFloors, resumeOffsetOf } from './floor-notes.js';
+import type { NoteStep } from './group-starts.js';
+import type { NoteTable } from './note-table.js';
+import { type Asker, type NotedClient, noteKeyOf, type StartNote } from './start-note.js';
+import {
+  afterClose,
+  afterCommit,
+  afterFetch,
+  awaitsStart,
+  type CommitOutcome,
+  isDue,
+  isRenewedByWinnow,
+  type NotedFetch,
+  type Times,
+  unsavedOffsetOf,
+} from './start-rules.js';
+
+export interface AskedPartition extends Pick<StartNote, 'topic' | 'partition' | 'log'> {
+  /** What Kafka stores for the group. */
+  readonly stored: Commit;
+  /** For a view: what Kafka stores for the group on the source topic. */
+  readonly source?: { readonly topic: string; readonly stored: Commit } | undefined;
+}
+
+export interface OffsetFetch extends Pick<Times, 'retentionMs'> {
+  readonly asker: Asker;
+  readonly partitions: readonly AskedPartition[];
+  /** True if it is Winnow's own request, for a member that is already reading. */
+  readonly isRunning: boolean;
+}
+
+/** One partition of a ListOffsets request. `logStart` is the answer, if the connection has asked for nothing else. */
+export interface Lookup extends Pick<StartNote, 'topic' | 'partition'> {
+  readonly logStart: number | undefined;
+}
+
+export interface LookedUp {
+  readonly awaitsStart: boolean;
+  /** What a replica of 0.9.0 has promised the client in place of the log's end. */
+  readonly resumeOffset: number | undefined;
+}
+
+export interface DueCommits {
+  /** The keys of all notes for which a Fetch must wait. */
+  readonly due: ReadonlySet<string>;
+  readonly taken: readonly StartNote[];
+}
+
+/** Returns each partition's offset for the reply, or undefined for "no commit". */
+export function noteOffsetFetch(fetch: OffsetFetch): NoteStep<(number | undefined)[]> {
+  const topics = fetch.partitions.flatMap(({ topic, source }) => (source ? [topic, source.topic] : topic));
+  return {
+    wanted: [...new Set(topics)].map((topic) => ({ groupDigest: fetch.asker.groupDigest, topic })),
+    run: (table) => fetch.partitions.map((asked) => answer(table, fetch, asked)),
+  };
+}
+
+function answer(table: NoteTable, fetch: OffsetFetch, asked: AskedPartition): number | undefined {
+  const { asker, isRunning, retentionMs } = fetch;
+  const { topic, partition, log } = asked;
+  const notes = table.ofGroup(asker.groupDigest, topic, partition);
+  const own = notes.find(({ client }) => client === asker.client);
+  const commit = commitOf(asked.stored);
+  // Whoever may describe a group can make a note, so another client's note counts only if it is a member's.
+  const unsaved = notes
+    .filter((note) => note === own || note.isMember)
+    .flatMap((note) => unsavedOffsetOf(note, commit, { nowMs: table.nowMs, retentionMs }) ?? []);
+  const offset = unsaved.length > 0 ? Math.min(...unsaved) : (commit ?? inheritedOffsetOf(table, asker, asked));
+  const began = notes.find((note) => note.began !== undefined)?.began;
+  const due = own !== undefined && isDue(own, table.nowMs) ? own.due : undefined;
+  const fresh = { ...asker, topic, partition, askedAtMs: table.nowMs, due, offset };
+  // The partition has a new owner, for which no earlier member may commit any more.
+  if (asker.isMember && !isRunning) for (const note of notes) if (note !== own) table.remove(note);
+  if (commit !== undefined && offset === commit) {
+    const isKnown = own?.basis === 'commit' && own.connection === asker.connection;
+    // A commit is at least as young as the one that it has replaced.
+    const savedAtMs = own?.savedAtMs ?? 0;
+    if (!isKnown && (asker.needsRenewal || notes.length > 0))
+      table.put({ ...fresh, basis: 'commit', savedAtMs, began });
+  } else if (own !== undefined && own.savedAtMs === undefined && (isRunning || (due && goesOn(own, offset)))) {
+    table.put({ ...own, ...asker, isShared: own.isShared, due });
+  } else if (offset !== undefined) {
+    const unsavedAtMs = unsaved.length > 0 ? table.nowMs : undefined;
+    table.put({ ...fresh, basis: 'answer', unsavedAtMs, began: commit === undefined ? undefined : began });
+  } else {
+    table.put({ ...fresh, basis: isRunning ? 'running' : 'fetch', log, lookups: own?.lookups, due: undefined });
+  }
+  return offset;
+}
+
+/** True if the client asks again while its first commit is on its way, as after an early rebalance. */
+function goesOn({ basis, offset }: StartNote, answered: number | undefined): boolean {
+  return basis === 'fetch' && (answered ?? offset) === offset;
+}
+
+/** Returns the group's floor, or else its offset on the view's source topic. */
+function inheritedOffsetOf(table: NoteTable, { groupDigest }: Asker, asked: AskedPartition): number | undefined {
+  const { partition, source, log } = asked;
+  const offsetOn = ({ topic, stored }: Pick<AskedPartition, 'topic' | 'stored'>): number | undefined =>
+    nextOffsetOf(stored, table.beginningOf(groupDigest, topic, partition));
+  const floor = offsetOn(asked);
+  const offset = floor === undefined ? source && offsetOn(source) : Math.max(floor, log?.start ?? 0);
+  return offset === undefined ? undefined : Math.min(offset, log?.end ?? Infinity);
+}
+
+export function noteLookups(client: NotedClient, connection: string, lookups: readonly Lookup[]): NoteStep<LookedUp[]> {
+  return {
+    wanted: wantedOf(client, lookups),
+    run: (table) =>
+      lookups.map(({ topic, partition, logStart }) => {
+        const notes = table.ofClient(client, topic, partition).filter(awaitsStart);
+        for (const note of notes) {
+          const { [connection]: own, ...others } = note.lookups ?? {};
+          if (own === logStart || Object.keys(others).length >= LOOKUPS_PER_NOTE) continue;
+          table.put({ ...note, lookups: logStart === undefined ? others : { ...others, [connection]: logStart } });
+        }
+        return { awaitsStart: notes.length > 0, resumeOffset: resumeOffsetOf(table, client, topic, partition) };
+      }),
+  };
+}
+
+/** Returns, for each Fetch, the keys of the notes that it must wait for. */
+export function noteFetches(
+  client: NotedClient,
+  fetches: readonly NotedFetch[],
+  retentionMs: number | undefined,
+): NoteStep<string[][]> {
+  return {
+    wanted: wantedOf(client, fetches),
+    run: (table) =>
+      fetches.map((fetch) => {
+        const { nowMs } = table;
+        if (fetch.isFirst) noteStartForFloors(table, client, fetch);
+        const closed = table.ofClient(client, fetch.topic, fetch.partition).filter(isRenewedByWinnow);
+        for (const note of closed.sort((a, b) => b.askedAtMs - a.askedAtMs).slice(CLOSED_NOTES_MAX)) table.remove(note);
+        const notes = table.ofClient(client, fetch.topic, fetch.partition);
+        const unstarted = notes.filter(awaitsStart).length;
+        return notes.flatMap((before) => {
+          const note = afterFetch(before, fetch, unstarted, { nowMs, retentionMs });
+          if (note !== before) table.put(note);
+          return isDue(note, nowMs) ? noteKeyOf(note) : [];
+        });
+      }),
+  };
+}
+
+/** Takes on the due commits that this replica can make, and marks them with the id `attempt`. */
+export function takeDueCommits(hasConnection: (id: string) => boolean, attempt: string): NoteStep<DueCommits> {
+  return {
+    wanted: ['due'],
+    run(table) {
+      const { nowMs } = table;
+      const due = table.all().filter((note) => isDue(note, nowMs));
+      const taken = due.flatMap((note) => {
+        const { attempt: earlier, fromMs, retryAtMs = fromMs } = note.due!;
+        const isOurs = note.connection === undefined ? isRenewedByWinnow(note) : hasConnection(note.connection);
+        if (!isOurs || earlier !== undefined || nowMs < retryAtMs) return [];
+        return { ...note, due: { fromMs, untilMs: nowMs + COMMIT_TAKEN_MS, attempt, isTried: true as const } };
+      });
+      for (const note of taken) table.put(note);
+      return { due: new Set(due.map(noteKeyOf)), taken };
+    },
+  };
+}
+
+/** `membership` is what the connection has learnt of its group since the OffsetFetch. */
+export function noteOutcomes(
+  taken: readonly StartNote[],
+  outcomes: readonly CommitOutcome[],
+  membership: Partial<Pick<Asker, 'isMember' | 'needsRenewal'>>,
+): NoteStep<void> {
+  return {
+    wanted: taken.map(({ groupDigest, topic }) => ({ groupDigest, topic })),
+    run(table) {
+      for (const [at, { groupDigest, topic, partition, client, due }] of taken.entries()) {
+        const note = table.ofGroup(groupDigest, topic, partition).find((one) => one.client === client);
+        if (note === undefined || note.due?.attempt !== due!.attempt) continue;
+        table.put(afterCommit({ ...note, ...membership }, outcomes[at]!, table.nowMs));
+      }
+    },
+  };
+}
+
+export function noteClose(
+  asked: readonly (Pick<StartNote, 'groupDigest' | 'topic' | 'isMember'> & { readonly connection: string })[],
+  hasLeft: boolean,
+): NoteStep<void> {
+  return {
+    wanted: asked.map(({ groupDigest, topic }) => ({ groupDigest, topic })),
+    run(table) {
+      for (const { groupDigest, topic, connection, isMember } of asked) {
+        for (const note of table.ofGroup(groupDigest, topic)) {
+          if (note.connection !== connection) continue;
+          const closed = afterClose({ ...note, isMember: note.isMember || isMember }, hasLeft);
+          if (closed === undefined) table.remove(note);
+          else table.put(closed);
+        }
+      }
+    },
+  };
+}
+
+function wantedOf(
+  { client }: NotedClient,
+  partitions: readonly { readonly topic: string }[],
+): NoteStep<void>['wanted'] {
+  return Array.from(groupBy(partitions, ({ topic }) => topic).keys(), (topic) => ({ client, topic }));
+}

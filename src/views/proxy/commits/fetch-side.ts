@@ -1,0 +1,218 @@
+/**
+ * Follows one connection's Fetch and ListOffsets requests for filtered partitions (docs/contract/kafka-progress.md). It
+ * tells the catalog of the first Fetch in each partition, and of times without a match, and holds a partition while a
+ * commit is due.
+ *
+ * PERF: a Fetch that just continues reading costs one map lookup for each partition.
+ */
+import { randomUUID } from 'node:crypto';
+import type { NotedClient } from '../../../server/catalog/groups/start-note.js';
+import { renewMsOf } from '../../../server/catalog/groups/start-rules.js';
+import { type Lookup, noteFetches, noteLookups } from '../../../server/catalog/groups/start-steps.js';
+import type { Clock } from '../../../core/clock.js';
+import { REQUEST_ITEMS_MAX } from '../../../core/limits/broker-limits.js';
+import { REPLY_HELD_MS_MAX, SECOND_CHECK_MS } from '../../../core/limits/start-limits.js';
+import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
+import { FETCH_TOPIC_IDS_FROM } from '../../../connectors/kafka/protocol/messages.js';
+import { tryRequest } from '../../../connectors/remote/retries.js';
+import type { FetchCall, FollowsFetches } from '../exchange.js';
+import { type FetchRequest, keyOf, type ReplyTopic, type RequestedPartition } from '../fetch-messages.js';
+import { libraryOf } from '../libraries.js';
+import { LOG_END, LOG_START } from '../views/offsets.js';
+import type { ClientOfConnection, GroupKeeper } from './group-keeper.js';
+import { Overtaken } from './overtaken.js';
+
+export interface FetchSideOptions {
+  readonly keeper: GroupKeeper;
+  readonly clock: Clock;
+  readonly client: ClientOfConnection;
+  /** Resolves once the broker has answered the client's connection, so that its login counts. */
+  confirmLogin(): Promise<void>;
+  /** Lets Winnow commit on this connection until `waited` settles. */
+  lendDuring(waited: Promise<unknown>): Promise<void>;
+}
+
+/** One partition of a ListOffsets request, with the broker's answer. */
+export interface ListedOffset {
+  readonly topic: string;
+  readonly index: number;
+  readonly timeMs: bigint;
+  readonly offset: number;
+}
+
+/** What the connection has done in one partition. */
+interface Reading {
+  readonly topic: string;
+  readonly partition: number;
+  /** True until the catalog knows of a first Fetch. `firstOffset` is that Fetch's, if the partition has gone on anyway. */
+  isFirst: boolean;
+  firstOffset?: number | undefined;
+  /** When the catalog is next told about the partition, unless it has had a match by then. */
+  checkAtMs: number;
+  hasMatch: boolean;
+  /** Set while the partition waits for the catalog or for a commit. It resolves when that wait is over. */
+  held?: Promise<void> | undefined;
+  /** The last answer to a ListOffsets for anything but the log's start. */
+  listedEnd?: number;
+  overtaken?: Overtaken | undefined;
+}
+
+const NONE_HELD: ReadonlySet<string> = new Set();
+
+export class FetchSide implements FollowsFetches {
+  held = NONE_HELD;
+  readonly mayBeFiltered: (topic: string, group?: string) => boolean;
+  readonly #options: FetchSideOptions;
+  readonly #id = randomUUID();
+  readonly #noted: NotedClient;
+  /** By topic and partition. */
+  readonly #readings = new Map<string, Map<number, Reading>>();
+  #count = 0;
+
+  constructor(options: FetchSideOptions) {
+    this.#options = options;
+    this.#noted = options.keeper.notedOf(options.client);
+    this.mayBeFiltered = options.keeper.createFilterTest(options.client.clientId);
+  }
+
+  noteFetch(call: FetchCall, request: FetchRequest): Promise<void> | undefined {
+    const nowMs = this.#options.clock.nowMs();
+    let unsure: Map<RequestedPartition, Reading> | undefined;
+    for (const named of request.topics) {
+      const topic = nameOf(call, named);
+      if (!this.mayBeFiltered(topic)) continue;
+      for (const asked of named.partitions as readonly RequestedPartition[]) {
+        const reading = this.#readingOf(topic, asked.index);
+        if (reading.overtaken?.staysOutOfRange(asked) === false) reading.overtaken = undefined;
+        if (reading.held === undefined && nowMs < reading.checkAtMs) continue;
+        (unsure ??= new Map()).set(asked, reading);
+      }
+    }
+    this.held = NONE_HELD;
+    return unsure && this.#hold(call, request, unsure);
+  }
+
+  noteReply(call: FetchCall, request: FetchRequest, reply: readonly ReplyTopic[]): void {
+    for (const [at, named] of request.topics.entries()) {
+      const readings = this.#readings.get(nameOf(call, named));
+      if (readings === undefined) continue;
+      for (const [place, { index, offset }] of named.partitions.entries()) {
+        const { error, records } = reply[at]!.partitions[place]!;
+        const isOutOfRange = error === KAFKA_ERRORS.offsetOutOfRange;
+        const reading = isOutOfRange || hasMatch(records) ? readings.get(index) : undefined;
+        if (reading === undefined) continue;
+        if (!isOutOfRange) reading.hasMatch = true;
+        else if (reading.overtaken !== undefined) reading.overtaken.noteError();
+        else if (this.#recovers(call, reading.topic)) reading.overtaken = new Overtaken(Number(offset));
+      }
+    }
+  }
+
+  /**
+   * Returns, for each of `listed`, a lower offset that the client must be told instead, if there is one. Returns
+   * undefined if the catalog fails, so that the client must ask again.
+   */
+  async noteListOffsets(listed: readonly ListedOffset[]): Promise<(number | undefined)[] | undefined> {
+    const { keeper } = this.#options;
+    const readings = listed.map(({ topic, index }) => this.#readingOf(topic, index));
+    const lookups = listed.map(({ topic, index, timeMs, offset }, at): Lookup => {
+      const reading = readings[at]!;
+      if (timeMs !== LOG_START) reading.listedEnd = offset;
+      const isStart = reading.isFirst && reading.listedEnd === undefined;
+      return { topic, partition: index, logStart: isStart ? offset : undefined };
+    });
+    const found = await keeper.run(noteLookups(this.#noted, this.#id, lookups));
+    if (found === undefined && !keeper.isInGrace) return undefined;
+    return listed.map(({ timeMs, offset }, at) => {
+      const reading = readings[at]!;
+      // A connection can outlive a group's commit, or go on to read for another group.
+      if (found?.[at]!.awaitsStart && !reading.isFirst) Object.assign(reading, { isFirst: true, checkAtMs: 0 });
+      if (timeMs === LOG_START) return undefined;
+      return reading.overtaken?.noteAnswer(offset) ?? (timeMs === LOG_END ? found?.[at]!.resumeOffset : undefined);
+    });
+  }
+
+  /** True if the client's own error leads it back to the log's start (`overtaken.ts`). */
+  #recovers(call: FetchCall, topic: string): boolean {
+    const reader = call.reader();
+    return (
+      libraryOf(call.software).reportsLoss === true &&
+      this.mayBeFiltered(topic, reader.is === 'group' ? reader.group : undefined)
+    );
+  }
+
+  async #hold(call: FetchCall, request: FetchRequest, unsure: ReadonlyMap<RequestedPartition, Reading>): Promise<void> {
+    const { keeper, clock, confirmLogin, lendDuring } = this.#options;
+    await confirmLogin();
+    const reader = call.reader();
+    const isUnfiltered = reader.is === 'named' && reader.filter === null;
+    const checked = new Map<Reading, number>();
+    for (const [asked, reading] of unsure) {
+      if (reading.held !== undefined) continue;
+      const needsNoCheck = isUnfiltered && keeper.viewNamed(reading.topic) === undefined;
+      if (needsNoCheck || (reading.hasMatch && !reading.isFirst))
+        reading.checkAtMs = clock.nowMs() + renewMsOf(keeper.retentionMs);
+      else
+        checked.set(
+          reading,
+          reading.firstOffset ?? Math.max(Math.min(Number(asked.offset), Number.MAX_SAFE_INTEGER), 0),
+        );
+      reading.hasMatch = false;
+    }
+    if (checked.size > 0) this.#check(checked);
+    const waits = [...unsure.values()].flatMap(({ held }) => held ?? []);
+    // A partition that was held before doesn't delay the others again.
+    if (waits.length > 0 && (checked.size > 0 || waits.length === request.partitions.length))
+      await lendDuring(tryRequest(AbortSignal.timeout(REPLY_HELD_MS_MAX), () => Promise.all(waits)));
+    const isHeld = ({ held, isFirst, firstOffset, checkAtMs }: Reading): boolean =>
+      held !== undefined || (isFirst && firstOffset === undefined && checkAtMs === 0);
+    this.held = new Set([...unsure].flatMap(([asked, reading]) => (isHeld(reading) ? keyOf(asked) : [])));
+  }
+
+  /** Tells the catalog about these partitions, and holds each one until its commits are made. */
+  #check(offsets: ReadonlyMap<Reading, number>): void {
+    const { keeper, clock } = this.#options;
+    const { retentionMs } = keeper;
+    const fetches = Array.from(offsets, ([{ topic, partition, isFirst }, offset]) => {
+      return { topic, partition, isFirst, offset, connection: this.#id };
+    });
+    const noting = keeper.run(noteFetches(this.#noted, fetches, retentionMs)).catch(keeper.options.onFault);
+    for (const [at, [reading, offset]] of [...offsets].entries()) {
+      const wait = async (): Promise<void> => {
+        const keys = (await noting)?.[at];
+        if (keys === undefined) {
+          // During `catalog.grace`, only a client that has just reset to the end can be known to need a commit.
+          if (reading.isFirst && keeper.isInGrace && offset !== reading.listedEnd) reading.firstOffset = offset;
+          return;
+        }
+        reading.checkAtMs =
+          clock.nowMs() + Math.min(renewMsOf(retentionMs), reading.isFirst ? SECOND_CHECK_MS : Infinity);
+        [reading.isFirst, reading.firstOffset] = [false, undefined];
+        if (keys.length > 0) await new Promise<void>((resolve) => keeper.due.wait(keys, resolve));
+      };
+      reading.held = wait().then(() => (reading.held = undefined));
+    }
+  }
+
+  #readingOf(topic: string, partition: number): Reading {
+    const known = this.#readings.get(topic)?.get(partition);
+    if (known !== undefined) return known;
+    // Every partition of one request fits, so only a client that invents partitions gets here.
+    if (++this.#count > REQUEST_ITEMS_MAX) {
+      this.#readings.clear();
+      this.#count = 1;
+    }
+    const reading: Reading = { topic, partition, isFirst: true, checkAtMs: 0, hasMatch: false };
+    this.#readings.set(topic, (this.#readings.get(topic) ?? new Map<number, Reading>()).set(partition, reading));
+    return reading;
+  }
+}
+
+/** A marker comes after all matches. It is a control batch (bit 5 of byte 22), or only a batch's header of 61 bytes. */
+function hasMatch(records: Uint8Array | undefined): boolean {
+  return records !== undefined && records.length > 61 && (records[22]! & 0x20) === 0;
+}
+
+function nameOf(call: FetchCall, { name, id }: { readonly name: string; readonly id: string }): string {
+  return call.version >= FETCH_TOPIC_IDS_FROM ? (call.topicNamed(id) ?? '') : name;
+}

@@ -1,0 +1,203 @@
+/**
+ * Adapts the reply to an OffsetFetch (docs/contract/kafka-progress.md). A consumer asks about some partitions of one
+ * group. For each filtered partition among them, the catalog gets a note, and the consumer is told the first of these:
+ *
+ * 1. An offset that Winnow couldn't commit or renew for the group.
+ * 2. The group's commit.
+ * 3. The offset that a floor of an earlier release stands for.
+ * 4. On a view, the group's offset on the source topic.
+ *
+ * Tools are told only 2 and 3. Nobody is told Winnow's own metadata, which a program might parse or commit again.
+ */
+import type { AskedPartition } from '../../../server/catalog/groups/start-steps.js';
+import { asRefusal, Refusal } from '../../../core/error-codes.js';
+import { REPLY_HELD_MS_MAX } from '../../../core/limits/start-limits.js';
+import { commitOf, FLOOR_PREFIX, floorOf, nextOffsetOf, RESET_MARK } from '../../../connectors/kafka/floor.js';
+import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
+import type { ValueOf } from '../../../connectors/kafka/protocol/fields.js';
+import { OFFSET_FETCH_FULL } from '../../../connectors/kafka/protocol/group-messages.js';
+import { ifReadable } from '../../../connectors/kafka/protocol/message-reader.js';
+import { tryRequest } from '../../../connectors/remote/retries.js';
+import { keyOf } from '../fetch-messages.js';
+import type { HandledCall } from '../handling.js';
+import { libraryOf } from '../libraries.js';
+import { findBases } from '../views/bases.js';
+import { FORBIDDEN, type FoundCommit, readCommits } from './group-commits.js';
+import type { GroupSide } from './group-side.js';
+
+type Reply = ValueOf<typeof OFFSET_FETCH_FULL.reply>;
+type Topic = Reply['topics'][number];
+type Stored = ReturnType<Topic['partitions']['decode']>[number];
+
+/** The offsets that replace those of the broker's reply, by {@link keyOf}. */
+type Answers = ReadonlyMap<string, number>;
+
+/** Why the client must ask again. */
+class Unanswered extends Error {}
+
+/** Returns undefined if the reply stays as it is. A message that can't be parsed stays, so the broker's error shows. */
+export async function answerOffsetFetch(call: HandledCall, body: Buffer): Promise<Uint8Array | undefined> {
+  const { request, groups: side } = call;
+  const asked = ifReadable(() => OFFSET_FETCH_FULL.request.read(request.body, request.version));
+  if (side === undefined || asked === undefined) return undefined;
+  const [one = asked, ...others] = asked.groups;
+  const hasMetadata = body.includes(FLOOR_PREFIX);
+  const mayBeConsumer = others.length === 0 && one.topics !== null && one.group !== '';
+  if (!hasMetadata && !mayBeConsumer) return undefined;
+  const reply = ifReadable(() => OFFSET_FETCH_FULL.reply.read(Buffer.from(body), request.version));
+  if (reply === undefined) return undefined;
+  const groups = reply.groups.length > 0 ? reply.groups : [{ ...reply, group: asked.group }];
+  await call.learnTopics(groups.flatMap(({ topics }) => topics.map(({ id }) => id)));
+  const nameOf = ({ name, id }: Topic): string => name || (call.topicNamed(id) ?? '');
+  const write = (change: (stored: Stored, topic: string, group: string) => Stored, error?: number): Uint8Array => {
+    const changed = groups.map((group) => ({
+      ...group,
+      error: error ?? group.error,
+      topics: group.topics.map((topic) => {
+        const commits = topic.partitions.decode().map((stored) => change(stored, nameOf(topic), group.group));
+        return { ...topic, partitions: { decode: () => commits } };
+      }),
+    }));
+    return OFFSET_FETCH_FULL.reply.write({ ...reply, ...changed[0], groups: changed }, request.version);
+  };
+  const { keeper } = side.options;
+  try {
+    const topics = new Map(groups[0]!.topics.map((topic) => [nameOf(topic), topic]));
+    const isConsumer = mayBeConsumer && groups[0]!.error === KAFKA_ERRORS.none;
+    const answers = isConsumer ? await answerConsumer(call, side, one.group, topics) : undefined;
+    if (!hasMetadata && !answers?.size) return undefined;
+    const began = hasMetadata ? await keeper.beginnings(groups.map(({ group }) => group)) : undefined;
+    return write((stored, topic, group) => {
+      const { index, metadata } = stored;
+      const isFloor = floorOf(stored) !== undefined;
+      const offset =
+        answers?.get(keyOf({ topic, index })) ??
+        (isFloor ? nextOffsetOf(stored, began?.(group, topic, index)) : undefined);
+      const shown = isFloor || metadata === RESET_MARK ? { ...stored, metadata: '' } : stored;
+      return offset === undefined ? shown : { ...shown, offset: BigInt(offset), leaderEpoch: -1 };
+    });
+  } catch (thrown) {
+    if (!(thrown instanceof Unanswered)) throw thrown;
+    keeper.options.warn('a group waits for its offsets', thrown.message, {
+      group: one.group,
+      client_id: request.clientId,
+    });
+    // Each partition gets the error too: some clients, and versions 0 and 1, see no other.
+    const error = KAFKA_ERRORS.coordinatorLoading;
+    return write((stored) => ({ ...stored, offset: -1n, leaderEpoch: -1, metadata: '', error }), error);
+  }
+}
+
+async function answerConsumer(
+  call: HandledCall,
+  side: GroupSide,
+  group: string,
+  topics: ReadonlyMap<string, Topic>,
+): Promise<Answers | undefined> {
+  if ((await call.views?.recent()) === undefined)
+    throw new Unanswered("the catalog hasn't said which topics are views");
+  if (!side.noteTopics(group, [...topics.keys()])) return undefined;
+  const { keeper, client } = side.options;
+  // Such a client is moved to the log's start, because it may compare its commit with that start before any Fetch.
+  const isRaised = libraryOf(client.software).reportsLoss !== true;
+  const asked: AskedPartition[] = [];
+  for (const [topic, { partitions }] of topics) {
+    if (!side.isFiltered(topic, group)) continue;
+    const commits = partitions.decode().filter(({ error, index }) => error === KAFKA_ERRORS.none && index >= 0);
+    const lacking = commits.filter((stored) => commitOf(stored) === undefined);
+    const view = keeper.viewNamed(topic);
+    // A group that asks for the source topic too reads both, and isn't switching.
+    const maySwitch = view !== undefined && !topics.has(view.topic) && lacking.length > 0;
+    const [logs, sources] = await Promise.all([
+      commits.length > 0 && (isRaised || lacking.length > 0) ? rangesOf(call, side, topic) : [],
+      maySwitch ? readSourceCommits(side, group, view, lacking) : undefined,
+    ]);
+    for (const stored of logs === undefined ? [] : commits) {
+      const source = sources?.get(keyOf({ topic: view!.topic, index: stored.index }));
+      const log = logs![stored.index];
+      asked.push({
+        topic,
+        partition: stored.index,
+        stored,
+        log,
+        source: source && { topic: source.topic, stored: source },
+      });
+    }
+  }
+  if (asked.length === 0) return undefined;
+  const late = AbortSignal.timeout(REPLY_HELD_MS_MAX);
+  const offsets =
+    (await tryRequest(late, () => side.noteCommits(group, asked))) ??
+    asked.map(({ stored }) => {
+      const commit = commitOf(stored);
+      if (commit === undefined)
+        throw new Unanswered("it has no commit, and the catalog hasn't taken note of its start");
+      return commit;
+    });
+  const answers = new Map<string, number>();
+  for (const [at, { topic, partition, stored, log }] of asked.entries()) {
+    const offset = offsets[at];
+    if (offset === undefined) continue;
+    if (isRaised && log === undefined)
+      throw new Unanswered(`the principal in kafka.broker wasn't told where the log of ${topic} starts`);
+    const raised = isRaised ? Math.max(offset, log!.start) : offset;
+    if (raised > offset) {
+      const why = "retention has passed its commit. Any matches between the two that it hadn't read are gone";
+      keeper.options.warn("a group goes on at the log's start", why, {
+        group,
+        topic,
+        partition,
+        committed: offset,
+        log_start: raised,
+      });
+    }
+    if (raised !== commitOf(stored)) answers.set(keyOf({ topic, index: partition }), raised);
+  }
+  return answers;
+}
+
+/** Returns undefined for a view whose source topic is gone, or is one that the client may not know about. */
+async function rangesOf(
+  call: HandledCall,
+  side: GroupSide,
+  topic: string,
+): Promise<AskedPartition['log'][] | undefined> {
+  const { keeper } = side.options;
+  const view = keeper.viewNamed(topic);
+  const [bases, logs] = await Promise.all([findBases(call, view === undefined ? [] : [view]), keeper.rangesOf(topic)]);
+  if (view !== undefined && (bases.get(topic)?.error ?? KAFKA_ERRORS.topicForbidden) === KAFKA_ERRORS.topicForbidden)
+    return undefined;
+  return logs.map((log) => log && { start: log.start, end: log.end });
+}
+
+/** A private view's reader may have lost its right on the source topic, so Winnow's own principal asks first. */
+async function readSourceCommits(
+  side: GroupSide,
+  group: string,
+  view: { readonly topic: string; readonly private?: boolean | undefined },
+  lacking: readonly Stored[],
+): Promise<Map<string, FoundCommit>> {
+  const { admin, warn } = side.options.keeper.options;
+  const partitions = lacking.map(({ index }) => ({ topic: view.topic, index }));
+  const isForbidden = (found: Map<string, FoundCommit>): boolean =>
+    [...found.values()].some(({ error }) => FORBIDDEN.includes(error));
+  const askWinnow = (): Promise<Map<string, FoundCommit> | Refusal> =>
+    admin
+      .offsetsOf(group)
+      .atCoordinator((send) => readCommits(send, group, partitions))
+      .catch(asRefusal);
+  const ofWinnow = view.private ? await tryRequest(AbortSignal.timeout(REPLY_HELD_MS_MAX), askWinnow) : undefined;
+  const isAnswered = ofWinnow instanceof Map && !isForbidden(ofWinnow);
+  const found = isAnswered ? ofWinnow : await readCommits(side.send, group, partitions);
+  if (!isForbidden(found)) {
+    if ([...found.values()].every(({ error }) => error === KAFKA_ERRORS.none)) return found;
+    throw new Unanswered("its commits on the view's source topic can't be read yet");
+  }
+  if (!view.private) return new Map();
+  if (ofWinnow === undefined || (ofWinnow instanceof Refusal && ofWinnow.problem.retryable !== false))
+    throw new Unanswered("the broker hasn't told Winnow its commits on the view's source topic");
+  const why =
+    'the principal in kafka.broker needs Describe on the group. If the group has just switched from the source topic, stop it and run "winnow view copy-offsets"';
+  warn("a group's commits on the source topic can't be read", why, { group, topic: view.topic });
+  return new Map();
+}
