@@ -18,6 +18,7 @@ import { type Ended, MAIN } from '../support/command.js';
 import { kafkaBatch } from '../support/kafka/kafka-writer.js';
 import { MockRegistry } from '../support/mock-registry.js';
 import { newFolder, removeFolders, writeUnder } from '../support/scan/column-store.js';
+import { ANY_MISTAKE } from '../support/overrule.js';
 
 const AT = { name: 'at', type: { type: 'long', logicalType: 'timestamp-millis' } };
 const NOTE = { name: 'note', type: 'string', default: 'none' };
@@ -69,7 +70,9 @@ beforeAll(async () => {
   broker.log('many').append(['{', ...many]);
   broker.log('damaged', 0).append(['{"id":1}']);
   broker.log('damaged', 1).append(['{"id":2}'], { damage: (bytes) => bytes.fill(255, 61) });
-  await stage.winnow.view('paid').create('orders', { ...cel`status == "paid"`, hide: ['card'] }, { private: true });
+  await stage.winnow
+    .view('paid')
+    .create('orders', { ...cel`status == "paid"`, keep: ['*'], hide: ['card'] }, { private: true, ...ANY_MISTAKE });
 });
 
 /** `@` stands for `source`, in the words and in the output. Each character of the output is one byte. */
