@@ -149,7 +149,6 @@ export const REASON_CODES = {
   // The offsets of groups
   group_runs: mistake('Consumers are still running, and the deletion would remove their offsets.'),
   members_not_checked: unchecked('Whether consumers are still running'),
-  base_has_groups: note("Groups read the source topic. Copy a group's offsets before it switches to the view."),
   groups_not_listed: note("Winnow couldn't list the consumer groups, so some groups may be missing from the report."),
   offsets_removed: note("The deletion removes groups' offsets. The hint lists those offsets."),
   at_log_end: warning('The group has no commit in a partition, so `copy-offsets` uses the end and may skip records.'),

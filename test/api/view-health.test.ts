@@ -68,14 +68,6 @@ const CASES: readonly (readonly [string, object, string, string, string, string]
   ],
   ['fell_to_zero', reader({ fell_to_zero: {} }), 'a group fell to 0', 'warning', 'warn a group fell to 0', 'ok'],
   [
-    'may_miss',
-    reader({ may_miss: [{ partitions: [0] }] }),
-    'a group may miss matches',
-    'warning',
-    'warn a group may miss matches',
-    'ok',
-  ],
-  [
     'unknown',
     { ...problem('unknown'), groups_problem: DOWN },
     'unknown',
@@ -156,9 +148,9 @@ it('counts a view once, in its worst state', () => {
   const status = {
     ...stuckAt(FAULT),
     state: 'paused',
-    ...reader({ may_miss: [{ partitions: [] }, { partitions: [] }] }),
+    ...reader({ fell_to_zero: {} }),
   };
-  expect(presented(status).gauges).toEqual(['paused', 'paused', 'stuck', 'may_miss']);
+  expect(presented(status).gauges).toEqual(['paused', 'paused', 'stuck', 'fell_to_zero']);
   expect(presented({ ...status, ...problem('topic_unlocked') }).gauges[0]).toBe('broken');
 });
 

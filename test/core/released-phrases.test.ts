@@ -1,4 +1,4 @@
-/** Commands look for some phrases in a service's messages, and alerts name two log lines. Reword only around them. */
+/** Commands look for some phrases in a service's messages, and an alert names a log line. Reword only around them. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
@@ -8,7 +8,6 @@ const PHRASES: Readonly<Record<string, readonly string[]>> = {
   'api/check.ts': ['`${name} is not a known member', '`${unknown} is not a known member', "'The body'"],
   'connectors/kafka/client/refusal-reason.ts': ["'refuses the user'", "'or the password'", "'The broker says:'"],
   'views/proxy/fetch/serving.ts': ['`view ${'],
-  'views/proxy/floors/floors.ts': ['a group may skip matches'],
   'app/service.ts': ['the catalog is new'],
 };
 

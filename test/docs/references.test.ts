@@ -95,7 +95,7 @@ it.each([
 // Releases before 0.6.0 print no path of the manual.
 it.each([
   ['0.6.0', 'docs/contract/kafka-progress.md'],
-  ['0.6.0', 'docs/operating/monitoring.md#a-group-that-may-miss-matches'],
+  ['0.6.0', 'docs/operating/monitoring.md'],
   ['0.7.0', 'docs/operating/leaving.md'],
   ['0.8.0', 'docs/guides/copy-part-of-a-table.md'],
   ['0.8.0', 'docs/operating/replicas.md'],

@@ -13,12 +13,6 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       to: 'isCommitted: false',
     },
     {
-      rule: '`commit-floors --all-groups` skips no match of a group that starts at `earliest`',
-      file: 'src/views/positions/recommit.ts',
-      from: "position.policy === 'earliest'",
-      to: 'false',
-    },
-    {
       rule: 'a new floor skips no record of an open transaction',
       file: 'src/views/proxy/floors/assignment.ts',
       from: 'isCommitted: true',
@@ -57,16 +51,18 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       to: 'false',
     },
     {
-      rule: "the log's end never replaces the destination's floor",
+      rule: "the log's end never replaces the destination's commit",
       file: 'src/views/positions/plans/copy-plan.ts',
-      from: 'return floor === undefined ?',
-      to: 'return true ?',
+      from: 'if (destination.commit !== undefined)',
+      to: 'if (false)',
     },
+  ],
+  'test/views/positions/one-answer.long.test.ts': [
     {
-      rule: 'a floor holds only a `latest` group',
-      file: 'src/views/positions/position.ts',
-      from: "policy === 'latest' ? position.floor : undefined",
-      to: 'position.floor',
+      rule: 'a floor counts only if the catalog knows that the group began there',
+      file: 'src/views/positions/read.ts',
+      from: 'nextOffsetOf(one, beganIn(partition))',
+      to: 'nextOffsetOf(one, Infinity)',
     },
   ],
   'test/cli/view-undo.long.test.ts': [

@@ -84,7 +84,7 @@ function snapshotMembers({ snapshot, inferred, kind }: HistoryEntry): PrintedMem
   ];
 }
 
-/** `floors` are the partitions in which the group has no commit, so the offset is the one at which it began to read. */
+/** `floors` are the partitions in which a release up to 0.9.0 stored where the group began, as it had no commit. */
 function offsetsText(offsets: OffsetSnapshot['end_offsets'], floors: readonly number[] = []): string {
   const known = [...offsets.entries()].filter(([, offset]) => offset !== null);
   const texts = known

@@ -5,6 +5,7 @@ import { PROCESS_CLOCK } from '../../../src/core/clock.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
 import { PartitionLog } from '../../../src/connectors/kafka/client/partition-log.js';
 import { LOG_START } from '../../../src/connectors/kafka/client/requests.js';
+import { floorOf } from '../../../src/connectors/kafka/floor.js';
 import { KafkaOffsetLookup } from '../../../src/connectors/kafka/client/offset-lookup.js';
 import {
   OFFSET_FETCH_FULL,
@@ -194,10 +195,13 @@ describe('the readers of topics', () => {
     ]);
   });
 
-  it('have their floors apart from their commits', async () => {
+  it('have a floor of 0.6.0 as offset 0, unless the caller decodes it', async () => {
     const { lookup } = new FakeCluster();
-    expect([...(await lookup.readers()).floors.get('eu')!.get('2-149')!()]).toEqual([[1, 7]]);
-    expect([...(await lookup.fetchStoredOffsets('billing', 'eu')).floors]).toEqual([[1, 7]]);
+    const reads = [
+      (await lookup.readers()).commits.get('eu')!.get('2-149')!,
+      await lookup.fetchCommits('billing', 'eu'),
+    ];
+    for (const read of reads) expect([read().get(1), [...read(floorOf)]]).toEqual([0, [[1, 7]]]);
   });
 
   it('are found by their assignments too, from one list and without describing empty groups', async () => {

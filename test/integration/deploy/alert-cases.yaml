@@ -24,7 +24,6 @@ tests:
       - { series: 'winnow_view_lag{instance="a", view="eu", group="audit", partition="0"}', values: 200000+1000x60 }
       - { series: 'winnow_view_lag{instance="b", view="eu", group="audit", partition="0"}', values: 200000+1000x60 }
       - { series: 'winnow_view_match_lag{instance="a", view="eu", group="audit"}', values: 0x20 7 _x8 0x30 }
-      - { series: 'winnow_view_partitions_at_risk{instance="a", view="eu", group="audit"}', values: 3 0x59 }
       - {
           series: 'winnow_group_lag{instance="a", topic="orders", group="audit", partition="1"}',
           values: 200000+1000x60,
@@ -410,33 +409,6 @@ tests:
       - { expr: *firing, eval_time: 10m, exp_samples: [{ labels: '{alertname="WinnowSchemaDrift"}', value: 1 }] }
       - { expr: *firing, eval_time: 12m, exp_samples: [] }
       - { expr: *firing, eval_time: 20m, exp_samples: [{ labels: '{alertname="WinnowSchemaDrift"}', value: 1 }] }
-
-  - name: a group that may miss matches fires once, but not while it is new
-    interval: 1m
-    input_series:
-      - { series: 'up{job="winnow", instance="a"}', values: 1x30 }
-      - { series: 'winnow_view_partitions_at_risk{instance="a", view="eu", group="new"}', values: 3x9 0x20 }
-      - { series: 'winnow_view_partitions_at_risk{instance="a", view="eu", group="audit"}', values: 3x9 2x20 }
-      - { series: 'winnow_view_partitions_at_risk{instance="b", view="eu", group="audit"}', values: 3x9 2x20 }
-      - { series: 'winnow_group_partitions_at_risk{instance="a", topic="orders", group="billing"}', values: 1x30 }
-    promql_expr_test:
-      - { expr: 'count_over_time(ALERTS{alertstate="firing"}[14m])', eval_time: 14m, exp_samples: [] }
-      - expr: *firing
-        eval_time: 20m
-        exp_samples: [{ labels: '{alertname="WinnowGroupMayMissMatches"}', value: 2 }]
-
-  - name: a place that the listener couldn't keep fires at once, and not for ever
-    interval: 1m
-    input_series:
-      - { series: 'up{job="winnow", instance="a"}', values: 1x40 }
-      - { series: 'winnow_kafka_place_lost_total{instance="a", reason="no_floor"}', values: 0x15 1x25 }
-      - { series: 'winnow_kafka_place_lost_total{instance="b", reason="no_floor"}', values: 4x15 6x25 }
-    promql_expr_test:
-      - { expr: *firing, eval_time: 10m, exp_samples: [] }
-      - expr: *firing
-        eval_time: 17m
-        exp_samples: [{ labels: '{alertname="WinnowPlaceLost"}', value: 1 }]
-      - { expr: *firing, eval_time: 35m, exp_samples: [] }
 
   - name: a line of the audit that can't be written fires
     interval: 1m

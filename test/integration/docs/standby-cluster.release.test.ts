@@ -55,7 +55,7 @@ function startMirrorMaker(recipe: Recipe, command: string): () => Promise<void> 
 }
 
 it(
-  "a view's groups get their waiting matches at the standby, from commits and floors",
+  "a view's groups get their waiting matches at the standby, also where they never committed",
   { timeout: 600_000 },
   async () => {
     const [primary, standby] = await Promise.all([startCluster(), startCluster()]);
@@ -94,7 +94,7 @@ it(
     await expectMirrored({ 0: 151, 1: 151 });
     await follow(createViews!);
 
-    // The next copy finds `pager` running, with a commit in partition 0 and only its floor in partition 1.
+    // The next copy finds `pager` running, with a commit in partition 0 and only its first commit in partition 1.
     const pager = primary.open('librdkafka', VIEW, { group: 'pager', start: 'latest', commits: 'records' });
     await primary.write({ ...BASE, partitions: [0] }, `x${GAP}x`);
     await eventually(async () => expect((await primary.official.committed('pager'))[0]).toBe(START + 303));

@@ -1,7 +1,4 @@
-/**
- * A group moves from a base to a view and back, and gets its floors committed, on a real broker. Its consumers start at
- * `latest`, as by default.
- */
+/** A group moves from a base to a view and back, on a real broker. Its consumers start at `latest`, as by default. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { randomUUID } from 'node:crypto';
@@ -103,10 +100,7 @@ it('a group gets each match once, although records arrive while it moves to a vi
   const onBase = await startConsumer(broker.address, base);
   await write(0, 'x.');
   await vi.waitFor(async () => expect(await storedOn(base)).toEqual(['2', '-1']), PATIENT);
-  const advice = `base_has_groups.*${group}.*run: winnow view copy-offsets ${view} --group=${group}\n$`;
-  const created = await create();
-  expect(created).toMatchObject(ended(0, advice));
-  expect(created.error.split('\n')).toHaveLength(2);
+  expect(await create()).toMatchObject({ code: 0, error: '' });
   expect(await copy()).toMatchObject(ended(2, 'Nothing was copied. The group .* has members'));
   expect(await copy('--to-group', `${group}-2`)).toMatchObject(ended(0, 'source_runs'));
   expect(await storedOn(view, `${group}-2`)).toEqual(['2', '-1']);
@@ -129,38 +123,33 @@ it('a group gets each match once, although records arrive while it moves to a vi
   await (await startConsumer(broker.address, base)).stopAfter('0:4', '1:2');
 });
 
-it('back on the base, a group goes on at its floor, and at the log start if retention has passed its commit', async () => {
+it('back on the base, a group goes on at the log start if retention has passed its commit', async () => {
   await write(0, 'x...x');
   await write(1, '..x');
   await create();
-  await commit(view, [1, 'mine'], [-1, 'winnow:2']);
+  await commit(view, [1, 'mine'], [2]);
   await admin.deleteTopicRecords({ topic: base, partitions: [{ partition: 0, offset: '3' }] });
-  expect(await copy('--to-base')).toMatchObject(
-    ended(0, /only_floor.* partition 1,.*\n.*below_log_start.* partition 0,/),
-  );
+  expect(await copy('--to-base')).toMatchObject(ended(0, /below_log_start.* partition 0,/));
   expect(await storedOn(base)).toEqual(['3', '2']);
   await (await startConsumer(broker.address, base)).stopAfter('0:3', '0:4', '1:2');
 });
 
 it.each([
-  ['earliest', [], '0'],
-  ['earliest', ['--auto-offset-reset', 'latest'], '3'],
-  ['latest', [], '3'],
-])('a group that began at %s and has only floors is copied with %j to offset %s', async (policy, flags, offset) => {
+  ['earliest', '0'],
+  ['latest', '3'],
+])('a group that began at %s and never committed is copied to offset %s', async (policy, offset) => {
   await Promise.all([write(0, 'x.x'), write(1, 'x.x'), create()]);
   const settings = [`auto.offset.reset=${policy}`, 'enable.auto.offset.store=false', 'enable.auto.commit=false'];
   const options = settings.flatMap((setting) => ['-X', setting]);
   await promisify(execFile)('kcat', ['-b', service.kafkaAddress, '-G', group, ...options, '-e', view]);
-  expect(await storedOn(view)).toEqual(['0 winnow:3@0', '0 winnow:3@0']);
-  expect(await copy('--to-base', '--overwrite', ...flags)).toMatchObject({ code: 0 });
+  expect(await copy('--to-base')).toMatchObject({ code: 0 });
   expect(await storedOn(base)).toEqual([offset, offset]);
 });
 
-it('a commit takes its metadata along, and replaces a floor without --overwrite', async () => {
+it('a commit takes its metadata along', async () => {
   await write(0, 'x.x');
   await create();
   await commit(base, [1, 'mine'], [0]);
-  await commit(view, [-1, 'winnow:3']);
   expect(await copy()).toMatchObject({ code: 0, error: '' });
   expect(await storedOn(view)).toEqual(['1 mine', '0']);
   expect(await command('copy-offsets', view, '--group', 'misspelt')).toMatchObject(ended(2, 'misspelt has no offsets'));
@@ -172,94 +161,11 @@ it('a view whose matches are all in one partition gets a note on watermarks, whi
   expect(await create()).toMatchObject(ended(0, /idle_partitions\. None of the 30 .* partition 0\..*withIdleness/));
 });
 
-const kafkaCommand = (...words: string[]) => runHere(['kafka', ...words, '--address', service.address]);
-const commitFloors = (policy: string, ...words: string[]) =>
-  kafkaCommand('commit-floors', '--auto-offset-reset', policy, ...words);
-
 /** Gives the group a floor of each format on the view, at offset 2 of 3. */
 async function makeFloors(): Promise<void> {
   await Promise.all([write(0, 'x.x'), write(1, 'x.x'), create()]);
   await commit(view, [-1, 'winnow:2'], [0, 'winnow:2@0']);
 }
-
-it.each([
-  ['latest', '2'],
-  ['earliest', '0'],
-])('commit-floors turns floors of both formats into plain commits for %s', async (policy, offset) => {
-  await makeFloors();
-  expect(await commitFloors(policy, '--group', group, '--dry-run')).toMatchObject({ code: 0 });
-  expect(await storedOn(view)).toEqual(['-1 winnow:2', '0 winnow:2@0']);
-  expect(await commitFloors(policy, '--group', group)).toMatchObject({ code: 0 });
-  expect(await storedOn(view)).toEqual([offset, offset]);
-  expect((await commitFloors(policy, '--group', group)).out).toContain('nothing to change');
-});
-
-it('commit-floors raises a commit that retention has passed, but only where the group has a filter', async () => {
-  await Promise.all([write(0, '...'), write(1, '...')]);
-  await commit(base, [1], [1, 'mine']);
-  await admin.deleteTopicRecords({ topic: base, partitions: [{ partition: 0, offset: '2' }] });
-  expect(await commitFloors('latest', '--group', group)).toMatchObject(ended(2, 'has no offsets'));
-  await runHere(['group', 'create', 'kafka', base, group, '--where', 'region == "eu"', '--address', service.address]);
-  expect((await commitFloors('latest', '--group', group)).out).toMatch(/0 +1 +2 .*retention has deleted/);
-  expect(await storedOn(base)).toEqual(['2', '1 mine']);
-});
-
-it('commit-floors refuses a running group and a floor of another log by name, and does the others', async () => {
-  await makeFloors();
-  const stopped = group;
-  group = `a-stray-${stopped}`;
-  await commit(view, [0, 'winnow:99@0']);
-  group = `a-running-${stopped}`;
-  await commit(view, [0, 'winnow:2@0']);
-  await startConsumer(broker.address, base);
-  expect(await commitFloors('latest', '--all-groups', '--topic', view)).toMatchObject(
-    ended(2, /a-running.*has members.*\n.*a-stray.*doesn't fit the log/),
-  );
-  expect(await storedOn(view, stopped)).toEqual(['2', '2']);
-});
-
-it("commit-floors for all groups doesn't move one to its floors that starts at the log's start", async () => {
-  await Promise.all([write(0, '...'), write(1, '...'), create()]);
-  await promisify(execFile)('kcat', [
-    '-b',
-    service.kafkaAddress,
-    '-G',
-    group,
-    '-X',
-    'auto.offset.reset=earliest',
-    '-e',
-    view,
-  ]);
-  expect(await commitFloors('latest', '--all-groups', '--topic', view)).toMatchObject(ended(2, 'Name it with --group'));
-  expect(await storedOn(view)).toEqual(['0 winnow:3@0', '0 winnow:3@0']);
-});
-
-it('upgrade-floors keeps the meaning of the old floors that are listed, also on a deleted view', async () => {
-  const listed = async () => (await (await fetch(`${service.address}/v1/kafka?old_floors=true`)).json()).old_floors;
-  await makeFloors();
-  await admin.deleteTopicRecords({ topic: base, partitions: [{ partition: 0, offset: '1' }] });
-  await command('delete', view);
-  expect((await listed()).groups).toContain(group);
-  expect((await kafkaCommand('check')).out).toContain('winnow kafka upgrade-floors --all-groups');
-  expect(await kafkaCommand('upgrade-floors', '--all-groups', '--topic', view)).toMatchObject({ code: 0 });
-  expect(await storedOn(view)).toEqual(['1 winnow:2@1', '0 winnow:2@0']);
-  expect((await listed()).groups).not.toContain(group);
-});
-
-it("upgrade-floors changes floors that may be another Winnow's only if their topic is named", async () => {
-  await commit(base, [-1, 'winnow:0']);
-  expect(await kafkaCommand('upgrade-floors', '--group', group)).toMatchObject(ended(2, `add --topic=${base}`));
-  expect(await storedOn(base)).toContain('-1 winnow:0');
-  await kafkaCommand('upgrade-floors', '--group', group, `--topic=${base}`);
-  expect(await storedOn(base)).toContain('0 winnow:0@0');
-});
-
-it('renew-offsets writes commits and floors as they are', async () => {
-  await makeFloors();
-  await commit(view, [1, 'mine']);
-  expect((await kafkaCommand('renew-offsets', '--group', group)).out).toMatch(/0 +1 +1 .*\n.*1 +2 +2 /);
-  expect(await storedOn(view)).toEqual(['1 mine', '0 winnow:2@0']);
-});
 
 it("a topic that is given back keeps no floor, whose commit counts the base's records", async () => {
   await makeFloors();
@@ -300,17 +206,19 @@ it('an offset that fell to 0 is copied only as the user says', async () => {
 });
 
 it.each([
-  ['latest', [0, 'winnow:2@0'], '2'],
-  ['latest', [-1, 'winnow:2'], '2'],
-  ['earliest', [0, 'winnow:2@0'], '0'],
-] as const)('with only the broker and %s, the floor %j becomes the commit %s', async (policy, floor, offset) => {
-  await write(0, 'x.x');
-  await write(1, '..x');
-  await create();
-  await commit(view, [1, 'mine'], floor);
-  expect(await copyAtBroker(view, base, '--auto-offset-reset', policy)).toMatchObject(ended(0, 'every field'));
-  expect(await storedOn(base)).toEqual(['1 mine', offset]);
-});
+  [[1, 'winnow:2@1'], '1'],
+  [[-1, 'winnow:2'], '0'],
+] as const)(
+  'with only the broker, the floor %j becomes the commit %s, so nothing is skipped',
+  async (floor, offset) => {
+    await write(0, 'x.x');
+    await write(1, '..x');
+    await create();
+    await commit(view, [1, 'mine'], floor);
+    expect(await copyAtBroker(view, base)).toMatchObject(ended(0, 'every field'));
+    expect(await storedOn(base)).toEqual(['1 mine', offset]);
+  },
+);
 
 it("with only the broker, nothing is copied between topics that don't fit", async () => {
   await write(0, 'x');
@@ -334,7 +242,7 @@ it('--strict keeps the offsets of a group that reads the view, and prints them o
   await onView.stopAfter();
   await copy('--to-base');
   await startConsumer(broker.address, base);
-  expect(await remove()).toMatchObject({ code: 0, out: expect.stringContaining('0:3, 1:2 (floor).') });
+  expect(await remove()).toMatchObject({ code: 0, out: expect.stringContaining('0:3, 1:2.') });
 });
 
 async function listenerAddress(): Promise<string> {

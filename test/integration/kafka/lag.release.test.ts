@@ -1,14 +1,12 @@
 /** The lag of listener groups, views and wide topics, from a real broker (docs/contract/catalog.md §8). */
 import kafkajs from 'kafkajs';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Catalog } from '../../../src/server/catalog/catalog.js';
 import { cel, Winnow } from '../../../src/client/client.js';
 import { type BrokerSettings, readBrokerUrl } from '../../../src/config/broker-url.js';
 import { Cluster } from '../../../src/connectors/kafka/client/cluster.js';
 import { type ApiName, APIS } from '../../../src/connectors/kafka/protocol/apis.js';
 import type { GroupStatus, PartitionStatus } from '../../../src/api/group-status.js';
-import { OffsetAges } from '../../../src/views/positions/ages.js';
-import { runHere } from '../../cli/run-here.js';
 import { newCatalog } from '../../support/catalog/catalog.js';
 import { ask, serviceWith, stat, stopServices, type TestService } from '../../support/http-service.js';
 import { type KafkaBroker, startKafkaBroker } from '../../support/kafka/kafka-broker.js';
@@ -263,65 +261,14 @@ it('a scrape has the lag of groups and views, and counts a missing commit as no 
   expect(await stat(service, 'winnow_groups', { state: 'unmeasured' })).toBe(1);
 });
 
-it('a running group without any commit is named wherever its view or its filter is shown', async () => {
-  await winnow.view('sparse').create('orders', FILTER);
-  await newGroup('runs');
-  // It connects to the broker, so the listener gives it no floors.
-  const consumer = kafka.consumer({ groupId: 'runs', maxWaitTimeInMs: 100 });
-  onTestFinished(() => consumer.disconnect());
-  await consumer.subscribe({ topics: ['sparse', 'orders'] });
-  await consumer.run({ autoCommit: false, eachMessage: async () => {} });
-  const may_miss = [{ reason: 'no_commit', partitions: [0, 1, 2] }];
+it("a floor whose start nobody saw counts from the log's start, and a commit that retention has passed is named", async () => {
+  await winnow.view('rare').create('trimmed', FILTER);
   await eventually(async () => {
-    expect((await winnow.view('sparse').status()).groups).toMatchObject([{ group: 'runs', may_miss }]);
-    expect(await statusOf('runs')).toMatchObject({ may_miss });
-    expect(await stat(service, 'winnow_view_partitions_at_risk', { view: 'sparse', group: 'runs' })).toBe(3);
-    expect(await stat(service, 'winnow_group_partitions_at_risk', { group: 'runs' })).toBe(3);
-  });
-  const run = (command: string) => runHere([...command.split(' '), '--address', service.address]);
-  for (const command of ['view show sparse', 'group show kafka orders runs', 'group find runs'])
-    expect((await run(command)).out).toMatch(
-      /^warning +The group may miss matches \(no_commit\)\. It reads partitions 0, 1, 2/m,
-    );
-  for (const command of ['view list', 'group list']) expect((await run(command)).out).toContain('may miss matches');
-  const { code, out } = await run('kafka check');
-  expect(code, out).toBe(0);
-  for (const source of ['the view sparse', 'orders'])
-    expect(out).toContain(`warning: Group runs may miss matches of ${source}.`);
-});
-
-describe('a group with floors', () => {
-  beforeAll(async () => {
-    await winnow.view('rare').create('trimmed', FILTER);
-    await newGroup('floored');
-    await commit('floored', 'orders', [10, { floor: 4 }, { floor: 0 }]);
-    await eventually(async () => {
-      await Promise.all([commit('floored', 'rare', [{ floor: 8 }]), commit('passed', 'rare', [2])]);
-      expect((await winnow.view('rare').status()).groups).toHaveLength(2);
-    });
-  });
-
-  it('reads its view, has its lag from them, and is warned of because nobody saw it start', async () => {
-    const [floored, passed] = (await winnow.view('rare').status()).groups;
-    expect(floored).toMatchObject({ group: 'floored', lag: 2, partitions: [{ floor: 8 }] });
-    const filtered = await statusOf('floored');
-    expect([filtered.lag, passed!.overtaken?.partitions]).toEqual([2, [0]]);
-    expect([floored, passed, filtered].map((one) => one!.may_miss)).toMatchObject([
-      [{ reason: 'start_unproven_unassigned', partitions: [0] }],
-      undefined,
-      [{ reason: 'start_unproven_unassigned', partitions: [1] }],
+    await Promise.all([commit('floored', 'rare', [{ floor: 8 }]), commit('passed', 'rare', [2])]);
+    expect((await winnow.view('rare').status()).groups).toMatchObject([
+      { group: 'floored', lag: 3 },
+      { group: 'passed', lag: 3, overtaken: { partitions: [0] } },
     ]);
-  });
-
-  it('has no protection if kafka.keep_place is off', async () => {
-    const off = await serviceWith({ ...settings, WINNOW_KAFKA_KEEP_PLACE: 'false' }, { catalog });
-    const client = new Winnow({ address: off.address });
-    expect((await client.view('rare').status()).groups).toMatchObject([
-      { group: 'passed', may_miss: [{ reason: 'commit_below_start', partitions: [0] }] },
-    ]);
-    expect((await client.groups({ group: 'floored' }).next()).value).toMatchObject({
-      may_miss: [{ reason: 'no_commit_unassigned', partitions: [1] }],
-    });
   });
 });
 
@@ -344,9 +291,6 @@ describe('a wide topic', () => {
       ),
     120_000,
   );
-
-  // It asks for the same ranges, at times of its own.
-  beforeEach(() => void vi.spyOn(OffsetAges.prototype, 'known').mockResolvedValue(undefined));
 
   it('has the lag of all partitions from one request for the starts and one for the ends', async () => {
     await newGroup('wide-kafka', 'kafka', 'wide');

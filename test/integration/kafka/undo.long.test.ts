@@ -139,7 +139,7 @@ it('after two wrong changes, undo and its command bring every match, as many as 
   expect((await dryRun(undone)).groups.map(({ counts }) => counts!.missed)).toEqual([0, 0, 0]);
 });
 
-it('no group moves while one runs, and a latest group goes back to its floor', async () => {
+it('no group moves while one runs, and a latest group goes back to where it began', async () => {
   const [stopped, groupId] = [`a-${view}`, `b-${view}`];
   await write([20, 20]);
   await read(stopped);

@@ -27,6 +27,12 @@ const NEVER_SENT = /^schema KafkaSummary (certificate_rights|shared|detail)$/;
 /** A restore asks no question any more. It still accepts the flag, but no help lists it. */
 const HIDDEN = /^flag catalog restore (--yes|-y)$/;
 
+/** What watched over floors, or repaired them. A group now has a plain commit before its first record. */
+const FLOORS_GONE = [
+  /\b(commit-floors|upgrade-floors|renew-offsets|may_miss|old_floors|keep_place)\b|recommit/i,
+  /_partitions_at_risk\b|_place_lost_total\b/,
+];
+
 let today: Set<string>;
 
 beforeAll(async () => {
@@ -42,7 +48,8 @@ it.each(['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0']
     expect(
       wanted.filter(
         (name) =>
-          !today.has(CHANGED.get(name) ?? name) && ![NEVER_TAKEN, NEVER_SENT, HIDDEN].some((known) => known.test(name)),
+          !today.has(CHANGED.get(name) ?? name) &&
+          ![NEVER_TAKEN, NEVER_SENT, HIDDEN, ...FLOORS_GONE].some((known) => known.test(name)),
       ),
     ).toEqual([]);
   },

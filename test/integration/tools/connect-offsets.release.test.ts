@@ -68,7 +68,7 @@ it.each([
   await stopAfter('0@3');
   const saved = await list();
   const byPartition = saved.offsets.map(({ partition, offset }) => [partition.kafka_partition, offset.kafka_offset]);
-  // A sink starts at `earliest`, so its floor shows as the log's start.
+  // A sink starts at `earliest`, so its first commit is the log's start.
   expect(Object.fromEntries(byPartition)).toEqual({ 0: 4, 1: kind === 'view' ? 0 : 3 });
 
   await scene.write(base, '.x');

@@ -4,7 +4,7 @@
  *
  *   offset        1 2 3 4 | 5 6 | 7 8 9
  *   partition 0   . x . . | . x | . x .    The groups begin at the first bar, and stop at the second.
- *   partition 1   . x . . | . . | . x .    Here the view's group has only a floor.
+ *   partition 1   . x . . | . . | . x .    Here the view's group has only its first commit.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ import { Scene, type Topic } from '../listener/scene.js';
 import { GroupTools } from './group-tools.js';
 import { runMember } from './run-member.js';
 
-const [START, FLOOR, STOP, END] = [1, 5, 7, 10];
+const [START, BEGAN, STOP, END] = [1, 5, 7, 10];
 const MATCHES = [
   [2, 6, 8],
   [2, 8],
@@ -81,7 +81,7 @@ async function stoppedPair(): Promise<Pair> {
   for (const partition of base.partitions)
     await scene.official.deleteRecords({ topic: base.name, partition, before: START });
   expect(await read(view)).toEqual([[], []]);
-  await write(base, FLOOR, ['.x', '..']);
+  await write(base, BEGAN, ['.x', '..']);
   expect(await Promise.all([read(view), readBase(base, EARLIEST)])).toEqual([
     [[6], []],
     [[2, 6], [2]],
@@ -102,8 +102,7 @@ function columnOf(printed: string, topic: Topic, column = 0): number[] {
 describe.each(['broker', 'listener'])('at the %s', (place) => {
   const isListener = place === 'listener';
   const address = (): string => (isListener ? scene.address : scene.broker.address);
-  /** The broker has a floor as a commit at the log's start. */
-  const current = [STOP, isListener ? FLOOR : START];
+  const current = [STOP, BEGAN];
 
   /** At the broker a view is empty, and the tool keeps each new offset within the log. */
   function targetsOf(reset: string): number[] {
@@ -200,7 +199,7 @@ describe.each(['broker', 'listener'])('at the %s', (place) => {
     });
   });
 
-  it('--delete-offsets removes commits and floors', async () => {
+  it('--delete-offsets removes the commits', async () => {
     const { base, view } = await stoppedPair();
     for (const { name } of [base, view]) {
       await tools.run(address(), `--group ${name} --delete-offsets --topic ${name}`);

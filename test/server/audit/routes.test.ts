@@ -10,7 +10,7 @@ const OTHERS = {
     acceptViewDrift acceptGroupDrift`,
   'only what the request brings, and schemas': 'validateFilter testFilter testGroupFilter listSchemas',
   'names, sizes, offsets and times': `listSources listTopics checkView heartbeat resetOffset getIndex buildIndex
-    dropIndex copyViewOffsets recommitKafkaOffsets getKafkaLoad`,
+    dropIndex copyViewOffsets getKafkaLoad`,
   "the consumers' lag and faults":
     'listGroups getGroup getGroupById listViews getView getViewHistory getMetrics getStats',
   'the service itself': 'getCapabilities getMe getSignIn getLiveness getReadiness getOpenApi getKafkaListener',

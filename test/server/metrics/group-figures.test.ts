@@ -44,23 +44,6 @@ it('counts a Kafka group as unmeasured only if the broker failed it', () => {
   ]);
 });
 
-it('counts the partitions at risk of a group that runs, and gives no 0 for one that was not measured', () => {
-  const figures = new GroupFigures();
-  const risky = (...reasons: string[]) => ({
-    may_miss: reasons.map((reason, at) => ({ reason, partitions: [at, at + 1] })),
-  });
-  const groups = [
-    { group: 'stopped', ...risky('no_commit_unassigned') },
-    { group: 'running', ...risky('no_commit', 'commit_below_start', 'may_expire') },
-    { group: 'unknown', problem: { code: 'unavailable' } },
-  ].map((one) => ({ ...one, partitions: [] }));
-  figures.addView({ stream: 's', name: 'v', state: 'active' }, { partitions: [], groups });
-  expect(figures.copy().series().group_partitions_at_risk).toEqual([
-    [{ stream: 's', view: 'v', group: 'running' }, 4],
-    [{ stream: 's', view: 'v', group: 'stopped' }, 0],
-  ]);
-});
-
 it("gives a view metrics of its own, and none of a group's", async () => {
   const metrics = new Metrics('0', 1, [], () => ({ queueDepth: 0, workersBusy: 0, workersIdle: 0 }));
   const counts = { examined: 5, matched: 2, unevaluated: 0, dropped: 0, bytesExamined: 9, leftOut: {} };
@@ -93,7 +76,6 @@ it("gives a view metrics of its own, and none of a group's", async () => {
     'winnow_kafka_view_records_examined_total{stream="kafka",view="eu"} 5',
     'winnow_kafka_view_records_matched_total{stream="kafka",view="eu"} 2',
     'winnow_view_lag{stream="kafka",view="eu",group="billing",partition="0"} 7',
-    'winnow_view_partitions_at_risk{stream="kafka",view="eu",group="billing"} 0',
     'winnow_view_records_left_out_total{stream="kafka",view="eu",reason="foreign_codec"} 3',
     'winnow_view_stuck_offset{stream="kafka",view="eu",partition="0",reason="malformed"} 5',
     'winnow_view_waiting_offset{stream="kafka",view="eu",partition="1",reason="schema_pending"} 8',

@@ -14,7 +14,6 @@ import { sqlCatalog } from '../../../src/server/catalog/sql-catalog.js';
 import { aligned } from '../../../src/cli/terminal-text.js';
 import { SavedFilters } from '../../../src/client/filters.js';
 import { CATALOG_LIMITS } from '../../../src/core/limits/catalog-limits.js';
-import { OffsetAges } from '../../../src/views/positions/ages.js';
 import { runHere } from '../../cli/run-here.js';
 import { CatalogScene, PAID } from '../../support/catalog/catalog-scene.js';
 import { testDatabases } from '../../support/catalog/databases.js';
@@ -82,8 +81,6 @@ describe.each(testDatabases())('%s', (_name, databases) => {
       await scene.done({ kind: 'put_view', stream: 'kafka', name, topic, ...ids, use });
     };
     for (let at = 0; at < GROUPS; at += 5) await Promise.all([0, 1, 2, 3, 4].map((more) => add(at + more)));
-    // It reads every group at a moment of its own, which would count as a command's rows.
-    vi.spyOn(OffsetAges.prototype, 'known').mockResolvedValue(undefined);
     service = await serviceWith(broker.env, { catalog });
   }, 600_000);
 

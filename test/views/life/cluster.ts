@@ -66,7 +66,7 @@ export async function commitAsTool(cluster: Cluster, target: Target, offsets: Of
   await asTool(cluster, target, (tool) => commit(tool, target, offsets));
 }
 
-/** Returns, by partition, what the broker has stored. So a floor counts as a commit of the log's start. */
+/** Returns, by partition, what the broker has stored. */
 export function storedOffsets(cluster: Cluster, target: Omit<Target, 'address'>): Promise<Offsets> {
   return asTool(cluster, { ...target, address: cluster.address }, (tool) => committed(tool, target));
 }

@@ -17,7 +17,7 @@ export async function start(life: Life, group: Group): Promise<void> {
   if (members.has(group)) return;
   const subscription = life.subscriptionOf(group);
   if (group.policy === 'latest') {
-    await excuseLatest(life, group);
+    if (group.side === 'base') await excuseLatest(life, group);
     for (const [partition, end] of model.ends.entries()) {
       if (group.owedFrom[partition] !== undefined) continue;
       group.owedFrom[partition] = end;
@@ -26,22 +26,13 @@ export async function start(life: Life, group: Group): Promise<void> {
     }
   }
   group.hasStarted = true;
-  group.isUnseen = false;
   group.knowsView ||= group.side === 'view';
   members.set(group, await cluster.join(subscription));
   life.diary.push(`${group.policy} joins on the ${group.side}`);
 }
 
-/** On the view, only a warning excuses a jump to the end. On the base, that is what Kafka does without a valid commit. */
+/** On the base, Kafka lets a `latest` group without a valid commit jump to the end. */
 async function excuseLatest(life: Life, group: Group): Promise<void> {
-  if (group.side === 'view') {
-    for (const { partitions } of life.readerIn(await life.recentStatus(), group)?.may_miss ?? [])
-      for (const partition of partitions) {
-        group.owedFrom[partition] = undefined;
-        life.excusedPartitions.push(partition);
-      }
-    return;
-  }
   for (const [partition, offset = -1] of (await storedOffsets(life.cluster, life.subscriptionOf(group))).entries())
     if (offset < life.model.logStarts[partition]!) group.owedFrom[partition] = undefined;
 }
@@ -193,7 +184,7 @@ async function matchLagOf(life: Life, group: Group): Promise<number | undefined>
     site.skipTime(60_000);
     reader = life.readerIn(await life.status('?match_lag=true'), group);
     // It then counts from the log's start, wherever the group will begin.
-    if (reader === undefined || (group.policy === 'latest' && (reader.may_miss || reader.problem))) return undefined;
+    if (reader === undefined || (group.policy === 'latest' && reader.problem)) return undefined;
     if (tries > 0) await pause(tries ** 2);
   }
   if (reader!.match_lag === undefined)

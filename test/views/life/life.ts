@@ -30,8 +30,6 @@ export class Life {
   readonly members = new Map<Group, Member>();
   readonly objections: Objection[] = [];
   readonly situations = new Set<Situation>();
-  /** The partitions in which a warning has excused a jump to the end. No script gives a reason for that warning. */
-  readonly excusedPartitions: number[] = [];
   /** The commands that were run, and what the consumers got. */
   readonly diary: string[] = [];
   /** The names of its saved filters. */
@@ -111,7 +109,6 @@ export class Life {
   async restart(catalog?: string, beforeReaders?: () => Promise<unknown>): Promise<void> {
     this.checkLog();
     await this.site.start(catalog);
-    if (catalog !== undefined) for (const group of this.model.allGroups) group.isUnseen = true;
     this.diary.push('The service is restarted.');
     await beforeReaders?.();
     for (const [group, member] of this.members) await member.reconnect(this.subscriptionOf(group).address);

@@ -15,7 +15,6 @@ import type { Cluster } from './cluster.js';
 import { create } from './defining.js';
 import { granted, WISHES } from './definition.js';
 import { checkDrift } from './drift.js';
-import { checkHealth } from './health.js';
 import { Life } from './life.js';
 import { Model, type Side } from './model.js';
 import { givens, mostly } from './operation.js';
@@ -125,7 +124,6 @@ async function settle(life: Life): Promise<void> {
   life.diary.push('- settle');
   await endTransaction(life);
   await flow(life, []);
-  if ((await life.recentStatus()).groups.some(({ may_miss }) => may_miss)) await checkHealth(life);
   // A record that was read more than once is the hardest to explain.
   const passes = model.allGroups.flatMap((group) => group.passes);
   const doubts = (record: unknown): number =>
@@ -224,7 +222,6 @@ export function testSituations(startCluster: () => Promise<Cluster>, isMock: boo
         steps.map(([name, given = {}]) => new Step(name, given)),
       );
       for (const command of site.commandsDone) commandsDone.add(command);
-      if (life.excusedPartitions.length > 0) life.object('a group may miss matches', life.excusedPartitions.join());
       const [objection] = life.objections;
       if (objection !== undefined) expect.fail(reportOf(objection.kind, life, ''));
       expect([...life.situations], `The situation never came up in:\n${life.diary.join('\n')}\n`).toContain(situation);

@@ -36,8 +36,6 @@ export class Group {
   /** By partition: where a copy has put it when it first came to the view. Only a reset takes it further back. */
   movedInAt: (number | undefined)[] = [];
   hasStarted = false;
-  /** True if it hasn't run since the catalog was replaced, so that nothing can know its policy. */
-  isUnseen = false;
   /** False until it first has offsets on the view. */
   knowsView = false;
   /** True once anything but reading has moved it. */

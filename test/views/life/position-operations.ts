@@ -2,7 +2,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import type { OffsetCopy } from '../../../src/api/offset-copy.js';
-import type { Recommit } from '../../../src/api/recommit.js';
 import type { Rewind, RewoundGroup } from '../../../src/api/view-rewind.js';
 import { commitAsTool, storedOffsets } from './cluster.js';
 import { canConsume, consume, start } from './consume.js';
@@ -92,13 +91,6 @@ const copy = operation({
         life.object('a copy leaves a partition out without a warning', outcome.said);
       group.movedInAt[partition] = !group.knowsView && basis === 'commit' ? offset : undefined;
     }
-    if (policy === 'earliest' && group.isUnseen && warnings.some(({ reason }) => reason === 'only_floor')) {
-      // The warning advises this reset before the consumers start.
-      const starts: number[] = [];
-      for (const { partition_id: id, basis } of partitions)
-        if (basis === 'floor') starts[id] = life.model.logStarts[id]!;
-      await commitAsTool(life.cluster, life.subscriptionOf(group, isToBase ? 'base' : 'view'), starts);
-    }
     if (group.knowsView) group.noteMove();
     Object.assign(group, { side: isToBase ? 'base' : 'view', knowsView: true });
   },
@@ -127,7 +119,7 @@ const moveWithoutCopy = operation({
   },
 });
 
-/** The floor that the listener is about to write must not replace that commit. */
+/** The proxy's first commit for the group must not replace that commit. */
 const commitDuringAssignment = operation({
   weight: 4,
   commands: [],
@@ -216,52 +208,14 @@ async function checkCounts(
 const rewindToChange = operation({
   weight: 12,
   commands: ['view rewind'],
-  given: givens({ group: GROUPS, steps: fc.integer({ min: 1, max: 3 }), namesPolicy: fc.boolean() }),
+  given: givens({ group: GROUPS, steps: fc.integer({ min: 1, max: 3 }) }),
   applies: ({ model }, { group }) => isOnView(model.groups[group]) && model.versions.length > 1,
-  async run(life, { group: policy, steps, namesPolicy }) {
+  async run(life, { group: policy, steps }) {
     const { groups, versions } = life.model;
     if (!(await hasOffsets(life, groups[policy]))) return;
     const wrong = versions.at(-1 - steps) ?? versions[0]!;
-    const flags = ['--to-change', String(wrong.number), ...(namesPolicy ? ['--auto-offset-reset', policy] : [])];
+    const flags = ['--to-change', String(wrong.number)];
     await rewind(life, ['view', 'rewind', life.view, '--group', life.nameOf(groups[policy]), ...flags], wrong);
-  },
-});
-
-const RECOMMITS = ['commit-floors', 'upgrade-floors', 'renew-offsets'] as const;
-
-/** None of these changes what a group is owed. */
-const recommit = operation({
-  weight: 4,
-  commands: RECOMMITS.map((name) => `kafka ${name}`),
-  given: givens({ group: GROUPS, command: fc.constantFrom(...RECOMMITS) }),
-  applies: ({ model }, { group }) => isOnView(model.groups[group]),
-  async run(life, { group: policy, command }) {
-    const group = life.model.groups[policy];
-    if (!(await hasOffsets(life, group))) return;
-    await life.stop(group);
-    if (command === 'commit-floors' && group.had.size === 0) life.note('the floor of a stopped group is committed');
-    const flags = command === 'commit-floors' ? ['--auto-offset-reset', policy] : [];
-    const words = ['kafka', command, '--group', life.nameOf(group), ...flags];
-    const { code, said } = await withDryRun<Recommit>(life, words, ({ groups }) => groups);
-    if (code !== 0) life.object(`${command} is refused`, said);
-  },
-});
-
-/** The listener has seen that one of the groups starts at `earliest`, so that group must keep the matches below its floor. */
-const commitAllFloors = operation({
-  weight: 3,
-  commands: [],
-  given: NOTHING,
-  // A real broker also has the groups of other tests.
-  applies: ({ cluster, model: { groups } }) => cluster.isMock && isOnView(groups.earliest) && !groups.earliest.isUnseen,
-  async run(life) {
-    const { groups, allGroups, retained, definition } = life.model;
-    await life.stop(...allGroups);
-    const isAtFloor =
-      life.readerIn(await life.status(), groups.earliest) !== undefined && groups.earliest.had.size === 0;
-    if (isAtFloor && retained.some((record) => isDelivered(definition, record)))
-      life.note('commit-floors is given the wrong policy');
-    await life.run('kafka', 'commit-floors', '--all-groups', '--auto-offset-reset', 'latest');
   },
 });
 
@@ -327,8 +281,6 @@ const fall = operation({
 export const POSITION_OPERATIONS: Operations = {
   'copy offsets': copy,
   rewind: rewindToChange,
-  recommit,
-  'commit all floors as latest': commitAllFloors,
   'move without a copy': moveWithoutCopy,
   'commit during the assignment': commitDuringAssignment,
   'reset to the start': reset,

@@ -77,11 +77,6 @@ const scripts = {
     birth: birthOf({ private: true, tenant: true }),
     steps: [['escape the tenant']],
   },
-  'commit-floors is given the wrong policy': {
-    onlyOnMock: true,
-    birth: birthOf({}),
-    steps: [['start without reading', { group: 'earliest' }], ['commit all floors as latest']],
-  },
   'a commit races with an assignment': {
     onlyOnMock: true,
     birth: birthOf({}),
@@ -118,17 +113,6 @@ const scripts = {
       ['change', { to: { filter: ['after.region == "us"', 'after.total > 50'] }, by: 'request' }],
       ['produce and consume', matching(3)],
       ['undo', { steps: 2, consents: false, rewinds: true }],
-    ],
-  },
-  'the floor of a stopped group is committed': {
-    onlyOnMock: true,
-    birth: birthOf({}),
-    steps: [
-      ['start without reading', LATEST],
-      ['produce', matching(0)],
-      ['recommit', { ...LATEST, command: 'upgrade-floors' }],
-      ['recommit', { ...LATEST, command: 'renew-offsets' }],
-      ['recommit', { ...LATEST, command: 'commit-floors' }],
     ],
   },
   'a broken record stops the view': {

@@ -1,8 +1,7 @@
 /** The match lag, `why`, and the commands that move a group agree on where it stands, against a mock cluster. */
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { beginCatalogEpoch } from '../../../src/server/catalog/backup.js';
 import type { Catalog } from '../../../src/server/catalog/catalog.js';
-import { noteDigest } from '../../../src/server/catalog/groups/start-note.js';
 import { openCatalog } from '../../../src/server/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../../src/server/catalog/settings.js';
 import { cel } from '../../../src/client/client.js';
@@ -71,41 +70,43 @@ beforeEach(async () => {
 });
 
 describe('a group with', () => {
-  const AT_END = { state: 'at end', evidence: 'end' };
-  const BELOW = { state: 'below', evidence: 'log start' };
-
-  it.each<[string, [number, string], object[], number, string?]>([
-    ['a commit', [4, ''], [], 4],
-    ['a commit and a start at the end', [4, ''], [AT_END], 4],
-    ['a floor and a start at the end', [0, 'winnow:6@0'], [AT_END], 6, 'latest'],
-    ['a floor of 0.6.0 and a start at the end', [-1, 'winnow:6'], [AT_END], 6, 'latest'],
-    ['a floor and a start below it', [0, 'winnow:6@0'], [BELOW], 0, 'earliest'],
-    ['a floor and a start below that of another partition', [0, 'winnow:6@0'], [AT_END, BELOW], 0, 'earliest'],
-  ])(
-    '%s goes on at the same offset, whoever asks',
-    async (_name, [offset, metadata], seen, next, policy = 'latest') => {
-      commit(offset, metadata);
-      commit(0, '', { partition: 1 });
-      const note = { owner: noteDigest('kafka', 'g'), topic: view, id: '1', client: 'c', software: '' };
-      const times = { floor: Math.min(6, offset > 0 ? offset : 6), end: 6, resumes: false, isAsked: true, untilMs: 0 };
-      await catalog.starts.add(seen.map((one, partition) => ({ ...note, ...times, partition, ...one })));
-      await until(async () => {
-        stage.skipTime(20_000);
-        expect((await stage.winnow.view(view).status({ matchLag: true })).groups[0]!.match_lag).toBe(10 - next);
-      });
-      expect((await answers(...Array(10).keys())).indexOf('not_read')).toBe(next);
-      const copy = await json('view', 'copy-offsets', view, '--group', 'g', '--to-base', '--dry-run');
-      expect(copy.partitions[0].offset).toBe(next);
-      const asked = ['kafka', 'commit-floors', '--all-groups', '--auto-offset-reset'];
-      if (policy === 'earliest') expect(await winnow(...asked, 'latest')).toMatchObject({ code: 2 });
-      await winnow(...asked, policy);
-      expect(storedOn(view)).toMatchObject({ offset: BigInt(next) });
+  it.each<[string, [number, string], number | undefined, number]>([
+    ['a commit', [4, ''], undefined, 4],
+    ['a commit where it began', [4, ''], 4, 4],
+    ['a floor where it began', [0, 'winnow:6@0'], 6, 6],
+    ['a floor of 0.6.0 where it began', [-1, 'winnow:6'], 6, 6],
+    ['a floor and an unknown start', [0, 'winnow:6@0'], undefined, 0],
+    ['a floor of 0.6.0 and an unknown start', [-1, 'winnow:6'], undefined, 0],
+  ])('%s goes on at the same offset, whoever asks', async (_name, [offset, metadata], began, next) => {
+    commit(offset, metadata);
+    commit(0, '', { partition: 1 });
+    const beginnings = vi
+      .spyOn(Object.getPrototypeOf(catalog.starts), 'beginnings')
+      .mockResolvedValue((_group: string, topic: string, id: number) =>
+        topic === view && id === 0 ? began : undefined,
+      );
+    onTestFinished(() => beginnings.mockRestore());
+    await until(async () => {
+      stage.skipTime(20_000);
+      expect((await stage.winnow.view(view).status({ matchLag: true })).groups[0]!.match_lag).toBe(10 - next);
+    });
+    const said = await answers(...Array(10).keys());
+    expect([said.lastIndexOf('before_start') + 1, said.indexOf('not_read')]).toEqual([began ?? 0, next]);
+    const copy = await json('view', 'copy-offsets', view, '--group', 'g', '--to-base', '--dry-run');
+    expect(copy.partitions[0].offset).toBe(next);
+    for (const _ of ['before it reads', 'after it has read']) {
+      const rewind = await json('view', 'rewind', view, '--group', 'g', '--to-change', '1', '--dry-run');
+      expect(rewind.groups[0].partitions[0].offset).toBe(began ?? 0);
       commit(10);
-      const rewind = await json('view', 'rewind', view, '--group', 'g', '--to-change', '1');
-      // Only a start at the end shows that the group has nothing to read before it.
-      expect(rewind.groups[0].partitions[0].offset).toBe(seen.at(-1) === AT_END ? next : 0);
-    },
-  );
+    }
+  });
+});
+
+it('a floor gets no trail, which a replica of 0.9.0 would take for a deleted commit', async () => {
+  const { topic_id } = await stage.winnow.view(view).status();
+  commit(2, 'winnow:6@2');
+  expect(await look()).toMatchObject({ partitions: [{ lag: 8 }, {}] });
+  expect(await catalog.topicNotes.groupsOf([topic_id])).toEqual([]);
 });
 
 describe('a copy', () => {
@@ -138,16 +139,13 @@ describe('a copy', () => {
     }
   });
 
-  it.each([[['--auto-offset-reset', 'earliest']], [['--auto-offset-reset', 'latest']], [[]]])(
-    'is where a rewind with %j ends',
-    async (flags) => {
-      commit(6, '', { topic: base.name, group: 'old' });
-      await winnow('view', 'copy-offsets', view, '--group', 'old', '--to-group', 'g');
-      commit(10);
-      await winnow('view', 'rewind', view, '--group', 'g', '--to-change', '1', ...flags);
-      expect(storedOn(view)).toMatchObject({ offset: 6n });
-    },
-  );
+  it('is where a rewind ends', async () => {
+    commit(6, '', { topic: base.name, group: 'old' });
+    await winnow('view', 'copy-offsets', view, '--group', 'old', '--to-group', 'g');
+    commit(10);
+    await winnow('view', 'rewind', view, '--group', 'g', '--to-change', '1');
+    expect(storedOn(view)).toMatchObject({ offset: 6n });
+  });
 });
 
 it("no command believes a floor on the base that this catalog has no note of, since it may be another cluster's", async () => {
@@ -158,8 +156,7 @@ it("no command believes a floor on the base that this catalog has no note of, si
     .create({ filter: only('a') });
   commit(0, 'winnow:6@0', { topic: base.name });
   await winnow('view', 'copy-offsets', view, '--group', 'g', '--auto-offset-reset', 'latest');
-  await winnow('kafka', 'commit-floors', '--group', 'g', '--topic', base.name, '--auto-offset-reset', 'latest');
-  expect([storedOn(view)!.offset, storedOn(base.name)]).toEqual([0n, { offset: 0n, metadata: '' }]);
+  expect(storedOn(view)).toEqual({ offset: 0n, metadata: '' });
 });
 
 it('a rewind to 0 is no fall, and nothing restores the commit before it', async () => {

@@ -141,12 +141,6 @@ describe('views', () => {
     expect(readers).toContainEqual({ kind: 'group', name: 'g', receives: 'everything' });
   });
 
-  it("get no advice to delete the base's commits while those show what a group has skipped", async () => {
-    const may_miss = [{ reason: 'skipped_at_switch' as const, partitions: [0], detail: 'It skipped.' }];
-    const groups = [{ group: 'g', reads_base: true as const, partitions: [], may_miss }];
-    expect((await check({ views: [{ groups }] })).warnings).toEqual([expect.stringMatching(/It skipped\.$/)]);
-  });
-
   it('have a warning for a running group that committed 0 as if they were empty, unless the listener serves them', async () => {
     const groups = [
       { group: 'direct', partitions: [{ partition_id: 0, lag: 8 }] },
@@ -158,7 +152,6 @@ describe('views', () => {
         ],
       },
       { group: 'idle', partitions: [{ partition_id: 0, lag: 0 }] },
-      { group: 'unmatched', partitions: [{ partition_id: 0, floor: 3, lag: 5 }] },
     ];
     const members = Object.fromEntries(groups.map(({ group }) => [group, group]));
     expect((await check({ views: [{ groups }] })).warnings).toEqual([]);

@@ -1,4 +1,4 @@
-/** Who may copy a group's offsets or hear of the group, and what a failing broker leaves, against a mock cluster. */
+/** Who may copy a group's offsets, and what a failing broker leaves, against a mock cluster. */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
@@ -19,7 +19,6 @@ const KEYS = {
   'view-only': 'operator:kafka/eu-*',
   'no-store': 'filter:admin:kafka/*/*',
   'not-billing': 'operator:kafka/* deny:offset:store:kafka/*/billing',
-  'not-told': 'filter:admin:kafka/*/* deny:filter:admin:kafka/*/billing',
 };
 
 /** Keeps offsets for each group and topic, and can fail single partitions. */
@@ -164,53 +163,6 @@ it('a group can move back from a deleted view, but not to it', async () => {
   expect(await copy('--overwrite')).toMatchObject({ code: 2 });
   expect(await copy('--to-base', '--overwrite')).toMatchObject({ code: 0 });
   expect(broker.stored.get(`billing ${base}`)).toEqual([8, 8, 8]);
-});
-
-it('the check and the creation of a view name a group only to those who may see it', async () => {
-  for (const key of ['owner', 'not-told'] as const) {
-    const [winnow, view] = [clientOf(key), `${name}-${key}`];
-    const { findings } = await winnow.filters.check({ view, topic: base }, EU);
-    const { warnings } = await winnow.view(view).create(base, EU);
-    for (const told of [findings, warnings])
-      expect(JSON.stringify(told ?? []).includes('billing')).toBe(key === 'owner');
-  }
-});
-
-it('there is no note for a change of filter, or for a group that has commits on the view', async () => {
-  const reasons = async (target: { topic?: string }) =>
-    (await clientOf('owner').filters.check({ view: name, ...target }, EU)).findings.map(({ reason }) => reason);
-  expect(await reasons({})).not.toContain('base_has_groups');
-  await clientOf('owner').view(name).delete();
-  expect(await reasons({ topic: base })).toContain('base_has_groups');
-  broker.stored.set(`billing ${name}`, [8, 8, 8]);
-  expect(await reasons({ topic: base })).not.toContain('base_has_groups');
-});
-
-it("groups that can't be listed are a note too", async () => {
-  broker.denied.add('ListGroups');
-  const { findings } = await clientOf('owner').filters.check({ view: `${name}-new`, topic: base }, EU);
-  expect(findings).toContainEqual(expect.objectContaining({ level: 'note', reason: 'groups_not_listed' }));
-});
-
-const renewAs = (token: keyof typeof KEYS, ...words: string[]) =>
-  runHere(['kafka', 'renew-offsets', '--address', service.address, '--token', token, ...words]);
-
-it('committing again needs offset:store for each group, and a refusal names none that the caller did not', async () => {
-  broker.stored.set(`billing ${name}`, [5, 6, 7]);
-  for (const key of ['view-only', 'no-store', 'not-billing'] as const)
-    expect(await renewAs(key, '--group', 'billing'), key).toMatchObject(refusal('offset:store'));
-  const denied = await renewAs('not-billing', '--all-groups', '--topic', name);
-  expect(denied).toMatchObject(refusal('offset:store'));
-  expect(denied.error).not.toContain('billing');
-  expect(await renewAs('view-only', '--all-groups', '--topic', name)).toMatchObject({ code: 0 });
-});
-
-it('committing again names the partition that failed', async () => {
-  broker.stored.set(`billing ${name}`, [5, 6, 7]);
-  broker.errors.write.push([0, METADATA_TOO_LARGE, 0]);
-  expect(await renewAs('owner', '--group', 'billing', '--topic', name)).toMatchObject(
-    refusal(/failed for partition 1\..*Kafka error 12/),
-  );
 });
 
 it.each([

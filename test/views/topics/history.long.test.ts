@@ -64,7 +64,10 @@ beforeEach(async () => {
   await viewAs('owner').create('orders', EU);
   broker.commits.set('billing', name).set('audit', name).set('other', 'orders');
   broker.offsets.set('billing', [0, -1, 137]).set('audit', [-1, -1, 5]);
-  broker.metadata.set('audit', 'winnow:40@5');
+  // A floor is no commit to go back to, so the history leaves this group out.
+  broker.commits.set('floored', name);
+  broker.offsets.set('floored', [-1, -1, 5]);
+  broker.metadata.set('floored', 'winnow:40@5');
   broker.running.add('billing');
 });
 
@@ -81,7 +84,7 @@ it('view show leads to each change with its author, its difference and the offse
     '+ filter region == "uk"',
     '- fault_policy stop',
     '+ fault_policy drop',
-    'group audit, no members: 2:40 (floor)',
+    'group audit, no members: 2:5',
     'group billing, running: 0:0 2:137',
     'log end 0:0 1:0 2:900',
   ]);

@@ -155,7 +155,7 @@ it('numbers a filter by the change that set it, also after a rewind', async () =
   await view().create(base, IN_EU);
   commit(1);
   await view().change(cel`id > 5`);
-  const rewind = { groups: ['billing'], to_change: 1, auto_offset_reset: 'earliest' };
+  const rewind = { groups: ['billing'], to_change: 1 };
   const { status, text } = await stage.send('owner', `/v1/views/${name}/rewind`, rewind);
   expect(status, text).toBe(200);
   expect((await why(0)).now).toMatchObject({ change: 2, revision: 2 });

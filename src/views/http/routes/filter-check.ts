@@ -16,7 +16,6 @@ import {
 } from '../../../api/filter-request.js';
 import { mistake } from '../../../api/findings.js';
 import { SAMPLE_HEADERS } from '../../../api/tenant-sample.js';
-import { baseGroupNotes } from '../check/base-groups.js';
 import { consumersOfGroup, consumersOfSaved, listenersStream, CHECK_BINDING_ACTIONS } from '../check/consumers.js';
 import { checkFilter } from '../check/filter-findings.js';
 import { compareChange, type PlannedView } from '../check/view-change.js';
@@ -133,17 +132,10 @@ async function checkOfView(call: RouteCall, name: string, request: CheckRequest)
   await tenantAfter(call, stored, request, definition);
   if (view.private) checkPrivateFilter(definition);
   const change = await compareChange(call, { view, given, wanted, widen, isReplacing }, definition);
-  const mayGetGroups = change.last.state !== 'living' && faults_of === undefined;
-  const [check, about, ofGroups] = await Promise.all([
-    checkViewChange(call, change, sample),
-    aboutRegistry(call, view),
-    mayGetGroups ? baseGroupNotes(call, name, view.topic) : [],
-  ]);
-  const findings = [...check.findings, ...ofGroups];
+  const [check, about] = await Promise.all([checkViewChange(call, change, sample), aboutRegistry(call, view)]);
   const gains = [...new Set(change.gains.map(({ kind }) => kind))];
   return {
     ...check,
-    findings,
     ...(gains.length > 0 && { gains }),
     ...(change.isStrict && { is_strict: true }),
     ...about,

@@ -20,7 +20,6 @@ import { provideTopic } from '../../topics/empty-topic.js';
 import { adoptionWarning } from '../../topics/other-winnow.js';
 import { warning } from '../../../api/findings.js';
 import type { PutViewRequest } from '../../../api/views.js';
-import { baseGroupNotes } from '../check/base-groups.js';
 import { clearanceOfRetry, clearView } from '../check/clearance.js';
 import type { RouteCall } from '../../../server/http/route.js';
 import { appliedOutcome, firstOutcome, unlessNotFound } from '../../../server/http/routes/catalog-change.js';
@@ -99,8 +98,7 @@ export async function putView(call: RouteCall, body: PutViewRequest, isReplacing
   };
   const outcome = await (living ? save(living) : createView(call, topic, save));
   const entry = faults_of === undefined ? await unlessNotFound(() => visibleEntry(call, wanted)) : undefined;
-  const ofGroups = living || faults_of !== undefined ? [] : await baseGroupNotes(call, view.name, topic);
-  const reply = withMoreWarnings(outcome, [...clearance.warnings, ...ofGroups]);
+  const reply = withMoreWarnings(outcome, clearance.warnings);
   const source = viewKey(view.stream, topic);
   return entry === undefined ? reply : withWarnings(call, reply, withoutLists(entry), source);
 }

@@ -119,13 +119,13 @@ describe.each([
     role: 'owner',
     anywhere: `${BROWSING} listFilters`,
     inside: `${SEARCHING} ${WATCHING} ${CHANGING} explainViewRecord`,
-    withAll: 'createFilter listGroupFilters getKafkaListener recommitKafkaOffsets',
+    withAll: 'createFilter listGroupFilters getKafkaListener',
   },
   {
     role: 'operator',
     anywhere: `${TRIALS} listFilters`,
     inside: WATCHING,
-    withAll: 'listGroupFilters getKafkaListener recommitKafkaOffsets getMetrics getStats getIndex dropIndex',
+    withAll: 'listGroupFilters getKafkaListener getMetrics getStats getIndex dropIndex',
   },
 ])('the role $role', ({ role, anywhere, inside, withAll }) => {
   it('opens its routes inside its pattern, and outside only those that name no topic', async () => {

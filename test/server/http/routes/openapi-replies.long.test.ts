@@ -124,7 +124,7 @@ it('every route answers its first example request with its example reply', async
   broker.nextId = PAST_VIEW.topic_id;
   await saveView(service, PAST_VIEW);
   broker.commits.set('billing', VIEW.topic);
-  await check('copyViewOffsets', 'recommitKafkaOffsets', 'skipViewRecord', 'acceptViewDrift', 'deleteView');
+  await check('copyViewOffsets', 'skipViewRecord', 'acceptViewDrift', 'deleteView');
   broker.commits.set('billing', VIEW.name);
   await check('rewindViewGroups');
 
