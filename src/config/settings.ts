@@ -337,11 +337,6 @@ export const SETTINGS = {
     }),
     ready_needs_broker: flag(false, { doc: "Makes `/readyz` fail while `kafka.broker` doesn't answer." }),
     require_filter: flag(false, { doc: 'Makes a group without a filter wait, instead of getting every record.' }),
-    keep_place: flag(true, {
-      doc:
-        'Stops a group that reads a view, or has a filter, from skipping matches after a restart, a rebalance or ' +
-        'retention. To do so, Winnow saves [floors](contract/kafka-progress.md) for partitions without a commit.',
-    }),
     compression: text('auto', {
       range: '`auto`, `keep`, `none`',
       doc:

@@ -7,13 +7,7 @@ import { PARTITION_LABELS_MAX } from '../../core/limits/status-limits.js';
 import { onceForEach } from '../../core/once-for-each.js';
 import { namesOf } from '../../core/view-key.js';
 import type { GaugeSeries } from './group-figures.js';
-import {
-  FETCH_COUNTS,
-  type LostPositionReason,
-  type MemoryPool,
-  type MetricName,
-  type WithheldReason,
-} from './table.js';
+import { FETCH_COUNTS, type MemoryPool, type MetricName, type WithheldReason } from './table.js';
 
 type Recorder = (name: MetricName, labels: Record<string, string>, amount: number) => void;
 type GroupName = Readonly<Record<'stream' | 'topic' | 'group', string>>;
@@ -86,11 +80,6 @@ export class FetchMetrics {
 
   recordThrottled(): void {
     this.#add('kafka_fetches_throttled_total', {}, 1);
-  }
-
-  /** Counts that a group may lose the offset at which it would resume (its "place"). */
-  recordLostPosition(reason: LostPositionReason): void {
-    this.#add('kafka_place_lost_total', { reason }, 1);
   }
 
   /** Counts the record bytes of a broker's reply, by whether it came on Winnow's own connection or a client's. */

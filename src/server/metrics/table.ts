@@ -55,10 +55,6 @@ const WITHHELD_REASONS = [
 ] as const;
 export type WithheldReason = (typeof WITHHELD_REASONS)[number];
 
-/** Why the listener couldn't preserve the offset at which a Kafka group resumes, so that the group may skip matches. */
-const LOST_POSITION_REASONS = ['no_floor', 'catalog_unavailable', 'started_at_end'] as const;
-export type LostPositionReason = (typeof LOST_POSITION_REASONS)[number];
-
 /** The Kafka listener's memory. The first two share `kafka.cache_max`, and each of the others has `kafka.buffer_max`. */
 const MEMORY_POOLS = ['batches', 'results', 'requests', 'replies', 'filtered'] as const;
 export type MemoryPool = (typeof MEMORY_POOLS)[number];
@@ -237,9 +233,6 @@ export const METRICS = {
     SLICE_BUCKETS,
   ),
   kafka_withheld_total: counter('Times that a Kafka client could not be served', { reason: WITHHELD_REASONS }),
-  kafka_place_lost_total: counter('Times that a Kafka group may have skipped matches, or may skip them at a restart', {
-    reason: LOST_POSITION_REASONS,
-  }),
   kafka_faults_total: counter('Fetched records that a filter could not evaluate, and that were passed on or dropped', {
     outcome: ['unevaluated', 'dropped'],
   }),

@@ -125,7 +125,7 @@ export class OffsetWatch {
         return { view, topicId: view.topic_id, group, before: trails.get(group) ?? [], commits };
       });
     });
-    // Look up where groups with a first commit started. This can't wait, as the catalog doesn't keep that for long.
+    // Look up where groups with a first commit started.
     const starters = byView.flat().filter(({ before, commits }) => hasNewCommit(before, commits));
     const names = [...new Set(starters.map(({ group }) => group))];
     const beginnings = names.length === 0 ? undefined : await catalog.starts.beginnings(stream, names);

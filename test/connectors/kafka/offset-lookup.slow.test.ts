@@ -169,12 +169,12 @@ describe('a part of a topic', () => {
 describe("a group's commits", () => {
   it('are asked for again while a new cluster makes its coordinators', async () => {
     const { lookup } = Object.assign(new FakeCluster(), { errors: [15] });
-    expect((await lookup.fetchStoredOffsets('billing', 'eu')).commits.get(0)).toBe(3);
+    expect((await lookup.fetchCommits('billing', 'eu'))().get(0)).toBe(3);
   });
 
   it('are refused at once if the login may not see them', async () => {
     const { lookup } = Object.assign(new FakeCluster(), { errors: [30] });
-    await expect(lookup.fetchStoredOffsets('billing', 'eu')).rejects.toThrow('Describe on the group');
+    await expect(lookup.fetchCommits('billing', 'eu')).rejects.toThrow('Describe on the group');
   });
 });
 

@@ -88,7 +88,7 @@ it("starts a broker's time to answer only once the keys are found", async () => 
   const login = { ...IAM, region: 'keyless' };
   const cluster = new Cluster('main', { addresses: [{ host: '127.0.0.1', port: 9 }], login });
   const lookup = new KafkaOffsetLookup(cluster, new AbortController().signal);
-  await expect(lookup.fetchStoredOffsets('group', 'orders')).rejects.toThrow('needs AWS keys');
+  await expect(lookup.fetchCommits('group', 'orders')).rejects.toThrow('needs AWS keys');
   expect(deadlines).not.toHaveBeenCalled();
 });
 

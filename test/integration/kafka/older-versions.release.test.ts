@@ -105,7 +105,7 @@ describe.each([
     const cluster = new Cluster('main', readBrokerUrl(`kafka://${address}`) as BrokerSettings);
     onTestFinished(() => cluster.close());
     const lookup = new KafkaOffsetLookup(cluster, new AbortController().signal);
-    expect((await lookup.fetchStoredOffsets('billing', 'orders')).commits).toEqual(new Map([[0, 2]]));
+    expect((await lookup.fetchCommits('billing', 'orders'))()).toEqual(new Map([[0, 2]]));
     expect((await lookup.readers()).commits.get('orders')!.get('billing')!()).toEqual(new Map([[0, 2]]));
   });
 

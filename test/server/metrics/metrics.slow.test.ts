@@ -71,7 +71,6 @@ const CONTRACT_NAMES = [
   'kafka_fetches_throttled_total',
   'kafka_fetch_added_seconds',
   'kafka_withheld_total',
-  'kafka_place_lost_total',
   'kafka_connections',
   'kafka_connections_max',
   'kafka_connections_refused_total',

@@ -47,6 +47,12 @@ it.each<[string, Step, Partial<RewindFacts>, object]>([
   ['offsets only elsewhere', at(2, null), {}, { offset: 5 }],
   ['a later start', LATE, {}, { offset: 5, lacksStart: true }],
   ['a later start at the end', LATE, { began: 60, placeOnBase: 70 }, { offset: 60, isEstimate: false }],
+  [
+    'an unseen start before its last',
+    LATE,
+    { began: 70, trail: { resets: [{ to: 0, atMicros: 9, isDeletion: true }] } },
+    { offset: 5 },
+  ],
   ['two later starts', LATE, { began: 70, trail: { began: 60 } }, { offset: 60 }],
   ['a later switch from the base', LATE, { began: 60, placeOnBase: 20 }, { offset: 20 }],
   ['a later copy from another group', LATE, { trail: { began: 20 } }, { offset: 20 }],

@@ -21,7 +21,7 @@ const DESCRIBE = withVersions(messages.DESCRIBE_GROUPS, 3, 5);
 /** A transaction has committed an offset for the partition, and hasn't ended yet. */
 const UNSTABLE_COMMIT = 88;
 
-/** What Kafka stores for a group's partition: a real commit, or Winnow's start marker (a "floor", `../floor.ts`). */
+/** What Kafka stores for a group's partition: a real commit, or a floor of an earlier release (`../floor.ts`). */
 export interface StoredOffset {
   readonly index: number;
   readonly offset: bigint;

@@ -29,7 +29,6 @@ import {
 import { areOfTwoLogs, identityOfTopic } from '../../../core/log-identity.js';
 import type { OffsetLookup, Range, RemoteTopic, TopicRanges, WantedRanges } from '../../remote/remote-log.js';
 import { BrokerFault, unlessAborted } from '../../remote/retries.js';
-import { commitOf, floorOf } from '../floor.js';
 import { KAFKA_ERRORS } from '../protocol/error-codes.js';
 import { faultOf } from './broker-fault.js';
 import type { Cluster } from './cluster.js';
@@ -82,12 +81,6 @@ export interface TopicReaders {
   refusal?: Refusal;
   /** The groups that Winnow may not describe, set only if no other group is missing. A retry won't change these. */
   readonly onlyForbidden?: ReadonlySet<string>;
-}
-
-/** What Kafka stores for one group on one topic. */
-export interface StoredGroupOffsets {
-  readonly commits: Commits;
-  readonly floors: Commits;
 }
 
 export interface Assignments {
@@ -155,11 +148,6 @@ export class KafkaOffsetLookup implements OffsetLookup {
     });
     await unlessAborted(this.#disconnected, Promise.all(asked));
     return ends;
-  }
-
-  async fetchStoredOffsets(group: string, topic: string): Promise<StoredGroupOffsets> {
-    const read = await this.fetchCommits(group, topic);
-    return { commits: read(commitOf), floors: read(floorOf) };
   }
 
   /** Returns a group's commits on one topic. An unknown group has none, and so has a share group. */

@@ -31,11 +31,15 @@ export const REWIND_ROUTE = route({
         {
           group: 'billing',
           partitions: [0, 1, 2].map((partition_id) => ({ partition_id, before: 1, offset: 0, basis: 'log_start' })),
-          counts: { missed: 0, repeated: 0, uncounted: 0, is_estimate: false },
+          counts: { missed: 0, repeated: 0, uncounted: 0, is_estimate: true },
         },
       ],
       warnings: [
         warning('not_undone', 'The view runs the filter of change 1. If it is wrong, undo it before consumers start.'),
+        warning(
+          'start_unknown',
+          'The group billing had no commit in partitions 0, 1, 2, so it gets all matches there. To go back less far, use --since.',
+        ),
       ],
       obstacles: [],
     },

@@ -146,8 +146,10 @@ function findTargetAt({ isKnown, commit, floor, end }: EntrySighting, facts: Rew
   const { logStart, trail, placeOnBase = Infinity } = facts;
   if (!isKnown) return { offset: logStart, basis: 'log_start' };
   if (commit !== undefined) return { offset: commit, basis: 'commit' };
-  // The trail keeps the group's first start, or the offset that was copied for it. `began` may be a later start.
-  const began = Math.min(facts.began ?? Infinity, trail?.began ?? Infinity);
+  // The trail keeps the group's first start, or the offset that was copied for it. After a deletion of its offsets,
+  // `facts.began` is a later start, and the group may have read below it.
+  const hasRestarted = trail?.resets?.some(({ isDeletion }) => isDeletion) === true;
+  const began = Math.min(hasRestarted ? Infinity : (facts.began ?? Infinity), trail?.began ?? Infinity);
   if (began < Infinity)
     return { offset: trail?.isCopied ? began : Math.min(began, floor ?? placeOnBase), basis: 'floor' };
   // The log start then was at most `floor` or `end`, so this gives a lower bound for what retention has deleted since.
