@@ -53,7 +53,7 @@ const AGAINST_LOSS = [
   'integration/kafka/undo.long',
   'integration/listener/cluster.long',
   'integration/listener/consumers.long',
-  'integration/listener/floors.long',
+  'integration/listener/start-commits.long',
   'integration/listener/group-filters.long',
   'integration/listener/many-views.long',
   'integration/listener/overlapping-producers.long',
@@ -217,8 +217,8 @@ export const GUARDS: readonly string[] = [...AGAINST_LOSS, ...AGAINST_LEAKS];
 export const LEFT_TO_RELEASE: Readonly<Record<string, readonly string[]>> = {
   // view-logs/simulation has cut logs.
   'integration/listener/cluster.long': ["a view's readers go back"],
-  // listener/floors has a deleted group. This needs Kafka's commands.
-  'integration/listener/floors.long': ['kafka-consumer-groups shows the lag'],
+  // listener/start-commits has a deleted group. This needs Kafka's commands.
+  'integration/listener/start-commits.long': ['kafka-consumer-groups shows the lag'],
   // These repeat a rule with another client, or with real ones where view-logs/private-views has a mock.
   'integration/private-views/hidden-fields.long': ["Connect's JsonConverter"],
   'integration/private-views/logins.long': [

@@ -97,6 +97,16 @@ it('four groups select the same records through two builds', { timeout: BENCHMAR
   expect(out).toMatch(/^\| A quiet shard's p99, ms \| [\d.]+ \| [\d.]+ \| \d/m);
 });
 
+it.for([[], ['--one-view']])(
+  'groups start together through two builds %j',
+  { timeout: BENCHMARKS_MS_MAX },
+  async (more) => {
+    const options = ['--groups', '10', '--rounds', '1', '--against', ROOT, ...more];
+    const { out } = await runBuilt([join(DIST, 'bench/views/start-together.js'), ...options], BENCHMARKS_MS_MAX);
+    expect(tablesIn(out).map((rows) => rows.length)).toEqual([2]);
+  },
+);
+
 it('a case is profiled', async () => {
   const args = ['document records', '--engine', 'walker', '--seconds', '0.1'];
   const { out } = await runBuilt([join(DIST, 'bench/profile.js'), ...args]);

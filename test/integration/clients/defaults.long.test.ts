@@ -201,7 +201,7 @@ describe('with default settings', { timeout: 240_000 }, () => {
       for (const { reader, group } of readings.get(client)!) {
         const { lines, commits } = before.get(reader)!;
         expect([reader.hasEnded, new Set(reader.lines).size]).toEqual([false, lines]);
-        // Connect first commits after a minute. Until then it has its floors, which are stored at offset 0.
+        // Connect first commits after a minute. Until then it has only the commits that Winnow made at its start.
         const now = await committedBy(client, group);
         for (const id of base.partitions) expect(now[id] ?? -1).toBeGreaterThanOrEqual(commits[id] ?? -1);
       }

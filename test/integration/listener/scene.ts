@@ -115,13 +115,13 @@ export class Scene {
   }
 
   /** Starts the listener on the same ports and catalog as before. One that still runs is killed first. */
-  async listen(settings: Record<string, string> = {}): Promise<void> {
+  async listen(settings: Record<string, string> = {}, main?: string): Promise<void> {
     await this.killListener();
-    this.#service = await this.serve(settings);
+    this.#service = await this.serve(settings, main);
   }
 
-  /** Starts a service that the caller must stop. */
-  serve(settings: Record<string, string>): Promise<ServiceProcess> {
+  /** Starts a service that the caller must stop. `main` may be the command of an earlier release. */
+  serve(settings: Record<string, string>, main = 'dist/src/cli/main.js'): Promise<ServiceProcess> {
     const own = {
       WINNOW_CATALOG_FILE: join(this.folder, 'catalog.db'),
       WINNOW_KAFKA_LISTEN: this.address,
@@ -129,11 +129,7 @@ export class Scene {
       WINNOW_KAFKA_SETTLE_TIME: '1s',
       WINNOW_KAFKA_PORTS: [1, 2, 3].map((node) => `${node}=${this.ports[node]}`).join(),
     };
-    return startService(
-      { ...TEST_SETTINGS, ...FETCH_MODE, WINNOW_POOL_WORKERS: '2', ...own, ...settings },
-      [],
-      'dist/src/cli/main.js',
-    );
+    return startService({ ...TEST_SETTINGS, ...FETCH_MODE, WINNOW_POOL_WORKERS: '2', ...own, ...settings }, [], main);
   }
 
   /** Makes a certificate for the listener. Returns its file, and the settings that use it. */
@@ -239,7 +235,9 @@ export class Scene {
 
   /** Says what the consumers and the listener have done, for the message of a failure. */
   storyOf(consumers: readonly Consumer[]): string {
-    const log = this.#service?.log().split('\n').slice(-LOG_LINES_SHOWN) ?? [];
+    const lines = this.#service?.log().split('\n') ?? [];
+    // The audit trail would crowd out the warnings.
+    const log = lines.filter((line) => !line.includes('"via":"kafka"')).slice(-LOG_LINES_SHOWN);
     return [...consumers.map((consumer) => consumer.describe()), "The listener's log ends with:", ...log].join('\n');
   }
 

@@ -14,7 +14,7 @@ beforeAll(async () => {
 afterAll(() => scene.stop());
 
 it.for(CLIENTS.filter(({ name }) => name.startsWith('@platformatic')))(
-  '$name gets the match above its floor, or a warning beforehand',
+  '$name gets the match that came while it was stopped, and none from before its first start',
   { timeout: 300_000 },
   async (library) => {
     const base = await scene.topic(2);
@@ -33,12 +33,9 @@ it.for(CLIENTS.filter(({ name }) => name.startsWith('@platformatic')))(
     await scene.write(base, 'x.');
     // Any new record would give partition 1 a commit.
     const first = await readUntilMatchIn(0);
-    const { groups } = await scene.winnow.view(name).status();
-    const isWarned = groups![0]!.may_miss?.some(({ partitions }) => partitions.includes(1)) ?? false;
     await first.stop();
     const [offset] = await write(1);
     const { lines } = await readUntilMatchIn(1);
-    const hasMatch = lines.some((line) => line.startsWith(`${name} 1 ${offset} `));
-    expect({ hasMatch, isWarned }).not.toEqual({ hasMatch: false, isWarned: false });
+    expect(lines.find((line) => line.startsWith(`${name} 1 `))).toContain(`${name} 1 ${offset} `);
   },
 );

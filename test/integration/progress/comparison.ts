@@ -1,19 +1,20 @@
 /**
- * Runs the same programs on a base, straight at the broker, and through Winnow. All are interrupted while matches
- * arrive, and afterwards Winnow's side must have every match that the base's side got, unless the status has warned.
+ * Runs the same programs on a source topic, straight at the broker, and through Winnow. All are interrupted while
+ * matches arrive. Afterwards Winnow's side must have every match that the other side got, and no record from before its
+ * first start.
  *
- * Each interruption has its own base. All groups go through the steps together, so waits are paid once.
+ * Each interruption has its own source topic, its `base`. All groups go through the steps together, so waits are paid once.
  */
 import { expect, vi } from 'vitest';
-import { cel, type ViewStatus, Winnow } from '../../../src/client/client.js';
-import type { GroupStatus } from '../../../src/api/group-status.js';
+import { cel, Winnow } from '../../../src/client/client.js';
 import { type Consumer, Driver, type Library } from '../../support/consumers/driver.js';
 import type { ConsumedRecord, ConsumerOptions } from '../../support/consumers/protocol.js';
 import { eventually, type Scene, type Topic } from '../listener/scene.js';
-import { DEFAULT_IDS, type Program, PROGRAMS, TIMES } from './programs.js';
+import { ExpiryClock } from './expiry-clock.js';
+import { DEFAULT_IDS, hasCommonDefaultId, programOf, PROGRAMS, TIMES } from './programs.js';
 import { type Fate, FIRST_MEMBERS, GRADES, type Interruption, labelOf, type Row, type Share } from './rows.js';
 
-/** What lies below all floors. Every filter has an old match in partition 0, and the strictest has none elsewhere. */
+/** What was written before any group started. Every filter has an old match in partition 0, and the strictest has none elsewhere. */
 const historyOf = (partition: number): number[] => [partition === 0 ? GRADES.nothing : GRADES['0.1%'], 0];
 const HISTORY_END = historyOf(0).length;
 /** It ends with records that every filter rejects, so a commit after the last match is stale. */
@@ -26,25 +27,24 @@ const LONG_AGO = { timestamp: Date.now() - 3_600_000 };
 /** The threads of more would starve the listener's one, until sessions time out. */
 const STARTS_AT_ONCE = 12;
 const LATE_GROUPS_SHOWN = 5;
-/** How long the status may take to learn of a group's first Fetch or commit, on a busy machine. */
-const SETTLING = { timeout: 20_000, interval: 1000 };
 
 export interface Plan {
   /** `view` by default. */
   readonly through?: 'view' | 'private view' | "group's filter";
   readonly rows: readonly Row[];
-  /** All that the status should list in `may_miss`, from `warningsOf`. None by default. */
-  readonly warnings?: readonly string[];
   /** For Winnow's side. */
   readonly login?: ConsumerOptions['login'];
+  /** True if Winnow can't keep its side's commits from expiring. */
+  readonly losesCommits?: boolean;
+  /** Runs while the groups are interrupted, and before the next matches arrive. */
+  readonly meanwhile?: () => Promise<void>;
 }
 
+/** Each list has the labels of rows. */
 interface Outcome {
-  readonly warnings: readonly string[];
-  /** The labels of the rows that missed a match. */
   readonly missed: readonly string[];
-  /** Those of them that had no warning in time. */
-  readonly silent: readonly string[];
+  /** These lacked a commit in some partition when they started again. */
+  readonly uncommitted: readonly string[];
 }
 
 interface Group extends Omit<Row, 'share'> {
@@ -59,17 +59,15 @@ interface Group extends Omit<Row, 'share'> {
   readonly consumers: Consumer[];
 }
 
-/** Expects exactly the plan's warnings, and the same matches in all other rows. Returns a line for the test's report. */
-export async function expectSameOrWarned(scene: Scene, plan: Plan): Promise<string> {
-  const { warnings, missed, silent } = await compare(scene, plan);
-  expect({ silent, warnings }).toEqual({ silent: [], warnings: plan.warnings?.toSorted() ?? [] });
-  return `Of ${plan.rows.length} rows, these missed a match, with a warning: ${missed.join(', ') || 'none'}.`;
-}
-
-export async function compare(scene: Scene, plan: Plan): Promise<Outcome> {
+/** Only the rows with the interruption `skip` may miss a match, and they must. Returns a line for the test's report. */
+export async function expectSameMatches(scene: Scene, plan: Plan): Promise<string> {
   const comparison = new Comparison(scene, plan);
   try {
-    return await comparison.run();
+    expect(await comparison.run()).toEqual({
+      missed: plan.rows.filter(({ interruption }) => interruption === 'skip').map(labelOf),
+      uncommitted: plan.losesCommits ? plan.rows.map(labelOf) : [],
+    });
+    return `${plan.rows.length} rows were compared.`;
   } finally {
     await comparison.stop();
   }
@@ -84,8 +82,8 @@ class Comparison {
   /** After the history, every partition of every base has the same records. These are their grades, by offset. */
   readonly #log = historyOf(0);
   readonly #winnow: Winnow;
-  /** Groups that commit once, a second apart, to show when the broker expires commits. */
-  readonly #canaries: string[] = [];
+  /** Where the programs with transactions write. */
+  #output: Topic | undefined;
 
   constructor(scene: Scene, plan: Plan) {
     this.#scene = scene;
@@ -98,33 +96,29 @@ class Comparison {
     for (const row of this.#plan.rows) for (const share of [undefined, row.share]) await this.#prepare(row, share);
     await this.#start(this.#groups, ({ interruption }) => FIRST_MEMBERS[interruption]);
     await this.#awaitReading(GRADES['0.1%']);
+    await this.#awaitFirstCommits();
     // Two groups that start at `latest` don't start at the same moment, so they are compared from here on.
     const allRunFrom = this.#log.length;
     await this.#write(TRAFFIC);
     await this.#awaitTraffic();
-    const before = await this.#settledWarnings();
-    if (this.#bases.has('expiry')) before.push(...(await this.#outlastCommits()));
 
     await this.#interrupt();
+    await this.#plan.meanwhile?.();
     const interruptedAt = this.#log.length;
     await this.#write(MEANWHILE, LONG_AGO);
+    await this.#skipToEnd();
+    const uncommitted: string[] = [];
+    for (const group of this.#viaWinnow()) if (!(await this.#hasCommits(group))) uncommitted.push(group.label);
     const stopped = this.#groups.filter(({ interruption }) => interruption !== 'rebalance');
     await this.#start(stopped, () => ['lasting']);
     await this.#awaitReading(GRADES.nothing);
-    const after = await this.#settledWarnings();
 
     for (const group of this.#groups) this.#expectSound(group, interruptedAt);
+    await this.#expectOutputOnce();
     const missed = this.#viaWinnow().filter((group) =>
       this.#misses(group, group.start === 'earliest' ? 0 : allRunFrom),
     );
-    // Winnow first meets a group at its switch.
-    const isWarned = ({ label, interruption }: Group): boolean =>
-      (interruption === 'switch' ? after : before).some((warning) => warning.startsWith(`${label}:`));
-    return {
-      warnings: [...new Set([...before, ...after])].sort(),
-      missed: missed.map(({ label }) => label),
-      silent: missed.filter((group) => !isWarned(group)).map(({ label }) => label),
-    };
+    return { missed: missed.map(({ label }) => label), uncommitted };
   }
 
   async stop(): Promise<void> {
@@ -157,8 +151,9 @@ class Comparison {
       else if (!this.#groups.some((group) => group.topic === topic))
         await this.#winnow.view(topic).create(base.name, filter, { private: through === 'private view' });
     }
-    // These need the commits of an earlier run: `error` to start at all, and `assign()` for Winnow to know the group.
-    if (start === 'error' || 'assigns' in PROGRAMS[program]) {
+    if (programOf(program).transacts) this.#output ??= await this.#scene.topic();
+    // It needs the commits of an earlier run to start at all.
+    if (start === 'error') {
       for (const partition of base.partitions)
         await this.#scene.official.commit({ group: name, topic, partition, offset: HISTORY_END });
     }
@@ -167,7 +162,7 @@ class Comparison {
 
   #open(group: Group, fate: Fate): Consumer {
     const { name, topic, base, start, program } = group;
-    const { library, options, assigns }: Program = PROGRAMS[program];
+    const { library, options, assigns, transacts } = programOf(program);
     const drivers = this.#drivers[fate];
     if (!drivers.has(library)) {
       const driver = new Driver(library);
@@ -184,6 +179,7 @@ class Comparison {
       ...options,
       ...way,
       ...(assigns && { assign: base.partitions }),
+      ...(transacts && { output: this.#output!.name }),
       start,
       group: name,
       clientId,
@@ -227,71 +223,39 @@ class Comparison {
     });
   }
 
-  /** Returns "LABEL: REASON" for all that the status lists in `may_miss`. */
-  async #warnings(): Promise<string[]> {
-    const warnings: string[] = [];
-    const views = new Map<string, ViewStatus>();
-    for (const { name, label, topic, base } of this.#viaWinnow()) {
-      if (topic !== base.name && !views.has(topic)) views.set(topic, await this.#winnow.view(topic).status());
-      const status = views.has(topic)
-        ? views.get(topic)!.groups?.find(({ group }) => group === name)
-        : await this.#statusOf(topic, name);
-      for (const { reason } of status?.may_miss ?? []) warnings.push(`${label}: ${reason}`);
-    }
-    return warnings;
+  /** A group without a match shows only by its commits that it has started. `by_duration` needs new records for that. */
+  async #awaitFirstCommits(): Promise<void> {
+    const hasCommits = (group: Group): Promise<boolean> => this.#hasCommits(group);
+    await this.#until(this.#viaWinnow(), 'have a commit in each partition', hasCommits, () => this.#write([0]));
   }
 
-  async #statusOf(topic: string, group: string): Promise<GroupStatus> {
-    for await (const status of this.#winnow.groups({ stream: 'kafka', topic, group })) return status;
-    throw new Error(`The group ${group} isn't listed.`);
-  }
-
-  /** A group that has only just started may still lack its evidence, so unexpected warnings get time to end. */
-  async #settledWarnings(): Promise<string[]> {
-    const look = async (): Promise<string[] | false> => {
-      const warnings = await this.#warnings();
-      return warnings.every((warning) => this.#plan.warnings?.includes(warning)) && warnings;
-    };
-    return vi.waitUntil(look, SETTLING).catch(() => this.#warnings());
-  }
-
-  /** Writes rejected records until a commit of this moment has expired. Returns the warnings of that time. */
-  async #outlastCommits(): Promise<string[]> {
-    const warnings: string[] = [];
-    const { name: topic } = this.#bases.get('expiry')!;
-    const look = async (): Promise<boolean> => {
-      const group = `${topic}-canary-${this.#canaries.length}`;
-      this.#canaries.push(group);
-      await this.#scene.official.commit({ group, topic, offset: 0 });
-      await this.#write([0]);
-      warnings.push(...(await this.#warnings()));
-      return (await this.#expiredCanaries()) > 0;
-    };
-    await vi.waitUntil(look, { timeout: 180_000, interval: 1000 });
-    return warnings;
-  }
-
-  async #expiredCanaries(): Promise<number> {
-    for (const [count, group] of this.#canaries.entries())
-      if (0 in (await this.#scene.official.committed(group))) return count;
-    return this.#canaries.length;
+  async #hasCommits({ name, base }: Group): Promise<boolean> {
+    const commits = await this.#scene.official.committed(name);
+    return base.partitions.every((partition) => partition in commits);
   }
 
   async #interrupt(): Promise<void> {
-    const closing = this.#groups.filter(({ interruption }) => !['rebalance', 'kill'].includes(interruption));
+    const quiet = this.#bases.get('expiry') ?? this.#bases.get('expiry-kill');
+    const expiry = quiet && new ExpiryClock(this.#scene.official, quiet.name);
+    await expiry?.outlastCommits(() => this.#write([0]));
+    const closing = this.#groups.filter(({ interruption }) => !FIRST_MEMBERS[interruption].some(isDoomed));
     await Promise.all(closing.map(({ consumers }) => consumers[0]!.close()));
-    if (this.#bases.has('expiry')) {
-      // The broker must look for old commits while the groups are empty.
-      const expired = await this.#expiredCanaries();
-      await eventually(async () => expect(await this.#expiredCanaries()).toBeGreaterThan(expired));
-    }
     if (this.#bases.has('retention')) {
       const { name: topic, partitions } = this.#bases.get('retention')!;
       for (const partition of partitions)
         await this.#scene.official.deleteRecords({ topic, partition, before: this.#log.length });
     }
-    // This comes last, so that the next records arrive before a rebalance.
+    // This comes late, so that the next records arrive before a rebalance.
     await Promise.all([...this.#drivers.doomed.values()].map((driver) => driver.stop()));
+    // The broker must look for old commits while the groups are empty.
+    await expiry?.awaitCheck(this.#bases.has('expiry-kill') ? TIMES.sessionMs : 0);
+  }
+
+  async #skipToEnd(): Promise<void> {
+    for (const { name, topic, base } of this.#viaWinnow().filter(({ interruption }) => interruption === 'skip')) {
+      for (const partition of base.partitions)
+        await this.#scene.official.commit({ group: name, topic, partition, offset: this.#log.length });
+    }
   }
 
   /** Writes records of a grade until each group that they match has got one, and so has passed all before. */
@@ -313,14 +277,20 @@ class Comparison {
     beforeEachLook?: () => Promise<void>,
   ): Promise<void> {
     const late = new Set(groups);
-    const look = async (): Promise<void> => {
+    const look = async (): Promise<boolean> => {
       await beforeEachLook?.();
       for (const group of late) if (hasGivenUp(group) || (await holds(group))) late.delete(group);
-      if (late.size === 0) return;
-      const story = this.#scene.storyOf([...late].slice(0, LATE_GROUPS_SHOWN).flatMap(({ consumers }) => consumers));
-      throw new Error(`Each group should ${what}, but ${late.size} didn't.\n${story}`);
+      return [...late].every(hasEnded);
     };
-    await vi.waitFor(look, { timeout: 180_000, interval: beforeEachLook ? 1000 : 200 });
+    const patience = { timeout: 180_000, interval: beforeEachLook ? 1000 : 200 };
+    const cause = await vi.waitUntil(look, patience).then(
+      () => undefined,
+      (thrown: unknown) => thrown,
+    );
+    if (late.size === 0) return;
+    const story = this.#scene.storyOf([...late].slice(0, LATE_GROUPS_SHOWN).flatMap(({ consumers }) => consumers));
+    const names = [...late].map(({ name }) => name).join(', ');
+    throw new Error(`Each group should ${what}, but these didn't: ${names}\n${story}`, { cause });
   }
 
   async #write(grades: readonly number[], time?: typeof LONG_AGO): Promise<void> {
@@ -352,13 +322,41 @@ class Comparison {
     const rejected = group.consumers
       .flatMap((consumer, turn) => (readsBase(group, turn) ? [] : consumer.records))
       .filter(({ partition, offset }) => this.#gradeAt(partition, offset) < gradeOf(group));
-    const history = group.start === 'earliest' ? [] : records.filter(({ offset }) => offset < HISTORY_END);
-    expect.soft([...rejected, ...history], `the records that ${group.name} should not get`).toEqual([]);
+    const history = this.#mayGetHistory(group) ? [] : records.filter(({ offset }) => offset < HISTORY_END);
+    // Before a switch, the group has committed all that it had read.
+    const returned = group.interruption === 'switch' ? group.consumers[1]!.records : [];
+    const repeated = returned.filter(({ offset }) => offset < interruptedAt);
+    expect.soft([...rejected, ...history, ...repeated], `the records that ${group.name} should not get`).toEqual([]);
     if (group.share !== undefined) return;
     const partitions = new Set(
       records.filter(({ offset }) => offset === interruptedAt).map(({ partition }) => partition),
     );
     expect(partitions, `where ${group.name} went on after its commit`).toEqual(new Set(group.base.partitions));
+  }
+
+  /** Among the groups that share a client id on a topic, the lowest start wins. */
+  #mayGetHistory(group: Group): boolean {
+    const idOf = ({ id, program, name }: Group): string =>
+      id === 'default-id' && hasCommonDefaultId(program) ? DEFAULT_IDS[PROGRAMS[program].library] : name;
+    const alike = this.#viaWinnow().filter((one) => one.topic === group.topic && idOf(one) === idOf(group));
+    return [group, ...(group.share === undefined ? [] : alike)].some(({ start }) => start === 'earliest');
+  }
+
+  /** A record whose transaction was aborted comes again, but the committed output has each record once. */
+  async #expectOutputOnce(): Promise<void> {
+    if (this.#output === undefined) return;
+    const processors = this.#groups.filter(({ program }) => programOf(program).transacts);
+    await this.#until(processors, 'commit its last transaction', async (group) => {
+      const commits = await this.#scene.official.committed(group.name);
+      return group.base.partitions.every((partition) => commits[partition] === this.#log.length);
+    });
+    const due = processors.flatMap((group) =>
+      recordsOf(group).map((one) => `${group.name} ${one.partition} ${one.offset}`),
+    );
+    await eventually(async () => {
+      const { records } = await this.#scene.log(this.#output!, true);
+      expect(records.map(({ value }) => value!).sort()).toEqual([...new Set(due)].sort());
+    });
   }
 
   /** Each side has ended somewhere among the last matches, so a partition counts up to Winnow's side's last record. */
@@ -383,9 +381,19 @@ function readsBase({ share, interruption }: Group, turn: number): boolean {
   return share === undefined || (interruption === 'switch' && turn === 0);
 }
 
+function isDoomed(fate: Fate): boolean {
+  return fate === 'doomed';
+}
+
 /** No unread match is ever deleted here, so this error is a false one. */
 function hasGivenUp({ start, consumers }: Group): boolean {
   return start === 'error' && consumers.some(({ errors }) => errors.some((error) => /out of range/i.test(error)));
+}
+
+/** An exception ends a program on the JVM, so there is no use in waiting for it. */
+function hasEnded({ program, interruption, consumers }: Group): boolean {
+  const lasting = interruption === 'rebalance' ? consumers[0]! : consumers.at(-1)!;
+  return ['java', 'streams'].includes(programOf(program).library) && lasting.errors.length > 0;
 }
 
 function gradeOf({ share }: Group): number {

@@ -5,7 +5,7 @@ import { startDelayingRelay } from '../../support/delaying-relay.js';
 import { freePorts } from '../../support/free-ports.js';
 import { testSize } from '../../support/fuzz-mode.js';
 import { Scene } from '../listener/scene.js';
-import { expectSameOrWarned } from './comparison.js';
+import { expectSameMatches } from './comparison.js';
 import { BROKER_SETTINGS } from './programs.js';
 import { rowsOf } from './rows.js';
 
@@ -17,7 +17,7 @@ const rows =
         programs: ['java-by-record', 'librdkafka', 'sarama'],
         interruptions: ['restart', 'retention', 'rebalance'],
       })
-    : rowsOf({ shares: ['nothing', '0.1%'] });
+    : rowsOf();
 
 it(`no group misses a match with the broker and PostgreSQL at ${ROUND_TRIP_MS} ms`, { timeout: 900_000 }, async () => {
   const port = (await freePorts(1))[0]!;
@@ -30,5 +30,5 @@ it(`no group misses a match with the broker and PostgreSQL at ${ROUND_TRIP_MS} m
   onTestFinished(() => scene.stop());
   await scene.listen({ WINNOW_KAFKA_BROKER: `localhost:${relay.port}`, ...postgres.newCatalog() });
   relay.roundTripMs = postgres.relay.roundTripMs = ROUND_TRIP_MS;
-  await expectSameOrWarned(scene, { rows });
+  await expectSameMatches(scene, { rows });
 });

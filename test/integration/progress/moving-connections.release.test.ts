@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { startPostgres } from '../../support/catalog/postgres.js';
 import { Scene } from '../listener/scene.js';
-import { expectSameOrWarned } from './comparison.js';
+import { expectSameMatches } from './comparison.js';
 import { BROKER_SETTINGS } from './programs.js';
 import { startReplicas } from './replicas.js';
 import { rowsOf } from './rows.js';
@@ -17,8 +17,8 @@ it('no group misses a match while its connections move', { timeout: 900_000 }, a
   await startReplicas(scene, postgres.createDatabase(), { WINNOW_KAFKA_CONNECTION_AGE: '8s' }, (client, server) =>
     server.on('end', () => (moved += Number(!client.readableEnded && !client.destroyed))),
   );
-  const rows = rowsOf({ shares: ['nothing', '0.1%'], interruptions: ['rebalance', 'restart', 'kill'] });
-  await annotate(await expectSameOrWarned(scene, { rows }));
+  const rows = rowsOf({ interruptions: ['rebalance', 'restart', 'kill'] });
+  await annotate(await expectSameMatches(scene, { rows }));
   await annotate(`Winnow closed ${moved} connections.`);
   expect(moved).toBeGreaterThan(rows.length);
 });

@@ -1,11 +1,12 @@
-/** Runs `read_to_end.py`: many real groups in one process, each with the name of its topic. */
+/** Runs `read_to_end.py`: many real groups in one process. */
 import { execFile } from 'node:child_process';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { confluentFolder } from '../../support/consumers/libraries.js';
 import { endingWithUs } from '../../support/installed.js';
 
-interface Reading {
+const PROGRAM = 'test/integration/progress/read_to_end.py';
+
+export interface Reading {
   /** Each group's records, sorted. */
   readonly got: readonly (readonly [partition: number, offset: number])[][];
   /** What the library showed to the program. */
@@ -13,8 +14,16 @@ interface Reading {
   readonly seconds: number;
 }
 
-export async function readToEnd(address: string, topics: readonly string[], atOnce = topics.length): Promise<Reading> {
-  const words = [join(import.meta.dirname, 'read_to_end.py'), address, String(atOnce), ...topics];
+interface Options {
+  /** How many groups run at a time. All by default. */
+  readonly atOnce?: number;
+  /** What all groups read. By default, each reads the topic that has its name. */
+  readonly topic?: string | undefined;
+}
+
+export async function readToEnd(address: string, groups: readonly string[], options: Options = {}): Promise<Reading> {
+  const { atOnce = groups.length, topic = '' } = options;
+  const words = [PROGRAM, address, String(atOnce), topic, ...groups];
   const env = { ...process.env, PYTHONPATH: confluentFolder() };
   const { stdout } = await promisify(execFile)(...endingWithUs('KILL', 'python3', words), { env });
   return JSON.parse(stdout) as Reading;

@@ -1,6 +1,6 @@
 /**
- * Many groups stop before their first match, so they have only floors. A match arrives in each partition, and all
- * return at once. Each return needs writes to the catalog, and no group may start before its own are done.
+ * Many groups stop before their first match, so they have only the commits that Winnow made for them. A match arrives in
+ * each partition, and all return at once.
  */
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
@@ -44,8 +44,7 @@ it.for(LOADS)(
     const url = `postgres://winnow@127.0.0.1:${relay.port}${new URL(postgres.createDatabase()).pathname}`;
     if (replicas === 2) await startReplicas(scene, url);
     else await scene.listen({ WINNOW_CATALOG_FILE: '', WINNOW_CATALOG_URL: url });
-    const views = await leaveMatches(groups);
-    relay.roundTripMs = roundTripMs;
+    const views = await leaveMatches(groups, () => (relay.roundTripMs = roundTripMs));
     await annotate(await expectReturn(views));
   },
 );
@@ -55,8 +54,8 @@ it(`${SQLITE_GROUPS} groups skip no match with SQLite`, TIMEOUT, async ({ annota
   await annotate(await expectReturn(await leaveMatches(SQLITE_GROUPS)));
 });
 
-/** Returns a view for each group. Each partition has a match for it below its floor, and one above. */
-async function leaveMatches(groups: number): Promise<string[]> {
+/** Returns a view for each group. Each partition has a match for it from before the group's start, and one from after its stop. */
+async function leaveMatches(groups: number, beforeFirstStart?: () => void): Promise<string[]> {
   const { name: topic, partitions } = await scene.topic(3);
   const views = Array.from({ length: groups }, (_, tenant) => `${topic}-${tenant}`);
   const records = views.map((_, tenant) => ({ value: JSON.stringify({ tenant }) }));
@@ -67,7 +66,8 @@ async function leaveMatches(groups: number): Promise<string[]> {
     for (const view of views) await scene.official.deleteTopic(view);
   }, TIMEOUT.timeout);
   for (const partition of partitions) await scene.official.produce({ topic, partition, records });
-  expect((await readToEnd(scene.address, views, FIRST_STARTS_AT_ONCE)).got.flat()).toEqual([]);
+  beforeFirstStart?.();
+  expect((await readToEnd(scene.address, views, { atOnce: FIRST_STARTS_AT_ONCE })).got.flat()).toEqual([]);
   for (const partition of partitions) await scene.official.produce({ topic, partition, records });
   return views;
 }

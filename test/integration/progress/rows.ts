@@ -1,6 +1,6 @@
 /** The rows of the differential test. Each is a group that reads through Winnow, and is interrupted once. */
 import type { ConsumerOptions } from '../../support/consumers/protocol.js';
-import { MEMBERS, type ProgramName } from './programs.js';
+import { CONSUMERS, type ProgramName, programOf } from './programs.js';
 
 /** Each library has two processes, and the doomed one is killed. */
 export type Fate = 'lasting' | 'doomed';
@@ -14,6 +14,8 @@ export type Fate = 'lasting' | 'doomed';
  * - `retention`: a restart, during which all records that the group has read are deleted.
  * - `switch`: the group reads the base, and restarts on the view without `copy-offsets`.
  * - `expiry`: a restart, after no match has come for as long as the broker keeps commits.
+ * - `expiry-kill`: the same, but the process is killed, and the broker ends its session before it starts again.
+ * - `skip`: a restart, during which the offsets on Winnow's side are moved to the end. The comparison must notice that.
  */
 export const FIRST_MEMBERS = {
   rebalance: ['lasting', 'doomed'],
@@ -22,6 +24,8 @@ export const FIRST_MEMBERS = {
   kill: ['doomed'],
   switch: ['lasting'],
   expiry: ['lasting'],
+  'expiry-kill': ['doomed'],
+  skip: ['lasting'],
 } as const satisfies Record<string, readonly Fate[]>;
 export type Interruption = keyof typeof FIRST_MEMBERS;
 
@@ -40,9 +44,9 @@ export interface Row {
 
 type Choices = { readonly [Key in keyof Row as `${Key}s`]?: readonly Row[Key][] };
 
-/** Returns every combination. The default start and share are those with which a group is likeliest to lose. */
+/** Returns every combination that a program can run. The default start and share are those with which a group is likeliest to lose. */
 export function rowsOf({
-  programs = MEMBERS,
+  programs = CONSUMERS,
   starts = ['latest'],
   shares = ['nothing'],
   interruptions = ['rebalance', 'restart', 'retention', 'kill'],
@@ -52,14 +56,19 @@ export function rowsOf({
     .flatMap((interruption) => shares.map((share) => ({ interruption, share })))
     .flatMap((row) => programs.map((program) => ({ ...row, program })))
     .flatMap((row) => starts.map((start) => ({ ...row, start })))
-    .flatMap((row) => ids.map((id) => ({ ...row, id })));
+    .flatMap((row) => ids.map((id) => ({ ...row, id })))
+    .filter(isPossible);
+}
+
+function isPossible({ program, start, interruption }: Row): boolean {
+  const { library, assigns, options } = programOf(program);
+  // Kafka 4.4 refuses a new topology for such a group, also without Winnow.
+  if (options?.protocol === 'streams' && interruption === 'switch') return false;
+  if (assigns && interruption === 'rebalance') return false;
+  if (start === 'by_duration') return library === 'java' || library === 'streams';
+  return start !== 'error' || library === 'java' || library === 'librdkafka';
 }
 
 export function labelOf({ program, start, share, interruption, id }: Row): string {
   return `${program} ${start} ${share} ${interruption} ${id}`;
-}
-
-/** Returns "LABEL: REASON" for each combination. */
-export function warningsOf(reason: string, choices: Choices): string[] {
-  return rowsOf(choices).map((row) => `${labelOf(row)}: ${reason}`);
 }

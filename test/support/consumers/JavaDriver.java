@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
+import java.util.UUID;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.apache.kafka.clients.consumer.CommitFailedException;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -19,10 +20,13 @@ import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.RebalanceInProgressException;
 import org.apache.kafka.common.errors.UnknownMemberIdException;
 import org.apache.kafka.common.serialization.StringDeserializer;
+import org.apache.kafka.common.serialization.StringSerializer;
 
 /** The driver for Kafka's own consumers, with one thread for each. An exception ends its consumer. See protocol.ts. */
 public final class JavaDriver extends Thread {
@@ -82,13 +86,14 @@ public final class JavaDriver extends Thread {
     settings.put("isolation.level", option("isolation"));
     settings.put("auto.offset.reset", RESETS.getOrDefault(option("start"), option("start")));
     boolean commitsRecords = option("commits").equals("records");
-    if (commitsRecords) settings.put("enable.auto.commit", false);
+    if (commitsRecords || options.has("output")) settings.put("enable.auto.commit", false);
     settings.put("auto.commit.interval.ms", option("commitMs"));
     if (option("protocol").equals("classic")) {
       settings.put("heartbeat.interval.ms", option("heartbeatMs"));
       settings.put("session.timeout.ms", option("sessionMs"));
     }
-    try (var consumer = new KafkaConsumer<String, String>(settings)) {
+    try (var consumer = new KafkaConsumer<String, String>(settings);
+        var producer = options.has("output") ? openProducer() : null) {
       List<TopicPartition> chosen = new ArrayList<>();
       options.path("assign").forEach(number -> chosen.add(partition(number)));
       if (chosen.isEmpty()) consumer.subscribe(List.of(option("topic")));
@@ -99,7 +104,8 @@ public final class JavaDriver extends Thread {
         if (seek != null) consumer.seek(partition(seek.get("partition")), seek.get("offset").asLong());
         var records = consumer.poll(poll);
         records.forEach(this::deliver);
-        if (commitsRecords && !records.isEmpty()) commitAfter(records, consumer);
+        if (producer != null && !records.isEmpty()) transact(records, consumer, producer);
+        else if (commitsRecords && !records.isEmpty()) commitAfter(records, consumer);
         List<Integer> now = consumer.assignment().stream().map(TopicPartition::partition).toList();
         if (!now.equals(assigned)) report("assigned", now);
         assigned = now;
@@ -107,16 +113,50 @@ public final class JavaDriver extends Thread {
     }
   }
 
-  /** Only each partition's last offset is sent. If the group has moved on and refuses it, the records come again. */
-  private void commitAfter(ConsumerRecords<String, String> records, KafkaConsumer<String, String> consumer) {
+  private static Map<TopicPartition, OffsetAndMetadata> offsetsAfter(ConsumerRecords<String, String> records) {
     Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
     for (var record : records) {
       offsets.put(new TopicPartition(record.topic(), record.partition()), new OffsetAndMetadata(record.offset() + 1));
     }
+    return offsets;
+  }
+
+  /** Only each partition's last offset is sent. If the group has moved on and refuses it, the records come again. */
+  private void commitAfter(ConsumerRecords<String, String> records, KafkaConsumer<String, String> consumer) {
     try {
-      consumer.commitSync(offsets);
+      consumer.commitSync(offsetsAfter(records));
     } catch (CommitFailedException | RebalanceInProgressException | UnknownMemberIdException refusal) {
       report("note", refusal.toString());
+    }
+  }
+
+  private KafkaProducer<String, String> openProducer() {
+    Map<String, Object> settings = commonSettings();
+    settings.put("transactional.id", option("group") + "-" + UUID.randomUUID());
+    // The transaction of a killed process holds up its group for this long.
+    settings.put("transaction.timeout.ms", option("sessionMs"));
+    var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
+    producer.initTransactions();
+    return producer;
+  }
+
+  /** If the group has moved on and refuses the offsets, the records are read again. */
+  private void transact(
+      ConsumerRecords<String, String> records,
+      KafkaConsumer<String, String> consumer,
+      KafkaProducer<String, String> producer) {
+    producer.beginTransaction();
+    try {
+      for (var record : records) {
+        String line = option("group") + " " + record.partition() + " " + record.offset();
+        producer.send(new ProducerRecord<>(option("output"), line));
+      }
+      producer.sendOffsetsToTransaction(offsetsAfter(records), consumer.groupMetadata());
+      producer.commitTransaction();
+    } catch (CommitFailedException refusal) {
+      report("note", refusal.toString());
+      producer.abortTransaction();
+      for (var partition : records.partitions()) consumer.seek(partition, records.records(partition).get(0).offset());
     }
   }
 
@@ -130,6 +170,7 @@ public final class JavaDriver extends Thread {
     settings.put("fetch.max.wait.ms", option("waitMs"));
     settings.put("max.partition.fetch.bytes", option("partitionBytesMax"));
     settings.put("metadata.max.age.ms", option("metadataMs"));
+    if (options.has("idleMs")) settings.put("connections.max.idle.ms", option("idleMs"));
     JsonNode login = options.get("login");
     if (login != null) {
       String mechanism = login.get("mechanism").asText();

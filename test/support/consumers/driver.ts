@@ -6,13 +6,14 @@ import { createInterface } from 'node:readline';
 import { endingWithUs } from '../installed.js';
 import { spawnJavaProgram } from '../kafka/java.js';
 import { KAFKA_VERSION, type KafkaVersion, kafkaJars } from '../kafka/kafka-broker.js';
-import { confluentFolder, GO_PROGRAM, OLDER_GO_PROGRAM } from './libraries.js';
+import { confluentFolder, GO_PROGRAM, OLDER_GO_PROGRAM, STREAMS_FOLDER } from './libraries.js';
 import type { Command, ConsumedRecord, ConsumerOptions, Line, Report } from './protocol.js';
 
 export const LIBRARIES = ['java', 'librdkafka', 'kafkajs', 'platformatic'] as const;
 /** Their driver only runs members of groups, and reports a record's place and value. */
 const GO_LIBRARIES = ['franz-go', 'sarama', 'older-sarama', 'kafka-go'] as const;
-export type Library = (typeof LIBRARIES | typeof GO_LIBRARIES)[number];
+/** The driver for Kafka Streams does as little as that for Go. */
+export type Library = (typeof LIBRARIES | typeof GO_LIBRARIES)[number] | 'streams';
 
 export interface Consumer {
   /** Everything that the application has received, in order. */
@@ -136,6 +137,7 @@ class Notes {
 function spawnDriver(library: Library, version: KafkaVersion): ChildProcess {
   const folder = 'test/support/consumers';
   if (library === 'java') return spawnJavaProgram(kafkaJars(version), `${folder}/JavaDriver.java`);
+  if (library === 'streams') return spawnJavaProgram(STREAMS_FOLDER, `${folder}/StreamsDriver.java`);
   if (library === 'librdkafka') {
     const env = { ...process.env, PYTHONPATH: confluentFolder() };
     return spawn(...endingWithUs('KILL', 'python3', [`${folder}/librdkafka_driver.py`]), { env });

@@ -2,11 +2,15 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { cacheFolder, outputOf } from '../installed.js';
+import { KAFKA_VERSION } from '../kafka/kafka-broker.js';
 
 export const CONFLUENT_VERSION = '2.16.2';
 
 /** The version is the one in `platformatic/package.json`. */
 export const PLATFORMATIC_FOLDER = cacheFolder('platformatic-kafka-1.35.0');
+
+/** The jars of Kafka Streams, which are fetched for its reader in `test/integration/clients/programs/`. */
+export const STREAMS_FOLDER = cacheFolder(`reader-streams-${KAFKA_VERSION}`);
 
 /** It is built from `test/integration/clients/programs/`. */
 export const GO_PROGRAM = join(cacheFolder('reader-go'), 'reader');

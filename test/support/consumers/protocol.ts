@@ -13,11 +13,11 @@ export interface ConsumerOptions extends Partial<Times> {
   readonly group?: string;
   /** Partitions to read without joining a group. Only Java and librdkafka can do that. */
   readonly assign?: readonly number[];
-  /** `classic` by default. The drivers for Java and librdkafka have `consumer`, and the one for Java has `share`. */
-  readonly protocol?: 'classic' | 'consumer' | 'share';
+  /** `classic` by default. Java and librdkafka have `consumer`, Java has `share`, and Kafka Streams has `streams`. */
+  readonly protocol?: 'classic' | 'consumer' | 'share' | 'streams';
   /**
    * Where a partition without a commit starts. `earliest` by default, and always for `@platformatic/kafka`. Java and
-   * librdkafka have `error`. Java has `by_duration`, which goes back five seconds.
+   * librdkafka have `error`. Java and Kafka Streams have `by_duration`, which goes back five seconds.
    */
   readonly start?: 'earliest' | 'latest' | 'error' | 'by_duration';
   /**
@@ -25,6 +25,13 @@ export interface ConsumerOptions extends Partial<Times> {
    * the offset after each record, and librdkafka and kafkajs keep their own defaults. Go's libraries always do.
    */
   readonly commits?: 'position' | 'records';
+  /**
+   * A topic to which Java or Kafka Streams writes "GROUP PARTITION OFFSET" for each record, in a transaction that also
+   * commits the offset.
+   */
+  readonly output?: string;
+  /** Java's `connections.max.idle.ms`. */
+  readonly idleMs?: number;
   readonly isolation?: 'read_committed' | 'read_uncommitted';
   readonly partitionBytesMax?: number;
   /** How often Node's libraries retry a request. The default outlasts a broker's restart. */

@@ -1,4 +1,4 @@
-/** What floors must leave as it was, with a real broker, librdkafka and Kafka's tool (docs/contract/kafka-progress.md). */
+/** What Winnow's commit at a group's start must leave as it was, with a real broker, librdkafka and Kafka's tool (docs/contract/kafka-progress.md). */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -25,7 +25,7 @@ async function groupOn(pattern: string, mode: string, settings: object) {
   const { name } = await scene.view(base);
   const run = async (more = {}) => {
     const all = JSON.stringify({ 'group.id': name, ...settings, ...more });
-    const words = [join(import.meta.dirname, 'floor_job.py'), scene.address, name, mode, all];
+    const words = [join(import.meta.dirname, 'read_once.py'), scene.address, name, mode, all];
     return JSON.parse(
       (await execute('python3', words, { env: { ...process.env, PYTHONPATH: confluentFolder() } })).stdout,
     );
@@ -73,7 +73,7 @@ describe.concurrent('librdkafka', { timeout: 300_000 }, () => {
   });
 });
 
-releaseTest('kafka-consumer-groups shows the lag from a floor, and its resets and deletion remove it', async () => {
+releaseTest("kafka-consumer-groups shows the lag from a group's start, and can reset and delete it", async () => {
   writeKafkaTools(scene.folder);
   const group = await groupOn('x....', 'plain', {});
   const tool = async (...words: string[]) => {
