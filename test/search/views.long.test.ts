@@ -313,7 +313,7 @@ describe('a change', () => {
     'a pause': ({ name }) => stage.winnow.view(name).pause(),
     'a deletion': ({ name }) => stage.winnow.view(name).delete(),
     'a new base of the same name': ({ base }) => stage.broker.add(base.name, { partitions: 2 }),
-    'another filter': (view) => view.change({ ...where('true') }),
+    'another filter': (view) => view.change({ ...where('true'), widen: true }),
     'another list': (view) => view.change({ ...OF_KIND_A, ...HIDING }),
     'the loss of privacy': async (view) => {
       await stage.winnow.view(view.name).delete();
