@@ -163,14 +163,14 @@ it('refuses the continuation of another key', async () => {
 });
 
 it('chooses among the partitions of a view by time', async () => {
-  await stage.winnow.view('states').create('orders', cel`has(state) || payload == null`);
+  await stage.winnow.view('states').create('orders', { ...cel`has(state) || payload == null`, as_table: 'none' });
   const valuesOf = async (more: object) => (await search({ ...sourceOf('states'), latest: true, ...more })).values;
   expect(await valuesOf({})).toEqual([{ state: 'paid' }, { state: 'paid' }]);
   expect([await valuesOf({ key: 'moved' }), await valuesOf({ key: 'erased' })]).toEqual([[{ state: 'paid' }], []]);
 });
 
 it("finds no key of a view's rejected records, nor one that it hides", async () => {
-  await stage.winnow.view('even').create('orders', cel`n % 2 == 0`);
+  await stage.winnow.view('even').create('orders', { ...cel`n % 2 == 0`, as_table: 'none' });
   await stage.winnow.view('keyless').create('orders', { ...cel`true`, hide: ['record.key'] });
   const valuesOf = async (view: string, key: string) => (await search({ ...sourceOf(view), key })).values;
   expect([await valuesOf('even', 'k8'), await valuesOf('even', 'k7'), await valuesOf('keyless', 'k8')]).toEqual([

@@ -168,9 +168,11 @@ describe("a leak's warning", () => {
     expect((await view.status()).past_drifts![0]!.detail).toContain('The hidden field may have been delivered');
   });
 
-  it('is raised for a view that is made after the rename', async () => {
+  it('is raised for a view that is made after the rename, against the refusal', async () => {
     const { base } = await drifted(HIDING, leaking);
-    expect(await scene.driftOf(await scene.view(base, HIDING, true))).toMatchObject({ fields: ['email'] });
+    expect(await scene.driftOf(await scene.view(base, HIDING, true, ['field_renamed']))).toMatchObject({
+      fields: ['email'],
+    });
   });
 
   it('can be accepted, or seen once it has ended, only with rights on the base', async () => {

@@ -147,7 +147,7 @@ describe.each(fuzzSample(['true', 'false']))('with kafka.fetch_once %s', FUZZ_SU
         'apply',
         join(folder, 'views.toml'),
         '--overrule',
-        'no_acl,before_shows_rejected',
+        'no_acl,before_shows_rejected,path_not_found',
         '--address',
         stage.service.address,
       ]);
