@@ -128,7 +128,7 @@ it("repairs a group's filter, and fills in the time for its reset", async () => 
 it('accepts that the producer no longer sends a hidden field', async () => {
   write('visits', 100, ['region', 'email']);
   const page = await openView('visits-eu', 'visits', { ...EU, hide: ['email'] });
-  write('visits', 100, ['region']);
+  write('visits', 100, ['region'], 0);
   await press(region(page, 'Schema drift'), 'Accept the drift');
   await expectBrief(page, 'accept-drift');
   await press(page.getByRole('dialog'), 'Accept');
@@ -142,7 +142,8 @@ async function openStopped(name: string, ...later: string[]): Promise<[Page, Loc
   const topic = `people-${name}`;
   write(topic, 100, ['region', 'email']);
   const page = await openView(name, topic, { ...EU, keep: ['*'], hide: ['email'] }, true);
-  write(topic, 100, ['region', ...later]);
+  // A field that vanished before the view was made is no drift, so these records aren't backdated.
+  write(topic, 100, ['region', ...later], 0);
   const stop = region(page, 'Stopped, because a hidden field has moved');
   await stop.waitFor();
   return [page, stop];

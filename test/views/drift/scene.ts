@@ -51,8 +51,8 @@ export class Scene {
   /** Creates a view, which is deleted after the test. */
   async view(base: Base, filter: FilterDefinition, isPrivate = false, mistakes: string[] = []): Promise<string> {
     const name = `${base.name}-v${++this.#views}`;
-    // The mock has no ACLs, and many filters here are meant to miss some form of the records.
-    const overrule = ['no_acl', 'no_record_fits', ...mistakes];
+    // The mock has no ACLs. Many filters here are meant to miss some form of the records, or come before any record.
+    const overrule = ['no_acl', 'no_record_fits', 'path_not_found', ...mistakes];
     await this.stage.winnow.view(name).create(base.name, filter, { private: isPrivate, overrule });
     onTestFinished(async () => void (await this.stage.winnow.view(name).delete({ deleteTopic: true })));
     return name;

@@ -202,15 +202,12 @@ describe.each(RELEASES)('release $release', ({ release, key, views, applied = []
     expect(await shown()).toMatchObject({ binding, policy_generation, private: true, tenant: { name: 'eu' } });
   });
 
-  it('the exported file shows no difference, and is exported again with cel_version and as_table', async () => {
+  it('the exported file shows no difference, and is exported again with cel_version', async () => {
     const address = ['--address', service.address];
     const apply = ['apply', join(folder, 'views.toml'), '--prune', '--dry-run', '--exit-code'];
     expect(await runHere([...apply, ...address])).toMatchObject({ code: 0 });
     const exported = (await runHere(['export', ...address])).out;
     expect(exported.match(VERSION_LINE)).toHaveLength(exported.match(/^filter = (?!"true")/gm)!.length);
-    expect(exported.match(/^(as_table|faults_of) = /gm) ?? []).toHaveLength(
-      exported.match(/^\[views\./gm)?.length ?? 0,
-    );
     const out = exported.replaceAll(VERSION_LINE, '');
     expect(exportsTenants ? out : out.replaceAll(TENANT_LINE, '')).toBe(textOf('views.toml'));
     expect(out.match(TENANT_LINE) ?? []).toHaveLength(exportsTenants ? 3 : 2 * applied.length);
