@@ -133,6 +133,14 @@ const waitingClients = (description: string) =>
 const RefusedClientSchema = Type.Object({ client_id: Type.String(), address: Type.String(), reason: Type.String() });
 export type RefusedClient = Type.Static<typeof RefusedClientSchema>;
 
+const MissingAclSchema = Type.Object({
+  group: Type.String(),
+  topic: Type.String(),
+  reason: Type.String(),
+  waits: Type.Boolean({ description: 'True if the group gets no records until the ACL is added.' }),
+});
+export type MissingAcl = Type.Static<typeof MissingAclSchema>;
+
 export const KafkaSummarySchema = Type.Object(
   {
     address: Type.String({ description: 'The `HOST:PORT` that clients connect to.' }),
@@ -154,6 +162,11 @@ export const KafkaSummarySchema = Type.Object(
       Type.Array(RefusedClientSchema, {
         description:
           'Up to 64 clients that were refused in the last 30 s, because they could get more rights than at the broker.',
+      }),
+    ),
+    missing_acls: Type.Optional(
+      Type.Array(MissingAclSchema, {
+        description: "Up to 64 groups whose offsets Winnow recently couldn't read or commit.",
       }),
     ),
     bytes_spared: Type.Optional({

@@ -41,7 +41,7 @@ import { KnownAccess } from './topics/known-access.js';
 import { PrivateProblems } from './topics/private-problems.js';
 import { TopicAdmin } from './topics/topic-admin.js';
 import { ViewReconciler } from './topics/view-reconciler.js';
-import type { RefusedClient } from '../api/capabilities.js';
+import type { MissingAcl, RefusedClient } from '../api/capabilities.js';
 import type { LoadReport } from '../api/kafka-load.js';
 import { runFetchPass, runFetchPasses } from './tasks/run-tasks.js';
 
@@ -55,6 +55,7 @@ declare module '../server/http/app-options.js' {
     readonly watch: OffsetWatch;
     load(): LoadReport;
     refusedClients(): RefusedClient[];
+    missingAcls(): MissingAcl[];
     readonly matchLag: MatchLag;
     readonly drift: DriftWatch;
     /** True if this is a trial run, so that a service with another catalog is likely to take these views over. */
@@ -166,6 +167,7 @@ export class KafkaService implements KafkaSide {
   readonly address = (): string => this.#opened().address;
   readonly load = (): LoadReport => this.#opened().usage.load.report();
   readonly refusedClients = (): RefusedClient[] => this.#opened().usage.guard.listRefused();
+  readonly missingAcls = (): MissingAcl[] => this.#opened().usage.keeper?.listMissingAcls() ?? [];
   readonly topics = (): Promise<KafkaTopics> => this.#parts.policies.kafkaTopics(this.settings.stream);
   readonly lastTopics = (): KafkaTopics | undefined => this.#parts.policies.lastKafkaTopics(this.settings.stream);
   readonly isPrivateBase = (topic: string): boolean => this.privateProblems.whyUnlisted(topic) === undefined;

@@ -146,7 +146,7 @@ async function checkFeatures(
   return found.features;
 }
 
-/** Checks the logins, and names the clients that the listener refuses. `direct` is the broker, if it has answered. */
+/** Checks the logins, and names the clients that the listener refuses and the groups that lack an ACL. `direct` is the broker, if it has answered. */
 async function checkRights(
   { broker, logins_file }: Settings,
   known: BrokerSettings,
@@ -154,8 +154,13 @@ async function checkRights(
   access: ServiceAccess,
   findings: KafkaFindings,
 ): Promise<void> {
-  for (const { client_id, address, reason } of (await summaryOf(access))?.refused_clients ?? [])
+  const summary = await summaryOf(access);
+  for (const { client_id, address, reason } of summary?.refused_clients ?? [])
     findings.problem('client_refused', `Client "${client_id}" at ${address} is refused: ${reason}.`);
+  for (const { group, reason, waits } of summary?.missing_acls ?? []) {
+    if (waits) findings.problem('group_not_described', `Group "${group}": ${reason}.`);
+    else findings.warn('commit_refused', `Group "${group}": ${reason}.`);
+  }
   if (broker !== undefined && logins_file) await checkLogins({ broker, logins_file }, direct?.addresses[0], findings);
   const withoutAcls = withoutAclsText(known);
   if (withoutAcls !== undefined) findings.note('rights', withoutAcls);

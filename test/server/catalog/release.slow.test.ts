@@ -11,10 +11,9 @@ import { describe, expect, it } from 'vitest';
 import { backupCatalog, checkCatalog, restoreCatalog } from '../../../src/server/catalog/backup.js';
 import type { SqlValue } from '../../../src/server/catalog/db/database.js';
 import { migrate, MIGRATIONS } from '../../../src/server/catalog/db/migrations.js';
-import { noteDigest } from '../../../src/server/catalog/groups/start-note.js';
 import { type CatalogLocation, openCatalog, openDatabase } from '../../../src/server/catalog/open-catalog.js';
 import { DEFAULT_SETTINGS } from '../../../src/server/catalog/settings.js';
-import { commitOf, floorOf, isReset, metadataOf } from '../../../src/connectors/kafka/floor.js';
+import { commitOf, floorOf, isReset, metadataOf, nextOffsetOf } from '../../../src/connectors/kafka/floor.js';
 import { CatalogScene, PAID } from '../../support/catalog/catalog-scene.js';
 import { sqliteDatabases, testDatabases } from '../../support/catalog/databases.js';
 
@@ -305,31 +304,19 @@ describe('release 0.9.0, with schema drifts and a rewind to a time', () => {
   });
 });
 
-const PYTHON_START = {
-  start: 0,
-  recovery: 'reset',
-  asksForEnd: 'second',
-  software: noteDigest('kafka', 'confluent-kafka-python'),
-};
-
-it.each([
-  ['0.6.0', {}],
-  ['0.7.0', { start: 0, recovery: 'reset', asksForEnd: 'second' }],
-  ['0.8.0', PYTHON_START],
-  ['0.9.0', PYTHON_START],
-])('a group that started at the end under release %s keeps its start note and its floor', async (release, facts) => {
-  const [folder, place] = [resolve(RELEASE, `../release-${release}`), inFile()];
-  copyFileSync(join(folder, 'catalog.db'), place.file);
-  const catalog = (await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!;
-  const notes = await catalog.starts.ofGroup(noteDigest('kafka', 'alerts'), 'team');
-  await catalog.close();
-  expect(notes).toMatchObject([
-    { partition: 0, state: 'at end', floor: 4, software: noteDigest('kafka', 'librdkafka'), evidence: 'end', ...facts },
-  ]);
-  const { offset, metadata } = JSON.parse(readFileSync(join(folder, 'floor.json'), 'utf8'));
-  const stored = { offset: BigInt(offset), metadata };
-  expect([floorOf(stored), commitOf(stored)]).toEqual([4, undefined]);
-});
+it.each(['0.6.0', '0.7.0', '0.8.0', '0.9.0'])(
+  'a group that started at the end under release %s goes on at its floor',
+  async (release) => {
+    const [folder, place] = [resolve(RELEASE, `../release-${release}`), inFile()];
+    copyFileSync(join(folder, 'catalog.db'), place.file);
+    const catalog = (await openCatalog({ ...place, ...DEFAULT_SETTINGS }))!;
+    const began = await catalog.starts.beginnings('kafka', ['alerts']);
+    await catalog.close();
+    const { offset, metadata } = JSON.parse(readFileSync(join(folder, 'floor.json'), 'utf8'));
+    const stored = { offset: BigInt(offset), metadata };
+    expect([nextOffsetOf(stored, began('alerts', 'team', 0)), commitOf(stored)]).toEqual([4, undefined]);
+  },
+);
 
 describe.each(['0.8.0', '0.9.0'])('under release %s', (release) => {
   const folder = resolve(RELEASE, `../release-${release}`);

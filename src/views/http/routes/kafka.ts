@@ -30,6 +30,7 @@ export const KAFKA_ROUTE = route({
       is_strict: false,
       has_private_bases: false,
       refused_clients: [],
+      missing_acls: [],
       bytes_spared: 0,
       client_reads: [],
     },
@@ -54,6 +55,7 @@ export const KAFKA_ROUTE = route({
       is_strict: config.views.strict,
       has_private_bases: private_bases.length > 0,
       refused_clients: kafka.refusedClients(),
+      missing_acls: kafka.missingAcls(),
       bytes_spared: bases.reduce((sum, { bytesSpared }) => sum + bytesSpared, 0),
       client_reads: bases
         .flatMap(({ topic, clientReaders }) => (clientReaders.length > 0 ? { topic, readers: [...clientReaders] } : []))

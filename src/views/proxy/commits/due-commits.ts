@@ -124,7 +124,10 @@ export class DueCommits {
       return isSent ? undefined : all('retry');
     });
     if (outcomes === undefined) return;
-    for (const [at, { is }] of outcomes.entries()) if (is === 'refused') this.#keeper.reportRefusal(notes[at]!);
+    for (const [at, { is }] of outcomes.entries()) {
+      if (is === 'refused') this.#keeper.reportRefusal(notes[at]!);
+      else if (is === 'saved') this.#keeper.forgetMissingAcl(group, notes[at]!.topic);
+    }
     const membership = member && { isMember: true, needsRenewal: member.protocol !== 'classic' };
     const noting = this.#keeper.run(noteOutcomes(notes, outcomes, membership ?? {}));
     this.#poll();

@@ -13,12 +13,20 @@ import {
   noteDigest,
   type StartNote,
 } from '../../../server/catalog/groups/start-note.js';
+import { renewMsOf } from '../../../server/catalog/groups/start-rules.js';
+import type { MissingAcl } from '../../../api/capabilities.js';
 import type { StoredView } from '../../../server/catalog/views/view.js';
 import type { ListenerSettings } from '../../../config/listener-settings.js';
 import { clientEntry } from '../../../config/name-patterns.js';
 import { PROCESS_CLOCK } from '../../../core/clock.js';
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
-import { REPLY_HELD_MS_MAX, RETENTION_CACHED_MS, SECOND_CHECK_MS } from '../../../core/limits/start-limits.js';
+import {
+  REPLY_HELD_MS_MAX,
+  RETENTION_CACHED_MS,
+  SECOND_CHECK_MS,
+  START_MS,
+} from '../../../core/limits/start-limits.js';
+import { RecentlyUsed } from '../../../core/recently-used.js';
 import type { Range } from '../../../connectors/remote/remote-log.js';
 import { tryRequest } from '../../../connectors/remote/retries.js';
 import type { Policies } from '../../../server/run/groups/policies.js';
@@ -47,12 +55,15 @@ export interface ClientOfConnection {
 /** The topic names that Kafka allows. Checked because names go into the catalog, which can't store every string. */
 const TOPIC_NAME = /^[\w.-]{1,249}$/;
 
+const MISSING_ACLS_SHOWN = 64;
+
 export class GroupKeeper {
   readonly options: KeeperOptions;
   readonly due: DueCommits = new DueCommits(this);
   /** The members on this replica, by client and group, then by connection. franz-go joins on a connection of its own. */
   readonly members = new Map<string, Map<string, Member>>();
   readonly #running = new Set<Promise<unknown>>();
+  readonly #missingAcls = new RecentlyUsed<{ missing: MissingAcl; untilMs: number }>(MISSING_ACLS_SHOWN, Infinity);
   #retention: { readonly ms: number | undefined; readonly staleAtMs: number } = { ms: undefined, staleAtMs: 0 };
 
   constructor(options: KeeperOptions) {
@@ -126,8 +137,26 @@ export class GroupKeeper {
 
   reportRefusal({ group, topic, connection }: StartNote): void {
     const who = connection === undefined ? 'the principal in kafka.broker' : "the consumer's principal";
-    const why = `${who} needs Read on the group and on the topic. Until then, only the catalog keeps the group's offset`;
-    this.options.warn("a group's offset can't be committed", why, { group, topic });
+    const reason = `only the catalog keeps its offset until ${who} has Read on the group and on ${topic}`;
+    this.noteMissingAcl({ group, topic, reason, waits: false });
+    this.options.warn("a group's offset can't be committed", reason, { group, topic });
+  }
+
+  /** A group that waits asks again within seconds, and a refused commit is tried again at the next renewal. */
+  noteMissingAcl(missing: MissingAcl): void {
+    const shownMs = missing.waits ? START_MS : 2 * renewMsOf(this.retentionMs);
+    const key = `${missing.topic} ${missing.group}`;
+    this.#missingAcls.set(key, { missing, untilMs: PROCESS_CLOCK.nowMs() + shownMs }, 0);
+  }
+
+  /** Call it when the group has what an ACL was needed for. */
+  forgetMissingAcl(group: string, topic: string): void {
+    this.#missingAcls.delete(`${topic} ${group}`);
+  }
+
+  listMissingAcls(): MissingAcl[] {
+    const all = this.#missingAcls.keys().map((key) => this.#missingAcls.get(key)!);
+    return all.flatMap(({ missing, untilMs }) => (PROCESS_CLOCK.nowMs() < untilMs ? missing : []));
   }
 
   /** Resolves once the catalog knows which connections have closed. */

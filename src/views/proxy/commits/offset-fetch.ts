@@ -10,6 +10,7 @@
  * Tools are told only 2 and 3. Nobody is told Winnow's own metadata, which a program might parse or commit again.
  */
 import type { AskedPartition } from '../../../server/catalog/groups/start-steps.js';
+import type { StoredView } from '../../../server/catalog/views/view.js';
 import { asRefusal, Refusal } from '../../../core/error-codes.js';
 import { REPLY_HELD_MS_MAX } from '../../../core/limits/start-limits.js';
 import { commitOf, FLOOR_PREFIX, floorOf, nextOffsetOf, RESET_MARK } from '../../../connectors/kafka/floor.js';
@@ -105,12 +106,13 @@ async function answerConsumer(
     if (!side.isFiltered(topic, group)) continue;
     const commits = partitions.decode().filter(({ error, index }) => error === KAFKA_ERRORS.none && index >= 0);
     const lacking = commits.filter((stored) => commitOf(stored) === undefined);
+    const bare = lacking.filter((stored) => floorOf(stored) === undefined);
     const view = keeper.viewNamed(topic);
     // A group that asks for the source topic too reads both, and isn't switching.
-    const maySwitch = view !== undefined && !topics.has(view.topic) && lacking.length > 0;
+    const maySwitch = view !== undefined && !topics.has(view.topic) && bare.length > 0;
     const [logs, sources] = await Promise.all([
       commits.length > 0 && (isRaised || lacking.length > 0) ? rangesOf(call, side, topic) : [],
-      maySwitch ? readSourceCommits(side, group, view, lacking) : undefined,
+      maySwitch ? readSourceCommits(side, group, view, bare) : undefined,
     ]);
     for (const stored of logs === undefined ? [] : commits) {
       const source = sources?.get(keyOf({ topic: view!.topic, index: stored.index }));
@@ -174,15 +176,15 @@ async function rangesOf(
 async function readSourceCommits(
   side: GroupSide,
   group: string,
-  view: { readonly topic: string; readonly private?: boolean | undefined },
-  lacking: readonly Stored[],
+  view: StoredView,
+  bare: readonly Stored[],
 ): Promise<Map<string, FoundCommit>> {
-  const { admin, warn } = side.options.keeper.options;
-  const partitions = lacking.map(({ index }) => ({ topic: view.topic, index }));
+  const { keeper } = side.options;
+  const partitions = bare.map(({ index }) => ({ topic: view.topic, index }));
   const isForbidden = (found: Map<string, FoundCommit>): boolean =>
     [...found.values()].some(({ error }) => FORBIDDEN.includes(error));
   const askWinnow = (): Promise<Map<string, FoundCommit> | Refusal> =>
-    admin
+    keeper.options.admin
       .offsetsOf(group)
       .atCoordinator((send) => readCommits(send, group, partitions))
       .catch(asRefusal);
@@ -194,10 +196,9 @@ async function readSourceCommits(
     throw new Unanswered("its commits on the view's source topic can't be read yet");
   }
   if (!view.private) return new Map();
-  if (ofWinnow === undefined || (ofWinnow instanceof Refusal && ofWinnow.problem.retryable !== false))
+  if (!(ofWinnow instanceof Map || (ofWinnow instanceof Refusal && ofWinnow.problem.retryable === false)))
     throw new Unanswered("the broker hasn't told Winnow its commits on the view's source topic");
-  const why =
-    'the principal in kafka.broker needs Describe on the group. If the group has just switched from the source topic, stop it and run "winnow view copy-offsets"';
-  warn("a group's commits on the source topic can't be read", why, { group, topic: view.topic });
-  return new Map();
+  const reason = `it waits until the principal in kafka.broker has Describe on the group, because the group may have a commit on the source topic of ${view.name}`;
+  keeper.noteMissingAcl({ group, topic: view.name, reason, waits: true });
+  throw new Unanswered(reason);
 }
