@@ -31,6 +31,11 @@ const HIDDEN = /^flag catalog restore (--yes|-y)$/;
 const FLOORS_GONE = [
   /\b(commit-floors|upgrade-floors|renew-offsets|may_miss|old_floors|keep_place)\b|recommit/i,
   /_partitions_at_risk\b|_place_lost_total\b/,
+  /^schema (GroupList|ViewList|ViewStatus) floor$/,
+  // The members of `old_floors`.
+  /^schema KafkaSummary (groups|problem)$/,
+  // The catalog knows where a group began, so a rewind needs no reset policy.
+  /^(flag view rewind --auto-offset-reset|schema RewindRequest auto_offset_reset)$/,
 ];
 
 let today: Set<string>;

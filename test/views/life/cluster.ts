@@ -48,7 +48,7 @@ export interface Cluster {
   append(base: string, records: readonly LogRecord[]): Promise<void>;
   /** Returns once the markers are written, and the partitions have these `ends`. */
   endTransaction(base: string, outcome: TransactionEnd, ends: readonly number[]): Promise<void>;
-  /** The commit of the group's previous member arrives just after the listener has read the offsets for an assignment. */
+  /** The commit of the group's previous member arrives just after the new member has asked for its offsets. */
   commitDuringAssignment(target: Target, offsets: readonly number[]): void;
   deleteRecords(base: string, partition: number, before: number): Promise<void>;
   deleteGroup(group: string): Promise<void>;

@@ -119,7 +119,10 @@ const moveWithoutCopy = operation({
   },
 });
 
-/** The proxy's first commit for the group must not replace that commit. */
+/**
+ * The proxy's first commit must not replace that commit. The member was told that there is none, so it starts at the
+ * end, as it would on the base. Only the group's next member shows which commit is stored.
+ */
 const commitDuringAssignment = operation({
   weight: 4,
   commands: [],
@@ -135,6 +138,7 @@ const commitDuringAssignment = operation({
     life.cluster.commitDuringAssignment(life.subscriptionOf(group), group.owedFrom as number[]);
     group.noteMove();
     await start(life, group);
+    await life.stop(group);
     life.note('a commit races with an assignment');
   },
 });
