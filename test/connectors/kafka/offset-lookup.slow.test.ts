@@ -191,6 +191,8 @@ describe('the readers of topics', () => {
     const { commits } = await new FakeCluster().lookup.readers();
     expect([...commits.get('eu')!.get('2-149')!()]).toEqual([
       [0, 3],
+      // This -1 is a floor of 0.6.0. Partition 3 has the plain -1.
+      [1, 0],
       [2, Number.MAX_SAFE_INTEGER],
     ]);
   });
