@@ -11,6 +11,7 @@ import type { GroupSide } from './commits/group-side.js';
 import { lowerOffsets } from './commits/list-offsets.js';
 import { answerOffsetFetch } from './commits/offset-fetch.js';
 import { setResetMarks } from './commits/reset-mark.js';
+import { noteAssignment } from './commits/split-join.js';
 import { ConnectionFault } from './connection-fault.js';
 import type { NamedPartition } from './pace.js';
 import type { Overlap } from './pipeline.js';
@@ -90,7 +91,7 @@ const askBases: ReplyStep = (call, reply) => call.views?.offsetsOfBases(call, re
 /** For the requests that show as which member Winnow may commit on the connection. */
 const OF_MEMBER: Handling = {
   before: (call) => call.groups?.noteRequest(call.request),
-  after: [(call, reply) => call.groups?.noteReply(reply)],
+  after: [(call, reply) => void call.groups?.noteReply(reply)],
 };
 const HEARTBEAT: Handling = { ...OF_MEMBER, groups: memberGroup, pins: true };
 
@@ -137,7 +138,7 @@ export const HANDLING: Readonly<Record<ApiName, Handling>> = {
 
   FindCoordinator: { ...READ_ONLY, groups: coordinatedGroups, rewrite: replies.rewriteCoordinators },
   JoinGroup: { groups: memberGroup, isStart: true, pins: true },
-  SyncGroup: { ...OF_MEMBER, groups: memberGroup },
+  SyncGroup: { ...OF_MEMBER, groups: memberGroup, after: [noteAssignment] },
   Heartbeat: HEARTBEAT,
   ConsumerGroupHeartbeat: HEARTBEAT,
   StreamsGroupHeartbeat: HEARTBEAT,

@@ -19,6 +19,10 @@ export interface Library {
    * it got that error. Only such a client gets the error after retention has passed its offset.
    */
   readonly reportsLoss?: true;
+  /** True if it is known to fetch at its commit without first comparing that commit with the log's start. */
+  readonly trustsCommit?: true;
+  /** True if it sends JoinGroup and SyncGroup on a connection of their own. */
+  readonly joinsApart?: true;
   /**
    * True if it drops its metadata, and so rebalances its group, when its connection to a cluster's only broker closes.
    */
@@ -41,7 +45,7 @@ const LIBRARIES: readonly (Library & { readonly software: RegExp })[] = [
   // Karafka and ClickHouse use librdkafka under their own names.
   { software: /rdkafka|^confluent-kafka-|^karafka$|^ClickHouse$/, marker: 'empty', codecs: 'lz4', reportsLoss: true },
   // franz-go.
-  { software: /^kgo$/, marker: 'commit', codecs: 'all' },
+  { software: /^kgo$/, marker: 'commit', codecs: 'all', trustsCommit: true, joinsApart: true },
   { software: /^sarama$/, marker: 'commit', codecs: 'all' },
   { software: /^kafka-python$/, marker: 'commit', codecs: 'gzip', reportsLoss: true },
   { software: /^platformatic-kafka$/, marker: 'commit', codecs: 'gzip' },

@@ -52,7 +52,7 @@ export class Scene {
   async view(base: Base, filter: FilterDefinition, isPrivate = false, mistakes: string[] = []): Promise<string> {
     const name = `${base.name}-v${++this.#views}`;
     // The mock has no ACLs. Many filters here are meant to miss some form of the records, or come before any record.
-    const overrule = ['no_acl', 'no_record_fits', 'path_not_found', ...mistakes];
+    const overrule = ['no_acl', 'open_base', 'no_record_fits', 'path_not_found', ...mistakes];
     await this.stage.winnow.view(name).create(base.name, filter, { private: isPrivate, overrule });
     onTestFinished(async () => void (await this.stage.winnow.view(name).delete({ deleteTopic: true })));
     return name;

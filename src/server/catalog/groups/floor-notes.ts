@@ -25,6 +25,8 @@ export interface FloorNote extends NotedClient {
   /** True if ListOffsets gives the client `floor` in place of the log's end, until `untilMs`. */
   readonly resumes: boolean;
   readonly untilMs: number;
+  /** True if the floor was written at an assignment, and the member hasn't asked that replica for its commits. */
+  readonly isUnasked: boolean;
   /** Until then, a first Fetch can change `state`. */
   readonly openMs: number;
 }
@@ -49,6 +51,7 @@ export function readFloorNote(row: SqlRow): FloorNote {
     beganAtFloor: !BELOW.has(state) && (hasEvidence ? evidence === 'end' : state !== 'new'),
     resumes: integerOf(row, 'is_hint') === 1,
     untilMs: integerOf(row, 'until_ms'),
+    isUnasked: state === 'new' && integerOf(row, 'is_asked') === 0,
     openMs: integerOf(row, 'open_ms'),
   };
 }

@@ -100,6 +100,12 @@ export class NoteTable {
     return notes.filter((note) => mayBeOf(note, client) && this.nowMs < note.openMs);
   }
 
+  /** True if a replica of 0.9.0 has just written the floor, for a group that hasn't started yet. */
+  hasUnusedFloor(groupDigest: string, topic: string, partition: number): boolean {
+    const note = this.#floors.get('group', groupDigest, topic, partition)[0];
+    return note?.isUnasked === true && this.nowMs < note.untilMs + START_MS;
+  }
+
   beginningOf(groupDigest: string, topic: string, partition: number): number | undefined {
     const key = `${groupDigest} ${topic}`;
     if (!this.#provenFloors.has(key))
@@ -158,6 +164,7 @@ export class NoteTable {
   #indexFloor(note: FloorNote): void {
     const { owner, client, topic, partition } = note;
     this.#floors.set(['group', owner, topic], String(partition), note);
+    this.#floors.set(['group', owner, topic, partition], '', note);
     this.#floors.set(['client', client, topic, partition], owner, note);
   }
 }

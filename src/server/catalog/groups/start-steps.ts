@@ -102,7 +102,7 @@ function inheritedOffsetOf(table: NoteTable, { groupDigest }: Asker, asked: Aske
   const { partition, source, log } = asked;
   const offsetOn = ({ topic, stored }: Pick<AskedPartition, 'topic' | 'stored'>): number | undefined =>
     nextOffsetOf(stored, table.beginningOf(groupDigest, topic, partition));
-  const floor = offsetOn(asked);
+  const floor = table.hasUnusedFloor(groupDigest, asked.topic, partition) ? undefined : offsetOn(asked);
   const offset = floor === undefined ? source && offsetOn(source) : Math.max(floor, log?.start ?? 0);
   return offset === undefined ? undefined : Math.min(offset, log?.end ?? Infinity);
 }

@@ -8,7 +8,6 @@ import { renewMsOf } from '../../../server/catalog/groups/start-rules.js';
 import { type AskedPartition, noteClose, noteOffsetFetch } from '../../../server/catalog/groups/start-steps.js';
 import { isDefaultClientId } from '../../../config/client-ids.js';
 import type { Clock } from '../../../core/clock.js';
-import { groupBy } from '../../../core/group-by.js';
 import { GROUPS_PER_CONNECTION_MAX } from '../../../core/limits/start-limits.js';
 import { describeGroups } from '../../../connectors/kafka/client/group-members.js';
 import { type SendRequest, VERSIONS, type Versions } from '../../../connectors/kafka/client/requests.js';
@@ -83,18 +82,20 @@ export class GroupSide implements GroupConnection {
     this.#readsMembership = ifReadable(() => readMembership(request));
   }
 
-  noteReply(reply: Buffer): void {
+  /** Returns the member, if the reply has accepted one. */
+  noteReply(reply: Buffer): Member | undefined {
     const found = ifReadable(() => this.#readsMembership?.(reply));
     const named = found && this.#name(found.group);
-    if (found === undefined || named === undefined) return;
+    if (found === undefined || named === undefined) return undefined;
     const { group, member, isJoining } = found;
     this.#setMember(group, member);
-    if (member === undefined) return;
+    if (member === undefined) return undefined;
     named.hasBeenMember = true;
     const nowMs = this.options.clock.nowMs();
     const isNewlyFiltered = [...named.unfiltered].some((topic) => this.isFiltered(topic, group));
     if (isJoining) named.reviewAtMs = nowMs + renewMsOf(undefined);
     else if (nowMs >= (named.reviewAtMs ?? 0) || isNewlyFiltered) void this.#review(member, named);
+    return member;
   }
 
   /**
@@ -139,6 +140,17 @@ export class GroupSide implements GroupConnection {
     return offsets;
   }
 
+  /** Adds the log's range to the partitions of each topic in which one of them lacks a commit. */
+  async withLogs(found: readonly FoundCommit[]): Promise<AskedPartition[]> {
+    const topics = [...new Set(found.flatMap((one) => (commitOf(one) === undefined ? one.topic : [])))];
+    const ranges = await Promise.all(topics.map((topic) => this.options.keeper.rangesOf(topic)));
+    const logs = new Map(topics.map((topic, at) => [topic, ranges[at]!]));
+    return found.map((stored) => {
+      const { topic, index: partition } = stored;
+      return { topic, partition, stored, log: logs.get(topic)?.[partition] };
+    });
+  }
+
   /** `hasLeft` is true if the client itself has closed the connection. */
   close(hasLeft: boolean): void {
     const { keeper } = this.options;
@@ -172,14 +184,7 @@ export class GroupSide implements GroupConnection {
     // A failure has closed the connection, and the member's next connection has its own review.
     const found = await this.borrow(readAssigned).catch(() => []);
     const stable = found.filter(({ error }) => error === KAFKA_ERRORS.none);
-    const topics = Array.from(
-      groupBy(stable, ({ topic }) => topic),
-      async ([topic, commits]) => {
-        const logs = commits.every((one) => commitOf(one) !== undefined) ? [] : await keeper.rangesOf(topic);
-        return commits.map((stored) => ({ topic, partition: stored.index, stored, log: logs[stored.index] }));
-      },
-    );
-    const note = async (): Promise<unknown> => this.noteCommits(group, (await Promise.all(topics)).flat(), true);
+    const note = async (): Promise<unknown> => this.noteCommits(group, await this.withLogs(stable), true);
     if (stable.length > 0) await note().catch(keeper.options.onFault);
   }
 

@@ -99,8 +99,9 @@ async function answerConsumer(
     throw new Unanswered("the catalog hasn't said which topics are views");
   if (!side.noteTopics(group, [...topics.keys()])) return undefined;
   const { keeper, client } = side.options;
-  // Such a client is moved to the log's start, because it may compare its commit with that start before any Fetch.
-  const isRaised = libraryOf(client.software).reportsLoss !== true;
+  // A client that may compare its commit with the log's start before any Fetch is moved to that start now.
+  const { reportsLoss, trustsCommit } = libraryOf(client.software);
+  const isRaised = !reportsLoss && !trustsCommit;
   const asked: AskedPartition[] = [];
   for (const [topic, { partitions }] of topics) {
     if (!side.isFiltered(topic, group)) continue;
@@ -139,6 +140,7 @@ async function answerConsumer(
   const answers = new Map<string, number>();
   for (const [at, { topic, partition, stored, log }] of asked.entries()) {
     const offset = offsets[at];
+    if (offset === undefined && floorOf(stored) !== undefined) answers.set(keyOf({ topic, index: partition }), -1);
     if (offset === undefined) continue;
     if (isRaised && log === undefined)
       throw new Unanswered(`the principal in kafka.broker wasn't told where the log of ${topic} starts`);
