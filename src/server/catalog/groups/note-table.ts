@@ -111,7 +111,7 @@ export class NoteTable {
     if (!this.#provenFloors.has(key))
       this.#provenFloors.set(key, provenFloorsOf(this.#floors.get('group', groupDigest, topic)));
     const began = this.ofGroup(groupDigest, topic, partition).find((note) => note.began !== undefined)?.began;
-    return (began ?? this.#provenFloors.get(key)!.get(partition)) || undefined;
+    return began ?? this.#provenFloors.get(key)!.get(partition);
   }
 
   put(note: StartNote): void {
