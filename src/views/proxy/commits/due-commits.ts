@@ -42,7 +42,8 @@ export class DueCommits {
 
   /** Call it before a note names the connection. The client's first Fetch usually follows soon. */
   add(id: string, connection: GroupConnection): void {
-    const wasBusy = PROCESS_CLOCK.nowMs() < this.#busyUntilMs;
+    // Polling stops while there is no connection.
+    const wasBusy = this.#connections.size > 0 && PROCESS_CLOCK.nowMs() < this.#busyUntilMs;
     this.#connections.set(id, connection);
     this.#busyUntilMs = PROCESS_CLOCK.nowMs() + COMMIT_DUE_MS;
     if (!wasBusy && this.#state === 'idle') this.#schedule();
