@@ -105,6 +105,11 @@ const showAndAudit: ReplyStep = async (call, reply) => {
   return shown;
 };
 
+const beforeCommit: Handling['before'] = (call) => {
+  call.groups?.noteOffsetCommit(call);
+  return setResetMarks(call);
+};
+
 export const HANDLING: Readonly<Record<ApiName, Handling>> = {
   Fetch: OWN_PATH,
   ShareFetch: { ...OWN_PATH, pins: true },
@@ -143,7 +148,7 @@ export const HANDLING: Readonly<Record<ApiName, Handling>> = {
   ConsumerGroupHeartbeat: HEARTBEAT,
   StreamsGroupHeartbeat: HEARTBEAT,
   LeaveGroup: OF_MEMBER,
-  OffsetCommit: { groups: memberGroup, before: setResetMarks },
+  OffsetCommit: { groups: memberGroup, before: beforeCommit },
   OffsetFetch: { groups: fetchedGroups, isStart: true, keepsBody: true, after: [answerOffsetFetch] },
   ShareAcknowledge: { rewrite: replies.rewriteShareAcknowledge },
 

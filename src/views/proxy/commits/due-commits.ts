@@ -18,6 +18,8 @@ import { type Member, nonMemberOf } from './membership.js';
 /** A client's connection to a coordinator. */
 export interface GroupConnection {
   memberOf(group: string): Member | undefined;
+  /** True if the client has itself committed the offset of the note's first commit, which is then no longer Winnow's. */
+  hasCommitted(note: StartNote): boolean;
   /** Runs `work` between two of the client's requests, so that none of the client's commits can come in between. */
   borrow<Result>(work: (send: SendRequest) => Promise<Result>): Promise<Result>;
 }
@@ -110,7 +112,7 @@ export class DueCommits {
     let member: Member | undefined;
     let isSent = false;
     const commit = async (send: SendRequest): Promise<CommitOutcome[]> => {
-      const planned = await planCommits(send, notes);
+      const planned = await planCommits(send, notes, (note) => connection?.hasCommitted(note) === true);
       // The partition stops waiting at some point. A commit after that could overwrite one of the program's.
       if (isSent || PROCESS_CLOCK.nowMs() > sendByMs) return all('retry');
       member = connection?.memberOf(group);

@@ -50,14 +50,18 @@ export function readCommits(
   );
 }
 
-/** All `notes` are of one group. */
-export async function planCommits(send: SendRequest, notes: readonly StartNote[]): Promise<PlannedCommit[]> {
+/** All `notes` are of one group. `hasCommitted` says if the program has itself committed a note's `began`. */
+export async function planCommits(
+  send: SendRequest,
+  notes: readonly StartNote[],
+  hasCommitted: (note: StartNote) => boolean,
+): Promise<PlannedCommit[]> {
   const partitions = notes.map(({ topic, partition }) => ({ topic, index: partition }));
   const found = await readCommits(send, notes[0]!.group, partitions);
-  return notes.map((note, at) => planCommit(note, found.get(keyOf(partitions[at]!))));
+  return notes.map((note, at) => planCommit(note, found.get(keyOf(partitions[at]!)), hasCommitted(note)));
 }
 
-function planCommit(note: StartNote, stored: FoundCommit | undefined): PlannedCommit {
+function planCommit(note: StartNote, stored: FoundCommit | undefined, hasCommitted: boolean): PlannedCommit {
   const isRenewal = note.basis === 'commit';
   if (isRenewal && stored?.error === KAFKA_ERRORS.unstableCommit) return { is: 'found', offset: undefined };
   if (stored?.error !== KAFKA_ERRORS.none) return failureOf(stored?.error);
@@ -66,7 +70,8 @@ function planCommit(note: StartNote, stored: FoundCommit | undefined): PlannedCo
   // With Winnow's own principal, a Fetch of another program could bring back a group that somebody has deleted.
   if (commit === undefined) return note.connection === undefined ? { is: 'refused' } : own;
   if (isRenewal && commit === note.offset) return stored;
-  const isLowered = !isRenewal && commit === note.began && !stored.metadata && note.offset! < commit;
+  const isWinnows = commit === note.began && !stored.metadata && !hasCommitted;
+  const isLowered = !isRenewal && isWinnows && note.offset! < commit;
   return isLowered ? own : { is: 'found', offset: commit };
 }
 

@@ -3,7 +3,7 @@
  * commits. So those commits have the client's rights, and can't overtake the client's own.
  */
 import { randomUUID } from 'node:crypto';
-import { type Asker, type NotedClient, ownerOf } from '../../../server/catalog/groups/start-note.js';
+import { type Asker, type NotedClient, ownerOf, type StartNote } from '../../../server/catalog/groups/start-note.js';
 import { renewMsOf } from '../../../server/catalog/groups/start-rules.js';
 import { type AskedPartition, noteClose, noteOffsetFetch } from '../../../server/catalog/groups/start-steps.js';
 import { isDefaultClientId } from '../../../config/client-ids.js';
@@ -13,9 +13,12 @@ import { describeGroups } from '../../../connectors/kafka/client/group-members.j
 import { type SendRequest, VERSIONS, type Versions } from '../../../connectors/kafka/client/requests.js';
 import { commitOf } from '../../../connectors/kafka/floor.js';
 import type { ApiName } from '../../../connectors/kafka/protocol/apis.js';
+import { OFFSET_COMMIT } from '../../../connectors/kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import { ifReadable } from '../../../connectors/kafka/protocol/message-reader.js';
-import type { Request } from '../request.js';
+import { keyOf } from '../fetch-messages.js';
+import { memberGroup, type Request } from '../request.js';
+import type { ViewCall } from '../views/bases.js';
 import type { GroupConnection } from './due-commits.js';
 import { type FoundCommit, readCommits } from './group-commits.js';
 import type { ClientOfConnection, GroupKeeper } from './group-keeper.js';
@@ -38,6 +41,8 @@ interface Named {
   /** The topics on which notes name this connection, and those that the group read without a filter when last seen. */
   readonly noted: Set<string>;
   readonly unfiltered: Set<string>;
+  /** By {@link keyOf}, for partitions whose first commit may still be lowered: what the client has itself committed. */
+  readonly starts: Map<string, number | undefined>;
   /** When a heartbeat next makes sure that the member's partitions have notes. Undefined before the first one. */
   reviewAtMs?: number;
 }
@@ -76,6 +81,23 @@ export class GroupSide implements GroupConnection {
   memberOf(group: string): Member | undefined {
     const members = this.options.keeper.members.get(this.#ownerOf(group));
     return members?.get(this.#id) ?? members?.values().next().value;
+  }
+
+  /** A client that commits its position, as Java does, may commit the very offset that Winnow has just committed. */
+  hasCommitted({ group, topic, partition, began }: StartNote): boolean {
+    return began !== undefined && this.#groups.get(group)?.starts.get(keyOf({ topic, index: partition })) === began;
+  }
+
+  noteOffsetCommit(call: ViewCall): void {
+    const { request } = call;
+    const starts = this.#groups.get(memberGroup(request)[0]!)?.starts;
+    const sent = starts?.size ? ifReadable(() => OFFSET_COMMIT.request.read(request.body, request.version)) : undefined;
+    for (const { name, id, partitions } of sent?.topics ?? []) {
+      for (const { index, offset } of partitions) {
+        const key = keyOf({ topic: name || (call.topicNamed(id) ?? ''), index });
+        if (starts!.has(key)) starts!.set(key, Number(offset));
+      }
+    }
   }
 
   noteRequest(request: Request): void {
@@ -133,6 +155,8 @@ export class GroupSide implements GroupConnection {
       for (const { topic } of partitions) named.noted.add(topic);
       keeper.due.add(this.#id, this);
     }
+    for (const { topic, partition: index, stored } of partitions)
+      if (commitOf(stored) === undefined) named.starts.set(keyOf({ topic, index }), undefined);
     const { retentionMs } = keeper;
     const offsets = await keeper.run(noteOffsetFetch({ asker, partitions, isRunning, retentionMs }));
     // A review also mends a note that a restore has removed, or that lost its connection in an outage.
@@ -191,7 +215,13 @@ export class GroupSide implements GroupConnection {
   #name(group: string): Named | undefined {
     if (!this.#groups.has(group) && this.#groups.size < GROUPS_PER_CONNECTION_MAX && !this.#isClosed) {
       const digest = this.options.keeper.digest(group);
-      this.#groups.set(group, { digest, hasBeenMember: false, noted: new Set(), unfiltered: new Set() });
+      this.#groups.set(group, {
+        digest,
+        hasBeenMember: false,
+        noted: new Set(),
+        unfiltered: new Set(),
+        starts: new Map(),
+      });
     }
     return this.#isClosed ? undefined : this.#groups.get(group);
   }
