@@ -24,6 +24,8 @@ export interface AskedPartition extends Pick<StartNote, 'topic' | 'partition' | 
   readonly stored: Commit;
   /** For a view: what Kafka stores for the group on the source topic. */
   readonly source?: { readonly topic: string; readonly stored: Commit } | undefined;
+  /** True if the partition may be another member's, whose commits don't pass the asking connection. */
+  readonly mayBeOthers?: boolean;
 }
 
 export interface OffsetFetch extends Pick<Times, 'retentionMs'> {
@@ -78,7 +80,9 @@ function answer(table: NoteTable, fetch: OffsetFetch, asked: AskedPartition): nu
   if (commit !== undefined && offset === commit) {
     const isKnown = own?.basis === 'commit' && own.connection === asker.connection;
     // A commit is at least as young as the one that it has replaced.
-    const savedAtMs = own?.savedAtMs ?? 0;
+    const youngAsMs = own?.savedAtMs ?? 0;
+    // Only a commit that has stood still for a while is safe to renew from another member's connection.
+    const savedAtMs = asked.mayBeOthers && own?.offset !== commit ? table.nowMs : youngAsMs;
     if (!isKnown && (asker.needsRenewal || notes.length > 0))
       table.put({ ...fresh, basis: 'commit', savedAtMs, began });
   } else if (own !== undefined && own.savedAtMs === undefined && (isRunning || (due && goesOn(own, offset)))) {

@@ -208,7 +208,10 @@ export class GroupSide implements GroupConnection {
     // A failure has closed the connection, and the member's next connection has its own review.
     const found = await this.borrow(readAssigned).catch(() => []);
     const stable = found.filter(({ error }) => error === KAFKA_ERRORS.none);
-    const note = async (): Promise<unknown> => this.noteCommits(group, await this.withLogs(stable), true);
+    const note = async (): Promise<unknown> => {
+      const asked = (await this.withLogs(stable)).map((one) => ({ ...one, mayBeOthers: protocol === 'streams' }));
+      return this.noteCommits(group, asked, true);
+    };
     if (stable.length > 0) await note().catch(keeper.options.onFault);
   }
 
