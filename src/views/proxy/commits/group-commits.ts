@@ -8,7 +8,7 @@ import type { StartNote } from '../../../server/catalog/groups/start-note.js';
 import type { CommitOutcome } from '../../../server/catalog/groups/start-rules.js';
 import { groupBy } from '../../../core/group-by.js';
 import { type SendRequest, withVersions } from '../../../connectors/kafka/client/requests.js';
-import { type Commit, commitOf } from '../../../connectors/kafka/floor.js';
+import { type Commit, commitOf, metadataOf } from '../../../connectors/kafka/floor.js';
 import { OFFSET_COMMIT } from '../../../connectors/kafka/protocol/commit-messages.js';
 import { KAFKA_ERRORS } from '../../../connectors/kafka/protocol/error-codes.js';
 import { OFFSET_FETCH_FULL } from '../../../connectors/kafka/protocol/group-messages.js';
@@ -66,7 +66,7 @@ function planCommit(note: StartNote, stored: FoundCommit | undefined, hasCommitt
   if (isRenewal && stored?.error === KAFKA_ERRORS.unstableCommit) return { is: 'found', offset: undefined };
   if (stored?.error !== KAFKA_ERRORS.none) return failureOf(stored?.error);
   const commit = commitOf(stored);
-  const own = { ...stored, offset: BigInt(note.offset!), leaderEpoch: -1, metadata: '' };
+  const own = { ...stored, offset: BigInt(note.offset!), leaderEpoch: -1, metadata: metadataOf(stored) };
   // With Winnow's own principal, a Fetch of another program could bring back a group that somebody has deleted.
   if (commit === undefined) return note.connection === undefined ? { is: 'refused' } : own;
   if (isRenewal && commit === note.offset) return stored;
