@@ -41,8 +41,8 @@ interface Named {
   /** The topics on which notes name this connection, and those that the group read without a filter when last seen. */
   readonly noted: Set<string>;
   readonly unfiltered: Set<string>;
-  /** By {@link keyOf}, for partitions whose first commit may still be lowered: what the client has itself committed. */
-  readonly starts: Map<string, number | undefined>;
+  /** By {@link keyOf}, for the filtered partitions that the client has asked about: its last commit here. */
+  readonly commits: Map<string, number | undefined>;
   /** When a heartbeat next makes sure that the member's partitions have notes. Undefined before the first one. */
   reviewAtMs?: number;
 }
@@ -85,17 +85,19 @@ export class GroupSide implements GroupConnection {
 
   /** A client that commits its position, as Java does, may commit the very offset that Winnow has just committed. */
   hasCommitted({ group, topic, partition, began }: StartNote): boolean {
-    return began !== undefined && this.#groups.get(group)?.starts.get(keyOf({ topic, index: partition })) === began;
+    return began !== undefined && this.#groups.get(group)?.commits.get(keyOf({ topic, index: partition })) === began;
   }
 
   noteOffsetCommit(call: ViewCall): void {
     const { request } = call;
-    const starts = this.#groups.get(memberGroup(request)[0]!)?.starts;
-    const sent = starts?.size ? ifReadable(() => OFFSET_COMMIT.request.read(request.body, request.version)) : undefined;
+    const commits = this.#groups.get(memberGroup(request)[0]!)?.commits;
+    const sent = commits?.size
+      ? ifReadable(() => OFFSET_COMMIT.request.read(request.body, request.version))
+      : undefined;
     for (const { name, id, partitions } of sent?.topics ?? []) {
       for (const { index, offset } of partitions) {
         const key = keyOf({ topic: name || (call.topicNamed(id) ?? ''), index });
-        if (starts!.has(key)) starts!.set(key, Number(offset));
+        if (commits!.has(key)) commits!.set(key, Number(offset));
       }
     }
   }
@@ -155,8 +157,10 @@ export class GroupSide implements GroupConnection {
       for (const { topic } of partitions) named.noted.add(topic);
       keeper.due.add(this.#id, this);
     }
-    for (const { topic, partition: index, stored } of partitions)
-      if (commitOf(stored) === undefined) named.starts.set(keyOf({ topic, index }), undefined);
+    for (const { topic, partition: index, stored } of partitions) {
+      const key = keyOf({ topic, index });
+      named.commits.set(key, commitOf(stored) === undefined ? undefined : named.commits.get(key));
+    }
     const { retentionMs } = keeper;
     const offsets = await keeper.run(noteOffsetFetch({ asker, partitions, isRunning, retentionMs }));
     // A review also mends a note that a restore has removed, or that lost its connection in an outage.
@@ -223,7 +227,7 @@ export class GroupSide implements GroupConnection {
         hasBeenMember: false,
         noted: new Set(),
         unfiltered: new Set(),
-        starts: new Map(),
+        commits: new Map(),
       });
     }
     return this.#isClosed ? undefined : this.#groups.get(group);
