@@ -1,96 +1,142 @@
-/** The notes of where Kafka groups start, on both databases. `test/views/proxy/floors/` tests what clients are told. */
+/** The notes of where Kafka groups start, on both databases. `test/views/proxy/commits/` tests what clients are told. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { migrate } from '../../../src/server/catalog/db/migrations.js';
 import { findDamage } from '../../../src/server/catalog/check.js';
 import { SqlGroupProgress } from '../../../src/server/catalog/groups/group-progress.js';
-import { SqlGroupStarts } from '../../../src/server/catalog/groups/group-starts.js';
-import {
-  NOTE_STEPS_AT_ONCE,
-  NOTES_PER_STATEMENT,
-  START_NOTES_COUNTED_MS,
-} from '../../../src/core/limits/start-limits.js';
+import { GroupStarts } from '../../../src/server/catalog/groups/group-starts.js';
+import { noteDigest } from '../../../src/server/catalog/groups/start-note.js';
+import * as steps from '../../../src/server/catalog/groups/start-steps.js';
+import * as limits from '../../../src/core/limits/start-limits.js';
 import { testDatabases } from '../../support/catalog/databases.js';
+import { insertFloorRow } from '../../views/proxy/commits/floor-rows.js';
 
 const CLIENT = { client: 'c', software: '' };
+const END = 2 ** 40;
+const NO_COMMIT = { offset: -1n, metadata: '' };
 
 describe.each(testDatabases())('on %s', (_, databases) => {
   async function open(notesMax?: number) {
-    const database = databases.open(databases.create());
-    onTestFinished(() => database.close());
-    await migrate(database);
+    const location = databases.create();
     const clock = { ms: 1_800_000_000_000 };
-    const starts = new SqlGroupStarts(database, () => clock.ms * 1000, notesMax);
-    const assign = async (owner: string, floor?: number, committed: number[] = []) => {
-      const uncommitted = committed.length > 0 ? [] : [{ partition: 0, floor, start: 0, end: 2 ** 40 }];
-      const assigned = await starts.assign({
-        assignee: { ...CLIENT, owner, topic: 't', id: `${clock.ms++}` },
-        isNewcomer: true,
-        uncommitted,
-        committed: committed.map((partition) => ({ partition, offset: 1 })),
-      });
-      await starts.ask(CLIENT, owner, 't', [0]);
-      return assigned;
+    const connect = () => {
+      const database = databases.open(location);
+      onTestFinished(() => database.close());
+      return { database, starts: new GroupStarts(database, () => clock.ms * 1000, notesMax) };
     };
-    const start = (offset: number) => starts.start(CLIENT, [{ topic: 't', partition: 0, offset, isLed: false }]);
-    const owners = async () =>
-      (await database.read((sql) => sql.rows('SELECT owner FROM group_starts ORDER BY owner'))).map((row) => row.owner);
-    return { database, starts, clock, assign, start, owners };
+    const { database, starts } = connect();
+    await migrate(database);
+    const ask = (group: string, stored = NO_COMMIT, indexes = [0], needsRenewal = true) => {
+      const named = { group, groupDigest: noteDigest('kafka', group), connection: 'asking' };
+      const asker = { ...CLIENT, ...named, isMember: !needsRenewal, needsRenewal, isShared: false };
+      const partitions = indexes.map((partition) => ({ topic: 't', partition, stored, log: { start: 0, end: END } }));
+      return starts.run(steps.noteOffsetFetch({ asker, partitions, isRunning: false, retentionMs: undefined }));
+    };
+    const fetch = (offset: number, indexes = [0], isFirst = true) => {
+      const fetches = indexes.map((partition) => ({ topic: 't', partition, offset, isFirst, connection: 'fetching' }));
+      return starts.run(steps.noteFetches(CLIENT, fetches, undefined));
+    };
+    let attempts = 0;
+    const take = (replica = starts) => replica.run(steps.takeDueCommits(() => true, String(++attempts)));
+    const save = async (offset: number) => {
+      const { taken } = await take();
+      await starts.run(
+        steps.noteOutcomes(
+          taken,
+          taken.map(() => ({ is: 'saved', offset })),
+          {},
+        ),
+      );
+    };
+    const groups = async () => {
+      const rows = await database.read((sql) => sql.rows('SELECT note FROM group_starts'));
+      return rows.map(({ note }) => JSON.parse(String(note)).group as string).sort();
+    };
+    return { database, starts, connect, clock, ask, fetch, take, save, groups };
   }
 
-  it('a group that has started at the end gets a resume offset when it returns, until it has a commit', async () => {
-    const { starts, assign, start, owners } = await open();
-    await assign('g');
-    await start(2 ** 40);
-    expect(await starts.resumeOffsets(CLIENT, ['t'])).toEqual([]);
-    await assign('g', 7);
-    expect(await starts.resumeOffsets(CLIENT, ['t', 'u'])).toMatchObject([{ floor: 7, end: 2 ** 40 }]);
-    expect(await starts.resumeOffsets(CLIENT, ['u'])).toEqual([]);
-    await assign('g', undefined, [0]);
-    expect(await owners()).toEqual([]);
+  it("a group's first Fetch makes its commit due until that is saved, and is then the group's beginning", async () => {
+    const { starts, ask, fetch, take, save } = await open();
+    expect(await ask('g')).toEqual([undefined]);
+    expect(await fetch(END)).toEqual([[expect.any(String)]]);
+    await save(END);
+    expect(await take()).toEqual({ due: new Set(), taken: [] });
+    const began = await starts.beginnings('kafka', ['g', 'other']);
+    expect([began('g', 't', 0), began('g', 't', 1), began('other', 't', 0)]).toEqual([END, undefined, undefined]);
   });
 
-  it("an assignment says if it meets another group's unused resume offset", async () => {
-    const { assign } = await open();
-    expect([(await assign('g', 7)).isShared, (await assign('g', 7)).isShared]).toEqual([false, false]);
-    expect((await assign('other', undefined, [0])).isShared).toBe(true);
+  it('only one of two replicas takes a commit on, and it stays due for both', async () => {
+    const { connect, ask, fetch, take } = await open();
+    await ask('g');
+    await fetch(7);
+    const found = await Promise.all([take(), take(connect().starts)]);
+    expect(found.flatMap(({ taken }) => taken)).toMatchObject([{ group: 'g', offset: 7 }]);
+    expect(found.map(({ due }) => due.size)).toEqual([1, 1]);
   });
 
-  it('saves one note more than a statement takes, and a partition that starts twice', async () => {
-    const { starts } = await open();
-    const partitions = Array.from(Array(NOTES_PER_STATEMENT + 1).keys());
-    const uncommitted = partitions.map((partition) => ({ partition, floor: 7, start: 0, end: 9 }));
-    const assignee = { ...CLIENT, owner: 'g', topic: 't', id: '1' };
-    await starts.assign({ assignee, isNewcomer: true, uncommitted, committed: [] });
-    await starts.ask(CLIENT, 'g', 't', partitions);
-    const start = { topic: 't', partition: 0, offset: 7, isLed: true };
-    await starts.start(CLIENT, [start, start]);
-    expect(await starts.resumeOffsets(CLIENT, ['t'])).toHaveLength(NOTES_PER_STATEMENT);
+  it("a commit that no replica takes on stops being due, and its offset answers the group's OffsetFetch", async () => {
+    const { clock, ask, fetch, take } = await open();
+    await ask('g');
+    await fetch(7);
+    clock.ms += limits.COMMIT_DUE_MS;
+    expect([(await take()).due.size, await ask('g')]).toEqual([0, [7]]);
   });
 
-  it('groups that return together share their transactions, and asking again writes nothing', async () => {
-    const { database, starts, assign } = await open();
+  it("the outcome of an attempt that has lapsed doesn't end a later attempt", async () => {
+    const { starts, clock, ask, fetch, take } = await open();
+    await ask('g');
+    await fetch(7);
+    const { taken } = await take();
+    clock.ms += limits.COMMIT_TAKEN_MS;
+    await fetch(7, [0], false);
+    await take();
+    await starts.run(steps.noteOutcomes(taken, [{ is: 'saved', offset: 7 }], {}));
+    expect((await take()).due.size).toBe(1);
+  });
+
+  it('saves one note more than a statement takes, and a partition that is fetched twice', async () => {
+    const { ask, fetch, take } = await open();
+    const partitions = [...Array(limits.NOTES_PER_STATEMENT + 1).keys()];
+    await ask('g', NO_COMMIT, partitions);
+    await fetch(7, [0, ...partitions]);
+    expect((await take()).taken).toHaveLength(partitions.length);
+  });
+
+  it('groups that start together share their transactions', async () => {
+    const { database, ask, groups } = await open();
     const write = vi.spyOn(database, 'write');
-    const groups = Array.from(Array(NOTE_STEPS_AT_ONCE + 1).keys(), String);
-    await Promise.all(groups.map((group) => assign(group, 7)));
-    await starts.ask(CLIENT, '0', 't', [0]);
-    expect(write).toHaveBeenCalledTimes(3);
-    expect(await starts.resumeOffsets(CLIENT, ['t'])).toHaveLength(groups.length);
+    const names = Array.from(Array(limits.NOTE_STEPS_AT_ONCE + 1).keys(), String);
+    await Promise.all(names.map((group) => ask(group)));
+    expect(write).toHaveBeenCalledTimes(2);
+    expect(await groups()).toHaveLength(names.length);
   });
 
-  it("neither a repeated assignment nor a withdrawn one ends the member's resume offset", async () => {
-    const { starts, assign } = await open();
-    const [note] = (await assign('g', 7)).notes;
-    const again = { assignee: note, isNewcomer: true, uncommitted: [note], committed: [] };
-    await starts.assign(again);
-    await starts.assign({ ...again, assignee: { ...note, id: 'late' } }, AbortSignal.abort());
-    expect(await starts.resumeOffsets(CLIENT, ['t'])).toMatchObject([{ id: note.id }]);
+  it('nothing is written for a classic member with a commit, for asking again, or for a poll', async () => {
+    const { database, ask, fetch, take } = await open();
+    const commit = { offset: 4n, metadata: '' };
+    await ask('renewed', commit, [1]);
+    const write = vi.spyOn(database, 'write');
+    expect([await ask('classic', commit, [0], false), await ask('renewed', commit, [1])]).toEqual([[4], [4]]);
+    await fetch(4);
+    await take();
+    expect(write).not.toHaveBeenCalled();
   });
 
-  it('a start that only a replica of 0.6.0 has seen counts as evidence', async () => {
-    const { database, starts, assign } = await open();
-    await assign('g');
+  it.each([
+    ['0.9.0', 'end'],
+    ['0.6.0', undefined],
+  ])("a row of %s gives the group's beginning", async (_, evidence) => {
+    const { database, starts, ask } = await open();
+    const row = { ...CLIENT, owner: noteDigest('kafka', 'g'), topic: 't', state: 'at end', floor: END, evidence };
+    await database.write((sql) => insertFloorRow(sql, row));
+    expect((await starts.beginnings('kafka', ['g']))('g', 't', 0)).toBe(END);
+    expect(await ask('g', { offset: 0n, metadata: `winnow:${END}@0` })).toEqual([END]);
+  });
+
+  it('a note whose state a replica of 0.9.0 has changed becomes due', async () => {
+    const { database, ask, take } = await open();
+    await ask('g');
     await database.write((sql) => sql.run("UPDATE group_starts SET state = 'at end'"));
-    expect(await starts.ofGroups(['g'])).toMatchObject([{ evidence: 'end' }]);
+    expect((await take()).taken).toMatchObject([{ offset: END }]);
   });
 
   it('the row with which a replica of 0.9.0 probes for older replicas stays open', async () => {
@@ -107,10 +153,13 @@ describe.each(testDatabases())('on %s', (_, databases) => {
   });
 
   it('one note more than the limit costs the oldest', async () => {
-    const { clock, assign, owners } = await open(3);
-    for (const owner of 'abc') await assign(owner);
-    clock.ms += START_NOTES_COUNTED_MS;
-    await assign('d');
-    expect(await owners()).toEqual(['b', 'c', 'd']);
+    const { clock, ask, groups } = await open(3);
+    for (const group of 'abc') {
+      await ask(group);
+      clock.ms++;
+    }
+    clock.ms += limits.START_NOTES_COUNTED_MS;
+    await ask('d');
+    expect(await groups()).toEqual(['b', 'c', 'd']);
   });
 });

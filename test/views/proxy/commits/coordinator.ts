@@ -34,6 +34,8 @@ export class Coordinator {
   commitError = 0;
   /** Runs before a commit is stored. `call` is the mock broker's. */
   beforeCommit: (key: string, commit: StoredCommit, call) => void = () => {};
+  /** Runs when a commit is read. */
+  onRead: (key: string, call) => void = () => {};
   readonly #groups = new Map<string, MockGroup>();
 
   constructor(broker) {
@@ -58,13 +60,15 @@ export class Coordinator {
       });
       return { groups: [{ group, error: described.length > 0 ? 0 : KAFKA_ERRORS.groupNotFound, members: described }] };
     });
-    broker.on(groups.OFFSET_FETCH_FULL, (asked, _, { session }) => {
+    broker.on(groups.OFFSET_FETCH_FULL, (asked, _, call) => {
       const find = ({ group, topics }) => ({
         group,
         topics: (topics ?? this.#topicsOf(group)).map(({ name, partitions }) => {
           const found = partitions.map((index: number) => {
             const [key, none] = [`${group} ${name} ${index}`, { index, offset: -1n, metadata: '' }];
-            if (broker.hidden?.has(`${session.user} ${name}`)) return { ...none, error: KAFKA_ERRORS.topicForbidden };
+            this.onRead(key, call);
+            if (broker.hidden?.has(`${call.session.user} ${name}`))
+              return { ...none, error: KAFKA_ERRORS.topicForbidden };
             if (asked.isStable && this.pending.has(key)) return { ...none, error: KAFKA_ERRORS.unstableCommit };
             return { ...none, ...this.commits.get(key) };
           });

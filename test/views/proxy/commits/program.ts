@@ -1,121 +1,156 @@
-/** One run of a consumer that a test steers request by request. It has one connection to each of two brokers' roles. */
+/** One run of a consumer that a test steers request by request. It has a connection to a coordinator and one to a leader. */
 import { OFFSET_COMMIT } from '../../../../src/connectors/kafka/protocol/commit-messages.js';
 import { OFFSET_FETCH_FULL } from '../../../../src/connectors/kafka/protocol/group-messages.js';
-import * as members from '../../../../src/connectors/kafka/protocol/member-messages.js';
+import { SYNC_GROUP } from '../../../../src/connectors/kafka/protocol/member-messages.js';
 import * as messages from '../../../../src/connectors/kafka/protocol/messages.js';
+import { offsetsIn, readBatches } from '../../../support/kafka/kafkajs-batches.js';
 import { portOf, RawClient } from '../relay/stage.js';
-import { type Coordinator, GENERATION, MEMBER } from './coordinator.js';
+import { type Coordinator, heartbeatOf, type Protocol } from './coordinator.js';
+
+export const [LATEST, EARLIEST] = [-1n, -2n];
 
 export interface Who {
   readonly group?: string;
+  readonly protocol?: Protocol | 'assign';
   readonly clientId?: string;
   readonly software?: string;
-  readonly sessionMs?: number;
   /** A mechanism and its first message. */
   readonly login?: readonly [string, string];
+  /** The leader's connection has this login instead. */
+  readonly leaderLogin?: readonly [string, string];
   /** The address of the replica for offsets and fetches, if it isn't the coordinator's. */
   readonly leader?: string;
+  /** True if the group's requests and the fetches share a connection. */
+  readonly hasOneConnection?: boolean;
+  readonly isCommitted?: boolean;
 }
 
+type Role = 'coordinator' | 'leader';
+
+let runs = 0;
+
 export class Program {
-  syncError = 0;
+  readonly #address: string;
   readonly #coordinator: Coordinator;
   readonly #topic: string;
-  readonly #group: string;
-  readonly #sessionMs: number;
-  readonly #connections: Record<'coordinator' | 'leader', Promise<RawClient>>;
+  readonly #who: Who;
+  readonly #identity: { readonly group: string; member: string; generation: number };
+  readonly #connections = new Map<Role, Promise<RawClient>>();
+  /** The offset after the last reply. */
+  #position = 0;
 
   constructor(address: string, coordinator: Coordinator, topic: string, who: Who) {
+    this.#address = address;
     this.#coordinator = coordinator;
     this.#topic = topic;
-    this.#group = who.group ?? 'g';
-    this.#sessionMs = who.sessionMs ?? 45_000;
-    this.#connections = { coordinator: connect(address, who), leader: connect(who.leader ?? address, who) };
+    this.#who = who;
+    this.#identity = { group: who.group ?? 'g', member: '', generation: -1 };
   }
 
-  /** Joins with the classic protocol, and asks for its commits. A cooperative member goes on reading `owned`. */
-  async join(partitions = [0], owned: number[] = []): Promise<this> {
-    await this.getAssigned(partitions, owned);
-    await this.committed(partitions);
+  /** Gets these partitions, and replaces the group's other members. */
+  async join(partitions = [0]): Promise<this> {
+    const { protocol = 'classic' } = this.#who;
+    const group = this.#coordinator.group(this.#identity.group);
+    group.members.clear();
+    if (protocol === 'assign') return this;
+    this.#identity.member ||= `member-${++runs}`;
+    this.#identity.generation = ++group.generation;
+    group.members.set(this.#identity.member, { protocol, topic: this.#topic, partitions });
+    const [kind, version] = protocol === 'classic' ? [SYNC_GROUP, 3] : heartbeatOf(protocol);
+    await this.#ask('coordinator', kind, version, { ...this.#identity, epoch: 0 });
     return this;
   }
 
-  /** The same up to the rebalance callback. Without `owned`, the subscription lacks that list, as kafka-go's does. */
-  async getAssigned(partitions = [0], owned?: number[], protocolType = 'consumer'): Promise<this> {
-    const subscription = { version: 1, topics: [this.#topic], owned: [{ name: this.#topic, partitions: owned }] };
-    const protocols = [{ name: 'any', metadata: members.OWNING_SUBSCRIPTION.write(subscription, owned ? 1 : 0) }];
-    const group = this.#group;
-    await this.#ask('coordinator', members.JOIN_GROUP, 5, {
-      group,
-      sessionMs: this.#sessionMs,
-      protocolType,
-      protocols,
-    });
-    this.#coordinator.assignment = { topic: this.#topic, partitions };
-    const sync = { group, generation: GENERATION, member: MEMBER };
-    this.syncError = (await this.#ask('coordinator', members.SYNC_GROUP, 3, sync)).error;
-    return this;
+  async heartbeat(): Promise<void> {
+    const [kind, version] = heartbeatOf(this.#who.protocol ?? 'classic');
+    await this.#ask('coordinator', kind, version, { ...this.#identity, epoch: this.#identity.generation });
   }
 
-  /** With KIP-848. */
-  async heartbeat(epoch: number, partitions: number[]): Promise<this> {
-    this.#coordinator.assignment = { topic: this.#topic, partitions };
-    await this.#ask('coordinator', members.CONSUMER_GROUP_HEARTBEAT, 1, { group: this.#group, member: MEMBER, epoch });
-    return this;
+  /** Joins, and finds its position in the first partition: its commit, or else the answer to its reset policy. */
+  async seek(policy = LATEST): Promise<number> {
+    const [{ offset }] = await (await this.join()).committed();
+    return offset >= 0n ? Number(offset) : ((await this.end(0, policy)) as number);
   }
 
-  /** Leaves with KIP-848, and owns its partitions until then. */
-  async leave(epoch = -1): Promise<void> {
-    await this.#ask('coordinator', members.CONSUMER_GROUP_HEARTBEAT, 1, { group: this.#group, member: MEMBER, epoch });
+  /** Also fetches there. */
+  async start(policy = LATEST): Promise<number> {
+    const offset = await this.seek(policy);
+    await this.fetch(offset);
+    return offset;
   }
 
-  async committed(partitions = [0]): Promise<object[]> {
-    const topics = [{ name: this.#topic, partitions }];
-    return (
-      await this.#ask('coordinator', OFFSET_FETCH_FULL, 7, { group: this.#group, topics })
-    ).topics[0].partitions.decode();
+  async committed(partitions = [0], names = [this.#topic], group = this.#identity.group) {
+    const topics = names.map((name) => ({ name, partitions }));
+    return (await this.#ask('coordinator', OFFSET_FETCH_FULL, 7, { group, topics })).topics[0].partitions.decode();
   }
 
   /** Asks for all commits of the group, as a tool does. */
   async listed(): Promise<[number, string][]> {
-    const { topics } = await this.#ask('coordinator', OFFSET_FETCH_FULL, 7, { group: this.#group, topics: null });
+    const { topics } = await this.#ask('coordinator', OFFSET_FETCH_FULL, 7, { ...this.#identity, topics: null });
     return topics.flatMap(({ partitions }) => partitions.decode()).map((one) => [Number(one.offset), one.metadata]);
   }
 
-  async commit(offset: number, metadata: string | null = null): Promise<void> {
-    const topics = [{ name: this.#topic, partitions: [{ index: 0, offset: BigInt(offset), metadata }] }];
-    const member = { group: this.#group, generation: GENERATION, member: MEMBER };
-    await this.#ask('coordinator', OFFSET_COMMIT, 5, { ...member, topics });
+  /** Asks about several groups in one request, as a tool does. */
+  async listGroups(groups: readonly string[]): Promise<void> {
+    const topics = [{ name: this.#topic, partitions: [0] }];
+    await this.#ask('coordinator', OFFSET_FETCH_FULL, 8, { groups: groups.map((group) => ({ group, topics })) });
   }
 
-  /** Commits without a generation, as a tool does, or a consumer with `assign()`. `id` is the topic's, for version 10. */
-  async commitFromOutside(offset: number, metadata = '', id?: string): Promise<void> {
+  /** Before `join`, this is the commit of a tool or of a consumer with `assign()`. `id` is the topic's, for version 10. */
+  async commit(offset: number, metadata: string | null = '', id?: string): Promise<void> {
     const topics = [{ name: this.#topic, id, partitions: [{ index: 0, offset: BigInt(offset), metadata }] }];
-    await this.#ask('coordinator', OFFSET_COMMIT, id === undefined ? 8 : 10, { group: this.#group, topics });
+    await this.#ask('coordinator', OFFSET_COMMIT, id === undefined ? 8 : 10, { ...this.#identity, topics });
   }
 
-  /** Asks for the latest offset, or for that at a time. Returns an error as a text. */
-  async end(index = 0, timeMs = -1n): Promise<number | string> {
-    const topics = [{ name: this.#topic, partitions: [{ index, timeMs }] }];
-    const { error, offset } = (await this.#ask('leader', messages.LIST_OFFSETS, 7, { topics })).topics[0].partitions[0];
+  /** Sends ListOffsets. Returns an error as a text. */
+  async end(index = 0, timeMs = LATEST): Promise<number | string> {
+    const asked = {
+      isCommitted: this.#who.isCommitted,
+      topics: [{ name: this.#topic, partitions: [{ index, timeMs }] }],
+    };
+    const { error, offset } = (await this.#ask('leader', messages.LIST_OFFSETS, 7, asked)).topics[0].partitions[0];
     return error === 0 ? offset : `error ${error}`;
   }
 
-  /** Returns the error. */
-  async fetch(offset: number | string, index = 0): Promise<number> {
+  /** Sends one Fetch. Returns the offsets of the records, or an error as a text. */
+  async poll(offset: number, index = 0): Promise<number[] | string> {
     const topics = [{ name: this.#topic, partitions: [{ index, offset: BigInt(offset), bytesMax: 1 << 20 }] }];
-    return (await this.#ask('leader', messages.FETCH, 11, { topics })).topics[0].partitions[0].error;
+    const reply = await this.#ask('leader', messages.FETCH, 11, { isCommitted: this.#who.isCommitted, topics });
+    const { error, highWatermark, records } = reply.topics[0].partitions[0];
+    if (error !== 0) return `error ${error}`;
+    this.#position = ((await readBatches(records)).at(-1)?.lastOffset ?? offset - 1) + 1;
+    return highWatermark < 0n ? 'held' : offsetsIn({ records });
   }
 
-  /** Does what `auto.offset.reset=latest` does, and returns where it starts. */
-  async resetToLatest(index = 0): Promise<number | string> {
-    const offset = await this.end(index);
-    await this.fetch(offset, index);
-    return offset;
+  /** Polls until the partition isn't held. */
+  async fetch(offset: number, index = 0): Promise<number[] | string> {
+    const found = await this.poll(offset, index);
+    return found === 'held' ? this.fetch(offset, index) : found;
   }
 
-  async #ask(role: 'coordinator' | 'leader', kind, version: number, asked: object) {
-    return ask(await this.#connections[role], kind, version, asked);
+  /** Reads the first partition from `offset` up to `end`, and returns the offsets of the records. */
+  async read(offset: number, end: number): Promise<number[] | string> {
+    const found = await this.fetch(offset);
+    if (typeof found === 'string' || this.#position >= end) return found;
+    const rest = await this.read(this.#position, end);
+    return typeof rest === 'string' ? rest : [...found, ...rest];
+  }
+
+  /** The next request opens a new connection. */
+  async disconnect(...roles: Role[]): Promise<void> {
+    for (const role of roles) {
+      (await this.#connections.get(role))?.socket.destroy();
+      this.#connections.delete(role);
+    }
+  }
+
+  async #ask(wanted: Role, kind, version: number, asked: object) {
+    const { leader = this.#address, login, leaderLogin = login, hasOneConnection } = this.#who;
+    const role = hasOneConnection ? 'coordinator' : wanted;
+    const open = () =>
+      role === 'leader' ? connect(leader, { ...this.#who, login: leaderLogin }) : connect(this.#address, this.#who);
+    if (!this.#connections.has(role)) this.#connections.set(role, open());
+    return ask(await this.#connections.get(role)!, kind, version, asked);
   }
 }
 
@@ -123,7 +158,7 @@ async function ask(client: RawClient, { api, request, reply }, version: number, 
   return reply.read(await client.ask(api.name, version, request.write(asked, version)), version);
 }
 
-async function connect(address: string, { clientId = 'rdkafka', software = 'librdkafka', login }: Who) {
+async function connect(address: string, { clientId = 'app', software = 'librdkafka', login }: Who) {
   const client = new RawClient(portOf(address));
   client.clientId = clientId;
   await ask(client, messages.API_VERSIONS, 3, { software, softwareVersion: '1' });

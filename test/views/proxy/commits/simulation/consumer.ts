@@ -30,6 +30,10 @@ interface Reading {
   recovery?: Connection | undefined;
   /** The connection and the generation of an OffsetFetch that found no commit, until the first records. */
   asked?: { readonly connection: Connection; readonly generation: number } | undefined;
+  /** The connection on which it last reset. */
+  resetOn?: Connection;
+  /** True if it began without a commit during `catalog.grace`, until it has one. */
+  isUnnoted?: boolean;
   readAtMs?: number;
 }
 
@@ -130,9 +134,10 @@ export class Consumer {
   #own(partitions: readonly number[]): Reading[] {
     const lost = [...this.#readings.values()].filter(({ index }) => !partitions.includes(index));
     const { sharedId, policy } = this.group.settings;
-    for (const { index, isStarting, recovery } of lost) {
+    for (const { index, isStarting, isUnnoted, recovery } of lost) {
       this.#readings.delete(index);
-      if (recovery !== undefined || (isStarting && sharedId !== undefined && policy !== 'latest')) this.#excuse(index);
+      const mayGetStrangersStart = isStarting && sharedId !== undefined && policy !== 'latest';
+      if (recovery !== undefined || mayGetStrangersStart || isUnnoted) this.#excuse(index);
     }
     for (const index of partitions)
       if (!this.#readings.has(index)) this.#readings.set(index, { index, needs: 'commit', position: -1, matches: [] });
@@ -237,7 +242,7 @@ export class Consumer {
   }
 
   async #reset(readings: readonly Reading[]): Promise<void> {
-    const { software, policy } = this.group.settings;
+    const { software } = this.group.settings;
     const partitions = readings.map(({ index }) => ({ index, timeMs: BigInt(this.group.resetTimeMs) }));
     const connection = this.#connection(software === 'kgo' ? 'offsets' : 'leader');
     const { topics } = await connection.ask(LIST_OFFSETS, 7, { topics: [{ name: VIEW, partitions }] });
@@ -246,7 +251,7 @@ export class Consumer {
       if (error !== 0) continue;
       const [reading, progress] = [readings[at]!, this.group.progress[index]!];
       if (reading.recovery === undefined) progress.start = Math.min(progress.start, offset);
-      if (policy === 'earliest') reading.isStarting = false;
+      reading.resetOn = connection;
       this.#seek(reading, offset);
     }
   }
@@ -268,6 +273,9 @@ export class Consumer {
     const matches = log.matchesIn(fetched.from, fetched.to);
     if (reading.readAtMs === undefined) this.#world.note(this.name, 'first reply', `from ${fetched.from} in ${index}`);
     if (reading.asked !== undefined) this.#checkFirstReply(reading);
+    const hasSeenReset = reading.resetOn === connection && this.group.settings.policy !== 'earliest';
+    reading.isUnnoted ||= reading.isStarting && !hasSeenReset && fetched.isInGrace;
+    if (this.#world.coordinator.commits.has(this.group.keyOf(index))) reading.isUnnoted = false;
     reading.matches = [...reading.matches, ...matches];
     if (!this.group.settings.isTransactional) for (const offset of matches) progress.got.add(offset);
     if (progress.isExcused) for (const offset of log.matchesIn(0, fetched.from)) progress.got.add(offset);

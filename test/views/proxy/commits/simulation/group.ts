@@ -22,8 +22,13 @@ export class Progress {
   /** True after one of the accepted windows (`simulation.ts`), until the group has shown where it goes on. */
   isExcused = false;
   committedAtMs = 0;
+  /** The offset of Winnow's first commit, and the connection of the program's last one. */
+  firstCommit: bigint | undefined;
+  committer: object | undefined;
   isProgramsCommit = false;
   ownPrincipalAtMs = 0;
+  /** The group's commit when Winnow last read it, unless a transaction was pending. */
+  lastRead: StoredCommit | 'none' | undefined;
 }
 
 const DURATION_MS = 30_000;
@@ -113,8 +118,13 @@ export class Group {
     }
   }
 
+  noteRead(index: number): void {
+    const { commits, pending } = this.#world.coordinator;
+    if (!pending.has(this.keyOf(index))) this.progress[index]!.lastRead = commits.get(this.keyOf(index)) ?? 'none';
+  }
+
   /** Checks a commit that the coordinator is about to store. `sender` is undefined for the program's own. */
-  checkCommit(index: number, { offset }: StoredCommit, sender?: 'lent' | 'own principal'): void {
+  checkCommit(index: number, { offset }: StoredCommit, sender?: 'lent' | 'own principal', connection?: object): void {
     const { coordinator, time } = this.#world;
     const [progress, key] = [this.progress[index]!, this.keyOf(index)];
     const stored = coordinator.commits.get(key)?.offset;
@@ -122,11 +132,19 @@ export class Group {
     progress.committedAtMs = time.nowMs;
     const kind = stored === undefined ? 'first commit' : stored === offset ? 'renewal' : 'lowered commit';
     this.#world.note(this.name, sender === undefined ? 'commit' : `${kind} (${sender})`, `${offset} in ${index}`);
-    if (sender !== undefined && coordinator.pending.has(key)) fail("overrules a transaction's commit");
-    if (sender !== undefined && kind === 'lowered commit' && progress.isProgramsCommit)
-      fail(`overwrites the program's ${stored}`);
+    const { sharedId, isTransactional } = this.settings;
+    const isPrograms =
+      progress.isProgramsCommit && (stored !== progress.firstCommit || connection === progress.committer);
+    const isPending = coordinator.pending.has(key);
+    const hasOtherWay = isTransactional || sender === 'own principal' || this.state.members.size > 1;
+    const isNewer = isPending || progress.lastRead !== (coordinator.commits.get(key) ?? 'none');
+    if (sender !== undefined && (isPending || (kind === 'lowered commit' && isPrograms))) {
+      if (sharedId !== undefined && hasOtherWay && isNewer) this.#world.note(this.name, 'race with a stranger');
+      else fail(isPending ? "overrules a transaction's commit" : `overwrites the program's ${stored}`);
+    }
     if (sender === 'own principal' && time.nowMs < progress.ownPrincipalAtMs + 1000) fail('is made twice');
     if (sender === 'own principal') progress.ownPrincipalAtMs = time.nowMs;
-    if (sender === undefined || kind !== 'renewal') progress.isProgramsCommit = sender === undefined;
+    if (sender === undefined) Object.assign(progress, { isProgramsCommit: true, committer: connection });
+    else if (kind !== 'renewal') Object.assign(progress, { isProgramsCommit: false, firstCommit: offset });
   }
 }

@@ -18,7 +18,10 @@ import { SOURCE, VIEW, type World } from './world.js';
 export class Closed extends Error {}
 
 /** `from` is above the offset that was asked for if the client was moved to the log's start. */
-export type Fetched = { readonly from: number; readonly to: number } | 'held' | 'out of range';
+export type Fetched =
+  | { readonly from: number; readonly to: number; readonly isInGrace: boolean }
+  | 'held'
+  | 'out of range';
 
 export interface ReplicaSettings {
   readonly retentionMs: number;
@@ -143,12 +146,13 @@ export class Connection {
     const partitions = offsets.map(({ index, offset }) => ({ topic: VIEW, index, offset: BigInt(offset) }));
     const request = { topics: [{ name: VIEW, partitions }], partitions };
     const call = { version: 11, software: this.#client.software, reader: () => ({ is: 'unknown' }) };
+    let isInGrace = false;
     const read = (asked: (typeof partitions)[number]): Fetched => {
       const { start, end } = logs[asked.index]!;
       const isWithheld = this.#world.catalog === 'down' && !this.replica.keeper.isInGrace;
       if (isWithheld || this.#fetches.held.has(keyOf(asked))) return 'held';
       if (asked.offset < start && libraryOf(call.software).reportsLoss) return 'out of range';
-      return { from: Math.max(Number(asked.offset), start), to: end };
+      return { from: Math.max(Number(asked.offset), start), to: end, isInGrace };
     };
     const replyTo = (found: Fetched, at: number) => {
       if (typeof found === 'string') return { error: found === 'held' ? 0 : KAFKA_ERRORS.offsetOutOfRange };
@@ -156,8 +160,12 @@ export class Connection {
       return { error: 0, records: hasMatch ? BATCH : undefined };
     };
     return this.#serve(async () => {
+      isInGrace = this.replica.keeper.isInGrace;
       await this.#fetches.noteFetch(call, request);
-      const isEmpty = partitions.map((asked, at) => replyTo(read(asked), at)).every((one) => !one.error && !one.records);
+      isInGrace ||= this.replica.keeper.isInGrace;
+      const isEmpty = partitions
+        .map((asked, at) => replyTo(read(asked), at))
+        .every((one) => !one.error && !one.records);
       if (isEmpty) await time.sleep(this.#world.random.below(FETCH_WAIT_MS));
       const found = partitions.map(read);
       this.#fetches.noteReply(call, request, [{ partitions: found.map(replyTo) }]);
@@ -199,7 +207,7 @@ export class Connection {
   /** A request that has been sent takes effect, even if the connection ends before its reply. */
   async #forward(name: string, version: number, body: Uint8Array, sender?: 'lent'): Promise<Buffer> {
     if (this.#hasEnded) throw new Closed();
-    const reply = await this.#world.askBroker(name, version, body, sender);
+    const reply = await this.#world.askBroker(name, version, body, sender, this);
     if (this.#hasEnded) throw new Closed();
     return reply;
   }

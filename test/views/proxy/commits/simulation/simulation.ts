@@ -5,15 +5,22 @@
  *
  * Invariants:
  * - A group gets every match that its control gets (`consumer.ts`). The control waits while the program is held.
- * - No commit of Winnow's replaces a different commit of the program, or overrules a pending one.
+ * - No commit of Winnow's replaces a different commit of the program, or overrules a pending one. A commit that only
+ *   repeats Winnow's first one counts as the program's on the connection that made it.
  * - While the catalog is healthy, a group with its own client id gets nothing from before its start. If nothing has
  *   interrupted its start either, it has a commit in Kafka before its first reply.
  * - Once the failures have ended, every partition is read again.
  *
  * Two windows are accepted. After either, the group may go on anywhere:
- * - A program that starts below the log's end loses its partition between its OffsetFetch and its first ListOffsets or
- *   Fetch, and another program has the same principal and client id.
+ * - A program that starts below the log's end loses its partition between its OffsetFetch and its first Fetch,
+ *   and another program has the same principal and client id.
  * - A Java or librdkafka client loses its connection or its partition during its reset after OFFSET_OUT_OF_RANGE.
+ *
+ * Two more are known, and are left out in the same way:
+ * - The catalog fails between a new group's OffsetFetch and its first Fetch. `catalog.grace` lets that Fetch through,
+ *   unless its connection has seen the reset. The program then loses the partition before the catalog is back.
+ * - Another program with the same client id sets off a commit, so the group's own Fetch isn't held. Between Winnow's read
+ *   and its write, the group commits on another connection than the lent one. Records then repeat.
  *
  * Winnow renews a commit only now and then, so after a stop it expires a little before the control's. The control's
  * commits expire earlier by that margin (`group.ts`).
@@ -21,7 +28,7 @@
 import { Consumer } from './consumer.js';
 import { Group, type GroupSettings } from './group.js';
 import { Replica, type ReplicaSettings } from './replica.js';
-import { PARTITIONS, World } from './world.js';
+import { PARTITIONS, VIEW, World } from './world.js';
 
 export interface Scenario {
   readonly durationMs: number;
@@ -31,6 +38,8 @@ export interface Scenario {
   readonly retentionMs: number;
   /** The chance that a record is a match. */
   readonly matchChance: number;
+  /** The chance that new groups share a client id. */
+  readonly sharedChance: number;
 }
 
 const SETTLING_MS = 40_000;
@@ -55,9 +64,11 @@ export class Simulation {
     this.#settings = { retentionMs: scenario.retentionMs, hasGrace: random.chance(0.5), hasAcl: random.chance(0.7) };
     this.#replicas = [this.#createReplica(), this.#createReplica()];
     this.#world.note('run', 'settings', JSON.stringify({ ...this.#settings, slowChance: this.#world.slowChance }));
-    coordinator.beforeCommit = (key, commit, { sender }) => {
-      const [name, , index] = key.split(' ');
-      this.#groups.find((group) => group.name === name)!.checkCommit(Number(index), commit, sender);
+    const groupOf = (key: string) => this.#groups.find(({ name }) => key.startsWith(`${name} `))!;
+    coordinator.beforeCommit = (key, commit, { sender, connection }) =>
+      groupOf(key).checkCommit(Number(key.at(-1)), commit, sender, connection);
+    coordinator.onRead = (key, { sender }) => {
+      if (sender !== undefined && key.includes(VIEW)) groupOf(key).noteRead(Number(key.at(-1)));
     };
   }
 
@@ -129,7 +140,7 @@ export class Simulation {
   /** Groups that share a client id often start together. */
   #addGroups(): void {
     const { random, time } = this.#world;
-    const sharedId = random.pick([undefined, undefined, 'rdkafka', 'shared']);
+    const sharedId = random.chance(this.#scenario.sharedChance) ? random.pick(['rdkafka', 'shared']) : undefined;
     for (let count = sharedId ? 2 : 1; count > 0 && this.#groups.length < 6; count--) {
       const settings: GroupSettings = {
         protocol: random.pick(['classic', 'consumer', 'streams', 'assign']),

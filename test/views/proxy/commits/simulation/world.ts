@@ -72,10 +72,16 @@ export class World {
   }
 
   /** Sends a request to the broker. `sender` is undefined for a program's own request. */
-  async askBroker(name: string, version: number, body: Uint8Array, sender?: 'lent' | 'own principal'): Promise<Buffer> {
+  async askBroker(
+    name: string,
+    version: number,
+    body: Uint8Array,
+    sender?: 'lent' | 'own principal',
+    connection?: object,
+  ): Promise<Buffer> {
     const { kind, answer } = this.#handlers.get(name);
     await this.delay();
-    const reply = answer(kind.request.read(Buffer.from(body), version), 1, { session: {}, sender });
+    const reply = answer(kind.request.read(Buffer.from(body), version), 1, { session: {}, sender, connection });
     await this.delay();
     return Buffer.from(kind.reply.write(reply, version));
   }

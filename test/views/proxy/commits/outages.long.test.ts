@@ -1,0 +1,138 @@
+/** Who waits, and who goes on, while the catalog can't take note of a group's start. */
+import { beforeAll, describe, expect, it, type MockInstance, vi } from 'vitest';
+import { CatalogGrace } from '../../../../src/server/run/groups/catalog-grace.js';
+import { KAFKA_ERRORS } from '../../../../src/connectors/kafka/protocol/error-codes.js';
+import { EARLIEST } from './program.js';
+import {
+  at,
+  base,
+  breakCatalog,
+  breakWrites,
+  commitOf,
+  filterGroup,
+  restart,
+  run,
+  startAndStop,
+  store,
+  useStage,
+  written,
+} from './stage.js';
+
+const ASK_AGAIN = [{ offset: -1n, error: KAFKA_ERRORS.coordinatorLoading }];
+
+describe.each([
+  ['without catalog.grace', {}],
+  ['with catalog.grace', { WINNOW_CATALOG_GRACE: '5m' }],
+])('%s', (_, env) => {
+  const hasGrace = 'WINNOW_CATALOG_GRACE' in env;
+  let grace: CatalogGrace | undefined;
+  let starting: MockInstance;
+  beforeAll(() => void (starting = vi.spyOn(CatalogGrace.prototype, 'start')));
+  useStage({ env: () => env });
+  beforeAll(() => void ([grace] = starting.mock.contexts));
+
+  /** A renewal that is under way may have begun before the last change, so this waits for another. */
+  async function renewGrace(): Promise<void> {
+    await grace?.renew();
+    await grace?.renew();
+  }
+
+  /** Resolves once the service has noticed the outage. Returns what ends it. */
+  async function takeDown(): Promise<() => Promise<void>> {
+    await run({ clientId: 'other' }).fetch(0);
+    await renewGrace();
+    const mend = breakCatalog();
+    await renewGrace();
+    expect(grace?.isServing ?? false).toBe(hasGrace);
+    return () => {
+      mend();
+      return renewGrace();
+    };
+  }
+
+  describe.each([
+    ['is down', takeDown],
+    ['takes no writes', async () => breakWrites()],
+  ])('while the catalog %s', (_, fail) => {
+    it('a new group must ask again, and gets its commit once the catalog is back', async () => {
+      const mend = await fail();
+      const program = await run().join();
+      expect(await program.committed()).toMatchObject(ASK_AGAIN);
+      await mend();
+      expect([await program.start(), commitOf()]).toEqual([10, at(10)]);
+    });
+
+    it.each(['classic', 'assign'] as const)('a returning group is told its commit (%s)', async (protocol) => {
+      await startAndStop({ protocol });
+      const mend = await fail();
+      expect(await run({ protocol }).seek()).toBe(10);
+      await mend();
+    });
+
+    it("a tool gets a group's offsets", async () => {
+      store(at(4));
+      const mend = await fail();
+      const tool = run({ clientId: 'tool' });
+      expect([await tool.listed(), await tool.committed()]).toMatchObject([[[4, '']], [at(4)]]);
+      await mend();
+    });
+
+    it('a group that has just reset to the end gets no record before its commit', async () => {
+      const program = run();
+      await program.seek();
+      const mend = await fail();
+      base.write('a');
+      expect([await program.poll(10), await program.poll(10), written]).toEqual(['held', 'held', []]);
+      await mend();
+      expect([await program.fetch(10), commitOf()]).toEqual([[10], at(10)]);
+    });
+  });
+
+  it('a classic group with a commit reads on while the catalog takes no writes', async () => {
+    store(at(4));
+    base.write('..a..');
+    breakWrites();
+    expect(await restart()).toEqual([12]);
+  });
+
+  it('a group that got its first commit from Winnow reads on while the catalog takes no writes', async () => {
+    await startAndStop();
+    breakWrites();
+    expect(await restart()).toEqual([12]);
+  });
+
+  it('a consumer with assign() and a commit reads on while the catalog takes no writes', async () => {
+    await startAndStop({ protocol: 'assign' });
+    breakWrites();
+    expect(await restart({ protocol: 'assign' })).toEqual([12]);
+  });
+
+  if (!hasGrace) return;
+
+  it('a returning group gets its matches while the catalog is down', async () => {
+    await startAndStop();
+    const mend = await takeDown();
+    expect(await restart()).toEqual([12]);
+    await mend();
+  });
+
+  it("a group that began at the log's start during the outage is committed there afterwards", async () => {
+    const program = run();
+    await program.seek(EARLIEST);
+    const mend = await takeDown();
+    expect(await program.fetch(0)).toEqual([]);
+    await mend();
+    await program.fetch(10);
+    expect(commitOf()).toEqual(at(0));
+  });
+
+  it('a filtered group on the source topic waits, and then goes on at its commit', async () => {
+    await filterGroup();
+    await startAndStop({}, base.name);
+    const mend = await takeDown();
+    const program = run({}, base.name);
+    expect([await program.seek(), await program.poll(10)]).toEqual([10, []]);
+    await mend();
+    expect(await program.read(10, 15)).toEqual([12]);
+  });
+});
