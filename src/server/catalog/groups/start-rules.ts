@@ -66,6 +66,8 @@ export function isRenewedByWinnow({ connection, basis, isMember }: StartNote): b
 
 /** Until then, a Fetch of the client can change the note. */
 export function openUntilMs(note: StartNote): number {
+  if (note.offset === undefined && note.connection === undefined && note.startsUntilMs !== undefined)
+    return note.startsUntilMs;
   if (note.savedAtMs === undefined) return Math.max(note.askedAtMs, note.unsavedAtMs ?? 0) + NOTE_OPEN_MS;
   const isRenewed = note.needsRenewal && (note.connection !== undefined || !note.isMember);
   return isRenewed ? Number.MAX_SAFE_INTEGER : (note.startsUntilMs ?? 0);
@@ -151,10 +153,11 @@ export function afterCommit(note: StartNote, outcome: CommitOutcome, nowMs: numb
   }
 }
 
-/** Returns undefined if the note has become useless. `hasLeft`: the client itself has closed the connection. */
-export function afterClose(note: StartNote, hasLeft: boolean): StartNote | undefined {
-  // The program has most likely ended, so a later Fetch with its client id would be another program's.
-  if (hasLeft && note.isShared && note.offset === undefined) return undefined;
+/** `hasLeft`: the client itself has closed the connection. */
+export function afterClose(note: StartNote, hasLeft: boolean, nowMs: number): StartNote {
+  // The program has most likely ended. Unless it fetches soon, a Fetch with its client id is another program's.
+  if (hasLeft && note.isShared && note.offset === undefined)
+    return { ...note, connection: undefined, startsUntilMs: nowMs + START_MS };
   const closed = { ...note, connection: undefined, startsUntilMs: hasLeft ? undefined : note.startsUntilMs };
   const isWaitedFor = note.due?.attempt !== undefined || isRenewedByWinnow(closed);
   return isWaitedFor ? closed : { ...closed, due: undefined };

@@ -199,9 +199,7 @@ export function noteClose(
       for (const { groupDigest, topic, connection, isMember } of asked) {
         for (const note of table.ofGroup(groupDigest, topic)) {
           if (note.connection !== connection) continue;
-          const closed = afterClose({ ...note, isMember: note.isMember || isMember }, hasLeft);
-          if (closed === undefined) table.remove(note);
-          else table.put(closed);
+          table.put(afterClose({ ...note, isMember: note.isMember || isMember }, hasLeft, table.nowMs));
         }
       }
     },
