@@ -67,9 +67,11 @@ function answer(table: NoteTable, fetch: OffsetFetch, asked: AskedPartition): nu
   const notes = table.ofGroup(asker.groupDigest, topic, partition);
   const own = notes.find(({ client }) => client === asker.client);
   const commit = commitOf(asked.stored);
-  // Whoever may describe a group can make a note, so another client's note counts only if it is a member's.
+  // Whoever may describe a group can make a note, so another principal's note counts only if it is a member's.
   const unsaved = notes
-    .filter((note) => note === own || note.isMember)
+    .filter(
+      (note) => note === own || note.isMember || (note.principal !== undefined && note.principal === asker.principal),
+    )
     .flatMap((note) => unsavedOffsetOf(note, commit, { nowMs: table.nowMs, retentionMs }) ?? []);
   const offset = unsaved.length > 0 ? Math.min(...unsaved) : (commit ?? inheritedOffsetOf(table, asker, asked));
   const began = notes.find((note) => note.began !== undefined)?.began;

@@ -148,6 +148,7 @@ export class GroupSide implements GroupConnection {
       ...this.#noted,
       group,
       groupDigest: named.digest,
+      principal: client.principal && keeper.digest(client.principal),
       connection: this.#id,
       isMember: member !== undefined,
       needsRenewal: member?.protocol !== 'classic',
