@@ -212,6 +212,15 @@ describe('beside a stranger with its client id', () => {
     expect([commitOf(), commitOf(0, view, 'other')]).toEqual([at(10), at(0)]);
   });
 
+  it('a program with a default client id that ended long ago starts by its reset policy', async () => {
+    const [program, other] = [run({ clientId: 'rdkafka' }), run({ ...stranger, clientId: 'rdkafka' })];
+    await program.seek();
+    await stop(program);
+    skipTime(START_MS);
+    await other.fetch(3);
+    expect(await run({ clientId: 'rdkafka' }).start()).toBe(10);
+  });
+
   it.each(['rdkafka', 'app'])("a program that has ended doesn't get the stranger's start (%s)", async (clientId) => {
     const program = run({ clientId });
     await (await program.join()).committed();

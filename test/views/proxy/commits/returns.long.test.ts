@@ -104,14 +104,21 @@ describe('a group misses no match', () => {
     expect([commitOf(), await restart({ clientId: 'successor' }), commitOf()]).toEqual([undefined, [12], at(10)]);
   });
 
-  it('if it uses assign(), and has closed its connection to the coordinator before its first Fetch', async () => {
-    const program = run({ protocol: 'assign' });
-    await program.seek();
-    await closeCoordinator(program);
-    await program.fetch(10);
-    base.write('..a..');
-    expect(await restart({ protocol: 'assign' })).toEqual([12]);
-  });
+  it.each([
+    ['app', 'app'],
+    ['app', 'successor'],
+    ['rdkafka', 'rdkafka'],
+  ])(
+    'if it uses assign(), and has closed its coordinator connection before its first Fetch (%s, then %s)',
+    async (clientId, next) => {
+      const program = run({ protocol: 'assign', clientId });
+      await program.seek();
+      await closeCoordinator(program);
+      await program.fetch(10);
+      base.write('..a..');
+      expect(await restart({ protocol: 'assign', clientId: next })).toEqual([12]);
+    },
+  );
 });
 
 describe('in a partition without matches', () => {

@@ -133,15 +133,19 @@ export class Consumer {
   /** Returns the partitions that the program has lost. */
   #own(partitions: readonly number[]): Reading[] {
     const lost = [...this.#readings.values()].filter(({ index }) => !partitions.includes(index));
-    const { sharedId, policy } = this.group.settings;
-    for (const { index, isStarting, isUnnoted, recovery } of lost) {
+    for (const reading of lost) {
+      const { index, isUnnoted, recovery } = reading;
       this.#readings.delete(index);
-      const mayGetStrangersStart = isStarting && sharedId !== undefined && policy !== 'latest';
-      if (recovery !== undefined || mayGetStrangersStart || isUnnoted) this.#excuse(index);
+      if (recovery !== undefined || this.#mayGetStrangersStart(reading) || isUnnoted) this.#excuse(index);
     }
     for (const index of partitions)
       if (!this.#readings.has(index)) this.#readings.set(index, { index, needs: 'commit', position: -1, matches: [] });
     return lost;
+  }
+
+  #mayGetStrangersStart({ isStarting = false }: Reading): boolean {
+    const { sharedId, policy } = this.group.settings;
+    return isStarting && sharedId !== undefined && policy !== 'latest';
   }
 
   #excuse(index: number): void {
@@ -229,8 +233,10 @@ export class Consumer {
   async #fetchCommits(readings: readonly Reading[]): Promise<void> {
     const topics = [{ name: VIEW, partitions: readings.map(({ index }) => index) }];
     const [connection, generation] = [this.#connection('coordinator'), this.group.state.generation];
-    for (const reading of readings)
+    for (const reading of readings) {
+      if (this.#mayGetStrangersStart(reading)) this.#excuse(reading.index);
       reading.isStarting = !this.#world.coordinator.commits.has(this.group.keyOf(reading.index));
+    }
     const reply = await connection.ask(OFFSET_FETCH_FULL, 7, { group: this.group.name, topics, isStable: true });
     for (const [at, { index, offset, error }] of reply.topics[0].partitions.decode().entries()) {
       this.#world.note(this.name, 'OffsetFetch', `in ${index}: ${error === 0 ? offset : `error ${error}`}`);

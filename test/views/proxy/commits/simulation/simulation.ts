@@ -12,8 +12,8 @@
  * - Once the failures have ended, every partition is read again.
  *
  * Two windows are accepted. After either, the group may go on anywhere:
- * - A program that starts below the log's end loses its partition between its OffsetFetch and its first Fetch,
- *   and another program has the same principal and client id.
+ * - A program that starts below the log's end loses its partition, or has to ask again, between its OffsetFetch and its
+ *   first Fetch, and another program has the same principal and client id.
  * - A Java or librdkafka client loses its connection or its partition during its reset after OFFSET_OUT_OF_RANGE.
  *
  * Two more are known, and are left out in the same way:
