@@ -51,6 +51,10 @@ export class DueCommits {
     if (!wasBusy && this.#state === 'idle') this.#schedule();
   }
 
+  has(id: string | undefined): boolean {
+    return id !== undefined && this.#connections.has(id);
+  }
+
   remove(id: string): void {
     this.#connections.delete(id);
   }

@@ -164,6 +164,7 @@ export class GroupSide implements GroupConnection {
     }
     const { retentionMs } = keeper;
     const offsets = await keeper.run(noteOffsetFetch({ asker, partitions, isRunning, retentionMs }));
+    if (!asker.isMember) keeper.late.update(asker, partitions, offsets !== undefined);
     // A review also mends a note that a restore has removed, or that lost its connection in an outage.
     named.reviewAtMs = offsets === undefined ? 0 : clock.nowMs() + renewMsOf(retentionMs);
     return offsets;
