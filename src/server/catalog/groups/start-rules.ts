@@ -114,7 +114,7 @@ function withStart(note: StartNote, fetch: NotedFetch, unstarted: number, nowMs:
       offset: Math.min(fetch.offset, ...others.map(([, offset]) => offset)),
       lookups: undefined,
       startsUntilMs: nowMs + START_MS,
-      hasRivals: unstarted > 1,
+      hasRivals: note.hasRivals === true || unstarted > 1,
       isShared: note.isShared || note.connection === undefined,
     };
   }

@@ -26,6 +26,8 @@ export interface AskedPartition extends Pick<StartNote, 'topic' | 'partition' | 
   readonly source?: { readonly topic: string; readonly stored: Commit } | undefined;
   /** True if the partition may be another member's, whose commits don't pass the asking connection. */
   readonly mayBeOthers?: boolean;
+  /** True if the member hasn't asked yet. It would take a stranger's start for its commit, so it gets time to ask. */
+  readonly isEarly?: boolean;
 }
 
 export interface OffsetFetch extends Pick<Times, 'retentionMs'> {
@@ -93,7 +95,8 @@ function answer(table: NoteTable, fetch: OffsetFetch, asked: AskedPartition): nu
     const unsavedAtMs = unsaved.length > 0 ? table.nowMs : undefined;
     table.put({ ...fresh, basis: 'answer', unsavedAtMs, began: commit === undefined ? undefined : began });
   } else {
-    table.put({ ...fresh, basis: isRunning ? 'running' : 'fetch', log, lookups: own?.lookups, due: undefined });
+    const basis = isRunning ? 'running' : 'fetch';
+    table.put({ ...fresh, basis, hasRivals: asked.isEarly === true, log, lookups: own?.lookups, due: undefined });
   }
   return offset;
 }

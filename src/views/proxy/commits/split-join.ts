@@ -27,7 +27,8 @@ export async function noteAssignment({ groups: side, views, request }: HandledCa
   const found = assigned.length === 0 ? [] : (await readCommits(side.send, group, assigned)).values();
   const lacking = [...found].filter((one) => one.error === KAFKA_ERRORS.none && commitOf(one) === undefined);
   if (lacking.length === 0) return;
-  const offsets = await side.noteCommits(group, await side.withLogs(lacking));
+  const asked = (await side.withLogs(lacking)).map((one) => ({ ...one, isEarly: true }));
+  const offsets = await side.noteCommits(group, asked);
   // The old replica would show a floor as "no commit", so a floor must be a plain commit before the member asks.
   const floors = lacking.flatMap((one, at) => {
     const offset = floorOf(one) === undefined ? undefined : offsets?.[at];
