@@ -31,6 +31,8 @@ export class Coordinator {
   readonly pending = new Set<string>();
   /** The users who may describe every group, but read none. */
   readonly describers = new Set<string | undefined>();
+  /** The users who may not even describe a group. */
+  readonly strangers = new Set<string | undefined>();
   commitError = 0;
   /** Runs before a commit is stored. `call` is the mock broker's. */
   beforeCommit: (key: string, commit: StoredCommit, call) => void = () => {};
@@ -39,7 +41,11 @@ export class Coordinator {
   readonly #groups = new Map<string, MockGroup>();
 
   constructor(broker) {
-    broker.on(members.SYNC_GROUP, (asked) => ({ error: this.errorFor(asked) }));
+    broker.on(members.SYNC_GROUP, (asked) => {
+      const { topics = [] } =
+        this.#membersOf(asked.group, 'classic').find((one) => one.memberId === asked.member) ?? {};
+      return { error: this.errorFor(asked), assignment: groups.CLASSIC_ASSIGNMENT.write({ topics }, 0) };
+    });
     broker.on(members.HEARTBEAT, (asked) => ({ error: this.errorFor(asked) }));
     broker.on(LEAVE_GROUP, () => ({ rest: Buffer.alloc(2) }));
     for (const kind of [members.CONSUMER_GROUP_HEARTBEAT, members.STREAMS_GROUP_HEARTBEAT]) {
@@ -75,6 +81,7 @@ export class Coordinator {
           return { name, partitions: { decode: () => found } };
         }),
       });
+      if (this.strangers.has(call.session.user)) return { error: KAFKA_ERRORS.groupForbidden };
       return asked.groups.length > 0 ? { groups: asked.groups.map(find) } : find(asked);
     });
     broker.on(OFFSET_COMMIT, (asked, _, call) => {

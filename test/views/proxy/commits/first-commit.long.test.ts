@@ -12,9 +12,11 @@ import {
   commitOf,
   coordinator,
   filterGroup,
+  freezeTime,
   hurried,
   iam,
   jwt,
+  missingAcls,
   notes,
   plain,
   PROTOCOLS,
@@ -196,6 +198,18 @@ describe('beside a stranger with its client id', () => {
     expect(await run().seek(EARLIEST)).toBe(0);
   });
 
+  it("an `earliest` group of franz-go keeps its history if the stranger fetches before the group's OffsetFetch", async () => {
+    const program = await run({ software: 'kgo' }).join();
+    const time = freezeTime();
+    const fetching = run({ ...stranger, software: 'kgo' }).fetch(10);
+    await until(async () => expect(await notes()).toMatchObject([{ offset: 10 }]));
+    expect(await program.committed()).toMatchObject([{ offset: -1n }]);
+    time.mockRestore();
+    skipTime(SHARED_START_MS);
+    await Promise.all([fetching, program.fetch(0)]);
+    expect(commitOf()).toEqual(at(0));
+  });
+
   it.each([[[0, 10]], [[10, 0]]])('two groups that start together at %j both get the lower commit', async (starts) => {
     const programs = [run(), run(stranger)];
     for (const program of programs) await (await program.join()).committed();
@@ -263,11 +277,16 @@ describe('a Fetch', () => {
 });
 
 describe('a client that may not commit for the group', () => {
-  it('gets no commit made for it, and that is logged', async () => {
+  it('gets no commit made for it, and that is reported until it has the right', async () => {
     coordinator.describers.add('eve');
     await run({ ...plain('eve'), protocol: 'assign' }).start();
     expect(written).toEqual([]);
-    expect(JSON.stringify(stage.service.lines)).toContain("the consumer's principal needs Read on the group");
+    const reason = expect.stringContaining("the consumer's principal has Read on the group");
+    expect(stage.service.lines).toContainEqual(expect.objectContaining({ group: 'g', reason }));
+    expect(await missingAcls()).toEqual([{ group: 'g', topic: view, reason, waits: false }]);
+    coordinator.describers.clear();
+    await run({ ...plain('eve'), protocol: 'assign' }).start();
+    expect([written, await missingAcls()]).toEqual([['10 by app'], []]);
   });
 
   it("gets none from Winnow's own principal by closing its connection", async () => {

@@ -12,6 +12,8 @@ export interface FloorRow {
   /** Undefined for 0.6.0, which has no column `facts`. */
   readonly evidence?: string;
   readonly resumes?: boolean;
+  /** False until the member's OffsetFetch has reached that release. */
+  readonly isAsked?: boolean;
   readonly untilMs?: number;
   readonly openMs?: number;
 }
@@ -21,8 +23,9 @@ export async function insertFloorRow(sql: Sql, row: FloorRow): Promise<void> {
   const facts = { start: 0, evidence, recovery: 'reset', asksForEnd: 'second', noted: `assignment ${state}` };
   await sql.run(
     `INSERT INTO group_starts (owner, topic, partition_id, id, client, software, state, floor_offset, end_offset, is_hint,
-      is_asked, until_ms, open_ms, facts) VALUES (?, ?, ?, 'assignment', ?, ?, ?, ?, ?, ?, 1, ?, ?, ?)`,
-    ...[owner, topic, partition, client, software, state, floor, floor, Number(row.resumes ?? false), untilMs, openMs],
+      is_asked, until_ms, open_ms, facts) VALUES (?, ?, ?, 'assignment', ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+    ...[owner, topic, partition, client, software, state, floor, floor, Number(row.resumes ?? false)],
+    ...[Number(row.isAsked ?? true), untilMs, openMs],
     evidence === undefined ? null : JSON.stringify(facts),
   );
 }

@@ -2,6 +2,7 @@
 import { beforeAll, describe, expect, it, type MockInstance, vi } from 'vitest';
 import { CatalogGrace } from '../../../../src/server/run/groups/catalog-grace.js';
 import { KAFKA_ERRORS } from '../../../../src/connectors/kafka/protocol/error-codes.js';
+import { until } from '../relay/stage.js';
 import { EARLIEST } from './program.js';
 import {
   at,
@@ -10,6 +11,7 @@ import {
   breakWrites,
   commitOf,
   filterGroup,
+  notes,
   restart,
   run,
   startAndStop,
@@ -67,6 +69,17 @@ describe.each([
       const mend = await fail();
       expect(await run({ protocol }).seek()).toBe(10);
       await mend();
+    });
+
+    it('a consumer with assign() that returns is renewed once the catalog is back', async () => {
+      store(at(10));
+      const mend = await fail();
+      const program = run({ protocol: 'assign' });
+      await program.seek();
+      await mend();
+      await until(async () => expect(await notes()).toHaveLength(1));
+      await program.fetch(10);
+      expect(written).toEqual(['10 by app']);
     });
 
     it("a tool gets a group's offsets", async () => {

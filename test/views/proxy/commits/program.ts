@@ -128,10 +128,10 @@ export class Program {
     return found === 'held' ? this.fetch(offset, index) : found;
   }
 
-  /** Reads the first partition from `offset` up to `end`, and returns the offsets of the records. */
+  /** Reads the first partition from `offset` up to `end`, or as far as it gets, and returns the offsets of the records. */
   async read(offset: number, end: number): Promise<number[] | string> {
     const found = await this.fetch(offset);
-    if (typeof found === 'string' || this.#position >= end) return found;
+    if (typeof found === 'string' || this.#position >= end || this.#position === offset) return found;
     const rest = await this.read(this.#position, end);
     return typeof rest === 'string' ? rest : [...found, ...rest];
   }

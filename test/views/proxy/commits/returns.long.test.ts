@@ -9,11 +9,13 @@ import {
   at,
   base,
   bearer,
+  checkKafka,
   closeCoordinator,
   commitOf,
   coordinator,
   filterGroup,
   idle,
+  missingAcls,
   notes,
   plain,
   restart,
@@ -194,7 +196,9 @@ describe('in a partition without matches', () => {
       const program = await startAndClose();
       skipTime(DEFAULT_RETENTION_MS);
       await idle(program, 1);
-      expect(JSON.stringify(stage.service.lines)).toContain('the principal in kafka.broker needs Read on the group');
+      const reason = expect.stringContaining('the principal in kafka.broker has Read on the group');
+      expect(await missingAcls()).toMatchObject([{ reason, waits: false }]);
+      expect(await checkKafka()).toContain('commit_refused');
       coordinator.commits.clear();
       base.write('..a..');
       expect([await restart(who), commitOf()]).toEqual([[12], at(10)]);
@@ -259,6 +263,18 @@ describe('a group that switches from the source topic', () => {
     stage.broker.hidden.add(`ann ${base.name}`);
     expect([await run(plain('ann'), secret).start(), commitOf(0, secret)]).toEqual([4, at(4)]);
   });
+
+  it('waits in a private view while neither its reader nor Winnow may read those commits', async () => {
+    const secret = await base.view('secret', only('a'), true);
+    stage.broker.hidden.add(`ann ${base.name}`);
+    coordinator.strangers.add(LOGIN);
+    const program = await run(plain('ann'), secret).join();
+    expect(await program.committed()).toMatchObject([{ error: KAFKA_ERRORS.coordinatorLoading }]);
+    expect(await missingAcls(secret)).toMatchObject([{ group: 'g', waits: true }]);
+    expect(await checkKafka()).toContain('group_not_described');
+    coordinator.strangers.clear();
+    expect([await program.start(), await missingAcls(secret)]).toEqual([4, []]);
+  });
 });
 
 describe('after retention has passed a commit', () => {
@@ -297,11 +313,16 @@ describe('after retention has passed a commit', () => {
   it.each([
     ['sarama', { software: 'sarama' }],
     ['an unknown library', { software: 'novel' }],
-    ['franz-go with an opaque token', { software: 'kgo', ...bearer('opaque') }],
+    ['sarama with an opaque token', { software: 'sarama', ...bearer('opaque') }],
     ['a library without a name', { software: '' }],
   ])("%s is told the log's start as its commit, with a line in the log", async (_, who) => {
     expect(await restart(who)).toEqual([12]);
     expect(await run(who).committed()).toMatchObject([{ offset: 10n, metadata: 'own' }]);
+  });
+
+  it("franz-go is told its own commit, and its Fetch goes on at the log's start, whatever its login", async () => {
+    const program = run({ software: 'kgo', ...bearer('opaque') });
+    expect([await program.seek(), await program.read(2, 15)]).toEqual([2, [12]]);
   });
 
   it("a move to the log's start is logged", async () => {

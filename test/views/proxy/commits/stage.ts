@@ -7,7 +7,8 @@ import type { StartNote } from '../../../../src/server/catalog/groups/start-note
 import { WALL_CLOCK } from '../../../../src/core/clock.js';
 import { Refusal } from '../../../../src/core/error-codes.js';
 import { RENEW_MS_MAX } from '../../../../src/core/limits/start-limits.js';
-import { serviceWith } from '../../../support/http-service.js';
+import { winnow } from '../../../support/command.js';
+import { ask, serviceWith } from '../../../support/http-service.js';
 import { until } from '../relay/stage.js';
 import { type Base, Stage, only, type StageOptions } from '../view-logs/stage.js';
 import { Coordinator } from './coordinator.js';
@@ -71,6 +72,16 @@ export async function notes(topic = view): Promise<StartNote[]> {
   return (await inCatalog('read', (sql) => sql.rows(select, topic))).map(({ note }) => JSON.parse(String(note)));
 }
 
+export async function missingAcls(topic = view): Promise<object[]> {
+  const { text } = await ask(stage.service, { method: 'GET', path: '/v1/kafka' });
+  return JSON.parse(text).missing_acls.filter((one) => one.topic === topic);
+}
+
+/** Returns what `winnow kafka check` prints as JSON. */
+export async function checkKafka(): Promise<string> {
+  return (await winnow(['kafka', 'check', '--json', '--address', stage.service.address])).out;
+}
+
 /** Closes the connection to the coordinator, and waits until the catalog knows that. */
 export async function closeCoordinator(program: Program, group = 'g'): Promise<void> {
   await program.disconnect('coordinator');
@@ -110,6 +121,14 @@ export async function restart(who: Who = {}, topic = view, policy = LATEST): Pro
 export function skipTime(ms: number): void {
   skippedMs += ms;
   stage.skipTime(ms);
+}
+
+/** Stops the catalog's clock, until the returned spy is restored. */
+export function freezeTime() {
+  const nowMs = WALL_CLOCK.unixMs();
+  const spy = vi.spyOn(WALL_CLOCK, 'unixMs').mockReturnValue(nowMs);
+  onTestFinished(() => spy.mockRestore());
+  return spy;
 }
 
 /** Lets a second pass between the checks, so that a wait of several seconds ends soon. */

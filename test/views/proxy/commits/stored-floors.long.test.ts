@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { noteDigest } from '../../../../src/server/catalog/groups/start-note.js';
 import { WALL_CLOCK } from '../../../../src/core/clock.js';
-import { START_MS } from '../../../../src/core/limits/start-limits.js';
+import { SHARED_START_MS, START_MS } from '../../../../src/core/limits/start-limits.js';
 import { until } from '../relay/stage.js';
 import { type FloorRow, insertFloorRow } from './floor-rows.js';
 import { EARLIEST } from './program.js';
@@ -182,5 +182,29 @@ describe('with only the Fetch on a replica of 0.9.0', () => {
     store(floor(10));
     await noteFloor({ state: 'at end', evidence: 'end' });
     expect(await run().seek(EARLIEST)).toBe(10);
+  });
+});
+
+describe('franz-go, which joins on one connection and asks for its commits on another', () => {
+  const who = { software: 'kgo' };
+
+  it('gets its first commit if only its join and its Fetch come here', async () => {
+    const program = await run(who).join();
+    skipTime(SHARED_START_MS);
+    await program.fetch(15);
+    expect(commitOf()).toEqual(at(15));
+  });
+
+  it('has its floor as a plain commit before it can ask a replica of 0.9.0', async () => {
+    store(floor(10));
+    await noteFloor({ state: 'at end', evidence: 'end' });
+    await run(who).join();
+    expect(commitOf()).toEqual(at(10));
+  });
+
+  it('starts by its reset policy if a replica of 0.9.0 has just written its floor', async () => {
+    store(floor(15));
+    await noteFloor({ floor: 15, state: 'new', evidence: 'none', isAsked: false, untilMs: WALL_CLOCK.unixMs() });
+    expect([await run(who).start(), commitOf()]).toEqual([15, at(15)]);
   });
 });

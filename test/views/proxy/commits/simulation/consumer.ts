@@ -34,6 +34,8 @@ interface Reading {
   resetOn?: Connection;
   /** True if it began without a commit during `catalog.grace`, until it has one. */
   isUnnoted?: boolean;
+  /** With assign(): the replica that owes the catalog its note. */
+  debtor?: Replica | undefined;
   readAtMs?: number;
 }
 
@@ -123,6 +125,10 @@ export class Consumer {
     await this.group.join(this.name);
     const [generation, { partitions }] = [state.generation, state.members.get(this.name)!];
     const [kind, version] = settings.protocol === 'classic' ? [SYNC_GROUP, 3] : heartbeatOf(settings.protocol);
+    const isNotedNow = settings.software === 'kgo' && settings.protocol === 'classic';
+    for (const index of isNotedNow ? partitions : [])
+      if (this.#mayGetStrangersStart({ isStarting: !this.#world.coordinator.commits.has(this.group.keyOf(index)) }))
+        this.#excuse(index);
     this.#own(partitions.filter((index) => this.#readings.has(index)));
     const { error } = await this.#connection('coordinator').ask(kind, version, { ...this.#identity, generation });
     if (error !== 0) return;
@@ -134,7 +140,8 @@ export class Consumer {
   #own(partitions: readonly number[]): Reading[] {
     const lost = [...this.#readings.values()].filter(({ index }) => !partitions.includes(index));
     for (const reading of lost) {
-      const { index, isUnnoted, recovery } = reading;
+      const { index, recovery, debtor } = reading;
+      const isUnnoted = reading.isUnnoted || (debtor !== undefined && debtor.state !== 'serving');
       this.#readings.delete(index);
       if (recovery !== undefined || this.#mayGetStrangersStart(reading) || isUnnoted) this.#excuse(index);
     }
@@ -143,7 +150,7 @@ export class Consumer {
     return lost;
   }
 
-  #mayGetStrangersStart({ isStarting = false }: Reading): boolean {
+  #mayGetStrangersStart({ isStarting = false }: Partial<Reading>): boolean {
     const { sharedId, policy } = this.group.settings;
     return isStarting && sharedId !== undefined && policy !== 'latest';
   }
@@ -237,11 +244,13 @@ export class Consumer {
       if (this.#mayGetStrangersStart(reading)) this.#excuse(reading.index);
       reading.isStarting = !this.#world.coordinator.commits.has(this.group.keyOf(reading.index));
     }
+    const wasUp = this.#world.catalog === 'up';
     const reply = await connection.ask(OFFSET_FETCH_FULL, 7, { group: this.group.name, topics, isStable: true });
     for (const [at, { index, offset, error }] of reply.topics[0].partitions.decode().entries()) {
       this.#world.note(this.name, 'OffsetFetch', `in ${index}: ${error === 0 ? offset : `error ${error}`}`);
       if (error !== 0) continue;
       const reading = Object.assign(readings[at]!, { needs: 'reset', asked: { connection, generation } });
+      if (!this.#isMember && (!wasUp || this.#world.catalog !== 'up')) reading.debtor = connection.replica;
       reading.controlPosition = this.group.progress[index]!.controlCommit?.offset;
       if (offset >= 0n) this.#seek(Object.assign(reading, { isStarting: false, asked: undefined }), Number(offset));
     }

@@ -13,12 +13,14 @@
  *
  * Two windows are accepted. After either, the group may go on anywhere:
  * - A program that starts below the log's end loses its partition, or has to ask again, between its OffsetFetch and its
- *   first Fetch, and another program has the same principal and client id.
+ *   first Fetch, and another program has the same principal and client id. For franz-go it opens at the SyncGroup.
  * - A Java or librdkafka client loses its connection or its partition during its reset after OFFSET_OUT_OF_RANGE.
  *
- * Two more are known, and are left out in the same way:
+ * Three more are known, and are left out in the same way:
  * - The catalog fails between a new group's OffsetFetch and its first Fetch. `catalog.grace` lets that Fetch through,
  *   unless its connection has seen the reset. The program then loses the partition before the catalog is back.
+ * - A consumer with assign() gets its commit while the catalog fails, and that replica stops before it has made the note.
+ *   Nothing renews that commit.
  * - Another program with the same client id sets off a commit, so the group's own Fetch isn't held. Between Winnow's read
  *   and its write, the group commits on another connection than the lent one. Records then repeat.
  *
