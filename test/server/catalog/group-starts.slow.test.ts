@@ -124,7 +124,7 @@ describe.each(testDatabases())('on %s', (_, databases) => {
   it.each([
     ['0.9.0', 'end'],
     ['0.6.0', undefined],
-  ])("a row of %s gives the group's beginning", async (_, evidence) => {
+  ])("a row of %s gives the group's beginning", async (_release, evidence) => {
     const { database, starts, ask } = await open();
     const row = { ...CLIENT, owner: noteDigest('kafka', 'g'), topic: 't', state: 'at end', floor: END, evidence };
     await database.write((sql) => insertFloorRow(sql, row));

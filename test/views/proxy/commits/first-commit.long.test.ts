@@ -199,12 +199,12 @@ describe('beside a stranger with its client id', () => {
   });
 
   it("an `earliest` group of franz-go keeps its history if the stranger fetches before the group's OffsetFetch", async () => {
+    const thaw = freezeTime();
     const program = await run({ software: 'kgo' }).join();
-    const time = freezeTime();
     const fetching = run({ ...stranger, software: 'kgo' }).fetch(10);
     await until(async () => expect(await notes()).toMatchObject([{ offset: 10 }]));
     expect(await program.committed()).toMatchObject([{ offset: -1n }]);
-    time.mockRestore();
+    thaw();
     skipTime(SHARED_START_MS);
     await Promise.all([fetching, program.fetch(0)]);
     expect(commitOf()).toEqual(at(0));

@@ -21,11 +21,13 @@ export interface FloorRow {
 export async function insertFloorRow(sql: Sql, row: FloorRow): Promise<void> {
   const { owner, topic, partition = 0, client, software, state, floor, evidence, untilMs = 0, openMs = 0 } = row;
   const facts = { start: 0, evidence, recovery: 'reset', asksForEnd: 'second', noted: `assignment ${state}` };
+  const values = [owner, topic, partition, client, software, state, floor, floor];
+  const flagsAndTimes = [Number(row.resumes ?? false), Number(row.isAsked ?? true), untilMs, openMs];
   await sql.run(
     `INSERT INTO group_starts (owner, topic, partition_id, id, client, software, state, floor_offset, end_offset, is_hint,
       is_asked, until_ms, open_ms, facts) VALUES (?, ?, ?, 'assignment', ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
-    ...[owner, topic, partition, client, software, state, floor, floor, Number(row.resumes ?? false)],
-    ...[Number(row.isAsked ?? true), untilMs, openMs],
+    ...values,
+    ...flagsAndTimes,
     evidence === undefined ? null : JSON.stringify(facts),
   );
 }

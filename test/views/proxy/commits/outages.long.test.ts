@@ -55,7 +55,7 @@ describe.each([
   describe.each([
     ['is down', takeDown],
     ['takes no writes', async () => breakWrites()],
-  ])('while the catalog %s', (_, fail) => {
+  ])('while the catalog %s', (_state, fail) => {
     it('a new group must ask again, and gets its commit once the catalog is back', async () => {
       const mend = await fail();
       const program = await run().join();

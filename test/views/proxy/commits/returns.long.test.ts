@@ -223,6 +223,12 @@ it("a partition with a match isn't renewed, because the program is about to comm
 });
 
 describe('a group that switches from the source topic', () => {
+  async function createPrivateView(): Promise<string> {
+    const name = `${base.name}-secret`;
+    await stage.winnow.view(name).create(base.name, only('a'), { private: true, overrule: ['no_acl'] });
+    return name;
+  }
+
   beforeEach(() => {
     store(at(4, 'own'), base.name);
     base.write('..a..');
@@ -259,13 +265,13 @@ describe('a group that switches from the source topic', () => {
   });
 
   it('goes on there in a private view, whose reader may no longer see the source topic', async () => {
-    const secret = await base.view('secret', only('a'), true);
+    const secret = await createPrivateView();
     stage.broker.hidden.add(`ann ${base.name}`);
     expect([await run(plain('ann'), secret).start(), commitOf(0, secret)]).toEqual([4, at(4)]);
   });
 
   it('waits in a private view while neither its reader nor Winnow may read those commits', async () => {
-    const secret = await base.view('secret', only('a'), true);
+    const secret = await createPrivateView();
     stage.broker.hidden.add(`ann ${base.name}`);
     coordinator.strangers.add(LOGIN);
     const program = await run(plain('ann'), secret).join();

@@ -12,6 +12,8 @@ const STARTS = {
   sharedChance: 0.4,
 };
 const RENEWALS = { ...STARTS, durationMs: 150_000, eventMs: 4000, retentionMs: 180_000, matchChance: 0.02 };
+const CROWD = { ...STARTS, durationMs: 15_000, eventMs: 400, matchChance: 0.3, sharedChance: 1 };
+const EXPIRY = { ...RENEWALS, durationMs: 400_000, eventMs: 15_000, matchChance: 0.001 };
 
 it.each([
   {
@@ -22,14 +24,14 @@ it.each([
   },
   {
     name: 'all groups share client ids',
-    ...{ ...STARTS, durationMs: 15_000, eventMs: 400, matchChance: 0.3, sharedChance: 1 },
+    ...CROWD,
     rounds: 400,
     rare: ['lowered commit (lent)'],
   },
   { name: 'commits are renewed', ...RENEWALS, rounds: 100, rare: ['renewal (own principal)', 'transaction'] },
   {
     name: 'commits expire',
-    ...{ ...RENEWALS, durationMs: 400_000, eventMs: 15_000, matchChance: 0.004 },
+    ...EXPIRY,
     rounds: 100,
     rare: ['expiry'],
   },

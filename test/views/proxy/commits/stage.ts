@@ -24,13 +24,14 @@ export let view: string;
 export let written: string[];
 
 let skippedMs = 0;
+let frozenAtMs: number | undefined;
 
 /** Each test gets a view of two partitions, with ten rejected records in the first. */
 export function useStage(options: StageOptions = {}): void {
   const own = new Stage(options);
   // oxlint-disable-next-line typescript/unbound-method
   const { unixMs } = WALL_CLOCK;
-  beforeAll(() => void (WALL_CLOCK.unixMs = () => unixMs() + skippedMs));
+  beforeAll(() => void (WALL_CLOCK.unixMs = () => frozenAtMs ?? unixMs() + skippedMs));
   afterAll(() => void (WALL_CLOCK.unixMs = unixMs));
   beforeEach(async () => {
     stage = own;
@@ -123,12 +124,12 @@ export function skipTime(ms: number): void {
   stage.skipTime(ms);
 }
 
-/** Stops the catalog's clock, until the returned spy is restored. */
-export function freezeTime() {
-  const nowMs = WALL_CLOCK.unixMs();
-  const spy = vi.spyOn(WALL_CLOCK, 'unixMs').mockReturnValue(nowMs);
-  onTestFinished(() => spy.mockRestore());
-  return spy;
+/** Stops the catalog's clock. Returns what lets it run again. */
+export function freezeTime(): () => void {
+  frozenAtMs = WALL_CLOCK.unixMs();
+  const thaw = () => void (frozenAtMs = undefined);
+  onTestFinished(thaw);
+  return thaw;
 }
 
 /** Lets a second pass between the checks, so that a wait of several seconds ends soon. */

@@ -143,6 +143,7 @@ export class Consumer {
       const { index, recovery, debtor } = reading;
       const isUnnoted = reading.isUnnoted || (debtor !== undefined && debtor.state !== 'serving');
       this.#readings.delete(index);
+      this.#forgetUnsureStart(reading, true);
       if (recovery !== undefined || this.#mayGetStrangersStart(reading) || isUnnoted) this.#excuse(index);
     }
     for (const index of partitions)
@@ -153,6 +154,12 @@ export class Consumer {
   #mayGetStrangersStart({ isStarting = false }: Partial<Reading>): boolean {
     const { sharedId, policy } = this.group.settings;
     return isStarting && sharedId !== undefined && policy !== 'latest';
+  }
+
+  /** If the asking connection closes before the first Fetch, Winnow can't tell whose Fetch that is. */
+  #forgetUnsureStart({ index, asked, needs }: Reading, isLost = false): void {
+    if (asked === undefined || needs !== undefined) return;
+    if (isLost || !asked.connection.isOpen) this.group.progress[index]!.start = 0;
   }
 
   #excuse(index: number): void {
@@ -183,12 +190,16 @@ export class Consumer {
       if (commitsPosition) return { index, offset: BigInt(position) };
       return matches.length === 0 ? [] : { index, offset: BigInt(matches.at(-1)! + 1) };
     });
+    const finish = (): void => {
+      for (const { index, matches } of ready) for (const offset of matches) this.group.progress[index]!.got.add(offset);
+    };
+    if (!isTransactional) finish();
     if (partitions.length > 0 && !(await (isTransactional ? this.#transact(partitions) : this.#send(partitions))))
       return;
+    finish();
     if (this.#world.coordinator.errorFor(this.#identity) !== 0) return;
     for (const { index, matches, controlPosition, hasControlRead, reading } of ready) {
       const progress = this.group.progress[index]!;
-      for (const offset of matches) progress.got.add(offset);
       reading.matches = reading.matches.slice(matches.length);
       reading.hasControlRead = false;
       if (!hasControlRead && !commitsPosition) continue;
@@ -224,10 +235,13 @@ export class Consumer {
   async #read(): Promise<void> {
     const needing = (what: Reading['needs']) => [...this.#readings.values()].filter(({ needs }) => needs === what);
     if (needing('commit').length > 0) await this.#fetchCommits(needing('commit'));
+    const { protocol, closesCoordinator } = this.group.settings;
+    if (protocol === 'assign' && closesCoordinator && needing('reset').length > 0) this.disconnect('coordinator', true);
     if (needing('reset').length > 0) await this.#reset(needing('reset'));
     const readings = needing(undefined);
     if (readings.length === 0) return this.#world.time.sleep(RETRY_MS);
     const connection = this.#connection('leader');
+    for (const reading of readings) this.#forgetUnsureStart(reading);
     const fetched = await connection.fetch(readings.map(({ index, position }) => ({ index, offset: position })));
     for (const [at, reading] of readings.entries())
       if (this.#owns(reading)) this.#receive(reading, fetched[at]!, connection);
@@ -278,6 +292,7 @@ export class Consumer {
 
   #receive(reading: Reading, fetched: Fetched, connection: Connection): void {
     const { index, recovery } = reading;
+    this.#forgetUnsureStart(reading);
     if (recovery !== undefined && recovery !== connection) this.#excuse(index);
     if (fetched === 'held') return;
     if (fetched === 'out of range') {
@@ -287,12 +302,11 @@ export class Consumer {
     const [log, progress] = [this.#world.logs[index]!, this.group.progress[index]!];
     const matches = log.matchesIn(fetched.from, fetched.to);
     if (reading.readAtMs === undefined) this.#world.note(this.name, 'first reply', `from ${fetched.from} in ${index}`);
-    if (reading.asked !== undefined) this.#checkFirstReply(reading);
+    if (reading.asked !== undefined) this.#checkFirstReply(reading, fetched.from);
     const hasSeenReset = reading.resetOn === connection && this.group.settings.policy !== 'earliest';
     reading.isUnnoted ||= reading.isStarting && !hasSeenReset && fetched.isInGrace;
     if (this.#world.coordinator.commits.has(this.group.keyOf(index))) reading.isUnnoted = false;
     reading.matches = [...reading.matches, ...matches];
-    if (!this.group.settings.isTransactional) for (const offset of matches) progress.got.add(offset);
     if (progress.isExcused) for (const offset of log.matchesIn(0, fetched.from)) progress.got.add(offset);
     progress.isExcused = false;
     let from = reading.controlPosition!;
@@ -312,9 +326,12 @@ export class Consumer {
     return this.group.settings.sharedId === undefined && !this.#world.hasCatalogFailed;
   }
 
-  #checkFirstReply({ index, asked }: Reading): void {
+  #checkFirstReply({ index, asked }: Reading, from: number): void {
     const { coordinator, slowChance } = this.#world;
     const canCommit = asked!.connection.isOpen && asked!.generation === this.group.state.generation && slowChance === 0;
+    const commit = coordinator.commits.get(this.group.keyOf(index))?.offset ?? 0n;
+    if (canCommit && !this.#world.hasCatalogFailed && commit > from && !this.group.progress[index]!.isProgramsCommit)
+      this.#world.fail(this.name, `it reads ${index} from ${from}, but Winnow has committed ${commit}`);
     const isFresh = this.group.progress[index]!.committedAtMs === 0;
     if (this.#isUndisturbed && canCommit && isFresh && !coordinator.commits.has(this.group.keyOf(index)))
       this.#world.fail(this.name, `it reads ${index} without a commit`);

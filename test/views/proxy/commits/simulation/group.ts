@@ -9,12 +9,15 @@ export interface GroupSettings {
   /** Java commits its position. The others commit only after a record, and franz-go lists offsets on another connection. */
   readonly software: 'apache-kafka-java' | 'librdkafka' | 'kgo';
   readonly isTransactional: boolean;
+  /** Only with assign(): it closes its connection to the coordinator after its OffsetFetch. */
+  readonly closesCoordinator: boolean;
   /** A client id that other groups have too. */
   readonly sharedId: string | undefined;
 }
 
 /** The group in one partition. */
 export class Progress {
+  /** The matches that the program has finished with, and so commits. A crash loses its work on the others. */
   readonly got = new Set<number>();
   /** The lowest offset at which the group was told to start. */
   start = Infinity;

@@ -7,8 +7,9 @@
  * - A group gets every match that its control gets (`consumer.ts`). The control waits while the program is held.
  * - No commit of Winnow's replaces a different commit of the program, or overrules a pending one. A commit that only
  *   repeats Winnow's first one counts as the program's on the connection that made it.
- * - While the catalog is healthy, a group with its own client id gets nothing from before its start. If nothing has
- *   interrupted its start either, it has a commit in Kafka before its first reply.
+ * - While the catalog is healthy, a group with its own client id gets nothing from before its start, unless its
+ *   connection to the coordinator closes before its first Fetch. If nothing has interrupted its start either, it has a
+ *   commit in Kafka before its first reply. With a shared id, that commit isn't above its start.
  * - Once the failures have ended, every partition is read again.
  *
  * Two windows are accepted. After either, the group may go on anywhere:
@@ -19,10 +20,10 @@
  * Three more are known, and are left out in the same way:
  * - The catalog fails between a new group's OffsetFetch and its first Fetch. `catalog.grace` lets that Fetch through,
  *   unless its connection has seen the reset. The program then loses the partition before the catalog is back.
- * - A consumer with assign() gets its commit while the catalog fails, and that replica stops before it has made the note.
- *   Nothing renews that commit.
- * - Another program with the same client id sets off a commit, so the group's own Fetch isn't held. Between Winnow's read
- *   and its write, the group commits on another connection than the lent one. Records then repeat.
+ * - A consumer with assign() gets its commit while the catalog fails, and that replica stops before it has made the
+ *   note. Nothing renews that commit.
+ * - Another program with the same client id sets off a commit, so the group's own Fetch isn't held. Between Winnow's
+ *   read and its write, the group commits on another connection than the lent one. Records then repeat.
  *
  * Winnow renews a commit only now and then, so after a stop it expires a little before the control's. The control's
  * commits expire earlier by that margin (`group.ts`).
@@ -149,6 +150,7 @@ export class Simulation {
         policy: random.pick(['latest', 'latest', 'earliest', 'by_duration']),
         software: random.pick(['apache-kafka-java', 'librdkafka', 'librdkafka', 'librdkafka', 'kgo']),
         isTransactional: random.chance(0.3),
+        closesCoordinator: random.chance(0.5),
         sharedId,
       };
       const group = new Group(`g${this.#groups.length}`, settings, this.#world, this.#scenario.retentionMs);
@@ -197,9 +199,12 @@ export class Simulation {
     });
   }
 
-  /** Runs every group once more, so that a skip shows. */
+  /** Crashes all programs, writes matches, and runs every group once more, so that a skip shows. */
   async #settle(): Promise<void> {
     const { time } = this.#world;
+    for (const consumer of this.#running()) consumer.crash();
+    this.#produce(1);
+    await time.sleep(1);
     const sinceMs = time.nowMs;
     const isRead = (group: Group): boolean =>
       new Set(this.#running(group).flatMap((one) => one.partitionsReadSince(sinceMs))).size === PARTITIONS.length;
