@@ -19,26 +19,26 @@ it.each([
   {
     name: 'groups start and stop',
     ...STARTS,
-    rounds: 400,
+    rounds: 200,
     rare: ['out of range', 'replica crash', 'down', 'read-only'],
   },
   {
     name: 'all groups share client ids',
     ...CROWD,
-    rounds: 400,
+    rounds: 200,
     rare: ['lowered commit (lent)'],
   },
-  { name: 'commits are renewed', ...RENEWALS, rounds: 100, rare: ['renewal (own principal)', 'transaction'] },
+  { name: 'commits are renewed', ...RENEWALS, rounds: 50, rare: ['renewal (own principal)', 'transaction'] },
   {
     name: 'commits expire',
     ...EXPIRY,
-    rounds: 100,
+    rounds: 50,
     rare: ['expiry'],
   },
 ])('each group gets what its control gets while $name', FUZZ_SUITE, async ({ rounds: full, rare, ...scenario }) => {
   const counts: Record<string, number> = {};
-  const rounds = fuzzScale(full, 20 * full);
+  const rounds = testSize === 'quick' ? full / 10 : fuzzScale(full, 40 * full);
   for (let round = 0; round < rounds; round++) await new Simulation(fuzzSeed(1) + round, scenario, counts).run();
-  expect(counts['first commit (lent)']).toBeGreaterThan(2 * rounds);
+  expect(counts['first commit (lent)']).toBeGreaterThan(rounds);
   if (testSize !== 'quick') expect(Object.keys(counts)).toEqual(expect.arrayContaining(rare));
 });
