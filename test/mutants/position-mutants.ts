@@ -33,12 +33,6 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       to: '[]',
     },
     {
-      rule: 'among programs with one client id, the lowest start wins',
-      file: 'src/server/catalog/groups/start-rules.ts',
-      from: 'fetch.offset >= note.offset!',
-      to: 'fetch.offset <= note.offset!',
-    },
-    {
       rule: 'a commit is renewed in a partition without matches',
       file: 'src/server/catalog/groups/start-rules.ts',
       from: 'note.needsRenewal && hasNoMatch',
@@ -61,24 +55,6 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       file: 'src/views/proxy/commits/group-commits.ts',
       from: 'isLowered ? own :',
       to: 'true ? own :',
-    },
-    {
-      rule: "Winnow's commit never overrules a transaction's",
-      file: 'src/views/proxy/commits/group-commits.ts',
-      from: 'isStable: true',
-      to: 'isStable: false',
-    },
-    {
-      rule: "a first commit that the program has repeated isn't lowered",
-      file: 'src/views/proxy/commits/group-commits.ts',
-      from: '&& !hasCommitted',
-      to: '',
-    },
-    {
-      rule: "Winnow commits between two of the client's requests",
-      file: 'src/views/proxy/commits/group-side.ts',
-      from: 'this.options.whenIdle(() => work(this.send))',
-      to: 'work(this.send)',
     },
     {
       rule: 'the first commit is where the group starts, and no lower',
@@ -109,6 +85,32 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       file: 'src/views/proxy/commits/fetch-side.ts',
       from: 'held !== undefined || (isFirst &&',
       to: 'held !== undefined || (false &&',
+    },
+  ],
+  'test/views/proxy/commits/first-commit.long.test.ts': [
+    {
+      rule: 'among programs with one client id, the lowest start wins',
+      file: 'src/server/catalog/groups/start-rules.ts',
+      from: 'fetch.offset >= note.offset!',
+      to: 'fetch.offset <= note.offset!',
+    },
+    {
+      rule: "Winnow's commit never overrules a transaction's",
+      file: 'src/views/proxy/commits/group-commits.ts',
+      from: 'isStable: true',
+      to: 'isStable: false',
+    },
+    {
+      rule: "a first commit that the program has repeated isn't lowered",
+      file: 'src/views/proxy/commits/group-commits.ts',
+      from: '&& !hasCommitted',
+      to: '',
+    },
+    {
+      rule: "Winnow commits between two of the client's requests",
+      file: 'src/views/proxy/commits/group-side.ts',
+      from: 'this.options.whenIdle(() => work(this.send))',
+      to: 'work(this.send)',
     },
     {
       rule: 'a replica polls again when its only group connection is replaced',
