@@ -80,12 +80,6 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       from: 'if (commit === undefined) throw',
       to: 'if (false) throw',
     },
-    {
-      rule: "a partition waits while the catalog doesn't know of its first Fetch",
-      file: 'src/views/proxy/commits/fetch-side.ts',
-      from: 'held !== undefined || (isFirst &&',
-      to: 'held !== undefined || (false &&',
-    },
   ],
   'test/views/proxy/commits/first-commit.long.test.ts': [
     {
@@ -117,6 +111,14 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       file: 'src/views/proxy/commits/due-commits.ts',
       from: 'this.#connections.size > 0 && PROCESS_CLOCK',
       to: 'PROCESS_CLOCK',
+    },
+  ],
+  'test/views/proxy/commits/outages.long.test.ts': [
+    {
+      rule: "a partition waits while the catalog doesn't know of its first Fetch",
+      file: 'src/views/proxy/commits/fetch-side.ts',
+      from: 'held !== undefined || (isFirst &&',
+      to: 'held !== undefined || (false &&',
     },
   ],
   'test/views/positions/offset-plan.test.ts': [
