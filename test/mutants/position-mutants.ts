@@ -106,12 +106,6 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       from: 'this.options.whenIdle(() => work(this.send))',
       to: 'work(this.send)',
     },
-    {
-      rule: 'a replica polls again when its only group connection is replaced',
-      file: 'src/views/proxy/commits/due-commits.ts',
-      from: 'this.#connections.size > 0 && PROCESS_CLOCK',
-      to: 'PROCESS_CLOCK',
-    },
   ],
   'test/views/proxy/commits/outages.long.test.ts': [
     {
@@ -119,6 +113,14 @@ export const POSITION_MUTANTS: Readonly<Record<string, readonly Mutant[]>> = {
       file: 'src/views/proxy/commits/fetch-side.ts',
       from: 'held !== undefined || (isFirst &&',
       to: 'held !== undefined || (false &&',
+    },
+  ],
+  'test/views/proxy/commits/due-commits.test.ts': [
+    {
+      rule: 'a replica polls again when its only group connection is replaced',
+      file: 'src/views/proxy/commits/due-commits.ts',
+      from: 'this.#connections.size > 0 && PROCESS_CLOCK',
+      to: 'PROCESS_CLOCK',
     },
   ],
   'test/views/positions/offset-plan.test.ts': [

@@ -297,6 +297,7 @@ export class Consumer {
     if (fetched === 'held') return;
     if (fetched === 'out of range') {
       this.#world.note(this.name, 'out of range', `${reading.position} in ${index}`);
+      reading.isUnnoted ||= reading.isStarting && reading.resetOn !== connection && connection.replica.keeper.isInGrace;
       return void Object.assign(reading, { needs: 'reset', recovery: connection, isStarting: false });
     }
     const [log, progress] = [this.#world.logs[index]!, this.group.progress[index]!];
