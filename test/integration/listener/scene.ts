@@ -237,7 +237,7 @@ export class Scene {
   storyOf(consumers: readonly Consumer[]): string {
     const lines = this.#service?.log().split('\n') ?? [];
     // The audit trail would crowd out the warnings.
-    const log = lines.filter((line) => !line.includes('"via":"kafka"')).slice(-LOG_LINES_SHOWN);
+    const log = lines.filter((line) => !line.includes('"msg":"read"')).slice(-LOG_LINES_SHOWN);
     return [...consumers.map((consumer) => consumer.describe()), "The listener's log ends with:", ...log].join('\n');
   }
 
