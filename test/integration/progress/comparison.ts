@@ -237,7 +237,9 @@ class Comparison {
   async #interrupt(): Promise<void> {
     const quiet = this.#bases.get('expiry') ?? this.#bases.get('expiry-kill');
     const expiry = quiet && new ExpiryClock(this.#scene.official, quiet.name);
-    await expiry?.outlastCommits(() => this.#write([0]));
+    // Until a program closes its idle connection, Winnow can renew on that connection.
+    const idleMs = Math.max(...this.#groups.map(({ program }) => programOf(program).options?.idleMs ?? 0));
+    await expiry?.outlastCommits(idleMs, () => this.#write([0]));
     const closing = this.#groups.filter(({ interruption }) => !FIRST_MEMBERS[interruption].some(isDoomed));
     await Promise.all(closing.map(({ consumers }) => consumers[0]!.close()));
     if (this.#bases.has('retention')) {

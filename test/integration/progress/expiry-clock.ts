@@ -18,14 +18,16 @@ export class ExpiryClock {
     this.#topic = topic;
   }
 
-  /** Calls `eachSecond` until a commit of this moment has expired. */
-  async outlastCommits(eachSecond: () => Promise<void>): Promise<void> {
+  /** Calls `eachSecond` until a commit that is made `afterMs` from now has expired. */
+  async outlastCommits(afterMs: number, eachSecond: () => Promise<void>): Promise<void> {
+    const fromMs = performance.now() + afterMs;
     await vi.waitUntil(async () => {
       const group = `${this.#topic}-canary-${this.#commits.length}`;
       await this.#client.commit({ group, topic: this.#topic, offset: 0 });
       this.#commits.push({ group, atMs: performance.now() });
       await eachSecond();
-      return this.#hasExpired(this.#commits[0]!.group);
+      const awaited = this.#commits.find(({ atMs }) => atMs >= fromMs);
+      return awaited !== undefined && this.#hasExpired(awaited.group);
     }, PATIENCE);
   }
 

@@ -4,15 +4,15 @@ import type { ConsumerOptions } from '../../support/consumers/protocol.js';
 
 export interface Program {
   readonly library: Library;
-  readonly options?: Pick<ConsumerOptions, 'protocol' | 'commits' | 'idleMs' | 'waitMs'>;
+  readonly options?: Pick<ConsumerOptions, 'protocol' | 'commits' | 'idleMs'>;
   /** True if it calls `assign()`, and has its group only for commits. */
   readonly assigns?: boolean;
   /** True if it writes a line for each record to another topic, and commits in the same transaction. */
   readonly transacts?: boolean;
 }
 
-/** Java closes its connection to the coordinator before Winnow first renews a commit, and fetches often enough to keep the other. */
-const IDLING = { commits: 'records', idleMs: 4000, waitMs: 1000 } as const;
+/** Java closes its connection to the coordinator after this time. On a busy machine, its first Fetch must come before. */
+const IDLING = { commits: 'records', idleMs: 20_000 } as const;
 
 export const PROGRAMS = {
   java: { library: 'java' },

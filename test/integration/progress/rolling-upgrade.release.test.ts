@@ -17,6 +17,7 @@ const RELEASE = '00b8dad6';
 const TIMEOUT = { timeout: 1_800_000 };
 const GROUPS = 1000;
 const GROUPS_AT_ONCE = 250;
+const CREATIONS_AT_ONCE = 8;
 
 let scene: Scene;
 let postgres: PostgresServer;
@@ -92,8 +93,11 @@ class Tenants {
   static async create(): Promise<Tenants> {
     const tenants = new Tenants((await scene.topic(4)).name);
     const { winnow } = scene;
-    for (const [tenant, name] of tenants.#views.entries())
-      await winnow.view(name).create(tenants.#topic, cel`tenant == ${tenant}`);
+    const waiting = tenants.#views.entries();
+    const createInTurn = async (): Promise<void> => {
+      for (const [tenant, name] of waiting) await winnow.view(name).create(tenants.#topic, cel`tenant == ${tenant}`);
+    };
+    await Promise.all(Array.from({ length: CREATIONS_AT_ONCE }, createInTurn));
     return tenants;
   }
 
